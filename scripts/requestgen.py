@@ -29,7 +29,7 @@ def includes(messages: Iterable[Message]) -> str:
 def rule_members(permission: Permission) -> list[str]:
     if not permission.right:
         return []
-    return [f".right = ACCESS_RIGHT_{permission.right.upper()}", f".object = OBJECT_KIND_{permission.kind.upper()}"]
+    return [f".right = ACCESS_PERMISSION_{permission.right.upper()}", f".object = OBJECT_KIND_{permission.kind.upper()}"]
 
 
 def senders(declared: Declarations) -> str:

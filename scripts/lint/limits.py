@@ -31,7 +31,7 @@ ROWS = [
     " of {SEALED_VALUE_MAX:size} each",
     "ingress names of a service | {INGRESS_NAMES_MAX}",
     "certificate orders in three hours | {ORDER_CLUSTER_MAX}",
-    "certificates for new names in a week, without `run` on `cluster` | {ORDER_AUTHOR_MAX} for a set of roles, {ORDER_LIMITED_MAX} in all",
+    "certificates for new names in a week, without `run` on `cluster` | {ORDER_TEAM_MAX} for a set of roles, {ORDER_NON_ADMIN_MAX} in all",
     "layers of an image | {IMAGES_LAYERS_MAX}",
     "tags of pushed images | {PUSHED_TAGS_MAX} for each owner",
     "volumes | {VOLUMES_MAX}, of which {COPIES_VOLUMES_MAX} with standby copies",

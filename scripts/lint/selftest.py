@@ -149,12 +149,12 @@ def include_in_no_layer(root):
 
 @case
 def include_that_climbs_within_a_folder(root):
-    plant(root, "src/core/control/placement/place.h", '#include "core/control/catalog/catalog.h"\n')
+    plant(root, "src/core/control/placement/scheduler.h", '#include "core/control/catalog/catalog.h"\n')
     plant(root, "src/core/control/catalog/catalog.h", "")
-    plant(root, "src/core/control/control_internal.h", '#include "core/control/placement/place.h"\n')
+    plant(root, "src/core/control/control_internal.h", '#include "core/control/placement/scheduler.h"\n')
     plant(root, "src/core/control/requests/a.c", '#include "core/control/control_internal.h"\n')
     assert includes.check(root) == []
-    plant(root, "src/core/control/catalog/a.c", '#include "core/control/placement/place.h"\n')
+    plant(root, "src/core/control/catalog/a.c", '#include "core/control/placement/scheduler.h"\n')
     only(includes.check(root), "src/core/control/catalog/a.c:1", "order of parts")
     plant(root, "src/core/control/catalog/a.c", "")
     plant(root, "src/core/control/new/a.c", "")

@@ -4,7 +4,7 @@
 #include "daemon/store/audit_files.h"
 #include "lib/os/clock.h"
 
-/* In the report, `filing` means that an append was attempted, `why` is its error, and `filed` is the number of the
+/* In the report, `is_write` means that an append was attempted, `why` is its error, and `filed` is the number of the
  * last line written. */
 static void append_lines(struct report *r, const char *directory, const struct effect_audit *e)
 {
@@ -12,16 +12,16 @@ static void append_lines(struct report *r, const char *directory, const struct e
     struct audit_head head;
     struct audit_files_added added;
     int error = audit_files_add(directory, e, clock_wall_us() / KITH_MS, &added);
-    ret->kept_from = added.kept_from;
-    ret->astray = added.out_of_sequence;
-    ret->filing = true;
+    ret->retain_from = added.kept_from;
+    ret->out_of_sequence = added.out_of_sequence;
+    ret->is_write = true;
     if (error != 0)
         ret->why = arena_bytes(&r->mem, bytes_str(strerror(-error)));
     else if (e->lines.len > 0 && audit_head_read(&head, e->head))
-        ret->filed = head.chain.number;
+        ret->written_to = head.chain.number;
 }
 
-/* Runs the encoded query e->question. The report gets the encoded page in `answer`, or an error in `unread`. */
+/* Runs the encoded query e->question. The report gets the encoded page in `answer`, or an error in `read_error`. */
 static void read_page(struct report *r, const char *directory, const struct effect_audit *e)
 {
     struct event_audited *ret = &r->event.audited;
@@ -29,16 +29,17 @@ static void read_page(struct report *r, const char *directory, const struct effe
     struct get_audit request;
     struct audit_page page;
     struct wire_error err;
-    int error = get_audit_decode(&request, e->question, &r->mem, &err) != 0
+    int error = get_audit_decode(&request, e->query, &r->mem, &err) != 0
                     ? -EBADMSG
                     : audit_files_read(&page, &lines, directory, &request);
     if (error == 0) {
         audit_page_encode(&out, &page);
-        ret->answer = arena_bytes(&r->mem, buf_bytes(&out));
+        ret->response = arena_bytes(&r->mem, buf_bytes(&out));
     } else if (error == AUDIT_FILES_ROTATED) {
-        ret->unread = bytes_str("its oldest lines were removed while they were read: try again");
+        ret->read_error =
+            bytes_str("its oldest lines were removed while they were read: try again");
     } else {
-        ret->unread = arena_bytes(&r->mem, bytes_str(strerror(-error)));
+        ret->read_error = arena_bytes(&r->mem, bytes_str(strerror(-error)));
     }
     buf_deinit(&lines);
     buf_deinit(&out);

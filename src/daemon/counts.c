@@ -6,13 +6,13 @@
 #define SHELL_COUNTERS 7
 #define STORE_COUNTERS 6
 
-static void add_counter(struct event_counted *event, struct counter *list, const char *name,
+static void add_counter(struct event_counters_read *event, struct counter *list, const char *name,
                         uint64_t value)
 {
     list[event->counters_n++] = (struct counter){.name = bytes_str(name), .value = (int64_t)value};
 }
 
-static void add_lane(struct event_counted *event, struct counter *list, const char *lane,
+static void add_lane(struct event_counters_read *event, struct counter *list, const char *lane,
                      const struct links_depth *d, struct arena *mem)
 {
     const struct {
@@ -28,7 +28,8 @@ static void add_lane(struct event_counted *event, struct counter *list, const ch
                     counters[i].value);
 }
 
-static void add_store(struct event_counted *event, struct counter *list, const struct store *store)
+static void add_store(struct event_counters_read *event, struct counter *list,
+                      const struct store *store)
 {
     struct store_stats stats;
     store_stats(store, &stats);
@@ -40,15 +41,15 @@ static void add_store(struct event_counted *event, struct counter *list, const s
     add_counter(event, list, "store.free_pages", stats.free_pages);
 }
 
-void counts_collect(struct event_counted *ret, const struct transport *t, const struct store *store,
-                    struct arena *mem)
+void counts_collect(struct event_counters_read *ret, const struct transport *t,
+                    const struct store *store, struct arena *mem)
 {
     const struct wire_enum *lanes = &wire_lane_enum;
     const struct transport_counters c = transport_counters(t);
     struct links_depth depth[LINKS_LANES];
     struct counter *list = arena_array(
         mem, lanes->values_n * LANE_COUNTERS + SHELL_COUNTERS + STORE_COUNTERS, sizeof *list);
-    *ret = (struct event_counted){.counters = list};
+    *ret = (struct event_counters_read){.counters = list};
     transport_queue_depths(t, depth);
     for (size_t i = 0; i < lanes->values_n; i++)
         add_lane(ret, list, lanes->values[i].name, &depth[lanes->values[i].id], mem);
@@ -71,7 +72,7 @@ static struct metric_value update_rate(const char *series, uint64_t *last, uint6
     uint64_t delta = total - *last;
     *last = total;
     return (struct metric_value){.series = bytes_str(series),
-                                 .unit = FIGURE_UNIT_BYTES_PER_SECOND,
+                                 .unit = METRIC_UNIT_BYTES_PER_SECOND,
                                  .value = elapsed_us > 0 ? delta * 1000000 / (uint64_t)elapsed_us
                                                          : UINT64_MAX};
 }
@@ -82,14 +83,14 @@ struct effect gossip_metrics_add(struct gossip_metrics *g, const struct effect *
 {
     const struct transport_counters c = transport_counters(t);
     kith_time elapsed_us = g->sampled_us > 0 ? now_us - g->sampled_us : 0;
-    struct metric_value *list = arena_array(mem, e->figures.figures_n + 2, sizeof *list);
+    struct metric_value *list = arena_array(mem, e->metrics.metrics_n + 2, sizeof *list);
     struct effect all = *e;
     list[0] = update_rate("kith/gossip_in", &g->in, c.bytes_in, elapsed_us);
     list[1] = update_rate("kith/gossip_out", &g->out, c.bytes_out, elapsed_us);
-    if (e->figures.figures_n > 0)
-        memcpy(list + 2, e->figures.figures, e->figures.figures_n * sizeof *list);
-    all.figures.figures = list;
-    all.figures.figures_n += 2;
+    if (e->metrics.metrics_n > 0)
+        memcpy(list + 2, e->metrics.metrics, e->metrics.metrics_n * sizeof *list);
+    all.metrics.metrics = list;
+    all.metrics.metrics_n += 2;
     g->sampled_us = now_us;
     return all;
 }

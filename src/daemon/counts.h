@@ -11,8 +11,8 @@
 #include "lib/base/arena.h"
 
 /* Allocates the list and the names in `mem`. If `store` is NULL, its counters are omitted. */
-void counts_collect(struct event_counted *ret, const struct transport *t, const struct store *store,
-                    struct arena *mem);
+void counts_collect(struct event_counters_read *ret, const struct transport *t,
+                    const struct store *store, struct arena *mem);
 
 /* ---- rates for the metrics history ---- */
 

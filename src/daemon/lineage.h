@@ -3,7 +3,7 @@
 /*
  * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service). A lineage
  * is the id that a data set gets when it starts empty, and keeps when it moves between hosts
- * (core/control/placement/hold.h). The file .SLOT.lineage next to the directory holds that id.
+ * (core/control/placement/slot_data.h). The file .SLOT.lineage next to the directory holds that id.
  *
  * A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename comes before the file is written, so an
  * interrupted replacement is repeated, and no directory is ever mistaken for another.

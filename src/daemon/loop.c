@@ -53,7 +53,7 @@ struct loop {
     unsigned idle_samples;      /* consecutive samples without a write */
     kith_time text_pages_us;    /* code pages are not released again before this */
     uint64_t peak_connections;  /* since the heap was trimmed */
-    bool counts_wanted;         /* an EFFECT_COUNT awaits its response */
+    bool counts_wanted;         /* an EFFECT_READ_COUNTERS awaits its response */
     bool ended;
     int exit_code;
 };
@@ -94,7 +94,7 @@ static void send_to_stream_actor(struct loop *l, const struct effect *e)
 
 static void execute_stream(struct loop *l, const struct effect *e)
 {
-    if (e->stream.on ? transport_add_bypass(l->transport, &e->stream) : l->streams != NULL)
+    if (e->stream.accept ? transport_add_bypass(l->transport, &e->stream) : l->streams != NULL)
         send_to_stream_actor(l, e);
 }
 
@@ -284,10 +284,10 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
     case EFFECT_CHECK:
         send_job(l->parts->checks, &l->checks, e);
         break;
-    case EFFECT_CLAIM:
+    case EFFECT_PROBE_PORTS:
     case EFFECT_START:
     case EFFECT_FILES:
-    case EFFECT_SIZE:
+    case EFFECT_MEASURE_DISK:
     case EFFECT_SIGNAL:
     case EFFECT_LEASE:
     case EFFECT_CLEAN:
@@ -331,14 +331,14 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
     case EFFECT_LOG:
         log_bytes(e->log.level, e->log.text);
         break;
-    case EFFECT_COUNT:
+    case EFFECT_READ_COUNTERS:
         l->counts_wanted = true;
         break;
     case EFFECT_EXPORT:
         save_unsent_rows(l->parts->data, e->export_text);
         break;
     case EFFECT_EXIT:
-        request_exit(l, e->again);
+        request_exit(l, e->restart);
         break;
     }
 }
@@ -443,7 +443,7 @@ static void handle_signals(struct loop *l)
         bool interrupt = s.ssi_signo == SIGINT;
         struct event event = {.kind = EVENT_STOP,
                               .leave = interrupt || pid1_is_ours() || system_is_going_down(),
-                              .back_us = l->parts->downtime_us};
+                              .return_within_us = l->parts->downtime_us};
         if (interrupt && l->interrupted) {
             log_line(LOG_WARN_, "interrupted again: exiting immediately");
             exit_with_error(l);
@@ -462,11 +462,11 @@ static void handle_signals(struct loop *l)
 static void deliver_counters(struct loop *l)
 {
     struct arena mem = {0};
-    struct event event = {.kind = EVENT_COUNTED};
+    struct event event = {.kind = EVENT_COUNTERS_READ};
     if (!l->counts_wanted)
         return;
     l->counts_wanted = false;
-    counts_collect(&event.counted, l->transport, l->parts->store, &mem);
+    counts_collect(&event.counters_read, l->transport, l->parts->store, &mem);
     step_machine(l, &event);
     arena_deinit(&mem);
 }

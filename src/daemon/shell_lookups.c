@@ -47,14 +47,14 @@ static int begin_full_update(struct lookups *l)
 /* A full update can span several effects: `anew` marks the first, and `whole` the last. */
 static int apply_update(struct lookups *l, const struct effect_lookup *e)
 {
-    int r = e->anew ? begin_full_update(l) : 0;
+    int r = e->full_begin ? begin_full_update(l) : 0;
     for (uint32_t i = 0; r == 0 && i < e->members_n; i++) {
-        if (!e->members[i].foreign)
+        if (!e->members[i].external)
             r = lookup_file_put_member(l->file, &e->members[i]);
     }
     for (uint32_t i = 0; r == 0 && i < e->services_n; i++)
         r = lookup_file_put(l->file, &e->services[i]);
-    if (r == 0 && e->whole)
+    if (r == 0 && e->full_end)
         r = lookup_file_publish(l->file);
     return r;
 }
@@ -68,13 +68,13 @@ static bool handle_job(struct lookups *l, const struct job *j)
         return false;
     }
     const struct effect_lookup *e = &j->effects.items[0].lookup;
-    l->out_of_date = l->out_of_date && !e->anew;
+    l->out_of_date = l->out_of_date && !e->full_begin;
     if (l->out_of_date)
         return false;
     int r = apply_update(l, e);
     if (r != 0)
         report_failure(l, -r);
-    else if (e->whole && l->error_logged) {
+    else if (e->full_end && l->error_logged) {
         log_line(LOG_INFO_, "lookups on this host are up to date again");
         l->error_logged = false;
     }

@@ -449,10 +449,10 @@ static void check_start(struct check *c, uint32_t host, kith_time now_us, kith_t
 static void check_proposal(struct check *c, uint32_t host, kith_time now_us,
                            const struct store_write *w, uint64_t token)
 {
-    struct held_row accepted;
+    struct acceptor_row accepted;
     struct arena mem = {0};
     struct wire_error err;
-    if (held_row_decode(&accepted, w->value, &mem, &err) != 0)
+    if (acceptor_row_decode(&accepted, w->value, &mem, &err) != 0)
         check_violation(c, host, now_us, "keeps what is no held_row: %s %s", err.field, err.why);
     else
         for (uint32_t i = 0; i < accepted.records_n; i++)

@@ -117,7 +117,7 @@ static void apply_services(struct churn *c, uint32_t host, kith_time now_us)
          .argv_n = 1,
          .data = DATA_KIND_CACHE,
          .stop = {.signal = 15, .grace_ms = 500}},
-        job_spec(CHURN_JOB, (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 9000})};
+        job_spec(CHURN_JOB, (struct job_spec){.kind = JOB_KIND_EVERY, .interval_ms = 9000})};
 
     specs[0].partition = specs[1].partition = PARTITION_QUORUM;
     apply_specs(c, host, specs, now_us == STARTUP_TIME ? 2 : 1, now_us);
@@ -152,7 +152,7 @@ static void apply_stateful_service(struct churn *c, kith_time now_us)
                                 .count = 1,
                                 .argv = &program,
                                 .argv_n = 1,
-                                .data = DATA_KIND_STATE,
+                                .data = DATA_KIND_PERSISTENT,
                                 .stop = {.signal = 15, .grace_ms = 500}};
 
     spec.partition = rng_below(c->w->rng, 2) ? PARTITION_QUORUM : PARTITION_AVAILABLE;

@@ -83,10 +83,10 @@ static struct proposal *find_or_add_proposal(struct churn_check *c, struct bytes
 static void note_accepted(struct churn_check *c, uint32_t host, struct bytes value,
                           struct arena *mem)
 {
-    struct held_row accepted;
+    struct acceptor_row accepted;
     struct wire_error err;
 
-    if (held_row_decode(&accepted, value, mem, &err) != 0)
+    if (acceptor_row_decode(&accepted, value, mem, &err) != 0)
         return;
     for (uint32_t i = 0; i < accepted.records_n; i++)
         find_or_add_proposal(c, accepted.records[i])->accepted |= 1u << host;
@@ -239,7 +239,7 @@ static void note_runs(struct churn_check *c, uint32_t host, const struct record 
             find_or_add_run(c, &granted.runs[i].id)->granted = true;
     }
     if (r->table == TABLE_ID_INSTANCE && instance_row_decode(&instance, r->value, mem, &err) == 0 &&
-        instance.run_ms) {
+        instance.scheduled_ms) {
         memcpy(id.b, r->key.data + sizeof(id.b), sizeof(id.b));
         struct run *run = find_or_add_run(c, &id);
 
@@ -259,7 +259,7 @@ static void note_events(struct churn_check *c, uint32_t host, struct arena *mem)
     journal_read(peer_journal(site_peer(c->w->sites[host])), h->events, JOURNAL_MAX, &all, mem);
     h->events += all.events_n;
     for (uint32_t i = 0; i < all.events_n; i++) {
-        if (!bytes_starts(all.events[i].what, bytes_str("job-")))
+        if (!bytes_starts(all.events[i].type, bytes_str("job-")))
             continue;
         const char *text = arena_printf(mem, BYTES_FMT, BYTES_ARG(all.events[i].text));
 

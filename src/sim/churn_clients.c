@@ -180,7 +180,7 @@ static void open_session(struct churn_clients *all, uint32_t host, kith_time now
     struct open_session request = {.session.ttl_ms = SESSION_TTL / KITH_MS};
 
     c->watched = rng_below(all->w->rng, 3) == 0;
-    request.session.unwatched = !c->watched;
+    request.session.survives_host = !c->watched;
     request.session.delay_ms = c->watched ? SESSION_TTL / KITH_MS : 0;
     expect_response(all, c, REQUEST_OPEN, now_us);
     churn_clients_send(all, host, WIRE_OPEN_SESSION, &request, now_us);
@@ -310,11 +310,11 @@ static void handle_keys_changed(struct churn_clients *all, uint32_t host,
 {
     struct client *c = &all->clients[host];
 
-    if (response->done && c->request == REQUEST_COUNT)
+    if (response->succeeded && c->request == REQUEST_COUNT)
         check_increment(all, host, now_us);
-    else if (response->done && c->request == REQUEST_LOCK)
+    else if (response->succeeded && c->request == REQUEST_LOCK)
         check_lock_grant(all, host, now_us);
-    else if (response->done && c->request == REQUEST_PLAIN)
+    else if (response->succeeded && c->request == REQUEST_PLAIN)
         c->acknowledged[c->key] = c->value;
     else if (response->errors_n && response->errors[0].no_session)
         c->session = (struct ulid){0};
@@ -325,7 +325,7 @@ static void handle_response(struct churn_clients *all, uint32_t host, const stru
 {
     struct client *c = &all->clients[host];
     struct keys_changed changed;
-    struct session_told session;
+    struct session_response session;
     struct failed failed;
     struct wire_error err;
     struct arena mem = {0};
@@ -333,8 +333,8 @@ static void handle_response(struct churn_clients *all, uint32_t host, const stru
     if (f->envelope.kind == WIRE_KEYS_CHANGED &&
         keys_changed_decode(&changed, f->payload, &mem, &err) == 0) {
         handle_keys_changed(all, host, &changed, now_us);
-    } else if (f->envelope.kind == WIRE_SESSION_TOLD &&
-               session_told_decode(&session, f->payload, &mem, &err) == 0) {
+    } else if (f->envelope.kind == WIRE_SESSION_RESPONSE &&
+               session_response_decode(&session, f->payload, &mem, &err) == 0) {
         c->session = session.id;
         check_renewal(all, host, now_us);
     } else {

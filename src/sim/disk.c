@@ -325,6 +325,6 @@ void disk_load(const struct disk *d, struct event_start *ret, struct arena *mem)
         records[r++] = d->base->records[b++].value;
     ret->records = records;
     ret->records_n = r;
-    ret->locals = locals;
-    ret->locals_n = l;
+    ret->local_rows = locals;
+    ret->local_rows_n = l;
 }

@@ -501,15 +501,15 @@ static void observe_failure_report(struct measure *m, struct bytes frame, kith_t
 {
     struct measured_host key;
     struct frame f;
-    struct miss miss;
+    struct probe_miss miss;
     struct arena mem = {0};
     struct wire_error err;
     bool reported = frame_unpack(&f, frame, &(struct ulid){{0}}, &err) == 0 &&
-                    miss_decode(&miss, f.payload, &mem, &err) == 0 && miss.missing;
+                    probe_miss_decode(&miss, f.payload, &mem, &err) == 0 && miss.missing;
     arena_deinit(&mem);
     if (!reported)
         return;
-    key.node = miss.about;
+    key.node = miss.target;
     const struct measured_host *subject = TREE_FIND(host_tree, &m->nodes, &key);
     if (subject && subject->death && subject->death->suspected == 0)
         subject->death->suspected = elapsed_plus_one(subject->death->at_us, now_us);
@@ -541,7 +541,7 @@ void measure_on_send(struct measure *m, uint32_t from, uint32_t to, struct bytes
         start_counting(m);
     if (!skim_envelope(frame, &lane, &kind))
         lane = kind = 0;
-    if (kind == WIRE_MISS && m->deaths)
+    if (kind == WIRE_PROBE_MISS && m->deaths)
         observe_failure_report(m, frame, now_us);
     h->bytes += frame.len;
     h->frames++;

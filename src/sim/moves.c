@@ -27,7 +27,7 @@ void moves_begin(struct sim_queue *queue, const struct effect_move_data *e, uint
     if (e->pass == DATA_PASS_GIVE_UP)
         return;
     buf_byte(&encoded, e->pass == DATA_PASS_LAST);
-    buf_append(&encoded, e->data.b, sizeof(e->data.b));
+    buf_append(&encoded, e->lineage.b, sizeof(e->lineage.b));
     buf_byte(&encoded, (uint8_t)e->service.len);
     buf_append(&encoded, e->service.data, e->service.len);
     buf_append(&encoded, e->slot.data, e->slot.len);
@@ -50,9 +50,9 @@ static bool complete_pass(struct sim_data_dirs *dirs, uint32_t from, const struc
 {
     const uint8_t *encoded = item->data.data;
     struct effect_move_data e = {0};
-    size_t service_len = encoded[1 + sizeof(e.data.b)], head = 2 + sizeof(e.data.b);
+    size_t service_len = encoded[1 + sizeof(e.lineage.b)], head = 2 + sizeof(e.lineage.b);
 
-    memcpy(e.data.b, encoded + 1, sizeof(e.data.b));
+    memcpy(e.lineage.b, encoded + 1, sizeof(e.lineage.b));
     e.service = bytes_of(encoded + head, service_len);
     e.slot = bytes_of(encoded + head + service_len, item->data.len - head - service_len);
     return !encoded[0] || sim_data_dirs_move(dirs, from, item->host, &e, ret_retained);
@@ -69,7 +69,7 @@ struct event_data_moved moves_end(struct net *net, struct sim_data_dirs *dirs, s
         e.why = bytes_str("the other host is unreachable");
     else if (rng_below(rng, MOVES_FAIL) == 0)
         e.why = bytes_str("rsync: No space left on device");
-    else if (!complete_pass(dirs, from, item, &e.aside))
+    else if (!complete_pass(dirs, from, item, &e.retained_lineage))
         e.why = bytes_str("that host has no data of it");
     return e;
 }

@@ -240,7 +240,7 @@ static void replace_host(struct plan *p, const struct plan_fault *f, kith_time n
 static void restart_daemon(struct plan *p, const struct plan_fault *f, kith_time now_us)
 {
     struct site *s = p->w->sites[f->host];
-    struct event event = {.kind = EVENT_STOP, .back_us = RESTART_GRACE};
+    struct event event = {.kind = EVENT_STOP, .return_within_us = RESTART_GRACE};
     kith_time until;
     if (!site_is_running(s) || site_is_paused(s, &until))
         return;

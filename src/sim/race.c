@@ -274,12 +274,12 @@ static void handle_keys_changed(struct race *r, uint32_t host, const struct keys
 {
     struct client *c = &r->clients[host];
 
-    r->counts.conflicts += !response->done;
+    r->counts.conflicts += !response->succeeded;
     if (c->pending == PENDING_INCREMENT)
         record_latency(r, now_us - c->sent_us);
-    if (c->pending == PENDING_INCREMENT && response->done)
+    if (c->pending == PENDING_INCREMENT && response->succeeded)
         check_increment(r, host, now_us);
-    if (c->pending == PENDING_LOCK && response->done)
+    if (c->pending == PENDING_LOCK && response->succeeded)
         check_lock_grant(r, host, response, now_us);
     if (c->pending == PENDING_UNLOCK)
         c->holds_lock = false;
@@ -306,7 +306,7 @@ void race_on_reply(struct race *r, uint32_t host, uint64_t route, struct bytes f
     struct client *c = &r->clients[host];
     struct frame f;
     struct keys_changed changed;
-    struct session_told session;
+    struct session_response session;
     struct failed failed;
     struct wire_error err;
     struct arena mem = {0};
@@ -318,8 +318,8 @@ void race_on_reply(struct race *r, uint32_t host, uint64_t route, struct bytes f
     else if (f.envelope.kind == WIRE_KEYS_CHANGED &&
              keys_changed_decode(&changed, f.payload, &mem, &err) == 0)
         handle_keys_changed(r, host, &changed, now_us);
-    else if (f.envelope.kind == WIRE_SESSION_TOLD &&
-             session_told_decode(&session, f.payload, &mem, &err) == 0)
+    else if (f.envelope.kind == WIRE_SESSION_RESPONSE &&
+             session_response_decode(&session, f.payload, &mem, &err) == 0)
         c->session = session.id;
     else if (f.envelope.kind == WIRE_FAILED && failed_decode(&failed, f.payload, &mem, &err) == 0)
         handle_failure(r, c, &failed);

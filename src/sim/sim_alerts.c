@@ -67,7 +67,7 @@ void sim_alerts_flood(struct sim_alerts *a, uint32_t host)
         a->metrics[i] = (struct metric_value){
             .series = bytes_str(arena_printf(&a->mem, "instance/flood/%" PRIu32 "/cpu", i)),
             .value = 1000,
-            .unit = FIGURE_UNIT_PERCENT};
+            .unit = METRIC_UNIT_PERCENT};
 }
 
 bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, struct event *ret)
@@ -76,7 +76,7 @@ bool sim_alerts_measure(struct sim_alerts *a, uint32_t host, kith_time now_us, s
         return false;
     a->next_us[host] = now_us + MEASURE_INTERVAL;
     *ret = (struct event){.kind = EVENT_MEASURE};
-    ret->measure = (struct event_measure){.figures = a->metrics, .figures_n = SIM_ALERTS_PER_HOST};
+    ret->measure = (struct event_measure){.metrics = a->metrics, .metrics_n = SIM_ALERTS_PER_HOST};
     return true;
 }
 
@@ -102,11 +102,11 @@ static void receive_alert(struct site_world *w, uint32_t host, const struct aler
 {
     struct sim_alerts *a = w->alerts;
     uint64_t id = 0;
-    if (!alert_id_read(info->id, &id))
+    if (!alert_id_parse(info->id, &id))
         return;
     size_t at = find_position(a, id);
     bool known = at < a->received_n && a->received[at].id == id;
-    if (known && a->received[at].firing && !info->over_ms &&
+    if (known && a->received[at].firing && !info->resolved_ms &&
         (a->received[at].host == host || !net_is_partitioned(w->net, a->received[at].host, host)))
         check_violation(w->check, host, now_us,
                         "tells of an alert again that host %" PRIu32 " told of",
@@ -119,7 +119,7 @@ static void receive_alert(struct site_world *w, uint32_t host, const struct aler
         for (size_t i = a->received_n++; i > at; i--)
             a->received[i] = a->received[i - 1];
     }
-    a->received[at] = (struct received_alert){.id = id, .host = host, .firing = !info->over_ms};
+    a->received[at] = (struct received_alert){.id = id, .host = host, .firing = !info->resolved_ms};
 }
 
 void sim_alerts_on_notify(struct site_world *w, uint32_t host, uint32_t run,
@@ -158,7 +158,7 @@ void sim_alerts_check_final(struct site_world *w, kith_time now_us)
         const struct state *state = peer_state(site_peer(w->sites[host]));
         const struct alert *rows = alert_rows_load(state, &mem, &n);
         for (uint32_t i = 0; i < n; i++)
-            firing += !rows[i].row.over_ms;
+            firing += !rows[i].row.resolved_ms;
         uint32_t overflow = alert_rows_count_overflow(state, &mem);
         if (firing > ALERTS_MAX || firing < (total < ALERTS_MAX ? total : ALERTS_MAX) ||
             firing + overflow != total)

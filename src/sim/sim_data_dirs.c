@@ -79,7 +79,7 @@ static struct lineage *find_or_add_lineage(struct sim_data_dirs *dirs, const str
     return &dirs->lineages[dirs->lineages_n++];
 }
 
-/* In the effect, `data` is the expected lineage, `data_counts` enables lineage tracking, `state` means that the data
+/* In the effect, `data` is the expected lineage, `has_lineage` enables lineage tracking, `state` means that the data
  * must not be lost, and `anew` requests a start with empty data. */
 const char *sim_data_dirs_on_start(struct sim_data_dirs *dirs, uint32_t host,
                                    const struct effect_start *e, struct event_started *ret)
@@ -87,34 +87,36 @@ const char *sim_data_dirs_on_start(struct sim_data_dirs *dirs, uint32_t host,
     char slot[160];
     const char *violation = NULL;
 
-    if (!e->data_counts)
+    if (!e->has_lineage)
         return NULL;
     format_slot_name(slot, e->service, e->slot);
     struct sim_dir *dir = find_dir(dirs, host, slot);
-    bool starts_empty = e->anew || (ulid_equal(&e->data, &e->instance) && !e->began);
+    bool starts_empty =
+        e->start_empty || (ulid_equal(&e->lineage, &e->instance) && !e->lineage_created);
 
-    if (dir && !ulid_is_zero(&e->data) && !ulid_equal(&e->data, &dir->lineage)) {
-        if (e->state && !starts_empty) {
+    if (dir && !ulid_is_zero(&e->lineage) && !ulid_equal(&e->lineage, &dir->lineage)) {
+        if (e->require_lineage && !starts_empty) {
             ret->why = bytes_str("its data are not here, but others");
             return "state is looked for where it is not";
         }
         dir->retained = true;
-        ret->aside = dir->lineage;
+        ret->retained_lineage = dir->lineage;
         dir = NULL;
     }
     if (!dir) {
-        if (e->state && !ulid_is_zero(&e->data) && find_or_add_lineage(dirs, &e->data)->writes > 0)
+        if (e->require_lineage && !ulid_is_zero(&e->lineage) &&
+            find_or_add_lineage(dirs, &e->lineage)->writes > 0)
             violation = "state is looked for where it is not";
-        else if (e->state && starts_empty)
+        else if (e->require_lineage && starts_empty)
             violation = "a slot starts without the state that it had";
-        dir = add_dir(dirs, host, slot, e->anew ? &e->data : &e->instance);
+        dir = add_dir(dirs, host, slot, e->start_empty ? &e->lineage : &e->instance);
     }
     struct lineage *l = find_or_add_lineage(dirs, &dir->lineage);
 
     if (dir->writes < l->writes)
         violation = "an older copy of data takes the place of a newer one";
     dir->writes = ++l->writes;
-    ret->data = dir->lineage;
+    ret->lineage = dir->lineage;
     return violation;
 }
 
@@ -130,7 +132,7 @@ bool sim_data_dirs_move(struct sim_data_dirs *dirs, uint32_t from, uint32_t to,
         return false;
     uint64_t writes = source->writes;
 
-    if (target && ulid_equal(&target->lineage, &e->data)) {
+    if (target && ulid_equal(&target->lineage, &e->lineage)) {
         target->writes = writes;
         return true;
     }
@@ -138,7 +140,7 @@ bool sim_data_dirs_move(struct sim_data_dirs *dirs, uint32_t from, uint32_t to,
         target->retained = true;
         *ret_retained = target->lineage;
     }
-    add_dir(dirs, to, slot, &e->data)->writes = writes;
+    add_dir(dirs, to, slot, &e->lineage)->writes = writes;
     return true;
 }
 
@@ -149,7 +151,7 @@ void sim_data_dirs_remove(struct sim_data_dirs *dirs, uint32_t host,
 
     format_slot_name(slot, e->service, e->slot);
     for (size_t i = dirs->count; i-- > 0;) {
-        if (dirs->items[i].host == host && ulid_equal(&dirs->items[i].lineage, &e->data) &&
+        if (dirs->items[i].host == host && ulid_equal(&dirs->items[i].lineage, &e->lineage) &&
             !strcmp(dirs->items[i].slot, slot))
             dirs->items[i] = dirs->items[--dirs->count];
     }

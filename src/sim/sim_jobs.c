@@ -47,8 +47,8 @@ const struct service_spec *sim_jobs_make_specs(struct sim_jobs *j, struct rng *r
             .argv_n = 1,
             .on_exit = ON_EXIT_NEVER,
             .job = {.kind = JOB_KIND_EVERY,
-                    .every_ms = (uint64_t)rng_between(rng, 2000, 15000),
-                    .missed = i % 2 ? MISSED_SKIP : MISSED_ONCE},
+                    .interval_ms = (uint64_t)rng_between(rng, 2000, 15000),
+                    .missed = i % 2 ? MISSED_RUN_POLICY_SKIP : MISSED_RUN_POLICY_ONCE},
             .resources = {.cpu_millis = 100},
             .stop = {.signal = 15, .grace_ms = 2000},
         };

@@ -65,7 +65,7 @@ static uint64_t fence_of(const struct effect_start *e)
 {
     uint64_t number = 0;
     for (uint32_t i = 0; i < e->env_n; i++) {
-        if (bytes_equal_str(e->env[i].key, LAUNCH_FENCE))
+        if (bytes_equal_str(e->env[i].key, LAUNCH_FENCE_ENV))
             (void)ascii_read_number(e->env[i].value, UINT64_MAX, &number);
     }
     return number;
@@ -126,7 +126,7 @@ static bool is_working(const struct site_world *w, uint32_t host)
 }
 
 /* A host that knows it was declared dead cannot vote until it has refuted that. It delays the refutation if that
- * happened twice within minutes (core/gossip/membership/self.h). */
+ * happened twice within minutes (core/gossip/membership/self_member.h). */
 static bool is_declared_dead(const struct site_world *w, uint32_t host)
 {
     const struct member *m =

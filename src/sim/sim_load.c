@@ -55,17 +55,17 @@ static void make_spec(struct sim_load *l, size_t i)
         .needs_n = needs_n,
         .check = {.kind = CHECK_KIND_TCP,
                   .port = bytes_str("main"),
-                  .every_ms = 500,
+                  .interval_ms = 500,
                   .timeout_ms = 300,
-                  .fail = 2,
-                  .pass = 1},
+                  .failure_threshold = 2,
+                  .success_threshold = 1},
         .resources = {.cpu_millis = 100, .memory_bytes = 1 << 20},
-        .restart = {.backoff_ms = backoff, .backoff_ms_n = 3, .max = 0, .per_ms = 60000},
+        .restart = {.backoff_ms = backoff, .backoff_ms_n = 3, .max = 0, .window_ms = 60000},
         .stop = {.signal = 15, .grace_ms = 2000},
         .rollback_ms = 8000,
         .env = env,
         .env_n = needs_n,
-        .data = i % 3 == 1 && !l->w->replaces ? DATA_KIND_STATE : DATA_KIND_CACHE,
+        .data = i % 3 == 1 && !l->w->replaces ? DATA_KIND_PERSISTENT : DATA_KIND_CACHE,
     };
     if (i % 3 == 2 && !l->w->replaces) { /* persistent data that may be lost */
         argv[1] = bytes_str("${addr}:${port.main}:${data}");

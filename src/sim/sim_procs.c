@@ -158,8 +158,8 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
         remove_proc(p, proc);
     proc = mem_alloc(sizeof(*proc));
     proc->instance = start->instance;
-    proc->data = data->data;
-    proc->retained = data->aside;
+    proc->data = data->lineage;
+    proc->retained = data->retained_lineage;
     proc->alive = true;
     proc->exit_us = KITH_NEVER;
     proc->grace_us = start->stop.grace_ms * KITH_MS;
@@ -190,8 +190,8 @@ const char *sim_procs_start(struct sim_procs *p, const struct effect_start *star
 
 /* The data of a SIM_CLAIMED item: the instance, then the ports that cannot be bound, 2 bytes each.
  */
-void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
-                             kith_time now_us)
+void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_probe_ports *claim,
+                             uint32_t run, kith_time now_us)
 {
     struct buf data = {0};
     buf_append(&data, claim->instance.b, sizeof(claim->instance.b));
@@ -338,15 +338,15 @@ void sim_procs_clean(struct sim_procs *p, const struct ulid *instance)
 
 static void fill_claimed(const struct sim_item *item, struct event *ret, struct arena *mem)
 {
-    ret->kind = EVENT_CLAIMED;
+    ret->kind = EVENT_PORTS_PROBED;
     size_t n = (item->data.len - sizeof(struct ulid)) / sizeof(uint16_t);
     struct bound_port *ports = arena_array(mem, n + 1, sizeof(*ports));
     for (size_t i = 0; i < n; i++)
         memcpy(&ports[i].port, item->data.data + sizeof(struct ulid) + i * sizeof(uint16_t),
                sizeof(uint16_t));
-    memcpy(&ret->claimed.instance, item->data.data, sizeof(struct ulid));
-    ret->claimed.ports = ports;
-    ret->claimed.ports_n = (uint32_t)n;
+    memcpy(&ret->ports_probed.instance, item->data.data, sizeof(struct ulid));
+    ret->ports_probed.ports = ports;
+    ret->ports_probed.ports_n = (uint32_t)n;
 }
 
 static bool fill_exited(struct proc *proc, const struct sim_item *item, struct event *ret)
@@ -360,7 +360,7 @@ static bool fill_exited(struct proc *proc, const struct sim_item *item, struct e
     ret->kind = EVENT_EXITED;
     ret->exited = (struct event_exited){.instance = proc->instance,
                                         .exit_status = proc->exit_status,
-                                        .lapsed = proc->lease_expired};
+                                        .lease_expired = proc->lease_expired};
     return true;
 }
 
@@ -380,8 +380,8 @@ bool sim_procs_make_event(struct sim_procs *p, const struct sim_item *item, stru
                                               .pid = (uint32_t)item->a,
                                               .started_ms = proc ? proc->started_ms : 0};
         if (proc) {
-            ret->started.data = proc->data;
-            ret->started.aside = proc->retained;
+            ret->started.lineage = proc->data;
+            ret->started.retained_lineage = proc->retained;
         }
         return true;
     case SIM_EXITED:
@@ -393,7 +393,7 @@ bool sim_procs_make_event(struct sim_procs *p, const struct sim_item *item, stru
                                    .number = item->a,
                                    .ok = item->b == PROCS_GOOD,
                                    .refused = item->b == PROCS_REFUSED,
-                                   .took_us = 1000,
+                                   .duration_us = 1000,
                                    .text = bytes_str(item->b == PROCS_GOOD ? "ok" : "no answer")};
         return true;
     }
@@ -452,9 +452,9 @@ void sim_procs_list_found(struct sim_procs *p, struct event_start *ret, struct a
                                              .running = proc->alive,
                                              .pid = proc->alive ? proc->pid : 0,
                                              .exit_status = proc->exit_status,
-                                             .lapsed = proc->lease_expired,
+                                             .lease_expired = proc->lease_expired,
                                              .started_ms = proc->started_ms,
-                                             .told = proc->alive && proc->exiting,
+                                             .stop_requested = proc->alive && proc->exiting,
                                              .ports = proc->ports,
                                              .ports_n = proc->ports_n};
     }

@@ -26,8 +26,8 @@ void sim_procs_free(struct sim_procs *p);
 const char *sim_procs_start(struct sim_procs *p, const struct effect_start *start,
                             const struct event_started *data /* sim/sim_data_dirs.h */,
                             uint32_t run, kith_time now_us, kith_time wall_us);
-void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_claim *claim, uint32_t run,
-                             kith_time now_us);
+void sim_procs_reserve_ports(struct sim_procs *p, const struct effect_probe_ports *claim,
+                             uint32_t run, kith_time now_us);
 void sim_procs_signal(struct sim_procs *p, const struct effect_signal *signal, kith_time now_us);
 void sim_procs_check(struct sim_procs *p, const struct effect_check *check, uint32_t run,
                      kith_time now_us);

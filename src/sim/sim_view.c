@@ -64,7 +64,7 @@ static bool is_responding(const struct state *state, const struct members *membe
     const struct row *row = state_get(state, TABLE_ID_PLACEMENT, bytes_of(key, 16 + i->slot.len));
     bool responds = m && row && placement_row_decode(&p, row->value, &mem, &err) == 0 &&
                     ulid_equal(&p.instance, instance) &&
-                    (m->restarting || p.answers == m->incarnation);
+                    (m->restarting || p.serving_incarnation == m->incarnation);
     arena_deinit(&mem);
     return responds;
 }
@@ -251,7 +251,7 @@ static bool is_moving_away(const struct state *state, const struct ulid *node,
     buf_append(&key, i->slot.data, i->slot.len);
     const struct row *row = state_get(state, TABLE_ID_PLACEMENT, buf_bytes(&key));
     bool moves = row && placement_row_decode(&placement, row->value, &mem, &err) == 0 &&
-                 !ulid_is_zero(&placement.to) && !ulid_equal(&placement.to, node);
+                 !ulid_is_zero(&placement.move_to) && !ulid_equal(&placement.move_to, node);
 
     buf_deinit(&key);
     arena_deinit(&mem);
@@ -290,7 +290,7 @@ static bool is_stop_expected(const struct state *state, const struct ulid *node,
     arena_deinit(&mem);
     /* The service is being removed: its specification's deletion has already arrived. */
     bool removed = spec_of(state, &i->service, &s->spec) == NULL;
-    return alias || left || new_endpoints || removed || i->given_up ||
+    return alias || left || new_endpoints || removed || i->relinquished ||
            is_moving_away(state, node, i) || s->desired != DESIRED_RUNNING ||
            !ulid_equal(&i->spec, &s->spec) || is_bad_version(state, &i->service, &s->spec) ||
            i->restart_stamp != s->restart_stamp ||
@@ -319,7 +319,7 @@ static void list_siblings(const struct state *state, const struct members *membe
         o->started_ms = i.started_ms;
         o->restarted = i.restarts > 0;
         o->same_slot = bytes_equal(i.slot, own->slot);
-        o->healthy = i.state == INSTANCE_STATE_RUNNING && !i.yields &&
+        o->healthy = i.state == INSTANCE_STATE_RUNNING && !i.yielding &&
                      (is_alive(members, &o->node) || ulid_equal(&o->node, self) ||
                       is_responding(state, members, &o->node, &o->instance, &i));
         ret->others_n++;
@@ -348,7 +348,7 @@ bool sim_view_describe_stop(const struct state *state, const struct members *mem
     ret->for_update = bytes_equal_str(i.reason, "restarts with a new specification") &&
                       (!row || s.desired == DESIRED_RUNNING);
     /* `served` is the number of healthy instances before the update plus 1, or 0 if unknown. */
-    ret->healthy_before = row && s.served ? s.served - 1 : 0;
+    ret->healthy_before = row && s.healthy_baseline ? s.healthy_baseline - 1 : 0;
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;
     ret->expected = ret->expected || i.slot.len != 4 || ret->slot >= ret->count;

@@ -149,8 +149,8 @@ static void site_make_start(struct site *s, struct event *ret, struct start_list
         .port_high = 20200,
         .sign_public = s->sign.public_key,
         .version = bytes_str("sim"),
-        .tombstones_us = w->warm ? 0 : SITE_TOMBSTONE_GC,
-        .vote_away_us = w->replaces || w->churn ? SITE_VOTE_AWAY : 0,
+        .tombstone_gc_us = w->warm ? 0 : SITE_TOMBSTONE_GC,
+        .voter_timeout_us = w->replaces || w->churn ? SITE_VOTE_AWAY : 0,
     };
     memcpy(ret->start.sign_secret, s->sign.secret, sizeof(ret->start.sign_secret));
     if (w->warm) {
@@ -523,8 +523,8 @@ static void execute_pubsub(struct site *s, const struct effect *e, kith_time now
 
 static void execute_process_effect(struct site *s, const struct effect *e, kith_time now_us)
 {
-    if (e->kind == EFFECT_CLAIM)
-        sim_procs_reserve_ports(s->procs, &e->claim, s->generation, now_us);
+    if (e->kind == EFFECT_PROBE_PORTS)
+        sim_procs_reserve_ports(s->procs, &e->probe_ports, s->generation, now_us);
     else if (e->kind == EFFECT_START)
         execute_start(s, &e->start, now_us);
     else if (e->kind == EFFECT_SIGNAL)
@@ -555,7 +555,7 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
     case EFFECT_STORE:
         disk_store(s->disk, &e->store, s->generation, now_us);
         break;
-    case EFFECT_CLAIM:
+    case EFFECT_PROBE_PORTS:
     case EFFECT_START:
     case EFFECT_SIGNAL:
     case EFFECT_LEASE:
@@ -573,22 +573,22 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
         break;
     case EFFECT_READ_ZONE: /* simulated jobs use UTC */
     case EFFECT_BACKUP:
-    case EFFECT_COUNT:
+    case EFFECT_READ_COUNTERS:
         respond_now(s, e->kind == EFFECT_BACKUP ? SIM_BACKED_UP : SIM_COUNTED, now_us);
         break;
     case EFFECT_EXIT:
-        return exit_daemon(s, e->again, now_us);
+        return exit_daemon(s, e->restart, now_us);
     case EFFECT_EXPORT: /* only counted */
         s->w->counts->n[FAULT_REJOIN]++;
         break;
     case EFFECT_NOTIFY:
         sim_alerts_on_notify(s->w, s->index, s->generation, &e->notify, now_us);
         break;
-    case EFFECT_REMEDIATE: /* no hooks or logs */
-    case EFFECT_ADMIT:     /* the virtual PUB socket admits every peer */
-    case EFFECT_METRICS:   /* no metrics history */
-    case EFFECT_FILES:     /* simulated processes read no files */
-    case EFFECT_SIZE:      /* simulated processes write no data */
+    case EFFECT_REMEDIATE:    /* no hooks or logs */
+    case EFFECT_ADMIT:        /* the virtual PUB socket admits every peer */
+    case EFFECT_METRICS:      /* no metrics history */
+    case EFFECT_FILES:        /* simulated processes read no files */
+    case EFFECT_MEASURE_DISK: /* simulated processes write no data */
     case EFFECT_LOG_SOURCE:
     case EFFECT_READ_HISTORY:
     case EFFECT_AUDIT:

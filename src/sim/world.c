@@ -329,8 +329,8 @@ static void dispatch_to_site(struct world *w, const struct sim_item *item)
         event.backed_up = (struct event_backed_up){0};
         break;
     case SIM_COUNTED:
-        event.kind = EVENT_COUNTED;
-        event.counted = (struct event_counted){0};
+        event.kind = EVENT_COUNTERS_READ;
+        event.counters_read = (struct event_counters_read){0};
         break;
     default:
         arena_reset(&w->common.mem);

@@ -43,7 +43,7 @@ static void add_role(unsigned number)
     struct buf value = {0};
 
     for (unsigned i = 0; i < RULES; i++)
-        rules[i] = (struct access_rule){i % 2 ? ACCESS_RIGHT_WRITE : ACCESS_RIGHT_DENY,
+        rules[i] = (struct access_rule){i % 2 ? ACCESS_PERMISSION_WRITE : ACCESS_PERMISSION_DENY,
                                         {OBJECT_KIND_KEY, dir(number, i), .prefix = true}};
     role_row_encode(&value, &role);
     rolebook_apply_row(&book, TABLE_ID_ROLE, role.name, buf_bytes(&value));
@@ -79,7 +79,7 @@ static bool check(struct bytes token, struct bytes key)
     return !bearer_hash_text(&hash, token, &place.cluster) &&
            !rolebook_token_subject(&book, &hash, 1, &who) &&
            (authority_is_admin(&who) ||
-            authority_allows(&who, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_KEY, key),
+            authority_allows(&who, ACCESS_PERMISSION_WRITE, authority_object(OBJECT_KIND_KEY, key),
                              &why));
 }
 

@@ -116,7 +116,7 @@ static void add_host(struct machine *m, uint32_t k)
     snprintf(name, sizeof(name), "h%u", k);
     member_row_encode(&value, &(struct member_row){
                                   .name = bytes_str(name),
-                                  .feature = FEATURE_LEVEL,
+                                  .feature_level = FEATURE_LEVEL,
                                   .host = bytes_str(name),
                                   .capacity = {.cpu_millis = 16000, .memory_bytes = 64ull << 30}});
     put(m, k, TABLE_ID_MEMBER, ulid_bytes(&id), &value);
@@ -221,7 +221,7 @@ int main(int argc, char **argv)
     const uint64_t *written;
 
     start(&m, hosts);
-    written = &m.control->context.counts.placements_written;
+    written = &m.control->context.counters.placements_written;
     struct ulid service = pick_service(&m);
 
     add_service(&m, &service, wanted);

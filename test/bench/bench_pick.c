@@ -47,11 +47,11 @@ static int put(struct lookup_file *f, const char *name, unsigned count)
                                            .port_name = bytes_str("http"),
                                            .port = (uint16_t)(SERVICE_FIRST_PORT + i),
                                            .weight = 100,
-                                           .distance_us = 300};
+                                           .rtt_us = 300};
         for (size_t k = 0; k < sizeof(list[i].instance.b); k++)
             list[i].instance.b[k] = (uint8_t)next_random(&seed);
     }
-    int r = lookup_file_put(f, &(struct lookup_service){.space = bytes_str("default"),
+    int r = lookup_file_put(f, &(struct lookup_service){.name_space = bytes_str("default"),
                                                         .name = bytes_str(name),
                                                         .endpoints = list,
                                                         .endpoints_n = count});

@@ -6,7 +6,7 @@
  * and a host without enough capacity refuses. Prints the fraction of GPUs allocated, the p50 and p99 of a decision in
  * us, and the number of refusals.
  */
-#include "core/control/placement/fragment.h"
+#include "core/control/placement/device_packing.h"
 #include "lib/base/rng.h"
 #include "lib/base/time.h"
 
@@ -27,7 +27,7 @@ struct given {
 };
 
 static struct free_resources hosts[HOSTS_MAX], empty[HOSTS_MAX];
-static uint64_t lost[HOSTS_MAX]; /* fragment_measure() each host now */
+static uint64_t lost[HOSTS_MAX]; /* device_fragmentation() each host now */
 static int64_t cost[HOSTS_MAX];  /* of the task that is being placed, there */
 static uint64_t left[HOSTS_MAX]; /* free CPU of each host when it was last evaluated */
 static struct device_demand tasks[TASKS_MAX];
@@ -133,7 +133,7 @@ static void shuffle(struct rng *rng, uint64_t enough)
 static void look(const struct demand_mix *mix)
 {
     for (uint32_t k = 0; k < hosts_n; k++)
-        lost[k] = fragment_measure(&hosts[k], mix);
+        lost[k] = device_fragmentation(&hosts[k], mix);
 }
 
 /* What each host would cost; INT64_MAX where it does not fit. */
@@ -145,9 +145,10 @@ static void rate(const struct device_demand *want, const struct demand_mix *mix)
         struct free_resources after = hosts[k];
 
         left[k] = hosts[k].cpu_millis;
-        cost[k] = fragment_demand_fits(&after, want)
-                      ? fragment_cost(lost[k], fragment_reserve(&after, want, mix, &units))
-                      : INT64_MAX;
+        cost[k] =
+            device_packing_fits(&after, want)
+                ? device_packing_cost(lost[k], device_packing_reserve(&after, want, mix, &units))
+                : INT64_MAX;
     }
 }
 
@@ -172,7 +173,7 @@ static void forget(uint32_t n, const struct demand_mix *mix, bool on)
         uint32_t each = g->want.devices < DEVICE_WHOLE ? g->want.devices : DEVICE_WHOLE;
 
         if (on) {
-            fragment_release(&hosts[g->host], &g->want, g->units);
+            device_packing_release(&hosts[g->host], &g->want, g->units);
         } else {
             hosts[g->host].cpu_millis -= g->want.cpu_millis;
             hosts[g->host].memory_bytes -= g->want.memory_bytes;
@@ -180,7 +181,7 @@ static void forget(uint32_t n, const struct demand_mix *mix, bool on)
                 hosts[g->host].units[u] =
                     (uint16_t)(hosts[g->host].units[u] - (g->units >> u & 1 ? each : 0));
         }
-        lost[g->host] = fragment_measure(&hosts[g->host], mix);
+        lost[g->host] = device_fragmentation(&hosts[g->host], mix);
     }
 }
 
@@ -192,7 +193,7 @@ static uint64_t place(const struct device_demand *want, const struct demand_mix 
     forget(late, mix, true);
     rate(want, mix);
     forget(late, mix, false);
-    while ((host = cheapest()) != HOSTS_MAX && !fragment_demand_fits(&hosts[host], want)) {
+    while ((host = cheapest()) != HOSTS_MAX && !device_packing_fits(&hosts[host], want)) {
         cost[host] = INT64_MAX;
         refusals++;
     }
@@ -201,7 +202,7 @@ static uint64_t place(const struct device_demand *want, const struct demand_mix 
     struct given *g = &given[given_n++];
 
     *g = (struct given){.want = *want, .host = host};
-    lost[host] = fragment_reserve(&hosts[host], want, mix, &g->units);
+    lost[host] = device_packing_reserve(&hosts[host], want, mix, &g->units);
     return want->devices;
 }
 

@@ -49,11 +49,11 @@ static void make(struct made *m, unsigned service, uint32_t round)
                                               .port_name = bytes_str("http"),
                                               .port = (uint16_t)(SERVICE_FIRST_PORT + i),
                                               .weight = 100 + round % 100,
-                                              .distance_us = i * 100};
+                                              .rtt_us = i * 100};
         memcpy(m->list[i].instance.b, &service, sizeof(service));
         memcpy(m->list[i].node.b, &node, sizeof(node));
     }
-    m->service = (struct lookup_service){.space = bytes_str("default"),
+    m->service = (struct lookup_service){.name_space = bytes_str("default"),
                                          .name = bytes_str(m->name),
                                          .tags = tags,
                                          .tags_n = 2,

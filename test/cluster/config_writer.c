@@ -39,12 +39,12 @@ static struct container_mount *list_mounts(const struct container_spec *c, struc
     for (uint32_t i = 0; i < c->mounts_n; i++) {
         const struct mount_spec *m = &c->mounts[i];
 
-        all[i] = (struct container_mount){m->at, m->type.len ? arena_str(mem, m->type) : "bind",
+        all[i] = (struct container_mount){m->target, m->type.len ? arena_str(mem, m->type) : "bind",
                                           arena_str(mem, m->host), arena_str(mem, m->options)};
     }
     for (uint32_t i = 0; i < c->volumes_n; i++)
         all[c->mounts_n + i] = (struct container_mount){
-            c->volumes[i].at, "bind", arena_str(mem, c->volumes[i].host), "rbind"};
+            c->volumes[i].target, "bind", arena_str(mem, c->volumes[i].host), "rbind"};
     return all;
 }
 
@@ -55,8 +55,9 @@ static struct container_device *list_devices(const struct container_spec *c, str
     for (uint32_t i = 0; i < c->devices_n; i++) {
         const struct device_spec *d = &c->devices[i];
 
-        all[i] = (struct container_device){.at = arena_str(mem, d->at.len ? d->at : d->host),
-                                           .access = arena_str(mem, d->access)};
+        all[i] =
+            (struct container_device){.at = arena_str(mem, d->target.len ? d->target : d->host),
+                                      .access = arena_str(mem, d->access)};
     }
     return all;
 }
@@ -95,8 +96,8 @@ static void write_container(json_t *result, const struct service_spec *spec, str
                      .grantable = UINT64_MAX,
                      .open_files_max = UINT64_MAX});
     resolv_conf_write(&resolver, &network, (struct bytes){0});
-    for (uint32_t i = 0; i < c->hosts_n; i++)
-        hosts_text_add(&hosts, FILE_SPEC_TEXT_MAX, c->hosts[i].key, c->hosts[i].value);
+    for (uint32_t i = 0; i < c->extra_hosts_n; i++)
+        hosts_text_add(&hosts, FILE_SPEC_TEXT_MAX, c->extra_hosts[i].key, c->extra_hosts[i].value);
     put(result, "config", &config);
     put(result, "resolver", &resolver);
     put(result, "hosts", &hosts);
@@ -109,14 +110,14 @@ static void add_ports(struct buf *ports, const struct network_spec *n)
 
     for (uint32_t i = 0; i < 2 * n->publish_n; i++) {
         const struct published_port *p = &n->publish[i / 2];
-        unsigned offset = i % 2 ? p->more : 0;
+        unsigned offset = i % 2 ? p->extra_ports : 0;
         struct plan_port one = {
-            .at = {.protocol = p->protocol, .port = (uint16_t)(p->port + offset)},
-            .inside = (uint16_t)(p->inside + offset),
+            .host_port = {.protocol = p->protocol, .port = (uint16_t)(p->port + offset)},
+            .container_port = (uint16_t)(p->container_port + offset),
             .backends = &backend,
             .backends_n = 1};
 
-        (void)ipv4_parse(&one.at.address, p->address);
+        (void)ipv4_parse(&one.host_port.address, p->address);
         if (p->port)
             buf_append(ports, &one, sizeof(one));
     }

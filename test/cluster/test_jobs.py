@@ -118,7 +118,7 @@ def a_job_runs_at_its_times():
         wait("its output", lambda: "ran at" in peer.kith("logs", first[0]["id"]), 60)
         cluster.peers[2].kill_host([i["pid"] for i in peer.ask("instances") if i["pid"]])
         known = {i["id"] for i in runs(3)}
-        # If the host was killed during a run, the next one waits a minute for it (RUNS_LOST).
+        # If the host was killed during a run, the next one waits a minute for it (JOB_RUN_LOST_TIMEOUT).
         wait("further runs", lambda: len({i["id"] for i in runs(3)} - known) >= 2, 60 + 60)
         peer.kith("stop", "--all")
 

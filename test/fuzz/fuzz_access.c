@@ -63,7 +63,8 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (!policy_read(&role, text, &mem))
         assert(wire_check(&role_row_struct, &role, &err) == 0);
     (void)bearer_hash_text(&hash, text, &(struct ulid){{1}});
-    issuer = (struct login_row){.issuer = bytes_str("a"), .client = bytes_str("b"), .keys = text};
+    issuer =
+        (struct login_row){.issuer = bytes_str("a"), .client_id = bytes_str("b"), .keys = text};
     assert(!jwt_check(text, &issuer, 0, &why) && why);
     assert(!jwt_check(bytes_str(SIGNED), &issuer, 0, &why) && why);
     arena_deinit(&mem);

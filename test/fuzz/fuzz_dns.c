@@ -49,7 +49,7 @@ static void tell(struct lookup_file *file)
                                            .tags = &tag,
                                            .tags_n = i % 2};
     }
-    struct lookup_service web = {.space = bytes_str("default"),
+    struct lookup_service web = {.name_space = bytes_str("default"),
                                  .name = bytes_str("web"),
                                  .endpoints = list,
                                  .endpoints_n = ENDPOINTS};

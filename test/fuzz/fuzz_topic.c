@@ -46,8 +46,8 @@ static void open_batch(struct bytes in)
 static void read_loads(struct bytes in)
 {
     static uint32_t keys[] = {1, 5, 0x01020304, 0x61626364, 0x80000000, UINT32_MAX};
-    const struct roster roster = {.current = {keys, sizeof(keys) / sizeof(*keys), 7}};
-    const struct load_target target = {.not_from = 2, .roster = &roster, .remote_digest = 7};
+    const struct host_map roster = {.current = {keys, sizeof(keys) / sizeof(*keys), 7}};
+    const struct load_target target = {.skip_source = 2, .host_map = &roster, .remote_digest = 7};
     struct loads *here = loads_new(), *there = loads_new();
     struct load_read_result read;
     struct buf out = {0};
@@ -56,7 +56,7 @@ static void read_loads(struct bytes in)
     assert(taken || (err.field != NULL && loads_count(here) == 0));
     if (load_batch_write(&out, here, &target, KITH_MIN)) {
         assert(load_batch_read(&read, there, &roster, buf_bytes(&out), 1, KITH_MIN, &err) == 0);
-        assert(read.old == 0 && loads_count(there) <= loads_count(here));
+        assert(read.outdated == 0 && loads_count(there) <= loads_count(here));
     }
     buf_deinit(&out);
     loads_free(here);

@@ -13,11 +13,11 @@
 /* Anybody may send these, and nobody can sign for this issuer. */
 static void rotations(struct bytes encoded, struct arena *mem)
 {
-    struct ring_news news;
+    struct rotation_notice news;
     struct wire_error err;
     struct curve_pair own = {0}, ring;
 
-    if (ring_news_decode(&news, encoded, mem, &err) != 0)
+    if (rotation_notice_decode(&news, encoded, mem, &err) != 0)
         return;
     struct rotations told = {news.rotations, news.rotations_n};
     struct ulid cluster = rotation_at(told, 1).cluster;

@@ -3,7 +3,7 @@
 #include "addons/profiler/flame.h"
 #include "addons/profiler/profile_sum.h"
 #include "addons/profiler/profile_text.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 
 #define MIN_FRACTION 0.001 /* frames with a smaller fraction of the total are not drawn */
 
@@ -50,7 +50,7 @@ static void escape_html(struct buf *out, struct bytes text)
 {
     struct buf safe = {0};
 
-    safe_lines(&safe, text);
+    term_escape_lines(&safe, text);
     for (size_t i = 0; i < safe.len; i++) {
         uint8_t c = safe.data[i];
 

@@ -1,7 +1,7 @@
 #include "addons/profiler/profile_targets.h"
 
 #include "core/wire/value.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 
 #include <string.h>
 
@@ -37,7 +37,7 @@ static const char *add_target(struct profile_targets *all, const char *instance,
                                .session = all->new_session(),
                                .profile_ms = all->duration_ms,
                                .daemon = daemon,
-                               .input_ends = true};
+                               .input_eof = true};
     return wire_check(&exec_struct, &t->request, &err)
                ? arena_printf(&all->mem, "%.70s: %s", instance, err.why)
                : NULL;
@@ -73,15 +73,15 @@ static void fail_target(struct profile_target *t, struct bytes why)
 }
 
 /* exec_said is a poll's response: the next chunk of the program's output. */
-static void add_output(struct profile_target *t, const struct exec_said *part)
+static void add_output(struct profile_target *t, const struct exec_response *part)
 {
     t->timeouts = 0;
     t->request.profile_ms = 0;
-    t->request.output_from += part->output.len;
-    t->request.errors_from += part->errors.len;
+    t->request.output_offset += part->output.len;
+    t->request.stderr_offset += part->stderr_data.len;
     buf_append(&t->output, part->output.data, part->output.len);
-    buf_append(&t->errors, part->errors.data, part->errors.len);
-    t->done = part->ended;
+    buf_append(&t->errors, part->stderr_data.data, part->stderr_data.len);
+    t->done = part->exited;
     t->failed = part->status != 0;
     if (t->output.len + t->errors.len > OUTPUT_MAX)
         fail_target(t, bytes_str("its profile is too large"));
@@ -91,7 +91,7 @@ void profile_target_receive(struct profile_target *t, enum wire_kind kind, const
 {
     const struct failed *failed = kind == WIRE_FAILED ? response : NULL;
 
-    if (response && kind == WIRE_EXEC_SAID)
+    if (response && kind == WIRE_EXEC_RESPONSE)
         add_output(t, response);
     else if (failed && t->request.profile_ms &&
              bytes_equal_str(failed->text, "that program has ended"))
@@ -100,7 +100,7 @@ void profile_target_receive(struct profile_target *t, enum wire_kind kind, const
         fail_target(t, failed->text);
     else if (++t->timeouts == TIMEOUTS_MAX)
         fail_target(t, bytes_str("its host does not respond: it is unreachable, or runs Kith 0.1"));
-    t->done = t->done || t->request.end;
+    t->done = t->done || t->request.cancel;
 }
 
 json_t *profile_target_result(struct profile_target *t, struct buf *why)
@@ -114,7 +114,7 @@ json_t *profile_target_result(struct profile_target *t, struct buf *why)
         return profile;
     }
     if (first_line)
-        safe_line(why, bytes_of(t->errors.data, first_line));
+        term_escape_line(why, bytes_of(t->errors.data, first_line));
     else
         buf_str(why, "the profiler exited without a profile");
     json_decref(profile);

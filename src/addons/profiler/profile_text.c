@@ -2,7 +2,7 @@
 
 #include "addons/profiler/flame.h"
 #include "addons/profiler/profile_sum.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 
 #define BAR_WIDTH  20 /* width of a 100 % bar, in columns */
 #define INDENT_MAX 40u
@@ -48,7 +48,7 @@ void profile_text_metrics(struct buf *out, const json_t *instance)
 static void write_line(struct buf *out, const char *prefix, const char *text)
 {
     buf_str(out, prefix);
-    safe_line(out, bytes_str(text ? text : ""));
+    term_escape_line(out, bytes_str(text ? text : ""));
     buf_byte(out, '\n');
 }
 
@@ -57,7 +57,7 @@ static void show_instance(struct buf *out, const json_t *instance)
     json_t *text;
     size_t i;
 
-    safe_line(out, bytes_str(profile_string(instance, "name")));
+    term_escape_line(out, bytes_str(profile_string(instance, "name")));
     write_line(out, *profile_string(instance, "host") ? " on " : "",
                profile_string(instance, "host"));
     profile_text_metrics(out, instance);
@@ -77,7 +77,7 @@ static void show_table(struct buf *out, const json_t *part, const char *titles, 
         const json_t *row = json_array_get(top, i);
         struct buf wait_kind = {0};
 
-        safe_line(&wait_kind, bytes_str(profile_string(row, "for")));
+        term_escape_line(&wait_kind, bytes_str(profile_string(row, "for")));
         buf_printf(out, "%5.1f %%  ", profile_number(row, "percent"));
         if (wait_kind.len)
             buf_printf(out, "%-19s  ", buf_cstr(&wait_kind));
@@ -98,7 +98,7 @@ static void show_callees(struct buf *out, const struct flame *caller, double tot
 
         buf_printf(out, "%5.1f %%  %-*.*s  %*s", 100 * f->weight / total, BAR_WIDTH, bar,
                    "####################", (int)(depth < INDENT_MAX ? depth : INDENT_MAX), "");
-        safe_line(out, f->name);
+        term_escape_line(out, f->name);
         buf_byte(out, '\n');
         show_callees(out, f, total, min_fraction, depth + 1);
     }
@@ -146,7 +146,7 @@ void profile_text_folded(struct buf *out, const json_t *report)
 
     json_object_foreach(json_object_get(json_object_get(report, "cpu"), "stacks"), stack, weight)
     {
-        safe_line(out, bytes_str(stack));
+        term_escape_line(out, bytes_str(stack));
         buf_printf(out, " %.0f\n", json_number_value(weight));
     }
 }

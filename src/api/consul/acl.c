@@ -14,7 +14,7 @@
 
 bool acl_begin_read(struct exchange *x)
 {
-    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_wildcard(OBJECT_KIND_ACCESS)) ||
+    if (!http_auth_require(x, ACCESS_PERMISSION_READ, authority_wildcard(OBJECT_KIND_ACCESS)) ||
         consul_validate_scope(x) || exchange_await_change(x, &x->hub->roles))
         return false;
     x->response.no_cache = true; /* the response cache is shared by all callers */
@@ -25,7 +25,7 @@ json_t *acl_begin_write(struct exchange *x)
 {
     const char *why = "the body is not a JSON object";
 
-    if (!http_auth_require(x, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ACCESS)) ||
+    if (!http_auth_require(x, ACCESS_PERMISSION_GRANT, authority_wildcard(OBJECT_KIND_ACCESS)) ||
         consul_validate_scope(x))
         return NULL;
     json_t *body = x->body.len ? consul_parse(buf_bytes(&x->body), &why) : json_object();

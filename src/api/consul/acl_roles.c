@@ -36,7 +36,7 @@ static void write_role(struct buf *out, const struct exchange *x, const struct r
         json_put_text(out, "Rules", role->source);
     if (role->datacenters_n)
         json_put_texts(out, "Datacenters", role->datacenters, role->datacenters_n);
-    acl_write_version(out, role->made_ms, role->changed_ms);
+    acl_write_version(out, role->created_ms, role->changed_ms);
     json_close(out, '}');
 }
 
@@ -167,7 +167,7 @@ static void on_role_written(struct exchange *x, enum wire_kind kind, struct byte
     (void)kind;
     (void)payload;
     if (e) {
-        role->made_ms = e->role.made_ms;
+        role->created_ms = e->role.created_ms;
         role->changed_ms = e->role.changed_ms;
     }
     respond_with_role(x, role);

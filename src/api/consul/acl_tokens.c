@@ -31,8 +31,8 @@ static void write_token(struct buf *out, const struct exchange *x, const struct 
         json_put_text(out, "AuthMethod", token->login);
     if (token->expires_ms)
         json_put_string(out, "ExpirationTime", rfc3339_text(token->expires_ms).s);
-    json_put_string(out, "CreateTime", rfc3339_text(token->made_ms).s);
-    acl_write_version(out, token->made_ms, token->changed_ms);
+    json_put_string(out, "CreateTime", rfc3339_text(token->created_ms).s);
+    acl_write_version(out, token->created_ms, token->changed_ms);
     json_close(out, '}');
 }
 
@@ -229,7 +229,7 @@ static int read_new_token(struct exchange *x, struct consul_reader *r, json_t *b
         r->why = "ExpirationTTL must be a duration such as 1h, at most 49 days";
     if (ret_secret->len && bytes_equal(*ret_secret, ret->token.accessor))
         consul_refuse(r, "the SecretID must differ from the AccessorID, which is not secret");
-    ret->lasts_ms = ttl_ms;
+    ret->ttl_ms = ttl_ms;
     ret->token.local = json_is_true(consul_get_field(body, "Local"));
     return r->why != NULL;
 }
@@ -333,7 +333,7 @@ static void update_anonymous(struct exchange *x, json_t *body, const struct toke
 void acl_token_update(struct exchange *x)
 {
     struct consul_reader r = {.mem = &x->mem};
-    struct put_token request = {.change = true};
+    struct put_token request = {.update = true};
     const struct rolebook_entry *e;
     json_t *body = acl_begin_write(x);
 

@@ -158,7 +158,7 @@ void consul_service_register(struct exchange *x)
         response_error(x, 400, "bad_request", "%s", why);
         return;
     }
-    request.add = !target_flag(&x->target, "replace-existing-checks");
+    request.append_checks = !target_flag(&x->target, "replace-existing-checks");
     register_endpoint_encode(&payload, &request);
     exchange_call(x, WIRE_REGISTER_ENDPOINT, payload, respond_empty);
 }

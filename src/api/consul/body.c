@@ -113,7 +113,8 @@ static int parse_check(struct consul_reader *r, json_t *check, struct endpoint_c
         return consul_refuse(r, "a check must be an object");
     if (consul_read_plan(r, check, &ret->plan) ||
         consul_read_duration(r, check, "TTL", &ret->ttl_ms) ||
-        consul_read_duration(r, check, "DeregisterCriticalServiceAfter", &ret->reap_ms) ||
+        consul_read_duration(r, check, "DeregisterCriticalServiceAfter",
+                             &ret->deregister_after_ms) ||
         parse_check_common(r, check, ret))
         return 1;
     if (ret->plan && ret->ttl_ms)
@@ -142,9 +143,9 @@ static void put_checks(struct register_endpoint *ret, const struct endpoint_chec
 
     if (plain) {
         ret->ttl_ms = checks->ttl_ms;
-        ret->reap_ms = checks->reap_ms;
+        ret->deregister_after_ms = checks->deregister_after_ms;
         ret->health = checks->health;
-        ret->keep = true;
+        ret->keep_on_expiry = true;
         return;
     }
     ret->checks = checks;
@@ -349,7 +350,7 @@ static int parse_entry_checks(struct consul_reader *r, json_t *json, struct regi
     }
     ret->checks = checks;
     ret->checks_n = (uint32_t)n;
-    ret->add = true;
+    ret->append_checks = true;
     return 0;
 }
 
@@ -412,7 +413,7 @@ static int parse_agent_check(struct consul_reader *r, json_t *json, struct check
     ret->notes = check.notes;
     ret->ttl_ms = check.ttl_ms;
     ret->plan = check.plan;
-    ret->reap_ms = check.reap_ms;
+    ret->deregister_after_ms = check.deregister_after_ms;
     ret->health = check.health;
     return 0;
 }

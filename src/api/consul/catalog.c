@@ -329,7 +329,7 @@ void consul_catalog_services(struct exchange *x)
 
         has_consul = has_consul || bytes_equal_str(n->name, CONSUL_SERVICE_NAME);
         if (is_on_wanted_node(x, fp) && !is_remote_service(d, n->name) &&
-            directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+            directory_permits(d, ACCESS_PERMISSION_SEE, OBJECT_KIND_SERVICE, n->name))
             write_name(out, n->name, bytes_of(fp->list_entry.data + 1, fp->list_entry.len - 1));
     }
     if (!has_consul)
@@ -356,7 +356,7 @@ static void write_nodes(struct exchange *x, struct buf *out, const struct dir_me
 
     for (const struct dir_member *m = first; m; m = directory_next_member(m)) {
         size_t from = out->len;
-        bool hidden = m->info.foreign && !directory_external_host(d, m->info.name);
+        bool hidden = m->info.external && !directory_external_host(d, m->info.name);
 
         if (hidden || m->info.state == MEMBER_STATE_LEFT || !consul_node_matches(x, &m->info) ||
             !directory_permits_node(d, m->info.name))
@@ -399,7 +399,7 @@ static bool begin_node_read(struct exchange *x, const struct dir_member **ret)
 /* `m` may be an external node (`foreign`): a registered host that is not a member. */
 static bool is_on_node(const struct consul_instance *inst, const struct lookup_member *m)
 {
-    if (m->foreign)
+    if (m->external)
         return bytes_equal(consul_meta_of(inst, CONSUL_META_HOST), m->name);
     return ulid_equal(&inst->endpoints->node, &m->id) && !consul_is_external(inst);
 }
@@ -431,7 +431,7 @@ void consul_health_node(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    if (m && !m->info.foreign) /* external nodes are not monitored */
+    if (m && !m->info.external) /* external nodes are not monitored */
         write_node_checks(out, &m->info, m->resource.index, filter);
     while (m && next_instance_on(m, &s, &at, &inst))
         write_instance_checks(out, x, &inst, filter);

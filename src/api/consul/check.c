@@ -117,21 +117,21 @@ static int parse_go_bool(struct bytes text, bool *ret)
 
 static void set_maintenance(struct exchange *x, struct bytes name)
 {
-    struct maintain request = {
+    struct set_maintenance request = {
         .name = name,
-        .reason = wire_text_clip(target_get(&x->target, "reason"), MAINTAIN_REASON_MAX)};
+        .reason = wire_text_clip(target_get(&x->target, "reason"), SET_MAINTENANCE_REASON_MAX)};
     struct buf payload = {0};
 
-    if (parse_go_bool(target_get(&x->target, "enable"), &request.on) != 0) {
+    if (parse_go_bool(target_get(&x->target, "enable"), &request.enable) != 0) {
         response_error(x, 400, "bad_request", "enable: expected true or false");
         return;
     }
-    if (name.len > MAINTAIN_NAME_MAX) {
+    if (name.len > SET_MAINTENANCE_NAME_MAX) {
         response_error(x, 404, "not_found", "there is no service with this ID");
         return;
     }
-    maintain_encode(&payload, &request);
-    exchange_call(x, WIRE_MAINTAIN, payload, respond_empty);
+    set_maintenance_encode(&payload, &request);
+    exchange_call(x, WIRE_SET_MAINTENANCE, payload, respond_empty);
 }
 
 void consul_agent_maintenance(struct exchange *x)

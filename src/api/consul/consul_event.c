@@ -168,7 +168,7 @@ void consul_event_list(struct exchange *x)
     TAILQ_FOREACH(s, &x->hub->events.seen, link)
     {
         if ((!name.len || bytes_equal(s->event.name, name)) &&
-            http_auth_is_visible(x, ACCESS_RIGHT_READ, OBJECT_KIND_EVENT, s->event.name))
+            http_auth_is_visible(x, ACCESS_PERMISSION_READ, OBJECT_KIND_EVENT, s->event.name))
             write_event(out, &s->event, s->index);
     }
     json_close(out, ']');

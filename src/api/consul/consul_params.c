@@ -160,7 +160,7 @@ static bool is_selected(const struct exchange *x, const struct consul_instance *
 static int compare_near(const void *a, const void *b)
 {
     const struct consul_instance *x = a, *y = b;
-    uint32_t i = x->endpoints->distance_us, k = y->endpoints->distance_us;
+    uint32_t i = x->endpoints->rtt_us, k = y->endpoints->rtt_us;
 
     if (i != k)
         return i < k ? -1 : 1;

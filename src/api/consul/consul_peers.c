@@ -94,7 +94,7 @@ void consul_write_remote_services(struct exchange *x, struct bytes cluster,
         const struct fingerprint *fp = n->fingerprint;
 
         if (has_cluster_suffix(n->name, cluster) && fp->parts_n &&
-            directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+            directory_permits(d, ACCESS_PERMISSION_SEE, OBJECT_KIND_SERVICE, n->name))
             write(&x->response.body, bytes_of(n->name.data, n->name.len - cluster.len - 1),
                   bytes_of(fp->list_entry.data + 1, fp->list_entry.len - 1));
     }

@@ -296,7 +296,7 @@ static void write_check(struct buf *out, const struct check *c)
 static const char *check_type(const struct endpoint_check *check)
 {
     if (check->plan)
-        return run_kind_name(check->plan->kind);
+        return check_plan_kind_name(check->plan->kind);
     return check->ttl_ms ? "ttl" : "";
 }
 

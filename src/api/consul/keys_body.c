@@ -19,7 +19,7 @@ static int parse_checks(struct consul_reader *r, json_t *session, const char *na
         return 0;
     if (!json_is_array(list))
         return consul_refuse(r, "Checks must be a list");
-    ret->unwatched = n == 0;
+    ret->survives_host = n == 0;
     for (size_t i = 0; i < n; i++) {
         const char *check = json_string_value(json_array_get(list, i));
 
@@ -36,8 +36,8 @@ static int parse_behavior(struct consul_reader *r, json_t *session, struct sessi
 
     if (consul_read_member(r, session, "Behavior", 16, &behavior))
         return 1;
-    ret->deletes = bytes_equal_str(behavior, "delete");
-    if (!ret->deletes && behavior.len && !bytes_equal_str(behavior, "release"))
+    ret->delete_keys = bytes_equal_str(behavior, "delete");
+    if (!ret->delete_keys && behavior.len && !bytes_equal_str(behavior, "release"))
         return consul_refuse(r, "Behavior must be release or delete");
     return 0;
 }

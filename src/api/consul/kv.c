@@ -45,7 +45,7 @@ static void get_one(struct exchange *x)
     struct key_cache *cache = &x->hub->key_cache;
     struct bytes name = x->match.args[0];
 
-    if (!http_auth_require(x, ACCESS_RIGHT_READ, authority_object(OBJECT_KIND_KEY, name)) ||
+    if (!http_auth_require(x, ACCESS_PERMISSION_READ, authority_object(OBJECT_KIND_KEY, name)) ||
         exchange_await_change(x, key_cache_key_resource(cache, name)))
         return;
     const struct key_info *k = key_cache_find(cache, name);
@@ -65,7 +65,7 @@ static void get_one(struct exchange *x)
 
 /* Returns the first key, starting at `k`, for which the client has the permission. */
 static const struct key_info *skip_hidden_keys(struct exchange *x, const struct key_info *k,
-                                               enum access_right permission)
+                                               enum access_permission permission)
 {
     while (k && !http_auth_is_visible(x, permission, OBJECT_KIND_KEY, k->key))
         k = key_cache_next(&x->hub->key_cache, k, x->match.args[0]);
@@ -82,7 +82,7 @@ static void get_tree(struct exchange *x)
     if (exchange_await_change(x, resource))
         return;
     const struct key_info *k =
-        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_RIGHT_READ);
+        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_PERMISSION_READ);
 
     if (!k) {
         respond_no_key(x, resource);
@@ -91,7 +91,7 @@ static void get_tree(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_RIGHT_READ))
+    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_PERMISSION_READ))
         consul_write_key(out, k, /* with_value= */ true);
     json_close(out, ']');
 }
@@ -105,7 +105,7 @@ static void get_names(struct exchange *x)
     if (exchange_await_change(x, resource))
         return;
     const struct key_info *k =
-        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_RIGHT_SEE);
+        skip_hidden_keys(x, key_cache_first(cache, prefix), ACCESS_PERMISSION_SEE);
     struct bytes last = {0};
 
     if (!k) {
@@ -115,7 +115,7 @@ static void get_names(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_RIGHT_SEE)) {
+    for (; k; k = skip_hidden_keys(x, key_cache_next(cache, k, prefix), ACCESS_PERMISSION_SEE)) {
         struct bytes name = key_cache_truncate_name(k->key, prefix, separator);
 
         if (!bytes_equal(name, last))
@@ -204,15 +204,15 @@ static void get_consistent(struct exchange *x)
 /* Reads the current value from a remote cluster, with the request read_abroad. Blocking queries are not supported. */
 static void get_remote(struct exchange *x, struct bytes cluster, bool many)
 {
-    struct read_abroad request = {.name = cluster, .key = x->match.args[0], .tree = many};
+    struct read_remote_keys request = {.name = cluster, .key = x->match.args[0], .recurse = many};
     struct buf payload = {0};
 
-    if (request.key.len > READ_ABROAD_KEY_MAX) {
+    if (request.key.len > READ_REMOTE_KEYS_KEY_MAX) {
         respond_no_key(x, /* resource= */ NULL);
         return;
     }
-    read_abroad_encode(&payload, &request);
-    exchange_call(x, WIRE_READ_ABROAD, payload, on_keys_read);
+    read_remote_keys_encode(&payload, &request);
+    exchange_call(x, WIRE_READ_REMOTE_KEYS, payload, on_keys_read);
 }
 
 void consul_kv_get(struct exchange *x)
@@ -220,7 +220,7 @@ void consul_kv_get(struct exchange *x)
     bool many = target_has(&x->target, "recurse") || target_has(&x->target, "keys");
     struct bytes cluster = consul_wanted_cluster(x);
 
-    if (cluster.len && cluster.len <= READ_ABROAD_NAME_MAX && (many || x->match.args[0].len) &&
+    if (cluster.len && cluster.len <= READ_REMOTE_KEYS_NAME_MAX && (many || x->match.args[0].len) &&
         consul_knows_cluster(x, cluster)) {
         get_remote(x, cluster, many);
         return;
@@ -251,9 +251,9 @@ static void on_keys_changed(struct exchange *x, enum wire_kind kind, struct byte
         response_error(x, 500, "not_found", "invalid session: there is none with this ID");
         return;
     }
-    buf_str(response_json(x), reply.done ? "true" : "false");
+    buf_str(response_json(x), reply.succeeded ? "true" : "false");
     /* Respond once the key cache has update number `told`, which contains this change. */
-    exchange_await_key_cache(x, reply.told);
+    exchange_await_key_cache(x, reply.keys_seq);
 }
 
 /* Returns 0, or 1 after setting an error response. */

@@ -16,11 +16,11 @@ static int parse_target(struct consul_reader *r, json_t *check, struct check_pla
 {
     static const struct {
         const char *name;
-        enum run_kind kind;
-    } kinds[] = {{"HTTP", RUN_KIND_HTTP},
-                 {"TCP", RUN_KIND_TCP},
-                 {"GRPC", RUN_KIND_GRPC},
-                 {"AliasService", RUN_KIND_ALIAS}};
+        enum check_plan_kind kind;
+    } kinds[] = {{"HTTP", CHECK_PLAN_KIND_HTTP},
+                 {"TCP", CHECK_PLAN_KIND_TCP},
+                 {"GRPC", CHECK_PLAN_KIND_GRPC},
+                 {"AliasService", CHECK_PLAN_KIND_ALIAS}};
 
     for (size_t i = 0; i < sizeof(kinds) / sizeof(kinds[0]); i++) {
         json_t *value = consul_get_field(check, kinds[i].name);
@@ -43,9 +43,9 @@ static int parse_alias(struct consul_reader *r, json_t *check, struct check_plan
 
     if (!is_given(node))
         return 0;
-    if (plan->kind && plan->kind != RUN_KIND_ALIAS)
+    if (plan->kind && plan->kind != CHECK_PLAN_KIND_ALIAS)
         return consul_refuse(r, "AliasNode requires AliasService");
-    plan->kind = RUN_KIND_ALIAS;
+    plan->kind = CHECK_PLAN_KIND_ALIAS;
     return consul_read_text(r, node, CHECK_PLAN_NODE_MAX, &plan->node);
 }
 
@@ -78,7 +78,7 @@ static int parse_script(struct consul_reader *r, json_t *check, struct check_pla
     if (plan->kind)
         return consul_refuse(r,
                              "a check must be one of HTTP, TCP, GRPC, Args, AliasService or TTL");
-    plan->kind = RUN_KIND_SCRIPT;
+    plan->kind = CHECK_PLAN_KIND_SCRIPT;
     if (is_given(args))
         return parse_argv(r, args, plan);
     line = arena_array(r->mem, 3, sizeof(*line));
@@ -201,15 +201,15 @@ int consul_read_plan(struct consul_reader *r, json_t *check, const struct check_
         return 1;
     if (!plan->kind)
         return 0;
-    if (consul_read_duration(r, check, "Interval", &plan->every_ms) ||
+    if (consul_read_duration(r, check, "Interval", &plan->interval_ms) ||
         consul_read_duration(r, check, "Timeout", &plan->timeout_ms) ||
-        parse_bool(r, check, "TLSSkipVerify", &plan->unverified) ||
+        parse_bool(r, check, "TLSSkipVerify", &plan->tls_skip_verify) ||
         parse_bool(r, check, "GRPCUseTLS", &plan->tls) || parse_server_name(r, check, plan) ||
-        parse_count(r, check, "SuccessBeforePassing", &plan->pass) ||
-        parse_count(r, check, "FailuresBeforeCritical", &plan->fail) ||
+        parse_count(r, check, "SuccessBeforePassing", &plan->success_threshold) ||
+        parse_count(r, check, "FailuresBeforeCritical", &plan->failure_threshold) ||
         parse_http_options(r, check, plan))
         return 1;
-    if (!plan->every_ms && plan->kind != RUN_KIND_ALIAS)
+    if (!plan->interval_ms && plan->kind != CHECK_PLAN_KIND_ALIAS)
         return consul_refuse(r, "a check that is run needs an Interval, such as 10s");
     *ret = plan;
     return 0;

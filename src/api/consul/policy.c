@@ -139,12 +139,12 @@ struct resource {
     const char *name;
     enum object_kind kind; /* OBJECT_KIND_ANY: Kith has no equivalent */
     bool labels;
-    enum access_right read, write;
+    enum access_permission read, write;
 };
 
 #define RESOURCE(name, kind, labels, read, write)                                                  \
     {                                                                                              \
-        name, OBJECT_KIND_##kind, labels, ACCESS_RIGHT_##read, ACCESS_RIGHT_##write                \
+        name, OBJECT_KIND_##kind, labels, ACCESS_PERMISSION_##read, ACCESS_PERMISSION_##write      \
     }
 
 static const struct resource resources[] = {
@@ -195,13 +195,13 @@ static void add_rule(struct scope *s, json_t *value)
 {
     const char *policy = json_is_string(value) ? json_string_value(value) : "";
     struct role_row *role = s->reader->role;
-    struct access_rule rule = {.on = s->object};
+    struct access_rule rule = {.object = s->object};
 
     if (strcmp(policy, "write") == 0)
-        rule.may = s->resource->write;
+        rule.permission = s->resource->write;
     else if (strcmp(policy, "read") == 0 ||
              (strcmp(policy, "list") == 0 && s->object.kind == OBJECT_KIND_KEY))
-        rule.may = s->resource->read;
+        rule.permission = s->resource->read;
     else if (strcmp(policy, "deny") != 0)
         fail_rule(s, "policy must be \"read\", \"write\" or \"deny\", or for keys \"list\"",
                   s->resource->name);

@@ -1,4 +1,4 @@
-/* Consul's sessions: /v1/session. Reads are served from the key cache, whose entries are told_session. Changes go to
+/* Consul's sessions: /v1/session. Reads are served from the key cache, whose entries are session_update. Changes go to
  * the daemon's state machine, which replies with session_told. Its field `told` is the number of the cache update
  * that contains the change. */
 #include "api/consul/consul.h"
@@ -11,12 +11,12 @@
 
 /* ---- reads ---- */
 
-static void write_session(struct buf *out, struct exchange *x, const struct told_session *entry)
+static void write_session(struct buf *out, struct exchange *x, const struct session_update *entry)
 {
     const struct dir_member *m = directory_member(&x->hub->directory, &entry->node);
     struct bytes health = bytes_str("serfHealth");
 
-    if (!http_auth_is_visible(x, ACCESS_RIGHT_SEE, OBJECT_KIND_SESSION,
+    if (!http_auth_is_visible(x, ACCESS_PERMISSION_SEE, OBJECT_KIND_SESSION,
                               m ? m->info.name : (struct bytes){0}))
         return;
     json_open(out, '{');
@@ -25,13 +25,13 @@ static void write_session(struct buf *out, struct exchange *x, const struct told
     json_put_text(out, "Node", m ? m->info.name : (struct bytes){0});
     /* Consul reports this field in nanoseconds. */
     json_put_unsigned(out, "LockDelay", (uint64_t)entry->session.delay_ms * 1000000u);
-    json_put_string(out, "Behavior", entry->session.deletes ? "delete" : "release");
+    json_put_string(out, "Behavior", entry->session.delete_keys ? "delete" : "release");
     if (entry->session.ttl_ms)
         consul_write_duration(out, "TTL", entry->session.ttl_ms);
     else
         json_put_string(out, "TTL", "");
-    json_put_texts(out, "NodeChecks", &health, !entry->session.unwatched);
-    json_put_texts(out, "Checks", &health, !entry->session.unwatched);
+    json_put_texts(out, "NodeChecks", &health, !entry->session.survives_host);
+    json_put_texts(out, "Checks", &health, !entry->session.survives_host);
     json_put_texts(out, "ServiceChecks", NULL, 0);
     consul_write_indexes(out, entry->session.opened);
     json_close(out, '}');
@@ -46,7 +46,7 @@ void consul_session_list(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (const struct told_session *entry = key_cache_first_session(cache); entry;
+    for (const struct session_update *entry = key_cache_first_session(cache); entry;
          entry = key_cache_next_session(cache, entry))
         write_session(out, x, entry);
     json_close(out, ']');
@@ -65,7 +65,7 @@ void consul_session_info(struct exchange *x)
     }
     if (exchange_await_change(x, key_cache_session_resource(cache, &id)))
         return;
-    const struct told_session *entry = key_cache_find_session(cache, &id);
+    const struct session_update *entry = key_cache_find_session(cache, &id);
     struct buf *out = response_json(x);
 
     json_open(out, '[');
@@ -87,7 +87,7 @@ void consul_session_node(struct exchange *x)
     struct buf *out = response_json(x);
 
     json_open(out, '[');
-    for (const struct told_session *entry = key_cache_first_session(cache); entry;
+    for (const struct session_update *entry = key_cache_first_session(cache); entry;
          entry = key_cache_next_session(cache, entry)) {
         if (m && ulid_equal(&entry->node, &m->info.id))
             write_session(out, x, entry);
@@ -99,11 +99,12 @@ void consul_session_node(struct exchange *x)
 
 /* Returns 0, or 1 after setting an error response. */
 static int decode_session_reply(struct exchange *x, enum wire_kind kind, struct bytes payload,
-                                struct session_told *ret)
+                                struct session_response *ret)
 {
     struct wire_error err;
 
-    if (kind == WIRE_SESSION_TOLD && session_told_decode(ret, payload, &x->mem, &err) == 0) {
+    if (kind == WIRE_SESSION_RESPONSE &&
+        session_response_decode(ret, payload, &x->mem, &err) == 0) {
         ret->session.opened = hlc_index(ret->session.opened);
         return 0;
     }
@@ -113,7 +114,7 @@ static int decode_session_reply(struct exchange *x, enum wire_kind kind, struct 
 
 static void on_session_opened(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told reply;
+    struct session_response reply;
 
     if (decode_session_reply(x, kind, payload, &reply))
         return;
@@ -122,7 +123,7 @@ static void on_session_opened(struct exchange *x, enum wire_kind kind, struct by
     json_open(out, '{');
     consul_write_uuid(out, "ID", &reply.id);
     json_close(out, '}');
-    exchange_await_key_cache(x, reply.told);
+    exchange_await_key_cache(x, reply.keys_seq);
 }
 
 void consul_session_create(struct exchange *x)
@@ -144,12 +145,12 @@ void consul_session_create(struct exchange *x)
 
 static void on_session_ended(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told reply;
+    struct session_response reply;
 
     if (decode_session_reply(x, kind, payload, &reply))
         return;
     buf_str(response_json(x), "true");
-    exchange_await_key_cache(x, reply.told);
+    exchange_await_key_cache(x, reply.keys_seq);
 }
 
 static int read_id(struct exchange *x, struct ulid *ret)
@@ -185,11 +186,11 @@ void consul_session_destroy(struct exchange *x)
 
 static void on_session_renewed(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
-    struct session_told reply;
+    struct session_response reply;
 
     if (decode_session_reply(x, kind, payload, &reply))
         return;
-    struct told_session entry = {.id = reply.id, .node = reply.node, .session = reply.session};
+    struct session_update entry = {.id = reply.id, .node = reply.node, .session = reply.session};
     struct buf *out = response_json(x);
 
     json_open(out, '[');

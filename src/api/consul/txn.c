@@ -41,9 +41,9 @@ static void on_txn_reply(struct exchange *x, enum wire_kind kind, struct bytes p
     json_close(out, ']');
     write_errors(out, &reply);
     json_close(out, '}');
-    x->response.status = reply.done ? 200 : 409;
+    x->response.status = reply.succeeded ? 200 : 409;
     /* Respond once the key cache has update number `told`, which contains this change. */
-    exchange_await_key_cache(x, reply.told);
+    exchange_await_key_cache(x, reply.keys_seq);
 }
 
 void consul_txn(struct exchange *x)

@@ -56,7 +56,7 @@ static void add_endpoint(struct query_run *run, const struct lookup_endpoint *e,
                                     .literal = literal,
                                     .port = e->port,
                                     .weight = e->weight,
-                                    .distance_us = e->distance_us};
+                                    .distance_us = e->rtt_us};
 
     target.family = records_read_address(target.addr, literal);
     run->has_ip = run->has_ip || target.family != AF_UNSPEC;

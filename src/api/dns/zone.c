@@ -60,7 +60,7 @@ static struct lookup_name to_lookup_name(const struct query_name *qname,
 }
 
 /* True if the queried remote cluster is known, which means that the row @CLUSTER exists
- * (core/control/endpoints/remotes.h). */
+ * (core/control/endpoints/remote_lookup.h). */
 static bool is_cluster_known(const struct lookup_map *map, const struct query_name *qname)
 {
     struct query_name bare = {.name = {"", 0}, .cluster = qname->cluster};

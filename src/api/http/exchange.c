@@ -415,10 +415,10 @@ static uint64_t directory_seq_of(struct exchange *x, enum wire_kind kind, struct
     struct wire_error err;
 
     if (kind == WIRE_REGISTERED && registered_decode(&one, payload, &x->mem, &err) == 0)
-        return one.told;
+        return one.lookup_seq;
     if (kind == WIRE_REGISTERED_ENDPOINTS &&
         registered_endpoints_decode(&many, payload, &x->mem, &err) == 0)
-        return many.told;
+        return many.lookup_seq;
     return 0;
 }
 

@@ -10,13 +10,13 @@
 
 static void send_ack(struct feed *f)
 {
-    struct taken ack = {.subscription = FEED_NUMBER, .count = f->received};
+    struct delivery_ack ack = {.subscription = FEED_NUMBER, .count = f->received};
     struct buf out = {0};
 
     if (f->received - f->acked < FEED_ACK_EVERY)
         return;
-    taken_encode(&out, &ack);
-    if (peer_rpc_send(f->rpc, WIRE_TAKEN, buf_bytes(&out), FEED_TIMEOUT_US))
+    delivery_ack_encode(&out, &ack);
+    if (peer_rpc_send(f->rpc, WIRE_DELIVERY_ACK, buf_bytes(&out), FEED_TIMEOUT_US))
         f->acked = f->received;
     buf_deinit(&out);
 }

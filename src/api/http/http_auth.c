@@ -143,16 +143,16 @@ static void report_denial(struct exchange *x, const struct authority_subject *wh
     else
         route_format_methods(&verb, x->method);
     buf_printf(&verb, " %s", x->match.route->path);
-    decision.verb = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_VERB_MAX);
+    decision.operation = wire_text_clip(buf_bytes(&verb), ACCESS_DECISION_OPERATION_MAX);
     decision.from = client_address(x, client);
-    decision.who = who ? who->name : (struct bytes){0};
+    decision.caller = who ? who->name : (struct bytes){0};
     decision.accessor = who && who->token ? who->token->accessor : (struct bytes){0};
-    decision.more = hub->unreported;
+    decision.suppressed = hub->unreported;
     decision.trace = x->trace;
     hub->unreported = 0;
     if (wire_check(&access_decision_struct, &decision, &err) !=
         0) /* the object's name is too long */
-        decision.needs_n = 0;
+        decision.required_n = 0;
     access_decision_encode(&out, &decision);
     hub->notify_peer(hub->arg, WIRE_ACCESS_DECISION, buf_bytes(&out));
     buf_deinit(&out);
@@ -276,7 +276,7 @@ void http_auth_leave(struct exchange *x)
     d->who = NULL;
 }
 
-bool http_auth_require(struct exchange *x, enum access_right permission,
+bool http_auth_require(struct exchange *x, enum access_permission permission,
                        struct access_object object)
 {
     const struct authority_subject *who = x->hub->directory.who;
@@ -286,17 +286,18 @@ bool http_auth_require(struct exchange *x, enum access_right permission,
 
     if (!who || authority_allows(who, permission, object, &verdict))
         return true;
-    report_denial(x, who,
-                  (struct access_decision){
-                      .needs = &need, .needs_n = 1, .role = verdict.role, .rule = verdict.rule});
+    report_denial(
+        x, who,
+        (struct access_decision){
+            .required = &need, .required_n = 1, .role = verdict.role, .rule = verdict.rule});
     access_explain(&text, who, &need, &verdict);
     response_error(x, 403, "not_allowed", "Permission denied: %s", buf_cstr(&text));
     buf_deinit(&text);
     return false;
 }
 
-bool http_auth_is_visible(struct exchange *x, enum access_right permission, enum object_kind kind,
-                          struct bytes name)
+bool http_auth_is_visible(struct exchange *x, enum access_permission permission,
+                          enum object_kind kind, struct bytes name)
 {
     return directory_permits(&x->hub->directory, permission, kind, name);
 }
@@ -307,7 +308,7 @@ bool http_auth_check_route(struct exchange *x)
 
     return !x->hub->directory.who ||
            !route_get_permission(&need, &x->match, bytes_str(x->hub->name)) ||
-           http_auth_require(x, need.may, need.on);
+           http_auth_require(x, need.permission, need.object);
 }
 
 /* These responses include the output of checks if the client may read it. Without a token, a client is a viewer. */
@@ -325,15 +326,15 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out)
     if (!by_roles && x->match.route->effect == ROUTE_READS)
         return false;
     /* A `bearing` message carries a request together with the client's credentials. */
-    struct bearing b = {.kind = (uint16_t)x->call_kind,
-                        .payload = buf_bytes(&x->call),
-                        .anonymous = by_roles && x->identity == EXCHANGE_GUEST,
-                        .from = client_address(x, client)};
+    struct bearer_request b = {.kind = (uint16_t)x->call_kind,
+                               .payload = buf_bytes(&x->call),
+                               .anonymous = by_roles && x->identity == EXCHANGE_GUEST,
+                               .from = client_address(x, client)};
 
     if (by_roles && x->identity == EXCHANGE_API_TOKEN)
-        b.holder = x->token_hash;
-    if (b.payload.len > BEARING_PAYLOAD_MAX) /* the peer rejects the empty payload */
+        b.token_hash = x->token_hash;
+    if (b.payload.len > BEARER_REQUEST_PAYLOAD_MAX) /* the peer rejects the empty payload */
         b.payload.len = 0;
-    bearing_encode(out, &b);
+    bearer_request_encode(out, &b);
     return true;
 }

@@ -46,11 +46,11 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out);
 /* ---- for handlers ---- */
 
 /* Returns false after setting a 403 response. */
-bool http_auth_require(struct exchange *x, enum access_right permission,
+bool http_auth_require(struct exchange *x, enum access_permission permission,
                        struct access_object object);
 /* Checks one item of a list. If this returns false, omit the item; the response is marked as filtered. */
-bool http_auth_is_visible(struct exchange *x, enum access_right permission, enum object_kind kind,
-                          struct bytes name);
+bool http_auth_is_visible(struct exchange *x, enum access_permission permission,
+                          enum object_kind kind, struct bytes name);
 /* Returns the token from the headers or the query. Cookies are not considered. */
 struct bytes http_auth_token(const struct exchange *x);
 /* Checks that credentials may be accepted on this request: same-site, and local or over TLS. Returns false after

@@ -155,7 +155,7 @@ static void open_message(struct http_stream_message *m, const char *name, uint64
 static void write_service(struct http_stream *s, struct bytes name, uint64_t index,
                           struct http_stream_message *m)
 {
-    if (!directory_permits(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name))
+    if (!directory_permits(&s->hub->directory, ACCESS_PERMISSION_SEE, OBJECT_KIND_SERVICE, name))
         return;
     open_message(m, "service", index);
     json_put_text(&m->json, "service", name);
@@ -267,7 +267,7 @@ static bool next_lookup_change(struct http_stream *s, struct http_stream_message
     if (!n)
         return false;
     s->changed_index = n->resource.index;
-    if (!directory_permits(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, n->name))
+    if (!directory_permits(&s->hub->directory, ACCESS_PERMISSION_SEE, OBJECT_KIND_SERVICE, n->name))
         return true;
     open_message(m, "changed", s->changed_index);
     m->position = 0;
@@ -291,7 +291,7 @@ static bool next_event(struct http_stream *s, struct http_stream_message *m)
     if (!item)
         return next_lookup_change(s, m);
     s->position = item->position;
-    if (!directory_permits(&s->hub->directory, ACCESS_RIGHT_SEE, OBJECT_KIND_CLUSTER,
+    if (!directory_permits(&s->hub->directory, ACCESS_PERMISSION_SEE, OBJECT_KIND_CLUSTER,
                            (struct bytes){0}))
         return true;
     m->name = "happened";

@@ -157,7 +157,7 @@ static const char *check_claims(const json_t *claims, const struct login_row *is
 
     if (!issuer->issuer.len || !bytes_equal(string_member(claims, "iss"), issuer->issuer))
         return "it is from another issuer";
-    if (!issuer->client.len || !has_audience(claims, issuer->client))
+    if (!issuer->client_id.len || !has_audience(claims, issuer->client_id))
         return "it is meant for another client";
     if (!json_is_number(until) || json_number_value(until) + JWT_LEEWAY_S <= now)
         return "it has expired, or has no expiry time";

@@ -203,7 +203,7 @@ static void start_redemption(struct exchange *x, struct login *l, const struct l
     atomic_fetch_add(&redemptions, 1);
     r->metadata = json_deep_copy(issuer_cache_get(x->hub->issuers, issuer).metadata);
     r->grant = copy_grant(&l->grant, &r->mem);
-    r->grant.client = arena_str(&r->mem, issuer->client);
+    r->grant.client = arena_str(&r->mem, issuer->client_id);
     while (secret.len &&
            secret.data[secret.len - 1] < ' ') /* a secret from a file ends with a line break */
         secret.len--;

@@ -53,10 +53,10 @@ static bool rule_matches(const struct claim_rule *rule, const json_t *claims)
 
     json_array_foreach(value, i, item)
     {
-        if (matches_pattern(item, rule->is))
+        if (matches_pattern(item, rule->pattern))
             return true;
     }
-    return matches_pattern(value, rule->is);
+    return matches_pattern(value, rule->pattern);
 }
 
 /* Collects the roles of all matching rules, skipping duplicates and deleted roles. */
@@ -97,10 +97,11 @@ static uint32_t count_user_tokens(const struct rolebook *book, const struct toke
 const char *login_claims_map(struct exchange *x, const struct login_row *issuer,
                              const json_t *claims, struct put_token *ret)
 {
-    const json_t *who = find_claim(claims, issuer->who.len ? issuer->who : bytes_str("sub"));
+    const json_t *who =
+        find_claim(claims, issuer->user_claim.len ? issuer->user_claim : bytes_str("sub"));
     struct bytes name = bytes_of(json_string_value(who), json_string_length(who));
 
-    *ret = (struct put_token){.lasts_ms = issuer->lasts_ms ? issuer->lasts_ms : ROLEBOOK_TOKEN_MS};
+    *ret = (struct put_token){.ttl_ms = issuer->ttl_ms ? issuer->ttl_ms : ROLEBOOK_TOKEN_MS};
     if (!name.len)
         return "the ID token lacks the claim that `who` names, or its email is not verified: "
                "have the issuer put the claim into the ID token";

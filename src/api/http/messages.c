@@ -161,15 +161,15 @@ bool messages_handle_delivery(struct messages *m, enum wire_kind kind, struct by
 /* A few large messages fill the peer's window long before ACK_EVERY, so also acknowledge when the queue is empty. */
 static void send_ack(struct mailbox *mb)
 {
-    struct taken ack = {.subscription = mb->request.subscription, .count = mb->consumed};
+    struct delivery_ack ack = {.subscription = mb->request.subscription, .count = mb->consumed};
     struct buf out = {0};
 
     if (mb->consumed == mb->acked ||
         (!TAILQ_EMPTY(&mb->queue) && mb->consumed - mb->acked < ACK_EVERY))
         return;
     mb->acked = mb->consumed;
-    taken_encode(&out, &ack);
-    send_to_peer(mb->messages, WIRE_TAKEN, &out);
+    delivery_ack_encode(&out, &ack);
+    send_to_peer(mb->messages, WIRE_DELIVERY_ACK, &out);
 }
 
 bool mailbox_next(struct mailbox *mb, struct http_stream_message *ret)

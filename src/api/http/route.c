@@ -106,6 +106,6 @@ bool route_get_permission(struct access_rule *ret, const struct route_match *mat
     else if (p->scope == ROUTE_SCOPE_ALL)
         *ret = (struct access_rule){p->right, authority_wildcard(p->object)};
     else
-        *ret = (struct access_rule){ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ANY)};
+        *ret = (struct access_rule){ACCESS_PERMISSION_GRANT, authority_wildcard(OBJECT_KIND_ANY)};
     return p->scope != ROUTE_SCOPE_NONE;
 }

@@ -39,7 +39,7 @@ struct route_permission {
         ROUTE_SCOPE_HOST,  /* on the object that has this host's name */
         ROUTE_SCOPE_NAMED, /* on the object that the first argument of the path names */
     } scope;
-    enum access_right right;
+    enum access_permission right;
     enum object_kind object;
 };
 
@@ -47,7 +47,7 @@ struct route_permission {
 #define ROUTE_ADMIN     .permission = {.scope = ROUTE_SCOPE_ADMIN}
 #define ROUTE_UNCHECKED .permission = {.scope = ROUTE_SCOPE_NONE}
 #define ROUTE_ON_HOST(right, object)                                                               \
-    .permission = {ROUTE_SCOPE_HOST, ACCESS_RIGHT_##right, OBJECT_KIND_##object}
+    .permission = {ROUTE_SCOPE_HOST, ACCESS_PERMISSION_##right, OBJECT_KIND_##object}
 
 struct route {
     unsigned methods; /* enum http_method flags */

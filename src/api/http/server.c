@@ -185,7 +185,7 @@ static uint64_t call_peer(const struct server *s, const struct exchange *x)
     struct buf wrapped = {0};
     bool wraps = http_auth_wrap(x, &wrapped);
     uint64_t number =
-        peer_rpc_send_traced(s->config->rpc, wraps ? WIRE_BEARING : x->call_kind,
+        peer_rpc_send_traced(s->config->rpc, wraps ? WIRE_BEARER_REQUEST : x->call_kind,
                              buf_bytes(wraps ? &wrapped : &x->call), x->timeout_us, &x->trace);
 
     buf_deinit(&wrapped);

@@ -65,7 +65,7 @@ void show_endpoint(struct buf *out, const struct dir_service *s, const struct lo
         show_pairs(out, "meta", service->meta, service->meta_n);
     }
     json_put_text(out, "registration", e->registration);
-    if (e->by_host)
+    if (e->health_from_host)
         json_put_bool(out, "by_host", true);
     show_checks(out, e);
     json_close(out, '}');

@@ -546,17 +546,17 @@ static void finish_rebuild(struct directory *d)
 void directory_apply(struct directory *d, const struct effect_lookup *e)
 {
     /* `anew` starts a full rebuild, and `whole` completes it. */
-    if (e->anew) {
+    if (e->full_begin) {
         d->round++;
         d->rebuilding = true;
     }
     for (uint32_t i = 0; i < e->members_n; i++)
-        (e->members[i].foreign ? apply_external_host : apply_member)(d, &e->members[i]);
+        (e->members[i].external ? apply_external_host : apply_member)(d, &e->members[i]);
     for (uint32_t i = 0; i < e->services_n; i++)
-        if (!bytes_equal_str(e->services[i].space, LOOKUP_QUERIES) &&
-            !bytes_equal_str(e->services[i].space, FLAG_SPACE))
+        if (!bytes_equal_str(e->services[i].name_space, LOOKUP_QUERIES) &&
+            !bytes_equal_str(e->services[i].name_space, FLAG_SPACE))
             apply_service(d, &e->services[i]);
-    if (e->whole) {
+    if (e->full_end) {
         drop_unreported(d);
         finish_rebuild(d);
     }
@@ -569,8 +569,8 @@ void directory_apply(struct directory *d, const struct effect_lookup *e)
 
 /* ---- queries ---- */
 
-bool directory_permits(struct directory *d, enum access_right permission, enum object_kind kind,
-                       struct bytes name)
+bool directory_permits(struct directory *d, enum access_permission permission,
+                       enum object_kind kind, struct bytes name)
 {
     if (!d->who ||
         authority_allows(d->who, permission, authority_object(kind, name), /* why= */ NULL))
@@ -581,14 +581,14 @@ bool directory_permits(struct directory *d, enum access_right permission, enum o
 
 bool directory_permits_node(struct directory *d, struct bytes name)
 {
-    return directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_NODE, name);
+    return directory_permits(d, ACCESS_PERMISSION_SEE, OBJECT_KIND_NODE, name);
 }
 
 /* @NAME denotes a remote cluster rather than a service, and is never hidden. */
 static bool is_hidden(struct directory *d, struct bytes name)
 {
     return d->who && !(name.len && name.data[0] == '@') &&
-           !directory_permits(d, ACCESS_RIGHT_SEE, OBJECT_KIND_SERVICE, name);
+           !directory_permits(d, ACCESS_PERMISSION_SEE, OBJECT_KIND_SERVICE, name);
 }
 
 /* Returns NULL if the service is hidden or unreadable, or was removed by an update that has not arrived yet. */

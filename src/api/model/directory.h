@@ -128,8 +128,8 @@ void directory_apply(struct directory *d, const struct effect_lookup *e);
 
 /* Whether d->who has the permission; sets d->filtered if not. Functions that read services filter automatically.
  * Callers must check names and members themselves. */
-bool directory_permits(struct directory *d, enum access_right permission, enum object_kind kind,
-                       struct bytes name);
+bool directory_permits(struct directory *d, enum access_permission permission,
+                       enum object_kind kind, struct bytes name);
 bool directory_permits_node(struct directory *d, struct bytes name);
 
 /* ---- services, by name; these return NULL if there is none, or it cannot be read ---- */

@@ -217,7 +217,7 @@ static void list_tags(const struct lookup_service *s, struct buf *out)
 
 enum endpoint_health endpoint_own_health(const struct lookup_endpoint *e)
 {
-    return e->by_host ? e->own : e->health;
+    return e->health_from_host ? e->own_health : e->health;
 }
 
 bool endpoint_is_checked(const struct lookup_endpoint *e)

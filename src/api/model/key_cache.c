@@ -305,7 +305,7 @@ static void update_key_index(struct key_cache *kc, struct key_cache_key *k, bool
     wake_watchers(kc, &k->resource);
 }
 
-static void apply_key(struct key_cache *kc, const struct told_key *update)
+static void apply_key(struct key_cache *kc, const struct key_update *update)
 {
     struct key_cache_key *k = find_key(kc, update->info.key);
     struct key_info info = key_cache_client_info(&update->info);
@@ -363,7 +363,7 @@ static void remove_session(struct key_cache *kc, struct key_cache_session *sess)
     touch_node(kc, &node);
 }
 
-static void apply_session(struct key_cache *kc, const struct told_session *update)
+static void apply_session(struct key_cache *kc, const struct session_update *update)
 {
     struct key_cache_session *sess = find_session(kc, &update->id);
 
@@ -415,13 +415,13 @@ static void drop_unreported(struct key_cache *kc)
 void key_cache_apply(struct key_cache *kc, const struct effect_keys *e)
 {
     /* `anew` starts a full snapshot, and `whole` completes it. */
-    if (e->anew)
+    if (e->full_begin)
         kc->round++;
     for (uint32_t i = 0; i < e->keys_n; i++)
         apply_key(kc, &e->keys[i]);
     for (uint32_t i = 0; i < e->sessions_n; i++)
         apply_session(kc, &e->sessions[i]);
-    if (e->whole) {
+    if (e->full_end) {
         drop_unreported(kc);
         kc->ready = true;
     }
@@ -458,14 +458,15 @@ const struct key_info *key_cache_next(const struct key_cache *kc, const struct k
     return info_of(TREE_NEXT(key_cache_keys, /* tree= */ NULL, find_key(kc, k->key)), prefix);
 }
 
-const struct told_session *key_cache_find_session(const struct key_cache *kc, const struct ulid *id)
+const struct session_update *key_cache_find_session(const struct key_cache *kc,
+                                                    const struct ulid *id)
 {
     const struct key_cache_session *sess = find_session(kc, id);
 
     return sess ? &sess->info : NULL;
 }
 
-const struct told_session *key_cache_first_session(const struct key_cache *kc)
+const struct session_update *key_cache_first_session(const struct key_cache *kc)
 {
     const struct key_cache_session *sess =
         TREE_FIRST(key_cache_sessions, (struct key_cache_sessions *)(uintptr_t)&kc->sessions);
@@ -473,8 +474,8 @@ const struct told_session *key_cache_first_session(const struct key_cache *kc)
     return sess ? &sess->info : NULL;
 }
 
-const struct told_session *key_cache_next_session(const struct key_cache *kc,
-                                                  const struct told_session *sess)
+const struct session_update *key_cache_next_session(const struct key_cache *kc,
+                                                    const struct session_update *sess)
 {
     const struct key_cache_session *next =
         TREE_NEXT(key_cache_sessions, /* tree= */ NULL, find_session(kc, &sess->id));

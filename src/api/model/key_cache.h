@@ -37,7 +37,7 @@ struct key_cache_key {
 
 struct key_cache_session {
     TREE_ENTRY(key_cache_session) by_id;
-    struct told_session info; /* the session as the peer reported it; allocated in `mem` */
+    struct session_update info; /* the session as the peer reported it; allocated in `mem` */
     struct resource resource;
     uint64_t seen_round;
     struct arena mem;
@@ -88,11 +88,11 @@ struct bytes key_cache_truncate_name(struct bytes name, struct bytes prefix,
                                      struct bytes separator);
 
 /* Returns NULL if there is no such session. */
-const struct told_session *key_cache_find_session(const struct key_cache *kc,
-                                                  const struct ulid *id);
-const struct told_session *key_cache_first_session(const struct key_cache *kc);
-const struct told_session *key_cache_next_session(const struct key_cache *kc,
-                                                  const struct told_session *sess);
+const struct session_update *key_cache_find_session(const struct key_cache *kc,
+                                                    const struct ulid *id);
+const struct session_update *key_cache_first_session(const struct key_cache *kc);
+const struct session_update *key_cache_next_session(const struct key_cache *kc,
+                                                    const struct session_update *sess);
 
 /* A resource is valid until the next call of these functions or of key_cache_apply(), or for as long as it has
  * watchers. */

@@ -12,15 +12,15 @@
 /* Checks whether the subject `who` has the permission `may` on the object `on`. */
 void native_can(struct exchange *x)
 {
-    struct ask_may request = {.who = target_get(&x->target, "who")};
-    const char *why = access_read_object(&request.need.on, target_get(&x->target, "on"));
+    struct check_permission request = {.principal = target_get(&x->target, "who")};
+    const char *why = access_read_object(&request.required.object, target_get(&x->target, "on"));
 
-    if (!access_read_permission(&request.need.may, target_get(&x->target, "may")))
+    if (!access_read_permission(&request.required.permission, target_get(&x->target, "may")))
         response_error(x, 400, "bad_request", "may: expected see, read, write, run or grant");
     else if (why)
         response_error(x, 400, "bad_request", "on: %s", why);
     else
-        native_request(x, WIRE_ASK_MAY, &request, native_one);
+        native_request(x, WIRE_CHECK_PERMISSION, &request, native_one);
 }
 
 /* ---- roles ---- */
@@ -114,7 +114,7 @@ static bool read_token(struct exchange *x, json_t *body, struct put_token *ret)
                        "a token needs name and roles, and may have description and expires");
         return false;
     }
-    *ret = (struct put_token){.token = row, .lasts_ms = (uint64_t)(lifetime_us / KITH_MS)};
+    *ret = (struct put_token){.token = row, .ttl_ms = (uint64_t)(lifetime_us / KITH_MS)};
     return true;
 }
 
@@ -166,10 +166,11 @@ void native_login_methods(struct exchange *x)
 
         for (uint32_t i = 0; i < e->login.scopes_n; i++)
             json_array_append_new(scopes, bytes_to_json(e->login.scopes[i]));
-        json_array_append_new(
-            all, json_pack("{so so so so sb}", "name", bytes_to_json(e->login.name), "url",
-                           bytes_to_json(e->login.issuer), "client", bytes_to_json(e->login.client),
-                           "scopes", scopes, "confidential", e->login.client_secret.len > 0));
+        json_array_append_new(all,
+                              json_pack("{so so so so sb}", "name", bytes_to_json(e->login.name),
+                                        "url", bytes_to_json(e->login.issuer), "client",
+                                        bytes_to_json(e->login.client_id), "scopes", scopes,
+                                        "confidential", e->login.client_secret.len > 0));
     }
     native_respond(x, 200, all);
 }

@@ -72,7 +72,7 @@ static void show_alert_file(struct exchange *x, enum wire_kind kind, struct byte
 
 void native_alert_file(struct exchange *x)
 {
-    native_request(x, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true},
+    native_request(x, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.configured_only = true},
                    show_alert_file);
 }
 
@@ -104,7 +104,8 @@ void native_check_alert_rules(struct exchange *x)
 static void set_heal_enabled(struct exchange *x, bool on)
 {
     native_request(x, WIRE_PUT_HEAL_FLOWS,
-                   &(struct put_heal_flows){.only_on = true, .flows = {.on = on}}, native_one);
+                   &(struct put_heal_flows){.toggle_only = true, .flows = {.enabled = on}},
+                   native_one);
 }
 
 void native_heal_on(struct exchange *x)

@@ -41,8 +41,8 @@ static void show_heads(struct exchange *x, enum wire_kind kind, struct bytes pay
         response_error(x, 500, "internal", "cannot parse the daemon's response");
         return;
     }
-    for (uint32_t i = 0; i < heads.notes_n; i++)
-        buf_append(&text, heads.notes[i].data, heads.notes[i].len);
+    for (uint32_t i = 0; i < heads.signed_heads_n; i++)
+        buf_append(&text, heads.signed_heads[i].data, heads.signed_heads[i].len);
     response_text(x, "text/plain; charset=utf-8", buf_cstr(&text));
     buf_deinit(&text);
 }
@@ -61,7 +61,7 @@ static void put_settings(struct exchange *x, bool on)
 
     if (!native_read_fields(x, &put_audit_settings_struct, &request))
         return;
-    request.on = on;
+    request.enabled = on;
     native_request(x, WIRE_PUT_AUDIT_SETTINGS, &request, native_one);
 }
 

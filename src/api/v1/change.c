@@ -157,7 +157,7 @@ void native_drop_data(struct exchange *x)
         return;
     request.kind = COMMAND_KIND_DROP_DATA;
     request.service = x->match.args[0];
-    if (ulid_parse(&request.data, x->match.args[1]))
+    if (ulid_parse(&request.lineage, x->match.args[1]))
         response_error(x, 404, "not_found",
                        "there are no data with this lineage: a lineage has 26 characters");
     else
@@ -173,7 +173,7 @@ static void run_checks(struct exchange *x, exchange_reply_fn *on_response)
 
     if (!native_read_fields(x, &check_now_struct, &request))
         return;
-    request.what = x->match.args[0];
+    request.target = x->match.args[0];
     x->timeout_us = NATIVE_TIMEOUT_MAX_US;
     native_request(x, WIRE_CHECK_NOW, &request, on_response);
 }

@@ -30,7 +30,7 @@ struct compose_job {
     struct stack_list deployed;
     struct translated services;
     struct get_pushed lookup;
-    struct image_facts *pushed; /* NULL until the response to `lookup` arrives */
+    struct image_metadata *pushed; /* NULL until the response to `lookup` arrives */
     struct get_plan plan;
     struct apply apply;
     json_t *response;
@@ -99,8 +99,8 @@ void native_compose_config(struct exchange *x)
 
 /* ---- deploy ---- */
 
-static bool inspect_images(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
-                           struct buf *why)
+static bool inspect_images(void *arg, struct image_metadata *images, uint32_t count,
+                           struct arena *mem, struct buf *why)
 {
     (void)arg;
     return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
@@ -166,7 +166,7 @@ static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payl
     }
     job->pushed = arena_array(&job->mem, found.images_n + 1, sizeof(*job->pushed));
     for (uint32_t i = 0; i < found.images_n; i++)
-        job->pushed[i] = found.images[i].facts;
+        job->pushed[i] = found.images[i].metadata;
     worker_start(x, build_deployment);
 }
 
@@ -248,7 +248,7 @@ static void begin_deploy(struct exchange *x)
         response_error(x, 400, "bad_request", STACK_NAME_RULE);
         return;
     }
-    if (!http_auth_require(x, ACCESS_RIGHT_RUN, authority_object(OBJECT_KIND_STACK, stack)))
+    if (!http_auth_require(x, ACCESS_PERMISSION_RUN, authority_object(OBJECT_KIND_STACK, stack)))
         return;
     struct compose_job *job = create_job(x, /* is_deploy= */ true);
 

@@ -16,7 +16,7 @@ void native_put_flags(struct exchange *x)
     if (!native_parse_file(x, flag_file_read, &request, sizeof(request)))
         return;
     /* `anew` restarts rollouts and experiments even if they are unchanged. */
-    request.anew = target_flag(&x->target, "anew");
+    request.restart = target_flag(&x->target, "anew");
     native_request(x, WIRE_PUT_FLAGS, &request, native_one);
 }
 
@@ -38,7 +38,7 @@ static const char *read_report(json_t *item, struct flag_report *ret, json_error
     *ret = (struct flag_report){.user = bytes_str(user),
                                 .service = bytes_str(service),
                                 .failed = failed,
-                                .took_us = (uint64_t)ceil(took_ms * 1000),
+                                .duration_us = (uint64_t)ceil(took_ms * 1000),
                                 .scored = !isnan(score),
                                 .score = isnan(score) ? 0 : llround(score * 1000)};
     return NULL;

@@ -73,7 +73,7 @@ void native_history(struct exchange *x)
 {
     struct get_history q = {.node = target_get(&x->target, "node"),
                             .forecast = target_flag(&x->target, "forecast"),
-                            .needs = target_flag(&x->target, "needs")};
+                            .recommend = target_flag(&x->target, "needs")};
     struct bytes format = target_get(&x->target, "format");
 
     if (format.len && !bytes_equal_str(format, "csv") && !bytes_equal_str(format, "json"))

@@ -158,7 +158,7 @@ void native_log_lines(struct exchange *x)
 {
     /* `whole` withholds an unfinished last line for a few seconds. */
     struct log_query query = {.grep = target_get(&x->target, "grep"),
-                              .whole = target_flag(&x->target, "whole")};
+                              .complete_lines = target_flag(&x->target, "whole")};
     struct get_logs request = {
         .service = x->match.args[0], .instance = x->match.args[1], .query = &query};
     uint64_t last = 0;
@@ -172,7 +172,7 @@ void native_log_lines(struct exchange *x)
         response_error(x, 400, "bad_request", "until is earlier than since");
         return;
     }
-    query.last = (uint32_t)last;
-    query.exact = !request.since_ms; /* an offset other than 0 is always exact */
+    query.tail_lines = (uint32_t)last;
+    query.exact_offset = !request.since_ms; /* an offset other than 0 is always exact */
     native_request(x, WIRE_GET_LOGS, &request, show_lines);
 }

@@ -208,8 +208,8 @@ static int compare_near(const void *a, const void *b)
     const struct lookup_endpoint *x = *(const struct lookup_endpoint *const *)a;
     const struct lookup_endpoint *y = *(const struct lookup_endpoint *const *)b;
 
-    if (x->distance_us != y->distance_us)
-        return x->distance_us < y->distance_us ? -1 : 1;
+    if (x->rtt_us != y->rtt_us)
+        return x->rtt_us < y->rtt_us ? -1 : 1;
     return x < y ? -1 : x > y; /* keep the sort stable */
 }
 

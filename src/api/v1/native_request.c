@@ -113,8 +113,8 @@ static json_t *items_of(const struct reply_fields *fields, const struct wire_str
     struct wire_list items = {response, 1};
     json_t *array = json_array();
 
-    if (fields->list)
-        items = wire_load_list(column_find_field(type, fields->list), response);
+    if (fields->list_field)
+        items = wire_load_list(column_find_field(type, fields->list_field), response);
     for (uint32_t i = 0; i < items.n; i++)
         json_array_append_new(
             array, columns_to_json(fields->columns, items.items + i * fields->columns->type->size));

@@ -99,13 +99,13 @@ void native_graph(struct exchange *x)
 
 void native_what_if(struct exchange *x)
 {
-    struct bytes hosts[GET_WHAT_IF_LOSE_MAX_ITEMS];
-    struct get_what_if request = {.lose = hosts};
+    struct bytes hosts[GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS];
+    struct get_what_if request = {.lost_hosts = hosts};
     unsigned at = 0;
 
-    while (request.lose_n < GET_WHAT_IF_LOSE_MAX_ITEMS &&
-           target_next_value(&x->target, "lose", &at, &hosts[request.lose_n]))
-        request.lose_n++;
+    while (request.lost_hosts_n < GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS &&
+           target_next_value(&x->target, "lose", &at, &hosts[request.lost_hosts_n]))
+        request.lost_hosts_n++;
     native_request(x, WIRE_GET_WHAT_IF, &request, native_one);
 }
 

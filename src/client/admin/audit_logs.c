@@ -21,11 +21,12 @@ static bool has_name_or_id(const struct member_info *m, const char *name)
 
 static void warn_of_hidden_hosts(struct connection *conn)
 {
-    struct ask_may query = {.need = {ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_NODE)}};
-    struct conn_result res = connection_try(conn, WIRE_ASK_MAY, &query, CONN_TIMEOUT_MS);
+    struct check_permission query = {
+        .required = {ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_NODE)}};
+    struct conn_result res = connection_try(conn, WIRE_CHECK_PERMISSION, &query, CONN_TIMEOUT_MS);
 
-    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_MAY_TOLD &&
-        !((const struct may_told *)res.response)->allowed)
+    if (res.result == KITH_CLIENT_OK && res.kind == WIRE_PERMISSION_RESPONSE &&
+        !((const struct permission_response *)res.response)->allowed)
         kith_progress("your roles lack `see` on node:*, so hosts that you may not see are omitted, "
                       "with their logs and the heads that they hold");
 }
@@ -45,7 +46,7 @@ int audit_logs_list_hosts(struct audit_hosts *ret, struct connection *conn, cons
     *ret = (struct audit_hosts){0};
     if (!list)
         return status;
-    ret->enabled = settings->on;
+    ret->enabled = settings->enabled;
     ret->items = mem_alloc((list->members_n + 1) * sizeof(*ret->items));
     for (; ret->count < list->members_n; ret->count++) {
         const struct member_info *m = &list->members[ret->count];
@@ -93,7 +94,7 @@ int audit_logs_read_host(struct connection *conn, const struct audit_host *host,
                          struct buf *why)
 {
     struct ulid_text id = ulid_text(&host->id);
-    uint32_t wanted = query.newest;
+    uint32_t wanted = query.tail_lines;
     int status = KITH_DONE;
 
     query.node = bytes_str(id.s);
@@ -108,13 +109,14 @@ int audit_logs_read_host(struct connection *conn, const struct audit_host *host,
         if (!page)
             return KITH_FAILED;
         status = consume(arg, page->lines);
-        for (struct bytes rest = page->lines, line; query.newest && audit_line_next(&rest, &line);)
-            query.newest--;
-        query.file = wanted && !query.newest ? 0 : page->file;
+        for (struct bytes rest = page->lines, line;
+             query.tail_lines && audit_line_next(&rest, &line);)
+            query.tail_lines--;
+        query.file = wanted && !query.tail_lines ? 0 : page->file;
         query.offset = page->offset;
-        if (!query.file && page->behind.len)
+        if (!query.file && page->lag_reason.len)
             buf_printf(why, "its newest lines cannot be written to its files (" BYTES_FMT ")",
-                       BYTES_ARG(page->behind));
+                       BYTES_ARG(page->lag_reason));
         arena_reset(conn->mem);
     } while (status == KITH_DONE && query.file);
     return why->len ? KITH_FAILED : status;
@@ -150,13 +152,13 @@ static bool read_heads_at(struct buf *out, struct connection *conn, const struct
                           const struct audit_host *subject)
 {
     struct ulid_text node = ulid_text(&holder->id), log = ulid_text(&subject->id);
-    struct get_audit_heads query = {.node = bytes_str(node.s), .of = bytes_str(log.s)};
+    struct get_audit_heads query = {.node = bytes_str(node.s), .log_owner = bytes_str(log.s)};
     struct buf why = {0};
     const struct audit_heads *heads =
         request_forwarded(conn, WIRE_GET_AUDIT_HEADS, &query, WIRE_AUDIT_HEADS, &why);
 
-    for (uint32_t i = 0; heads && i < heads->notes_n; i++) {
-        struct bytes note = heads->notes[i];
+    for (uint32_t i = 0; heads && i < heads->signed_heads_n; i++) {
+        struct bytes note = heads->signed_heads[i];
 
         if (!out->len || !memmem(out->data, out->len, note.data, note.len))
             buf_append(out, note.data, note.len);

@@ -93,7 +93,7 @@ static int compare_sums(const struct sum *a, const struct sum *b)
     order = order ? order : bytes_compare(b->item.result, a->item.result);
     order = order ? order : bytes_compare(a->item.object, b->item.object);
     order = order ? order : bytes_compare(a->item.rule, b->item.rule);
-    return order ? order : bytes_compare(a->item.place, b->item.place);
+    return order ? order : bytes_compare(a->item.location, b->item.location);
 }
 
 TREE_DEFINE(sums, sum, entry, compare_sums)
@@ -125,7 +125,7 @@ static struct bytes text_of(const json_t *line, const char *name)
 static struct residency_item *find_or_add_item(struct audit_transfers *t, const json_t *line)
 {
     struct sum key = {.item = {.cluster = text_of(line, "who"),
-                               .place = text_of(line, "place"),
+                               .location = text_of(line, "place"),
                                .object = text_of(line, "object"),
                                .result = text_of(line, "result"),
                                .rule = text_of(line, "rule")}};
@@ -135,7 +135,7 @@ static struct residency_item *find_or_add_item(struct audit_transfers *t, const 
         return &sum->item;
     sum = arena_alloc(&t->mem, sizeof(*sum));
     sum->item = (struct residency_item){.cluster = arena_bytes(&t->mem, key.item.cluster),
-                                        .place = arena_bytes(&t->mem, key.item.place),
+                                        .location = arena_bytes(&t->mem, key.item.location),
                                         .object = arena_bytes(&t->mem, key.item.object),
                                         .result = arena_bytes(&t->mem, key.item.result),
                                         .rule = arena_bytes(&t->mem, key.item.rule)};

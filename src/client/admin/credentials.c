@@ -112,7 +112,7 @@ static void print_new_key(struct buf *out, const struct token *token, const stru
 {
     struct identity who = {.id = connection_new_id(),
                            .seed = random_key(),
-                           .made_ms = clock_wall_us() / KITH_MS,
+                           .created_ms = clock_wall_us() / KITH_MS,
                            .name = name,
                            .cluster = grant->cluster,
                            .ring_public = token->ring_public,
@@ -123,7 +123,7 @@ static void print_new_key(struct buf *out, const struct token *token, const stru
     keys_make_sign_pair(&pair, &who.seed);
     certificate_make(&certificate, token, grant,
                      &(struct certificate_subject){
-                         .id = who.id, .pair = &pair, .name = name, .issued_ms = who.made_ms});
+                         .id = who.id, .pair = &pair, .name = name, .issued_ms = who.created_ms});
     who.certificate = buf_bytes(&certificate);
     credentials_print_key(out, &who, grant->kind);
     keys_wipe(&pair, sizeof(pair));
@@ -210,7 +210,7 @@ int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn
     *ret = (struct cluster_keys){.cluster = connection_new_id(),
                                  .issuer_seed = random_key(),
                                  .ring_secret = random_key(),
-                                 .made_ms = clock_wall_us() / KITH_MS};
+                                 .created_ms = clock_wall_us() / KITH_MS};
     if (status == KITH_DONE)
         status = check_no_key_exists(conn, options);
     if (status == KITH_DONE)

@@ -79,9 +79,9 @@ static int poll_rollout(struct drill_runner *d, uint32_t instances)
 
     if (!r)
         return status;
-    d->wait_reason = arena_str(d->conn->mem, r->waits);
+    d->wait_reason = arena_str(d->conn->mem, r->waiting_for);
     /* `well` is the number of healthy instances. */
-    return r->settled && r->wanted == instances && r->well == instances ? KITH_DONE : WAITING;
+    return r->settled && r->desired == instances && r->healthy == instances ? KITH_DONE : WAITING;
 }
 
 static int poll_stopped(struct drill_runner *d)
@@ -191,8 +191,8 @@ static int require_majority(struct drill_runner *d)
     uint32_t voters = 0, alive = 0;
 
     for (uint32_t i = 0; all && i < all->members_n; i++) {
-        voters += all->members[i].votes;
-        alive += all->members[i].votes && all->members[i].state == MEMBER_STATE_ALIVE;
+        voters += all->members[i].is_voter;
+        alive += all->members[i].is_voter && all->members[i].state == MEMBER_STATE_ALIVE;
     }
     if (voters && 2 * alive <= voters)
         return kith_failed_with("no_majority",

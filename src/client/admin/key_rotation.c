@@ -102,7 +102,7 @@ int key_rotation_renew(struct connection *conn, const char *notice_path)
 {
     struct buf text = {0}, encoded = {0};
     struct wire_error err;
-    struct ring_news news;
+    struct rotation_notice news;
     struct own_key own;
     int status = credentials_read_file(&text, notice_path, KEYFILE_MAX_BYTES);
 
@@ -111,7 +111,7 @@ int key_rotation_renew(struct connection *conn, const char *notice_path)
         return status;
     }
     if (armor_read(&encoded, ROTATION_LABEL, buf_bytes(&text)) != 0 ||
-        ring_news_decode(&news, buf_bytes(&encoded), conn->mem, &err) != 0)
+        rotation_notice_decode(&news, buf_bytes(&encoded), conn->mem, &err) != 0)
         status = kith_failed("%s is not the file `" NOTICE_FILE "` that `kith cluster rotate` "
                              "wrote, or it is damaged",
                              notice_path);
@@ -143,12 +143,13 @@ static void add_rotation(struct cluster_keys *keys, struct arena *mem)
     identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
     keys_make_sign_pair(&next, &keys->latest_issuer_seed);
     keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
-    all[keys->rotations_n] = rotation_sign(&(struct rotation){.cluster = keys->cluster,
-                                                              .number = keys->rotations_n + 1,
-                                                              .issuer = next.public_key,
-                                                              .ring_public = ring.public_key,
-                                                              .made_ms = clock_wall_us() / KITH_MS},
-                                           &previous, mem);
+    all[keys->rotations_n] =
+        rotation_sign(&(struct rotation){.cluster = keys->cluster,
+                                         .number = keys->rotations_n + 1,
+                                         .issuer = next.public_key,
+                                         .ring_public = ring.public_key,
+                                         .created_ms = clock_wall_us() / KITH_MS},
+                      &previous, mem);
     keys->rotations = all;
     keys->rotations_n++;
     keys->unconfirmed = true;
@@ -171,8 +172,8 @@ static int write_notice(const struct connection *conn, const struct cluster_keys
 {
     struct buf encoded = {0}, text = {0};
 
-    ring_news_encode(&encoded, &(struct ring_news){.rotations = keys->rotations,
-                                                   .rotations_n = keys->rotations_n});
+    rotation_notice_encode(&encoded, &(struct rotation_notice){.rotations = keys->rotations,
+                                                               .rotations_n = keys->rotations_n});
     buf_printf(&text, "The public keys of the Kith cluster %s, for `kith key renew`.\n",
                ulid_text(&keys->cluster).s);
     armor_write(&text, ROTATION_LABEL, buf_bytes(&encoded));
@@ -211,9 +212,9 @@ static const char *find_obstacle(const struct cluster_keys *keys, const struct r
     if (peer->number && !keys_equal(&ring, &peer->ring_public))
         return "the cluster's keys were rotated with another copy of the operator's directory: "
                "use that one";
-    if (!peer->may)
+    if (!peer->supported)
         return "hosts with an earlier version of Kith would be locked out: upgrade them first";
-    if (!keys->unconfirmed && keys->rotations_n == RING_NEWS_ROTATIONS_MAX_ITEMS)
+    if (!keys->unconfirmed && keys->rotations_n == ROTATION_NOTICE_ROTATIONS_MAX_ITEMS)
         return "the cluster's keys have been rotated 120 times, which is the limit";
     return NULL;
 }

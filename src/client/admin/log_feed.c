@@ -1,6 +1,6 @@
 #include "client/admin/log_feed.h"
 
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
 
 #include <string.h>
@@ -74,7 +74,7 @@ static struct log_page parse_legacy_page(const struct log_feed *f, const struct 
     struct buf records = {0};
     struct log_record r = {.offset = response->offset};
 
-    if (f->query.exact && response->offset > f->next_offset) {
+    if (f->query.exact_offset && response->offset > f->next_offset) {
         struct log_record gap = {.offset = f->next_offset,
                                  .stream = LOG_STREAM_KITH,
                                  .gap = LOG_GAP_EXPIRED,
@@ -106,10 +106,10 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
 
     request.query = &query;
     request.tail_bytes = LOGS_DATA_MAX; /* for an earlier release, which reads forwards */
-    query.exact = false;
+    query.exact_offset = false;
     for (bool more = true; more;) {
-        query.last = lines < LOG_PAGE_RECORDS_MAX_ITEMS ? (uint32_t)lines + !lines
-                                                        : LOG_PAGE_RECORDS_MAX_ITEMS;
+        query.tail_lines = lines < LOG_PAGE_RECORDS_MAX_ITEMS ? (uint32_t)lines + !lines
+                                                              : LOG_PAGE_RECORDS_MAX_ITEMS;
         const struct logs *response = request_page(conn, f, request);
 
         if (!response)
@@ -129,7 +129,7 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
                 "warning: the host of %s runs a release that counts only the lines of the last 256 KiB",
                 ulid_text(&f->instance).s);
     }
-    f->query.exact = true;
+    f->query.exact_offset = true;
 }
 
 bool log_feed_fetch(struct connection *conn, struct log_feed *f)
@@ -138,7 +138,7 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
 
     request.query = &f->query;
     request.offset = f->next_offset;
-    if (f->query.exact && !f->next_offset && !request.since_ms)
+    if (f->query.exact_offset && !f->next_offset && !request.since_ms)
         request.since_ms = 1; /* how an earlier release is asked for offset 0 */
     const struct logs *response = request_page(conn, f, request);
 
@@ -159,7 +159,7 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
     f->end_offset = f->end_offset ? f->end_offset : page.end;
     f->more = page.more;
     f->next_offset = response->next;
-    f->query.exact = true;
+    f->query.exact_offset = true;
     return true;
 }
 
@@ -178,7 +178,7 @@ void log_feed_report_last(struct connection *conn, const struct ulid *instance, 
         if (feed.records[i].gap)
             continue;
         buf_printf(&report, BYTES_FMT " | ", BYTES_ARG(label));
-        safe_lines(&report, view_log_line(&feed.records[i]));
+        term_escape_lines(&report, view_log_line(&feed.records[i]));
         buf_byte(&report, '\n');
         lines--;
     }

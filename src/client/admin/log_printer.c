@@ -2,7 +2,7 @@
 
 #include "client/admin/log_sources.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
 
 #include <stdlib.h>
@@ -76,7 +76,7 @@ static void print_json(struct printer *p, const struct log_source *s, const stru
     json_object_set_new(object, "host", json_of_text(s->info.node_name));
     char *text = json_dumps(object, JSON_COMPACT);
 
-    safe_json(p->output.buf, bytes_str(text ? text : "null"));
+    term_escape_json(p->output.buf, bytes_str(text ? text : "null"));
     buf_byte(p->output.buf, '\n');
     free(text);
     json_decref(object);
@@ -140,7 +140,7 @@ static void fetch_page(struct printer *p, struct log_source *s)
     flush_output(p);
     s->feed.query.page_bytes = (uint32_t)(share > PAGE_BYTES_MIN ? share : PAGE_BYTES_MIN);
     /* `whole` makes the host withhold an unfinished last line for a few seconds. */
-    s->feed.query.whole =
+    s->feed.query.complete_lines =
         p->options.follows && (has_labels(p) || p->options.as_json || p->options.query.grep.len);
     if (p->status != KITH_DONE || !log_feed_fetch(p->conn, &s->feed))
         return;
@@ -204,7 +204,7 @@ static void start_source(struct printer *p, struct log_source *s, bool from_star
         (o->has_lines || (o->has_tail && !f->request.tail_bytes && !f->request.since_ms)))
         log_feed_rewind(p->conn, f, o->lines);
     else if (from_start || (p->sources.with_exited && !o->has_tail))
-        f->query.exact = !f->request.since_ms;
+        f->query.exact_offset = !f->request.since_ms;
     else
         s->starts_mid_line = !f->request.since_ms &&
                              (has_prefixes(p) || p->options.as_json || p->options.query.grep.len);

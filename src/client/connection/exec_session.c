@@ -96,14 +96,14 @@ static void read_input(struct exec_client *c)
 {
     struct pollfd in = {.fd = c->in_fd, .events = POLLIN};
 
-    while (!c->request.input_ends && c->input_len < sizeof(c->input) && poll(&in, 1, 0) > 0) {
+    while (!c->request.input_eof && c->input_len < sizeof(c->input) && poll(&in, 1, 0) > 0) {
         ssize_t got = read(c->in_fd, c->input + c->input_len, sizeof(c->input) - c->input_len);
 
         if (got > 0) {
             c->input_len += (size_t)got;
             c->wait_ms = WAIT_SHORT_MS;
         } else if (got == 0 || errno != EINTR) {
-            c->request.input_ends = true;
+            c->request.input_eof = true;
         }
     }
     c->request.input = bytes_of(c->input, c->input_len);
@@ -111,20 +111,20 @@ static void read_input(struct exec_client *c)
 
 static void drop_input(struct exec_client *c, uint64_t acked)
 {
-    uint64_t len = acked - c->request.input_from;
+    uint64_t len = acked - c->request.input_offset;
 
-    if (acked < c->request.input_from || len > c->input_len)
+    if (acked < c->request.input_offset || len > c->input_len)
         return;
     c->input_len -= (size_t)len;
     memmove(c->input, c->input + len, c->input_len);
-    c->request.input_from = acked;
+    c->request.input_offset = acked;
 }
 
 /* ---- requests ---- */
 
 /* Returns the host's response (exec_said), or NULL after reporting an error. Retries carry the same session id and
  * offsets, so they are idempotent. */
-static const struct exec_said *request_with_retry(struct exec_client *c, int *ret_status)
+static const struct exec_response *request_with_retry(struct exec_client *c, int *ret_status)
 {
     kith_time until_us = clock_now_us() + RETRY_PERIOD_US;
     struct conn_result res;
@@ -132,7 +132,7 @@ static const struct exec_said *request_with_retry(struct exec_client *c, int *re
     do {
         res =
             connection_try(c->conn, WIRE_EXEC, &c->request, (int)(WAIT_LONG_MS + CONN_TIMEOUT_MS));
-        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_SAID)
+        if (res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_RESPONSE)
             return res.response;
         if (res.result == KITH_CLIENT_OK)
             break;
@@ -154,31 +154,31 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     arena_reset(c->conn->mem);
     update_window_size(c);
     read_input(c);
-    c->request.end = interrupted != 0;
-    c->request.wait_ms = c->request.input_ends && !c->input_len ? WAIT_LONG_MS : c->wait_ms;
+    c->request.cancel = interrupted != 0;
+    c->request.wait_ms = c->request.input_eof && !c->input_len ? WAIT_LONG_MS : c->wait_ms;
     if (c->input_drained && c->input_len == sizeof(c->input))
         c->request.wait_ms = 0;
-    const struct exec_said *response = request_with_retry(c, ret_status);
+    const struct exec_response *response = request_with_retry(c, ret_status);
 
     if (!response)
         return false;
     c->request.argv_n = 0;
     c->request.connect = 0;
     c->request.node = response->node;
-    drop_input(c, response->input_taken);
+    drop_input(c, response->input_accepted);
     c->input_drained = !c->input_len;
-    c->request.output_from += response->output.len;
-    c->request.errors_from += response->errors.len;
-    c->wait_ms = response->output.len || response->errors.len ? WAIT_SHORT_MS : c->wait_ms * 2;
+    c->request.output_offset += response->output.len;
+    c->request.stderr_offset += response->stderr_data.len;
+    c->wait_ms = response->output.len || response->stderr_data.len ? WAIT_SHORT_MS : c->wait_ms * 2;
     if (c->wait_ms > WAIT_INPUT_MAX_MS)
         c->wait_ms = WAIT_INPUT_MAX_MS;
     *ret_status = response->status < 0 ? 128 - (int)response->status : (int)response->status;
     if (file_write_all(c->out_fd, response->output) != 0 ||
-        file_write_all(STDERR_FILENO, response->errors) != 0)
+        file_write_all(STDERR_FILENO, response->stderr_data) != 0)
         interrupted = SIGPIPE;
-    if (c->request.end)
+    if (c->request.cancel)
         *ret_status = 128 + interrupted;
-    return !response->ended && !c->request.end;
+    return !response->exited && !c->request.cancel;
 }
 
 int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
@@ -222,7 +222,7 @@ static bool try_attach(struct exec_client *c)
     arena_reset(c->conn->mem);
     struct conn_result res = connection_try(c->conn, WIRE_EXEC, &c->request, CONN_TIMEOUT_MS);
 
-    return res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_SAID;
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_RESPONSE;
 }
 
 int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *waiting, void *arg)
@@ -269,7 +269,7 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
     c->request = (struct exec){.instance = bytes_str(instance),
                                .session = connection_new_id(),
                                .argv = words,
-                               .input_ends = in_fd < 0};
+                               .input_eof = in_fd < 0};
     for (; argv[c->request.argv_n]; c->request.argv_n++)
         words[c->request.argv_n] = bytes_str(argv[c->request.argv_n]);
     if (wire_check(frame_kind(WIRE_EXEC)->type, &c->request, &err))
@@ -301,7 +301,7 @@ int exec_connect(struct connection *conn, const char *instance, uint16_t port)
         ;
     c->request.connect = 0;
     /* Hosts limit the number of sessions, and would otherwise keep this one for half a minute. */
-    c->request.end = true;
+    c->request.cancel = true;
     (void)connection_try(conn, WIRE_EXEC, &c->request, CONN_TIMEOUT_MS);
     mem_free(c);
     return status;

@@ -185,8 +185,9 @@ static int handle_frame(struct connection *conn, struct stream *s, const struct 
     int status = deliver_messages(s, d);
 
     if (s->received - s->acked >= ACK_EVERY) {
-        connection_send(conn, WIRE_TAKEN,
-                        &(struct taken){.subscription = d->subscription, .count = s->received});
+        connection_send(
+            conn, WIRE_DELIVERY_ACK,
+            &(struct delivery_ack){.subscription = d->subscription, .count = s->received});
         s->acked = s->received;
     }
     return status;

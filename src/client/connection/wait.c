@@ -36,17 +36,17 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
         /* `back` is the reason for a rollback, and `waits` the reason for a delay. */
         const struct rollout *r = res.response;
 
-        if (w->fail_on_rollback && r->back.len)
+        if (w->fail_on_rollback && r->rollback_reason.len)
             return kith_failed_with("rolled_back",
                                     BYTES_FMT
                                     " was rolled back, because the new version failed: " BYTES_FMT,
-                                    BYTES_ARG(name), BYTES_ARG(r->back));
+                                    BYTES_ARG(name), BYTES_ARG(r->rollback_reason));
         if (w->until_removed)
             buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
         else if (!r->settled)
             buf_printf(line, "%s" BYTES_FMT " %u of %u%s" BYTES_FMT "%s", comma, BYTES_ARG(name),
-                       r->changed, r->wanted, r->waits.len ? " (" : "", BYTES_ARG(r->waits),
-                       r->waits.len ? ")" : "");
+                       r->updated, r->desired, r->waiting_for.len ? " (" : "",
+                       BYTES_ARG(r->waiting_for), r->waiting_for.len ? ")" : "");
     } else if (res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED) {
         const struct failed *f = res.response;
 

@@ -22,7 +22,7 @@ static struct bytes reference_of(const struct lookup *l, const struct compose_bu
 
 /* Assigns the built image to all services that name it. */
 static void use_image(struct deploy_images *d, const struct lookup *l,
-                      const struct compose_build *build, struct image_facts facts)
+                      const struct compose_build *build, struct image_metadata facts)
 {
     facts.reference = bytes_str(build->image);
     facts.pushed = reference_of(l, build, &d->work.mem);
@@ -44,7 +44,7 @@ static void assume_last_build(struct deploy_images *d, const struct lookup *l,
                   i < l->request.names_n ? "has the image of the last build"
                                          : "lacks the settings of its image");
     if (i == l->request.names_n)
-        use_image(d, l, build, (struct image_facts){.digest = bytes_str(COMPOSE_UNBUILT)});
+        use_image(d, l, build, (struct image_metadata){.digest = bytes_str(COMPOSE_UNBUILT)});
 }
 
 static bool build_image(struct deploy_images *d, const struct lookup *l,
@@ -102,7 +102,7 @@ int deploy_images_build(struct connection *conn, struct deploy_images *d, struct
         "\nkith: interrupted, and nothing was deployed. Run the command again to resume\n";
     d->pushed = arena_array(mem, services->count, sizeof(*d->pushed));
     for (uint32_t i = 0; i < l.found.images_n; i++)
-        d->pushed[i] = l.found.images[i].facts;
+        d->pushed[i] = l.found.images[i].metadata;
     if (services->builds && !d->dry_run)
         return build_all(d, &l, services->builds);
     for (const struct compose_build *b = services->builds; b; b = b->next)

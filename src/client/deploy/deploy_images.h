@@ -15,7 +15,7 @@ struct deploy_images {
     const char *builder; /* see pushing_parse_builder() */
     bool dry_run;        /* build nothing, and assume the images of the last build */
     struct image_work work;
-    struct image_facts *pushed; /* for struct compose_resolver */
+    struct image_metadata *pushed; /* for struct compose_resolver */
     struct built_image *built;
     uint32_t built_n;
 };

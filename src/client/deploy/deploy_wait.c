@@ -8,7 +8,7 @@
 #define REQUEST_MS 2000
 #define POLL_US    100000
 #define CRASH_LOOP_EXITS                                                                           \
-    9 /* Leaves time for a dependency to come up, and for an update to be rolled back first (VERSION_CHECK_EXITS). */
+    9 /* Leaves time for a dependency to come up, and for an update to be rolled back first (ROLLBACK_CRASH_EXITS). */
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
 
@@ -34,18 +34,18 @@ static void report_progress(struct service_progress *w, const struct stack_servi
 {
     struct buf stage = {0}, step = {0};
 
-    buf_printf(&stage, "%u/%u " BYTES_FMT, s->ready, s->wanted, BYTES_ARG(s->state));
+    buf_printf(&stage, "%u/%u " BYTES_FMT, s->ready, s->desired, BYTES_ARG(s->state));
     if (!bytes_equal(buf_bytes(&stage), buf_bytes(&w->stage)))
         buf_reset(&w->steps);
     buf_byte(&step, '\n');
-    for (size_t i = 0; i < s->waits.len; i++) {
-        if (!isdigit(s->waits.data[i]))
-            buf_byte(&step, s->waits.data[i]);
+    for (size_t i = 0; i < s->waiting_for.len; i++) {
+        if (!isdigit(s->waiting_for.data[i]))
+            buf_byte(&step, s->waiting_for.data[i]);
     }
     buf_byte(&step, '\n');
     if (!strstr(buf_cstr(&w->steps), buf_cstr(&step))) {
         kith_progress(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
-                      s->waits.len ? ": " : "", BYTES_ARG(s->waits));
+                      s->waiting_for.len ? ": " : "", BYTES_ARG(s->waiting_for));
         buf_append(&w->steps, step.data, step.len);
     }
     buf_deinit(&w->stage);
@@ -123,7 +123,7 @@ static int check_services(const struct wait_state *w, const struct stack_info *s
         if (s->failure.len)
             return fail_with_output(w, "service_failed", s, "", s->failure);
         if (is_crash_looping(&w->watched[i], s))
-            return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waits);
+            return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waiting_for);
         if (is_blocked_too_long(&w->watched[i], s, removing))
             return kith_failed_with(
                 "service_failed",
@@ -163,7 +163,7 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
             return KITH_FAILED;
         if (pending && clock_now_us() >= deadline_us)
             return fail_with_output(w, "wait_timeout", pending,
-                                    "is not ready within the timeout: ", pending->waits);
+                                    "is not ready within the timeout: ", pending->waiting_for);
         if (!pending) {
             w->settled = all->stacks;
             return KITH_DONE;

@@ -11,7 +11,7 @@
 
 /* ---- resolving on the hosts ---- */
 
-static bool has_digests(const struct image_facts *images, uint32_t count)
+static bool has_digests(const struct image_metadata *images, uint32_t count)
 {
     for (uint32_t i = 0; i < count; i++) {
         if (!images[i].digest.len)
@@ -20,12 +20,12 @@ static bool has_digests(const struct image_facts *images, uint32_t count)
     return true;
 }
 
-static void copy_resolved(const struct resolved_images *response, struct image_facts *images,
+static void copy_resolved(const struct resolved_images *response, struct image_metadata *images,
                           uint32_t count, struct arena *mem)
 {
     for (uint32_t i = 0, next = 0; i < count && next < response->images_n; i++) {
         if (!images[i].digest.len)
-            wire_copy(mem, &image_facts_struct, &images[i], &response->images[next++]);
+            wire_copy(mem, &image_metadata_struct, &images[i], &response->images[next++]);
     }
 }
 
@@ -45,7 +45,7 @@ static struct conn_result request_digests(struct connection *conn,
 /* Resolves the images that lack a digest. The hosts' errors replace those in *why. Most refusals, such as an older
  * cluster's, leave *why unchanged: the caller's next request is then refused too, or works without digests. */
 static void resolve_on_hosts(struct connection *conn, struct resolve_images request,
-                             struct image_facts *images, uint32_t count, struct arena *mem,
+                             struct image_metadata *images, uint32_t count, struct arena *mem,
                              struct buf *why)
 {
     struct bytes *references = arena_array(mem, count + 1, sizeof(*references));
@@ -77,7 +77,7 @@ static void resolve_on_hosts(struct connection *conn, struct resolve_images requ
     }
 }
 
-bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, struct arena *mem,
                      struct buf *why)
 {
     const struct digests_context *context = arg;
@@ -161,17 +161,17 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
             "resolves a new tag of a registry, so replicas may run different images");
         return true;
     }
-    if (!found || !found->images_n || !found->images->facts.digest.len)
+    if (!found || !found->images_n || !found->images->metadata.digest.len)
         return image_reference_is_pushed(next->image); /* registries never have such a reference */
-    next->image = arena_bytes(mem, found->images->facts.pushed);
-    next->digest = arena_bytes(mem, found->images->facts.digest);
-    image_reference_set_platforms(next, found->images->facts.platforms,
-                                  found->images->facts.platforms_n, mem);
+    next->image = arena_bytes(mem, found->images->metadata.pushed);
+    next->digest = arena_bytes(mem, found->images->metadata.digest);
+    image_reference_set_platforms(next, found->images->metadata.platforms,
+                                  found->images->metadata.platforms_n, mem);
     return true;
 }
 
-static struct image_facts *find_or_add_image(struct image_facts *images, uint32_t *count,
-                                             struct bytes reference)
+static struct image_metadata *find_or_add_image(struct image_metadata *images, uint32_t *count,
+                                                struct bytes reference)
 {
     uint32_t i = 0;
 
@@ -186,7 +186,7 @@ static struct image_facts *find_or_add_image(struct image_facts *images, uint32_
 static void pin_all(struct connection *conn, struct service_spec **specs, uint32_t specs_n,
                     struct arena *mem)
 {
-    struct image_facts *images = arena_array(mem, specs_n, sizeof(*images));
+    struct image_metadata *images = arena_array(mem, specs_n, sizeof(*images));
     struct resolve_images request = {.service = specs[0]->name,
                                      .stack = specs[0]->stack.name,
                                      .digests_only = true,
@@ -206,7 +206,7 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
                       buf_cstr(&why));
     buf_deinit(&why);
     for (uint32_t i = 0; i < specs_n; i++) {
-        const struct image_facts *image =
+        const struct image_metadata *image =
             find_or_add_image(images, &count, specs[i]->container.image);
 
         specs[i]->container.digest = image->digest;

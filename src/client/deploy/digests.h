@@ -12,7 +12,7 @@ struct digests_context {
 
 /* The callback for struct compose_resolver; `arg` is a struct digests_context. The hosts resolve the images that
  * this machine cannot read. */
-bool digests_resolve(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, struct arena *mem,
                      struct buf *why);
 
 /*

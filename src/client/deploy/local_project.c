@@ -43,8 +43,8 @@ struct compose_options local_project_options(struct arena *mem)
     };
 }
 
-bool local_project_inspect(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
-                           struct buf *why)
+bool local_project_inspect(void *arg, struct image_metadata *images, uint32_t count,
+                           struct arena *mem, struct buf *why)
 {
     (void)arg;
     return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);

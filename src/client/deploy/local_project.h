@@ -8,8 +8,8 @@
 struct compose_options local_project_options(struct arena *mem);
 
 /* For struct compose_resolver: inspects images from this machine, without a cluster. `arg` is unused. */
-bool local_project_inspect(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
-                           struct buf *why);
+bool local_project_inspect(void *arg, struct image_metadata *images, uint32_t count,
+                           struct arena *mem, struct buf *why);
 
 /* Prints the warnings and errors that the context has collected, and empties it. KITH_FAILED if there were errors:
  * `consequence` is then the last line. */

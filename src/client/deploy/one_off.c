@@ -15,7 +15,7 @@ static void set_command(const char *const *command, size_t command_n,
         argv[spec->argv_n++] = original->argv[0];
     for (size_t i = 0; i < command_n; i++)
         argv[spec->argv_n++] = compose_escape(mem, bytes_str(command[i]));
-    spec->container.arguments = original->container.arguments || !original->argv_n;
+    spec->container.use_entrypoint = original->container.use_entrypoint || !original->argv_n;
 }
 
 static struct service_spec make_job_spec(const struct service_spec *original, struct arena *mem)
@@ -37,7 +37,7 @@ static struct service_spec make_job_spec(const struct service_spec *original, st
     spec.container.attached = true;
     spec.sealed = original->sealed;
     spec.user = original->user;
-    spec.own_user = original->own_user;
+    spec.dedicated_uid = original->dedicated_uid;
     spec.stop = original->stop;
     spec.limits = original->limits;
 #define SAME_LIST(field) (spec.field = original->field, spec.field##_n = original->field##_n)

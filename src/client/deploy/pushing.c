@@ -236,14 +236,14 @@ static int query_replication(struct pushing *p, enum replication_state *ret)
     *(owner.kind == IMAGE_OWNER_STACK ? &request.stack : &request.service) = owner.name;
     int status = pushing_lookup(p->conn, &request, &found, &mem);
 
-    if (!found.images_n || !found.images->facts.digest.len)
+    if (!found.images_n || !found.images->metadata.digest.len)
         *ret = PUSHED_ABSENT;
-    else if (!bytes_equal(found.images->facts.digest, p->image->files.description.facts.digest))
+    else if (!bytes_equal(found.images->metadata.digest, p->image->files.description.facts.digest))
         *ret = PUSHED_REPLACED;
     else
-        *ret = !found.images->copies                 ? PUSHED_ABSENT
-               : found.images->copies < found.wanted ? PUSHED_TOO_FEW_COPIES
-                                                     : PUSHED_REPLICATED;
+        *ret = !found.images->copies                        ? PUSHED_ABSENT
+               : found.images->copies < found.copies_wanted ? PUSHED_TOO_FEW_COPIES
+                                                            : PUSHED_REPLICATED;
     arena_deinit(&mem);
     return status;
 }

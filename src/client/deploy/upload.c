@@ -184,11 +184,11 @@ int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *p
 
     if (!realpath(path, real) || stat(real, &st) != 0)
         return kith_failed("cannot read %s, which " BYTES_FMT " mounts at " BYTES_FMT ": %s", path,
-                           BYTES_ARG(owner->name), BYTES_ARG(mount->at), strerror(errno));
+                           BYTES_ARG(owner->name), BYTES_ARG(mount->target), strerror(errno));
     if (!S_ISDIR(st.st_mode) && (is_seed || !S_ISREG(st.st_mode)))
         return kith_failed(
             "%s, which " BYTES_FMT " mounts at " BYTES_FMT ", has to be a directory%s", path,
-            BYTES_ARG(owner->name), BYTES_ARG(mount->at), is_seed ? "" : " or a regular file");
+            BYTES_ARG(owner->name), BYTES_ARG(mount->target), is_seed ? "" : " or a regular file");
     struct upload *u = add_upload(set, real);
 
     u->packing = S_ISDIR(st.st_mode) ? PACKING_DIRECTORY : PACKING_FILE;

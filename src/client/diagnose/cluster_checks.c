@@ -11,7 +11,7 @@
 /* In member_info, back_ms is set while a restart is announced, and rests_ms during a quarantine. */
 static void check_host(struct findings *f, const struct member_info *m)
 {
-    if (m->state == MEMBER_STATE_DEAD && m->back_ms)
+    if (m->state == MEMBER_STATE_DEAD && m->return_by_ms)
         findings_add(f, FINDING_WARNING, "hosts",
                      "Its daemon is expected back. Its instances keep running.",
                      BYTES_FMT " is restarting", BYTES_ARG(m->name));
@@ -23,16 +23,16 @@ static void check_host(struct findings *f, const struct member_info *m)
                                      "`.",
                                      BYTES_ARG(m->addr), BYTES_ARG(m->name)),
                      BYTES_FMT " is %s", BYTES_ARG(m->name), member_state_name(m->state));
-    else if (m->clock_off_ms)
+    else if (m->clock_offset_ms)
         findings_add(f, FINDING_FAILED, "hosts", "Run `kith doctor` there, and turn NTP on.",
                      "the clock of " BYTES_FMT " differs by %lld s", BYTES_ARG(m->name),
-                     (long long)(m->clock_off_ms / 1000));
+                     (long long)(m->clock_offset_ms / 1000));
     else if (m->drained)
         findings_add(
             f, FINDING_WARNING, "hosts",
             FINDINGS_ADVICE(f, "`kith undrain " BYTES_FMT "` uses it again.", BYTES_ARG(m->name)),
             BYTES_FMT " is drained", BYTES_ARG(m->name));
-    else if (m->rests_ms)
+    else if (m->quarantine_until_ms)
         findings_add(f, FINDING_WARNING, "hosts",
                      FINDINGS_ADVICE(
                          f, "It had too many failures. `kith undrain " BYTES_FMT "` uses it again.",
@@ -50,8 +50,8 @@ static void check_hosts(struct findings *f, const void *response, int64_t now_ms
     uint32_t alive = 0, known = 0, voters = 0, live_voters = 0;
 
     for (const struct member_info *m = all->members; m < all->members + all->members_n; m++) {
-        voters += m->votes;
-        live_voters += m->votes && m->state == MEMBER_STATE_ALIVE;
+        voters += m->is_voter;
+        live_voters += m->is_voter && m->state == MEMBER_STATE_ALIVE;
         if (m->state == MEMBER_STATE_LEFT)
             continue;
         known++;
@@ -264,15 +264,15 @@ static void check_alerts(struct findings *f, const void *response, int64_t now_m
 
     for (uint32_t i = 0; i < all->alerts_n; i++) {
         const struct alert_info *a = &all->alerts[i];
-        bool critical = a->severity == ALERT_SEVERITY_CRITICAL && !a->silenced_ms;
+        bool critical = a->severity == ALERT_SEVERITY_CRITICAL && !a->silenced_until_ms;
 
         findings_add(f, critical ? FINDING_FAILED : FINDING_WARNING, "alerts",
                      arena_str(&f->mem, a->advice), BYTES_FMT "%s: " BYTES_FMT, BYTES_ARG(a->rule),
-                     a->silenced_ms ? " (silenced)" : "", BYTES_ARG(a->text));
+                     a->silenced_until_ms ? " (silenced)" : "", BYTES_ARG(a->text));
         findings_match_alert(f, a->subject, a->rule);
     }
-    if (all->more)
-        findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->more);
+    if (all->omitted)
+        findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->omitted);
     else if (!all->alerts_n)
         findings_add(f, FINDING_OK, "alerts", NULL, "none firing");
 }

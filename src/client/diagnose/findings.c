@@ -1,7 +1,7 @@
 #include "client/diagnose/findings.h"
 
 #include "core/wire/text.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 #include "lib/base/mem.h"
 
@@ -71,10 +71,10 @@ void findings_print(struct buf *out, const struct findings *f)
         const struct finding *item = &f->items[i];
 
         buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, levels[item->level], CHECK_WIDTH, item->check);
-        safe_line(out, item->text);
+        term_escape_line(out, item->text);
         if (item->advice.len) {
             buf_printf(out, "\n%*s", LEVEL_WIDTH + CHECK_WIDTH, "");
-            safe_line(out, item->advice);
+            term_escape_line(out, item->advice);
         }
         buf_byte(out, '\n');
     }

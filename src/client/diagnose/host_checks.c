@@ -109,10 +109,10 @@ void host_check_clock(struct findings *f, const struct info *daemon)
     static const char advice[] = "Run `timedatectl set-ntp true`, or install chrony.";
     struct timex clock = {0};
 
-    if (daemon && daemon->clock_off_ms)
+    if (daemon && daemon->clock_offset_ms)
         findings_add(f, FINDING_FAILED, "clock", advice,
                      "it differs from the other hosts by %lld s",
-                     (long long)(daemon->clock_off_ms / 1000));
+                     (long long)(daemon->clock_offset_ms / 1000));
     else if (adjtimex(&clock) < 0 || (clock.status & STA_UNSYNC))
         findings_add(f, FINDING_WARNING, "clock", advice, "it is not synchronized");
     else

@@ -154,7 +154,7 @@ static void compare_member(struct probe_report *r, const struct ulid *id, struct
             continue;
         const struct member_info *m = find_member(r->peers[i].members, id);
 
-        views[i] = m ? member_state_label(m->state, m->back_ms > 0)
+        views[i] = m ? member_state_label(m->state, m->return_by_ms > 0)
                      : member_state_name(MEMBER_STATE_UNKNOWN);
         if (m && m->name.len > 0)
             name = m->name;

@@ -1,7 +1,7 @@
 #include "client/diagnose/probe_output.h"
 
 #include "core/wire/frame.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
@@ -224,7 +224,7 @@ static void print_node(struct buf *out, const struct probe_peer *p)
     const struct info *i = p->info;
 
     print_title(out, "node");
-    safe_line(out, i->name);
+    term_escape_line(out, i->name);
     buf_printf(out, " (%s), up %llu s\n", ulid_text(&i->id).s,
                (unsigned long long)i->uptime_ms / 1000);
     print_title(out, "cluster");
@@ -232,7 +232,7 @@ static void print_node(struct buf *out, const struct probe_peer *p)
                ulid_is_zero(&i->cluster) ? "none: it has not joined yet"
                                          : ulid_text(&i->cluster).s);
     print_title(out, "version");
-    safe_line(out, i->version);
+    term_escape_line(out, i->version);
     buf_printf(out, ", protocol %u to %u (here %d to %d)\n", (unsigned)p->status.peer.proto_min,
                (unsigned)p->status.peer.proto_max, FRAME_PROTO_MIN, FRAME_PROTO_MAX);
 }
@@ -244,7 +244,7 @@ static void print_members(struct buf *out, const struct probe_peer *p)
     for (uint32_t i = 0; i < p->members->members_n; i++) {
         const struct member_info *m = &p->members->members[i];
 
-        if (m->back_ms > 0)
+        if (m->return_by_ms > 0)
             restarting++;
         else if (m->state <= MEMBER_STATE_LEFT)
             n[m->state]++;
@@ -280,7 +280,7 @@ static void print_queues(struct buf *out, const struct info *i)
         if (!any)
             print_title(out, "queues");
         buf_str(out, any ? ", " : "");
-        safe_line(out, c.lane);
+        term_escape_line(out, c.lane);
         buf_printf(out, " %lld", (long long)c.value);
         any = true;
     }
@@ -316,7 +316,7 @@ static void print_success(struct buf *out, const struct probe_peer *p, bool inse
 static void print_failure(struct buf *out, const struct probe_peer *p)
 {
     buf_str(out, "  ");
-    safe_line(out, bytes_str(p->why));
+    term_escape_line(out, bytes_str(p->why));
     buf_printf(out, "\n  to do: %s\n", remedy_of(p));
     if (p->status.stage >= CLIENT_CONNECTED && p->status.stage < CLIENT_HANDSHAKE_DONE)
         buf_str(out, "  reached: yes, handshake: no\n");
@@ -354,7 +354,7 @@ static void print_differences(struct buf *out, const struct probe_report *r)
         const struct probe_difference *d = &r->differences[i];
 
         buf_str(out, "  ");
-        safe_line(out, bytes_str(d->what));
+        term_escape_line(out, bytes_str(d->what));
         buf_byte(out, ':');
         for (uint32_t j = 0; j < r->peers_n; j++)
             if (d->views[j])

@@ -142,7 +142,7 @@ static enum kith_client_result read_token(struct kith_client *c, const char *tex
 
     c->token = arena_bytes(&c->mem, bytes_str(text));
     keys_init();
-    if (c->token.len && c->token.len <= BEARING_TOKEN_MAX &&
+    if (c->token.len && c->token.len <= BEARER_REQUEST_TOKEN_MAX &&
         bearer_hash_text(&hash, c->token, &c->envelope.cluster) != BEARER_DAMAGED)
         return 0;
     return set_error(c, KITH_CLIENT_BAD_KEY, "%s", bearer_problem_text(BEARER_DAMAGED));
@@ -264,10 +264,10 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
 
     /* A `bearing` message wraps the request together with the bearer token. */
     if (c->token.len && kind != WIRE_HELLO) {
-        wire_encode_unchecked(
-            &wrapped, &bearing_struct,
-            &(struct bearing){.kind = (uint16_t)kind, .payload = payload, .token = c->token});
-        kind = WIRE_BEARING;
+        wire_encode_unchecked(&wrapped, &bearer_request_struct,
+                              &(struct bearer_request){
+                                  .kind = (uint16_t)kind, .payload = payload, .token = c->token});
+        kind = WIRE_BEARER_REQUEST;
         payload = buf_bytes(&wrapped);
     }
     c->envelope.seq++;

@@ -174,7 +174,7 @@ static json_t *function_to_json(const struct known_function *f, bool with_schema
                             s->pure         ? "pure"
                             : s->idempotent ? "idempotent"
                                             : "once",
-                            "service", f->service.data, "about", s->about.data);
+                            "service", f->service.data, "about", s->description.data);
 
     if (with_schemas) {
         json_object_set_new(ret, "input", parse_schema(s->input));

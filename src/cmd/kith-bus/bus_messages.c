@@ -4,7 +4,7 @@
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/object.h"
 #include "core/wire/text.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 #include "lib/base/base64.h"
 #include "lib/base/mem.h"
@@ -106,13 +106,13 @@ static int print_message(void *user, const struct bus_stored *m, uint64_t tries)
         return kith_print(k);
     }
     if (k->args.format == VIEW_WIDE) {
-        safe_line(&k->out, m->time);
+        term_escape_line(&k->out, m->time);
         buf_str(&k->out, "  ");
-        safe_line(&k->out, m->subject);
+        term_escape_line(&k->out, m->subject);
         buf_str(&k->out, "  ");
     }
     if (isatty(STDOUT_FILENO))
-        safe_lines(&k->out, m->payload);
+        term_escape_lines(&k->out, m->payload);
     else
         buf_append(&k->out, m->payload.data, m->payload.len);
     buf_byte(&k->out, '\n');

@@ -4,7 +4,7 @@
 #include "cmd/kith-bus/bus_verbs.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 #include "lib/base/subject.h"
 
@@ -346,7 +346,7 @@ static int print_result(void *arg, const struct rule_result *r)
         buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->subject.len ? r->subject : r->call));
         for (uint32_t i = 0; i < r->words_n; i++)
             buf_printf(&k->out, BYTES_FMT " ", BYTES_ARG(r->words[i]));
-        safe_line(&k->out, r->payload);
+        term_escape_line(&k->out, r->payload);
     }
     buf_byte(&k->out, '\n');
     return kith_print(k);

@@ -5,7 +5,7 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/view/column.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/mem.h"
 
 #include <stdlib.h>
@@ -112,7 +112,7 @@ static int show_extra_table(struct kith *k, json_t *rows, const char *const *col
 
 static void print_text(struct buf *out, const json_t *object, const char *name)
 {
-    safe_line(out, bytes_str(api_json_text(object, name)));
+    term_escape_line(out, bytes_str(api_json_text(object, name)));
 }
 
 /* ---- the status ---- */

@@ -125,7 +125,7 @@ int cli_parse_ack(const struct kith *k, struct ack *ret)
     bool converged = wait && strcmp(wait, "converged") == 0;
     uint64_t count;
 
-    *ret = (struct ack){.kind = converged ? ACK_KIND_CONVERGED : ACK_KIND_HERE};
+    *ret = (struct ack){.kind = converged ? ACK_KIND_CONVERGED : ACK_KIND_LOCAL};
     if (!ack && args_has(&k->args, FLAG_ACK))
         return kith_usage(k, "--ack needs a value: N, majority or all");
     if (!ack)

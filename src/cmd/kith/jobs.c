@@ -224,14 +224,15 @@ int kith_run(struct kith *k)
                  : is_service_name(kith_word(k, 0)) ? KITH_DONE
                                                     : apply_job_file(k, &mem, &r.service);
     bool created = one_off && status == KITH_DONE;
-    const struct job_begun *begun =
+    const struct job_started *begun =
         status
             ? NULL
-            : cli_request(k, WIRE_RUN_JOB, &(struct run_job){r.service}, WIRE_JOB_BEGUN, &status);
+            : cli_request(k, WIRE_RUN_JOB, &(struct run_job){r.service}, WIRE_JOB_STARTED, &status);
 
     if (begun) {
         r.id = ulid_text(&begun->id);
-        r.output = (struct log_feed){.instance = begun->id, .query.exact = true, .quiet = true};
+        r.output =
+            (struct log_feed){.instance = begun->id, .query.exact_offset = true, .quiet = true};
         r.start_deadline_us = start_deadline(k);
         status = one_off ? exec_attach(&k->conn, r.id.s, await_container, &r) : KITH_DONE;
         if (status == KITH_DONE)

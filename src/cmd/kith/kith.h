@@ -12,7 +12,7 @@
 #include "cmd/kith/args.h"
 #include "lib/base/arena.h"
 
-struct identity_told;
+struct identity_response;
 
 struct kith;
 
@@ -204,7 +204,7 @@ int kith_login(struct kith *k);
 int kith_logout(struct kith *k);
 int kith_whoami(struct kith *k);
 /* Prints like `kith whoami`. */
-int kith_show_identity(struct kith *k, const struct identity_told *who);
+int kith_show_identity(struct kith *k, const struct identity_response *who);
 int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);
 int kith_key_renew(struct kith *k);

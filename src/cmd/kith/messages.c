@@ -9,7 +9,7 @@
 #include "formats/view/view.h"
 #include "lib/base/subject.h"
 
-#define NAMES_PER_FLAG (GET_BUS_KEY_NEEDS_MAX_ITEMS / 2)
+#define NAMES_PER_FLAG (GET_BUS_KEY_REQUIRED_MAX_ITEMS / 2)
 
 static int write_credential_file(struct kith *k, const char *dir, const char *name,
                                  struct bytes content)
@@ -36,7 +36,7 @@ static void print_examples(struct kith *k, const char *dir, const struct bus *in
     buf_str(&k->out, "nats --server ");
     print_list(&k->out, info->servers, info->servers_n);
     buf_printf(&k->out, " --nkey %s/messages.nk --tlsca %s/messages-ca.pem", dir, dir);
-    if (info->edition.len)
+    if (info->revision.len)
         buf_printf(&k->out, " --inbox-prefix '_INBOX." BYTES_FMT "'", BYTES_ARG(info->user));
     buf_byte(&k->out, '\n');
     if (!info->mqtt_n)
@@ -63,14 +63,14 @@ static int write_key(struct kith *k, const char *dir, const char *service, const
     int status = write_credential_file(k, dir, "messages.nk", info->key);
 
     if (status == 0)
-        status = write_credential_file(k, dir, "messages-ca.pem", info->authority);
+        status = write_credential_file(k, dir, "messages-ca.pem", info->ca_cert);
     if (status == 0 && info->mqtt_n)
         status = write_credential_file(k, dir, "messages-password", info->password);
     if (status)
         return status;
     if (service)
         kith_progress("the key of the service %s is in %s. For example:", service, dir);
-    else if (info->holder)
+    else if (info->token_holder)
         kith_progress(
             "a key with the permissions and lifetime of your token is in %s. For example:", dir);
     else
@@ -84,7 +84,7 @@ static int write_key(struct kith *k, const char *dir, const char *service, const
 static const struct bus *request_token_key(struct kith *k, int *ret_status)
 {
     struct access_rule needs[2 * NAMES_PER_FLAG];
-    struct get_bus_key request = {.needs = needs};
+    struct get_bus_key request = {.required = needs};
     const struct bytes *topics, *streams;
     uint32_t topics_n, streams_n;
 
@@ -96,15 +96,15 @@ static const struct bus *request_token_key(struct kith *k, int *ret_status)
         return NULL;
     }
     for (uint32_t i = 0; i < topics_n; i++)
-        needs[request.needs_n++] =
-            (struct access_rule){ACCESS_RIGHT_READ, authority_topic_object(topics[i])};
+        needs[request.required_n++] =
+            (struct access_rule){ACCESS_PERMISSION_READ, authority_topic_object(topics[i])};
     for (uint32_t i = 0; i < streams_n; i++) {
         if (!subject_is_stream(streams[i])) {
             *ret_status = kith_usage(k, "--streams: give the full name of each, without a *");
             return NULL;
         }
-        needs[request.needs_n++] = (struct access_rule){
-            ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, streams[i])};
+        needs[request.required_n++] = (struct access_rule){
+            ACCESS_PERMISSION_SEE, authority_object(OBJECT_KIND_STREAM, streams[i])};
     }
     return cli_request(k, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
 }
@@ -115,14 +115,14 @@ int kith_messages(struct kith *k)
     int status;
     const struct bus *info = connection_find_bus(&k->conn, service, &status);
 
-    if (info && info->holder && dir && !service)
+    if (info && info->token_holder && dir && !service)
         info = request_token_key(k, &status);
     if (!info)
         return status;
     if (dir)
         return write_key(k, dir, service, info);
     view_response(&k->out, WIRE_BUS, info, kith_style(k, VIEW_LIST));
-    if (!info->holder)
+    if (!info->token_holder)
         bus_growing_warn(bus_growing_read(&k->conn));
     return kith_print(k);
 }

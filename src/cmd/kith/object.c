@@ -2,7 +2,7 @@
 
 #include "core/wire/text.h"
 #include "formats/view/column.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 
 #include <ctype.h>
@@ -44,7 +44,7 @@ static size_t cell_width(const json_t *value)
     struct buf cell = {0};
 
     column_print_cell(&cell, value);
-    size_t ret = safe_width(buf_bytes(&cell));
+    size_t ret = term_escape_width(buf_bytes(&cell));
 
     buf_deinit(&cell);
     return ret;

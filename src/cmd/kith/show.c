@@ -138,7 +138,7 @@ int kith_rollout(struct kith *k)
 
 int kith_why(struct kith *k)
 {
-    struct get_why request = {.what = arg_bytes(k, 0)};
+    struct get_why request = {.target = arg_bytes(k, 0)};
 
     return cli_request_show(k, WIRE_GET_WHY, &request, WIRE_WHY, VIEW_ONE);
 }
@@ -170,8 +170,8 @@ static int what_if_apply(struct kith *k)
 
 int kith_what_if(struct kith *k)
 {
-    struct bytes hosts[GET_WHAT_IF_LOSE_MAX_ITEMS];
-    struct get_what_if request = {.lose = hosts};
+    struct bytes hosts[GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS];
+    struct get_what_if request = {.lost_hosts = hosts};
     bool lose = args_has(&k->args, FLAG_LOSE);
 
     if (lose == args_has(&k->args, FLAG_APPLY))
@@ -179,10 +179,10 @@ int kith_what_if(struct kith *k)
             k, "give a scenario: `kith what-if --lose HOST...`, or `kith what-if --apply FILE...`");
     if (!lose)
         return what_if_apply(k);
-    if (k->args.words_n > GET_WHAT_IF_LOSE_MAX_ITEMS)
-        return kith_usage(k, "at most %d hosts at a time", GET_WHAT_IF_LOSE_MAX_ITEMS);
+    if (k->args.words_n > GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS)
+        return kith_usage(k, "at most %d hosts at a time", GET_WHAT_IF_LOST_HOSTS_MAX_ITEMS);
     for (int i = 0; i < k->args.words_n; i++)
-        hosts[request.lose_n++] = arg_bytes(k, i);
+        hosts[request.lost_hosts_n++] = arg_bytes(k, i);
     return cli_request_show(k, WIRE_GET_WHAT_IF, &request, WIRE_WHY, VIEW_ONE);
 }
 

@@ -373,8 +373,8 @@ static const struct verb verbs[] = {
     {"flag reset", "NAME [VALUE]", 1, 2, 0,
      "remove a flag's rules, and stop its rollout or experiment", NULL,
      "kith flag reset new-checkout false", kith_flag_reset},
-    {"flag rollout", "NAME VALUE [SHARE...]", 2, 2 + FLAG_TRIAL_STEPS_MAX_ITEMS, F(FOR) | F(FORCE),
-     "roll a flag's value out in steps, with automatic rollback",
+    {"flag rollout", "NAME VALUE [SHARE...]", 2, 2 + FLAG_ROLLOUT_STEPS_MAX_ITEMS,
+     F(FOR) | F(FORCE), "roll a flag's value out in steps, with automatic rollback",
      "The default steps are 5% 25% 50% 100%. Each lasts for --for (default: 10m), and until applications\n"
      "have reported 100 requests with the new value. With --force the time is enough. If those requests\n"
      "fail more often or are slower than the others, all users get the previous value again. See\n"

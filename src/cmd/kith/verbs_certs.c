@@ -79,7 +79,7 @@ static int cmd_certs_dns(struct kith *k)
     const struct args *a = &k->args;
     const char *provider = kith_word(k, 0);
     struct https_dns d = {.provider = bytes_str(strcmp(provider, "none") == 0 ? "" : provider),
-                          .skips_check = args_has(a, FLAG_NO_DNS_CHECK)};
+                          .skip_propagation = args_has(a, FLAG_NO_DNS_CHECK)};
 
     if (!read_pairs(k, FLAG_SECRET, &d.secrets, &d.secrets_n) ||
         !read_pairs(k, FLAG_ENV, &d.variables, &d.variables_n))

@@ -5,7 +5,7 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "cmd/kith/verbs.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 
 #include <string.h>
@@ -38,7 +38,7 @@ static void print_hosts(struct kith *k, const struct kith_context *c)
 {
     for (uint32_t i = 0; i < c->hosts_n; i++) {
         buf_str(&k->out, i ? " " : "");
-        safe_lines(&k->out, bytes_str(c->hosts[i]));
+        term_escape_lines(&k->out, bytes_str(c->hosts[i]));
     }
     buf_byte(&k->out, '\n');
 }

@@ -24,7 +24,7 @@ static int count_unused(struct kith *k, uint32_t *ret)
 
     *ret = 0;
     for (uint32_t i = 0; all && i < all->images_n; i++)
-        *ret += !all->images[i].kept;
+        *ret += !all->images[i].referenced;
     return all ? KITH_DONE : status;
 }
 

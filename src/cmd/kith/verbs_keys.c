@@ -4,7 +4,7 @@
 #include "cmd/kith/terminal.h"
 #include "cmd/kith/verbs.h"
 #include "core/wire/gen/key.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 #include "lib/base/base64.h"
 
@@ -22,7 +22,7 @@ static const struct keys_changed *send_key_op(struct kith *k, enum key_op_kind k
         cli_request(k, WIRE_CHANGE_KEYS, &(struct change_keys){.ops = &op, .ops_n = 1},
                     WIRE_KEYS_CHANGED, ret_status);
 
-    if (!response || response->done)
+    if (!response || response->succeeded)
         return response;
     *ret_status =
         kith_failed_with("rejected", BYTES_FMT,
@@ -55,7 +55,7 @@ static int cmd_kv_get(struct kith *k)
     if (object_is_requested(k)) {
         object_show(k, key_to_json(k, found->results));
     } else if (terminal_is_tty()) {
-        safe_lines(&k->out, value);
+        term_escape_lines(&k->out, value);
         buf_byte(&k->out, '\n');
     } else {
         buf_append(&k->out, value.data, value.len);
@@ -95,7 +95,7 @@ static int cmd_kv_ls(struct kith *k)
         if (object_is_requested(k)) {
             json_array_append_new(all, key_to_json(k, &found->results[i]));
         } else {
-            safe_line(&k->out, found->results[i].key);
+            term_escape_line(&k->out, found->results[i].key);
             buf_byte(&k->out, '\n');
         }
     }
@@ -147,5 +147,5 @@ int kith_end_session(struct kith *k)
 
     if (ulid_parse(&request.id, id) != 0)
         return kith_usage(k, "%s is not a session ID: `kith sessions` lists them", kith_word(k, 0));
-    return cli_request_show(k, WIRE_END_SESSION, &request, WIRE_SESSION_TOLD, VIEW_ONE);
+    return cli_request_show(k, WIRE_END_SESSION, &request, WIRE_SESSION_RESPONSE, VIEW_ONE);
 }

@@ -48,9 +48,9 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
         .network_range = f->network_range,
         .network_port = f->network_port,
         .wan = f->wan,
-        .conflicts_us = f->conflicts_us,
-        .horizon_us = f->horizon_us,
-        .vote_away_us = f->vote_away_us,
+        .conflict_ttl_us = f->conflicts_us,
+        .forget_after_us = f->horizon_us,
+        .voter_timeout_us = f->vote_away_us,
         .lookups = true,
         .check_scripts = f->check_scripts,
         .check_other_hosts = f->check_other_hosts,
@@ -63,7 +63,7 @@ void kithd_start_fill(struct event_start *s, struct daemon *d)
     char *hostname = arena_alloc(&d->mem, HOST_NAME_MAX + 1);
     if (gethostname(hostname, HOST_NAME_MAX) == 0)
         s->hostname = bytes_str(hostname);
-    s->claims = host_shares_apply(&f->shares, &s->capacity, disk_measure(f->data).total);
+    s->allocatable = host_shares_apply(&f->shares, &s->capacity, disk_measure(f->data).total);
     s->interfaces_n = shell_host_addresses(&s->interfaces, &d->mem);
     identity_random(&s->seed, sizeof s->seed);
     memcpy(s->sign_secret, d->sign_keys.secret, sizeof s->sign_secret);
@@ -90,8 +90,8 @@ static int load_stored_state(struct event_start *s, struct daemon *d)
     }
     s->records = records;
     s->records_n = c.records_n;
-    s->locals = locals;
-    s->locals_n = c.locals_n;
+    s->local_rows = locals;
+    s->local_rows_n = c.locals_n;
     store_load_end(d->store);
     return 0;
 }

@@ -300,7 +300,7 @@ void audit_line_get_note(struct buf *out, const struct audit_line *line)
 void audit_filter_init(struct audit_filter *ret, const struct get_audit *query)
 {
     *ret = (struct audit_filter){.part = query->part, .since = audit_time_of(query->since_ms)};
-    put_escaped(&ret->who, query->who);
+    put_escaped(&ret->who, query->caller);
     put_escaped(&ret->object, query->object);
 }
 

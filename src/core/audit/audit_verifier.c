@@ -55,8 +55,8 @@ void audit_verifier_end_log(struct audit_verifier *v, const char *obstacle)
         audit_check_end(c);
     else if (!c->bad_line)
         buf_printf(&c->why, "it cannot be verified: %s", obstacle);
-    ret->good = !c->why.len;
-    if (ret->good && v->trusted_n && !is_covered_by_trusted_head(v))
+    ret->valid = !c->why.len;
+    if (ret->valid && v->trusted_n && !is_covered_by_trusted_head(v))
         v->on_uncovered(ret->host);
     ret->first = c->first_line;
     ret->last = c->end.number;

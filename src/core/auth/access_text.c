@@ -54,13 +54,13 @@ const char *access_read_object(struct access_object *ret, struct bytes text)
                : NULL;
 }
 
-bool access_read_permission(enum access_right *ret, struct bytes text)
+bool access_read_permission(enum access_permission *ret, struct bytes text)
 {
     uint32_t permission;
 
-    if (!read_name(&access_right_enum, text, &permission))
+    if (!read_name(&access_permission_enum, text, &permission))
         return false;
-    *ret = (enum access_right)permission;
+    *ret = (enum access_permission)permission;
     return true;
 }
 
@@ -93,8 +93,8 @@ void access_print_object(struct buf *out, const struct access_object *object)
 /* In a rule, `may` is the permission and `on` is the object. */
 void access_print_rule(struct buf *out, const struct access_rule *rule)
 {
-    buf_printf(out, "%s on ", access_right_name(rule->may));
-    access_print_object(out, &rule->on);
+    buf_printf(out, "%s on ", access_permission_name(rule->permission));
+    access_print_object(out, &rule->object);
 }
 
 void access_explain(struct buf *out, const struct authority_subject *who,
@@ -111,8 +111,9 @@ void access_explain(struct buf *out, const struct authority_subject *who,
         return;
     }
     /* A rule on service:* covers all stacks too, but widening it is not what the caller needs. */
-    if (!verdict->allowed && verdict->rule.may != ACCESS_RIGHT_DENY &&
-        need->on.kind == OBJECT_KIND_STACK && verdict->rule.on.kind == OBJECT_KIND_SERVICE) {
+    if (!verdict->allowed && verdict->rule.permission != ACCESS_PERMISSION_DENY &&
+        need->object.kind == OBJECT_KIND_STACK &&
+        verdict->rule.object.kind == OBJECT_KIND_SERVICE) {
         buf_str(out, ": its roles need a rule for that stack");
         return;
     }

@@ -9,7 +9,7 @@
 /* *ret borrows from `text`. Returns NULL on success, or a static error message. */
 const char *access_read_object(struct access_object *ret, struct bytes text);
 /* Parses the name of a permission other than `deny`. Returns false on any other text. */
-bool access_read_permission(enum access_right *ret, struct bytes text);
+bool access_read_permission(enum access_permission *ret, struct bytes text);
 /* Returns NULL if the name is valid, or a static error message. */
 const char *access_check_role_name(struct bytes name);
 

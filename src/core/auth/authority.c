@@ -64,7 +64,7 @@ static size_t match_score_in_stack(const struct access_rule *rule,
                                    const struct access_object *object,
                                    const struct access_object *stack)
 {
-    const struct access_object *on = &rule->on;
+    const struct access_object *on = &rule->object;
 
     if (on->kind == OBJECT_KIND_STACK) {
         size_t score = match_score(on, stack);
@@ -76,7 +76,7 @@ static size_t match_score_in_stack(const struct access_rule *rule,
         return on->kind == OBJECT_KIND_ANY;
     if (on->prefix && !on->name.len)
         return 2;
-    return rule->may == ACCESS_RIGHT_DENY && match_score(on, object) ? SIZE_MAX : 0;
+    return rule->permission == ACCESS_PERMISSION_DENY && match_score(on, object) ? SIZE_MAX : 0;
 }
 
 /* The best matching rule so far, within one role or across all policies. */
@@ -86,9 +86,9 @@ struct rule_match {
     const struct authority_role *role;
 };
 
-static bool takes_precedence(enum access_right a, enum access_right b)
+static bool takes_precedence(enum access_permission a, enum access_permission b)
 {
-    return b != ACCESS_RIGHT_DENY && (a == ACCESS_RIGHT_DENY || a > b);
+    return b != ACCESS_PERMISSION_DENY && (a == ACCESS_PERMISSION_DENY || a > b);
 }
 
 static void find_best_rule(struct rule_match *best, const struct authority_role *role,
@@ -97,10 +97,10 @@ static void find_best_rule(struct rule_match *best, const struct authority_role 
 {
     for (uint32_t i = 0; i < n; i++) {
         size_t score = stack ? match_score_in_stack(&rules[i], object, stack)
-                             : match_score(&rules[i].on, object);
+                             : match_score(&rules[i].object, object);
 
-        if (score > best->score ||
-            (score && score == best->score && takes_precedence(rules[i].may, best->rule.may)))
+        if (score > best->score || (score && score == best->score &&
+                                    takes_precedence(rules[i].permission, best->rule.permission)))
             *best = (struct rule_match){score, rules[i], role};
     }
 }
@@ -110,15 +110,16 @@ static uint32_t get_implied_rules(const struct authority_role *role,
 {
     if (role->identity.kind == OBJECT_KIND_ANY)
         return 0;
-    ret[0] = (struct access_rule){ACCESS_RIGHT_WRITE, role->identity};
-    ret[1] = (struct access_rule){ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_SERVICE)};
-    ret[2] = (struct access_rule){ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_NODE)};
+    ret[0] = (struct access_rule){ACCESS_PERMISSION_WRITE, role->identity};
+    ret[1] = (struct access_rule){ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_SERVICE)};
+    ret[2] = (struct access_rule){ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_NODE)};
     return role->identity.kind == OBJECT_KIND_SERVICE ? IDENTITY_RULES : IDENTITY_RULES - 1;
 }
 
 static void combine_matches(struct rule_match *combined, const struct rule_match *match)
 {
-    if (match->score && (!combined->score || takes_precedence(match->rule.may, combined->rule.may)))
+    if (match->score &&
+        (!combined->score || takes_precedence(match->rule.permission, combined->rule.permission)))
         *combined = *match;
 }
 
@@ -150,21 +151,23 @@ static struct rule_match evaluate_object(const struct authority_subject *who,
     return combined;
 }
 
-static bool is_allowed(const struct rule_match *m, enum access_right permission)
+static bool is_allowed(const struct rule_match *m, enum access_permission permission)
 {
-    return m->score && m->rule.may != ACCESS_RIGHT_DENY && m->rule.may >= permission;
+    return m->score && m->rule.permission != ACCESS_PERMISSION_DENY &&
+           m->rule.permission >= permission;
 }
 
 /* ---- all names with a prefix ---- */
 
 /* Names get the same verdict unless a rule distinguishes them, so it is enough to check the objects that the rules
  * name. Sets *ret to the first match that refuses. */
-static void check_nested_rules(const struct authority_subject *who, enum access_right permission,
+static void check_nested_rules(const struct authority_subject *who,
+                               enum access_permission permission,
                                const struct access_object *object, const struct access_rule *rules,
                                uint32_t n, struct rule_match *ret)
 {
     for (uint32_t i = 0; i < n && is_allowed(ret, permission); i++) {
-        const struct access_object *on = &rules[i].on;
+        const struct access_object *on = &rules[i].object;
         /* The object service:* includes the services of all stacks. */
         bool stacks = on->kind == OBJECT_KIND_STACK && object->kind == OBJECT_KIND_SERVICE &&
                       !object->name.len;
@@ -180,7 +183,7 @@ static void check_nested_rules(const struct authority_subject *who, enum access_
 }
 
 static struct rule_match evaluate_prefix(const struct authority_subject *who,
-                                         enum access_right permission,
+                                         enum access_permission permission,
                                          const struct access_object *object)
 {
     struct rule_match m = evaluate_object(who, object);
@@ -197,7 +200,7 @@ static struct rule_match evaluate_prefix(const struct authority_subject *who,
 }
 
 static struct rule_match evaluate_everything(const struct authority_subject *who,
-                                             enum access_right permission)
+                                             enum access_permission permission)
 {
     struct access_object all = authority_wildcard(OBJECT_KIND_ANY);
     struct rule_match m = evaluate_object(who, &all);
@@ -210,7 +213,7 @@ static struct rule_match evaluate_everything(const struct authority_subject *who
         for (uint32_t k = 0; k < implied_n + (row ? row->rules_n : 0) && is_allowed(&m, permission);
              k++) {
             struct rule_match nested = evaluate_object(
-                who, k < implied_n ? &implied[k].on : &row->rules[k - implied_n].on);
+                who, k < implied_n ? &implied[k].object : &row->rules[k - implied_n].object);
 
             if (!is_allowed(&nested, permission))
                 m = nested;
@@ -219,7 +222,7 @@ static struct rule_match evaluate_everything(const struct authority_subject *who
     return m;
 }
 
-bool authority_allows(const struct authority_subject *who, enum access_right permission,
+bool authority_allows(const struct authority_subject *who, enum access_permission permission,
                       struct access_object object, struct authority_verdict *why)
 {
     struct rule_match m = object.kind == OBJECT_KIND_ANY ? evaluate_everything(who, permission)
@@ -265,7 +268,7 @@ bool authority_may_subscribe(const struct authority_subject *who, const struct b
 
     for (uint32_t i = 0; i < n && allowed; i++) {
         for (uint32_t k = authority_subscribed_topics(patterns[i], topics); k > 0 && allowed; k--)
-            allowed = authority_allows(who, ACCESS_RIGHT_READ, topics[k - 1], /* why= */ NULL);
+            allowed = authority_allows(who, ACCESS_PERMISSION_READ, topics[k - 1], /* why= */ NULL);
     }
     return allowed;
 }
@@ -287,7 +290,7 @@ struct role_row authority_describe_role(const struct authority_role *role, struc
 
 bool authority_is_admin(const struct authority_subject *who)
 {
-    return authority_allows(who, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ANY),
+    return authority_allows(who, ACCESS_PERMISSION_GRANT, authority_wildcard(OBJECT_KIND_ANY),
                             /* why= */ NULL);
 }
 
@@ -313,7 +316,7 @@ static const uint32_t user_verbs =
 static uint32_t verbs_of(enum principal_kind kind)
 {
     switch (kind) {
-    case PRINCIPAL_KIND_NOBODY:
+    case PRINCIPAL_KIND_UNAUTHENTICATED:
         return BIT(AUTHORITY_HELLO);
     case PRINCIPAL_KIND_NODE:
         return BIT(AUTHORITY_HELLO) | BIT(AUTHORITY_GOSSIP) | BIT(AUTHORITY_FORWARD) |

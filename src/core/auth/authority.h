@@ -54,7 +54,7 @@ struct authority_verdict {
 /* Returns whether `who` has the permission on the object. If `object.prefix` is set, it must hold for every name
  * with that prefix, existing or not. In topic names . and / are equivalent, and a rule for `a.*` also covers `a`.
  * `why` may be NULL. */
-bool authority_allows(const struct authority_subject *who, enum access_right permission,
+bool authority_allows(const struct authority_subject *who, enum access_permission permission,
                       struct access_object object, struct authority_verdict *why);
 
 /* Construct a single object, or all objects of a kind (everything for OBJECT_KIND_ANY). */

@@ -87,9 +87,9 @@ static uint32_t find_rules(const struct authority_subject *who, enum object_kind
         const struct role_row *row = who->roles[i].row;
 
         for (uint32_t k = 0; row && k < row->rules_n; k++) {
-            if (row->rules[k].on.kind == kind && ret)
-                ret[n] = row->rules[k].on;
-            n += row->rules[k].on.kind == kind;
+            if (row->rules[k].object.kind == kind && ret)
+                ret[n] = row->rules[k].object;
+            n += row->rules[k].object.kind == kind;
         }
     }
     return n;
@@ -137,7 +137,7 @@ static bool is_nested_in(const struct topic_scope *inner, const struct topic_sco
 }
 
 static void evaluate_scopes(struct topic_scopes *s, const struct authority_subject *who,
-                            enum access_right permission)
+                            enum access_permission permission)
 {
     struct topic_scope *end = s->items + s->count;
 
@@ -164,7 +164,7 @@ static void evaluate_scopes(struct topic_scopes *s, const struct authority_subje
 
 static struct bus_permission find_permission(struct topic_scopes *s,
                                              const struct authority_subject *who,
-                                             enum access_right permission)
+                                             enum access_permission permission)
 {
     struct bus_permission p = {
         .allow.items = arena_array(s->mem, s->count + 1, sizeof(struct bytes)),
@@ -187,14 +187,14 @@ static struct bus_permission find_permission(struct topic_scopes *s,
     return p;
 }
 
-static bool is_allowed_on_all(const struct authority_subject *who, enum access_right permission,
-                              enum object_kind kind)
+static bool is_allowed_on_all(const struct authority_subject *who,
+                              enum access_permission permission, enum object_kind kind)
 {
     return authority_allows(who, permission, authority_wildcard(kind), /* why= */ NULL);
 }
 
 static struct bus_subjects find_streams(const struct authority_subject *who,
-                                        enum access_right permission,
+                                        enum access_permission permission,
                                         const struct access_object *named, uint32_t named_n,
                                         struct arena *mem)
 {
@@ -224,19 +224,19 @@ static struct bus_subjects find_streams(const struct authority_subject *who,
 void bus_permissions_build(struct bus_permissions *ret, const struct authority_subject *who,
                            const struct access_object *named, uint32_t named_n, struct arena *mem)
 {
-    *ret =
-        (struct bus_permissions){.all = is_allowed_on_all(who, ACCESS_RIGHT_RUN, OBJECT_KIND_ANY)};
+    *ret = (struct bus_permissions){
+        .all = is_allowed_on_all(who, ACCESS_PERMISSION_RUN, OBJECT_KIND_ANY)};
     if (ret->all)
         return;
     struct topic_scopes s = find_scopes(who, named, named_n, mem);
 
-    ret->publish = find_permission(&s, who, ACCESS_RIGHT_WRITE);
-    ret->subscribe = find_permission(&s, who, ACCESS_RIGHT_READ);
-    ret->visible_streams = find_streams(who, ACCESS_RIGHT_SEE, named, named_n, mem);
-    ret->readable_streams = find_streams(who, ACCESS_RIGHT_READ, named, named_n, mem);
+    ret->publish = find_permission(&s, who, ACCESS_PERMISSION_WRITE);
+    ret->subscribe = find_permission(&s, who, ACCESS_PERMISSION_READ);
+    ret->visible_streams = find_streams(who, ACCESS_PERMISSION_SEE, named, named_n, mem);
+    ret->readable_streams = find_streams(who, ACCESS_PERMISSION_READ, named, named_n, mem);
     /* May read every message. */
-    if (is_allowed_on_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_TOPIC) &&
-        is_allowed_on_all(who, ACCESS_RIGHT_READ, OBJECT_KIND_STREAM)) {
+    if (is_allowed_on_all(who, ACCESS_PERMISSION_READ, OBJECT_KIND_TOPIC) &&
+        is_allowed_on_all(who, ACCESS_PERMISSION_READ, OBJECT_KIND_STREAM)) {
         ret->subscribe.allow.items[0] = bytes_str(">");
         ret->subscribe.allow.count = 1;
     }
@@ -248,9 +248,9 @@ bool bus_permissions_has_any(const struct authority_subject *who)
         const struct role_row *row = who->roles[i].row;
 
         for (uint32_t k = 0; row && k < row->rules_n; k++) {
-            enum object_kind kind = row->rules[k].on.kind;
+            enum object_kind kind = row->rules[k].object.kind;
 
-            if (row->rules[k].may != ACCESS_RIGHT_DENY &&
+            if (row->rules[k].permission != ACCESS_PERMISSION_DENY &&
                 (kind == OBJECT_KIND_ANY || kind == OBJECT_KIND_TOPIC ||
                  kind == OBJECT_KIND_STREAM))
                 return true;

@@ -12,14 +12,14 @@
 /* Locates a list in a response, and the field of its items that names the object to check. */
 struct list_filter {
     enum wire_kind response;
-    enum access_right permission;
+    enum access_permission permission;
     enum object_kind kind;
     size_t items_at, count_at, item_size, name_at;
 };
 
 #define FILTER(answer, type, list, item, name, right, kind)                                        \
     {                                                                                              \
-        WIRE_##answer, ACCESS_RIGHT_##right, OBJECT_KIND_##kind, offsetof(struct type, list),      \
+        WIRE_##answer, ACCESS_PERMISSION_##right, OBJECT_KIND_##kind, offsetof(struct type, list), \
             offsetof(struct type, list##_n), sizeof(struct item), offsetof(struct item, name)      \
     }
 
@@ -102,7 +102,7 @@ static uint32_t hide_specs(const struct authority_subject *who, struct services 
     uint32_t hidden = 0;
 
     for (uint32_t i = 0; i < all->services_n; i++) {
-        if (!items[i].spec || authority_allows(who, ACCESS_RIGHT_READ,
+        if (!items[i].spec || authority_allows(who, ACCESS_PERMISSION_READ,
                                                authority_object(OBJECT_KIND_SERVICE, items[i].name),
                                                /* why= */ NULL))
             continue;

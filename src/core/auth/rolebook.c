@@ -19,15 +19,15 @@
         .description = TEXT(says)                                                                  \
     }
 
-static const struct access_rule see_all[] = {{ACCESS_RIGHT_SEE, ALL(ANY)}};
-static const struct access_rule write_all[] = {{ACCESS_RIGHT_WRITE, ALL(ANY)}};
-static const struct access_rule run_all[] = {{ACCESS_RIGHT_RUN, ALL(ANY)}};
-static const struct access_rule grant_all[] = {{ACCESS_RIGHT_GRANT, ALL(ANY)}};
-static const struct access_rule client_rules[] = {{ACCESS_RIGHT_READ, ALL(ANY)},
-                                                  {ACCESS_RIGHT_SEE, ALL(ACCESS)},
-                                                  {ACCESS_RIGHT_SEE, ALL(SECRET)},
-                                                  {ACCESS_RIGHT_WRITE, ALL(EVENT)},
-                                                  {ACCESS_RIGHT_WRITE, ALL(TOPIC)}};
+static const struct access_rule see_all[] = {{ACCESS_PERMISSION_SEE, ALL(ANY)}};
+static const struct access_rule write_all[] = {{ACCESS_PERMISSION_WRITE, ALL(ANY)}};
+static const struct access_rule run_all[] = {{ACCESS_PERMISSION_RUN, ALL(ANY)}};
+static const struct access_rule grant_all[] = {{ACCESS_PERMISSION_GRANT, ALL(ANY)}};
+static const struct access_rule client_rules[] = {{ACCESS_PERMISSION_READ, ALL(ANY)},
+                                                  {ACCESS_PERMISSION_SEE, ALL(ACCESS)},
+                                                  {ACCESS_PERMISSION_SEE, ALL(SECRET)},
+                                                  {ACCESS_PERMISSION_WRITE, ALL(EVENT)},
+                                                  {ACCESS_PERMISSION_WRITE, ALL(TOPIC)}};
 
 static const struct role_row builtin_roles[ROLEBOOK_BUILTIN_ROLES] = {
     ROLE(ROLEBOOK_ADMIN, grant_all, "built-in: can do everything"),

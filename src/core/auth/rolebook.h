@@ -12,7 +12,7 @@
  * that is not secret.
  *
  * Another cluster has the role bridge:NAME. Until a row of that name exists it may write everything, but sees only what
- * is exported to it (core/control/federation/may_leave.h).
+ * is exported to it (core/control/federation/egress_policy.h).
  *
  * A role that does not exist grants nothing.
  */

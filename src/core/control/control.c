@@ -1,28 +1,28 @@
 #include "core/control/control.h"
 #include "core/control/endpoints/orphaned_registrations.h"
-#include "core/control/host/draining.h"
+#include "core/control/host/request_drain.h"
 
 #include "core/control/access/access_requests.h"
-#include "core/control/access/lost_tokens.h"
+#include "core/control/access/orphan_tokens.h"
 #include "core/control/audit/audit.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/endpoints/queries.h"
 #include "core/control/endpoints/registrar.h"
-#include "core/control/endpoints/remotes.h"
+#include "core/control/endpoints/remote_lookup.h"
 #include "core/control/federation/bridges.h"
 #include "core/control/flags/flag_rollouts.h"
 #include "core/control/host/adopt.h"
 #include "core/control/host/app_token.h"
-#include "core/control/host/checking.h"
 #include "core/control/host/disk_limit.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/host/host.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/mesh_use.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/rebind.h"
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/requests/audit_requests.h"
 #include "core/control/requests/backup_requests.h"
@@ -36,8 +36,9 @@ struct control *control_new(const struct members *members)
 {
     struct control *c = mem_alloc(sizeof(*c));
 
-    catalog_init(&c->context.catalog, members, &c->place.lost, &c->endpoints.lookups.changes);
-    c->context.mesh = mesh_addresses_new();
+    catalog_init(&c->context.catalog, members, &c->scheduler.lost_hosts,
+                 &c->endpoints.discovery.changes);
+    c->context.mesh_addrs = mesh_addresses_new();
     c->context.network = &c->network;
     c->context.audit = audit_new(members);
     c->context.deadline_us = c->context.kv_deadline_us = KITH_NEVER;
@@ -50,40 +51,40 @@ void control_free(struct control *c)
         return;
     authorizer_deinit(&c->authorizer);
     audit_free(c->context.audit);
-    locals_deinit(&c->locals);
-    place_deinit(&c->place);
-    arrivals_deinit(&c->arrivals);
+    local_instances_deinit(&c->local_instances);
+    scheduler_deinit(&c->scheduler);
+    slot_migration_deinit(&c->inbound_moves);
     storage_deinit(&c->storage);
-    watch_deinit(&c->watch);
+    cmd_tracker_deinit(&c->cmd_tracker);
     registrations_deinit(&c->endpoints.registrations);
-    check_ttl_deinit(&c->endpoints.ttl);
-    checkrun_deinit(&c->endpoints.run);
+    check_ttl_deinit(&c->endpoints.check_ttl);
+    checkrun_deinit(&c->endpoints.check_runner);
     maintenance_deinit(&c->endpoints.maintenance);
-    forwardings_deinit(&c->store.forwardings);
+    kv_forwards_deinit(&c->kv.forwards);
     check_requests_deinit(&c->check_waiters);
-    why_output_deinit(&c->why_waits);
-    log_lists_deinit(&c->log_lists);
-    control_keys_deinit(&c->store.keys);
-    keyfeed_deinit(&c->store.keyfeed);
-    proposer_deinit(&c->store.proposer);
-    acceptor_deinit(&c->store.acceptor);
-    sessions_deinit(&c->store.sessions);
-    renewals_deinit(&c->store.renewals);
-    backups_deinit(&c->backups);
+    why_output_deinit(&c->why_requests);
+    log_searches_deinit(&c->log_lists);
+    kv_server_deinit(&c->kv.server);
+    keyfeed_deinit(&c->kv.keyfeed);
+    proposer_deinit(&c->kv.proposer);
+    acceptor_deinit(&c->kv.acceptor);
+    sessions_deinit(&c->kv.sessions);
+    renewals_deinit(&c->kv.renewals);
+    state_backups_deinit(&c->backup_requests);
     alerts_deinit(&c->alerts);
     bridges_deinit(&c->bridges);
-    scaling_deinit(&c->scaling);
+    autoscaler_deinit(&c->autoscaler);
     flag_reports_deinit(&c->flag_reports);
-    healing_deinit(&c->healing);
+    healing_deinit(&c->remediation);
     failover_deinit(&c->endpoints.failover);
-    relayed_deinit(&c->endpoints.relayed);
+    remote_mesh_deinit(&c->endpoints.remote_mesh);
     app_metrics_deinit(&c->metrics.apps);
-    mesh_report_deinit(&c->mesh);
+    mesh_report_deinit(&c->mesh_report);
     mesh_trust_deinit(&c->mesh_trust);
     https_deinit(&c->https);
-    exporting_deinit(&c->exporting);
+    telemetry_agent_deinit(&c->telemetry);
     network_deinit(&c->network);
-    lookups_deinit(&c->endpoints.lookups);
+    discovery_deinit(&c->endpoints.discovery);
     context_deinit(&c->context);
     mem_free(c);
 }
@@ -94,7 +95,7 @@ static void detect_partition_heal(struct control *c, const struct turn *t, const
 {
     if (row->table == TABLE_ID_SERVICE && !ulid_is_zero(&row->origin) &&
         !node_is_alive(&c->context.catalog, &row->origin))
-        vacancy_on_member_joined(&c->place, t);
+        slot_eval_on_member_joined(&c->scheduler, t);
 }
 
 /* Applies the current version of a row, whichever host wrote it. */
@@ -102,15 +103,15 @@ static void apply_row(struct control *c, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_CLUSTER) {
         relocation_on_row(c, t, row);
-        queries_on_row(&c->endpoints.lookups.changes, row);
+        queries_on_row(&c->endpoints.discovery.changes, row);
     } else {
         detect_partition_heal(c, t, row);
     }
     if (row->table == TABLE_ID_VOTERS)
-        acceptor_on_row(&c->store, t);
+        acceptor_on_row(&c->kv, t);
     context_on_row(&c->context, t, row);
     if (row->table == TABLE_ID_INSTANCE)
-        adopt_delete_stale_row(&c->locals, &c->context, t, row);
+        adopt_delete_stale_row(&c->local_instances, &c->context, t, row);
 }
 
 static void load_rows(struct control *c, struct turn *t)
@@ -142,18 +143,18 @@ static void load_rows(struct control *c, struct turn *t)
 
 static void update_mesh(struct control *c, struct turn *t)
 {
-    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
-    https_set_listening(&c->https, &c->context, t, c->endpoints.lookups.ingress);
-    mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
-    mesh_trust_tick(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
-                    mesh_report_state(&c->mesh));
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem);
+    https_set_listening(&c->https, &c->context, t, c->endpoints.discovery.ingress_listening);
+    mesh_use_update(&c->endpoints, &c->context, &c->local_instances, t->now_us);
+    mesh_trust_tick(&c->mesh_trust, &c->context, t, c->endpoints.discovery.mesh_used,
+                    mesh_report_state(&c->mesh_report));
 }
 
 void control_note_previous_run(struct control *c, const struct ulid *self)
 {
     const struct member *m = members_get(c->context.catalog.members, self);
 
-    c->ingress.upgraded = m && m->row && m->row->feature < FEATURE_INGRESS;
+    c->ingress.upgraded = m && m->row && m->row->feature_level < FEATURE_INGRESS;
 }
 
 void control_start(struct control *c, struct turn *t, const struct event_start *start)
@@ -166,19 +167,19 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     ctx->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
                                  start->cluster_name.len);
     ctx->capacity = start->capacity;
-    ctx->allocatable = tally_allocatable(&start->capacity, &start->claims);
+    ctx->allocatable = ranking_allocatable(&start->capacity, &start->allocatable);
     ctx->started_us = t->now_us;
     ctx->started_ms = t->wall_us / KITH_MS;
-    place_start(&c->place, ctx->catalog.members, t);
-    ports_init(&c->locals.ports, start->port_low, start->port_high);
-    c->endpoints.lookups.changes.enabled = start->lookups;
-    c->store.keyfeed.enabled = start->keys;
+    scheduler_start(&c->scheduler, ctx->catalog.members, t);
+    ports_init(&c->local_instances.ports, start->port_low, start->port_high);
+    c->endpoints.discovery.changes.enabled = start->lookups;
+    c->kv.keyfeed.enabled = start->keys;
     c->metrics.enabled = start->history;
-    c->endpoints.run.allow_scripts = start->check_scripts;
-    c->endpoints.run.allow_other_hosts = start->check_other_hosts;
-    mesh_addresses_load(ctx->mesh, start);
+    c->endpoints.check_runner.allow_scripts = start->check_scripts;
+    c->endpoints.check_runner.allow_other_hosts = start->check_other_hosts;
+    mesh_addresses_load(ctx->mesh_addrs, start);
     mesh_trust_start(&c->mesh_trust, start);
-    sealing_start(&c->sealing, ctx, t, start);
+    sealing_start(&c->secret_sealer, ctx, t, start);
     bridges_start(&c->bridges, start);
     authorizer_start(c, t);
     audit_start(ctx->audit, t, start);
@@ -187,17 +188,17 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     load_rows(c, t);
     ingress_start(&c->ingress, ctx, start->ingress);
     network_start(&c->network, ctx, t, start);
-    exporting_start(&c->exporting, ctx, t, start->version);
-    storage_load(ctx, t);
+    telemetry_agent_start(&c->telemetry, ctx, t, start->version);
+    storage_load_volumes(ctx, t);
     registrar_update_addresses(&c->endpoints, ctx, t);
-    lookups_schedule_full(&c->endpoints, ctx, t, t->now_us);
-    c->store.voting.down_limit_us = start->vote_away_us;
-    acceptor_start(&c->store, t, start);
-    sessions_start(&c->store, ctx, t);
-    control_keys_start(&c->store, t);
-    adopt_instances(&c->locals, ctx, t, start);
-    backup_runs_start(&c->storage.backups, &c->locals, ctx, t);
-    watch_take_over(&c->watch, ctx, t, &ctx->self);
+    discovery_schedule_full(&c->endpoints, ctx, t, t->now_us);
+    c->kv.reconfig.down_limit_us = start->voter_timeout_us;
+    acceptor_start(&c->kv, t, start);
+    sessions_start(&c->kv, ctx, t);
+    kv_server_start(&c->kv, t);
+    adopt_instances(&c->local_instances, ctx, t, start);
+    backup_runs_start(&c->storage.backups, &c->local_instances, ctx, t);
+    cmd_tracker_take_over(&c->cmd_tracker, ctx, t, &ctx->self);
     /* Update the mesh before lookups are published, so that an HAProxy that kept running gets its endpoints
      * immediately. */
     update_mesh(c, t);
@@ -214,7 +215,7 @@ void control_respond_after_ack(struct control *c, struct turn *t, const struct i
 {
     struct confirm_rows rows = {0};
 
-    if (ack->kind != ACK_KIND_HERE)
+    if (ack->kind != ACK_KIND_LOCAL)
         confirm_add_local_writes(&rows, t);
     confirm_respond(&c->context, t, in, ack, &rows, kind, payload);
     confirm_rows_deinit(&rows);
@@ -223,11 +224,11 @@ void control_respond_after_ack(struct control *c, struct turn *t, const struct i
 static void propagate_member_change(struct control *c, struct turn *t, const struct ulid *id)
 {
     catalog_on_member_changed(&c->context.catalog, t->state, id, t->now_us);
-    registrations_touch_node(&c->endpoints, &c->context, id);
-    control_keys_on_member(&c->store, t, id);
-    forwarding_on_member(&c->store, &c->context, t, id);
-    lookup_changes_add_member(&c->endpoints.lookups.changes, id);
-    balance_on_member(&c->balance);
+    registrations_republish_node(&c->endpoints, &c->context, id);
+    kv_server_on_member(&c->kv, t, id);
+    kv_forward_on_member(&c->kv, &c->context, t, id);
+    lookup_changes_add_member(&c->endpoints.discovery.changes, id);
+    rebalancer_on_member(&c->rebalancer);
     network_mark_dirty(&c->network, &c->context);
     c->context.dirty = true;
 }
@@ -239,7 +240,7 @@ static bool is_new_daemon_after_loss(const struct context *c, const struct membe
 {
     return !ulid_equal(&m->id, &c->self) && before->state == MEMBER_STATE_DEAD && before->row &&
            m->row && before->row->started_ms != m->row->started_ms &&
-           (!before->restarting || lost_is_silent(c->catalog.lost, &m->id));
+           (!before->restarting || lost_hosts_is_unreachable(c->catalog.lost_hosts, &m->id));
 }
 
 static void apply_member_row(struct control *c, struct turn *t, const struct row *row,
@@ -254,14 +255,14 @@ static void apply_member_row(struct control *c, struct turn *t, const struct row
     const struct member *m = members_get(c->context.catalog.members, &id);
 
     if (m && m->state == MEMBER_STATE_ALIVE && before->state != MEMBER_STATE_ALIVE)
-        vacancy_on_member_joined(&c->place, t);
+        slot_eval_on_member_joined(&c->scheduler, t);
     if (m && m->state == MEMBER_STATE_ALIVE && is_new_daemon_after_loss(&c->context, m, before)) {
         catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ true);
-        lost_on_host_returned(&c->place.lost, &id, t->now_us);
+        lost_hosts_on_return(&c->scheduler.lost_hosts, &id, t->now_us);
     }
     if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
-        watch_take_over(&c->watch, &c->context, t, &id);
-    lost_on_member_changed(&c->place.lost, c->context.catalog.members, &id, t->now_us);
+        cmd_tracker_take_over(&c->cmd_tracker, &c->context, t, &id);
+    lost_hosts_on_member(&c->scheduler.lost_hosts, c->context.catalog.members, &id, t->now_us);
     c->endpoints.orphan_probe_us = t->now_us;
     propagate_member_change(c, t, &id);
 }
@@ -271,13 +272,14 @@ kith_time control_watch_lost_hosts(struct control *c, struct turn *t)
     kith_time at_us = KITH_NEVER;
     struct ulid id;
 
-    while (lost_poll_changes(&c->place.lost, t, c->context.catalog.members, &at_us, &id))
+    while (lost_hosts_poll_changes(&c->scheduler.lost_hosts, t, c->context.catalog.members, &at_us,
+                                   &id))
         propagate_member_change(c, t, &id);
-    while (lost_pop_returned(&c->place.lost, t->now_us, &at_us, &id)) {
+    while (lost_hosts_pop_returned(&c->scheduler.lost_hosts, t->now_us, &at_us, &id)) {
         catalog_set_unconfirmed(&c->context.catalog, t->state, &id, /* on= */ false);
         propagate_member_change(c, t, &id);
     }
-    orphaned_reconcile(&c->endpoints, &c->context, &c->place.lost, t, &at_us);
+    orphaned_reconcile(&c->endpoints, &c->context, &c->scheduler.lost_hosts, t, &at_us);
     return at_us;
 }
 
@@ -292,10 +294,10 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
 {
     if (mesh_trust_on_row(&c->mesh_trust, row))
         c->context.mesh_check_due = c->context.dirty = true;
-    sealing_on_row(&c->sealing, &c->context, t, row);
+    sealing_on_row(&c->secret_sealer, &c->context, t, row);
     storage_on_row(&c->storage, &c->context, t, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
-        c->endpoints.failover.loaded = false;
+        c->endpoints.failover.items_valid = false;
     if (bridges_on_row(&c->bridges, row, t->now_us))
         c->context.deadline_us = t->now_us;
     if (before)
@@ -303,7 +305,7 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
     else if (rolebook_has_table(row->table))
         authorizer_on_row(c, t, row);
     else if (row->table == TABLE_ID_BUS_HOLDER)
-        bus_holders_on_row(&c->authorizer.bus, &c->context, t, row);
+        bus_tokens_on_row(&c->authorizer.bus_tokens, &c->context, t, row);
     else if (row->table == TABLE_ID_AUDIT || row->table == TABLE_ID_AUDIT_HEAD)
         audit_on_row(c->context.audit, t, row);
     else if (row->table == TABLE_ID_REGISTRATION)
@@ -312,17 +314,18 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
     else if (row->table == TABLE_ID_MAINTENANCE)
         maintenance_on_row(&c->endpoints, &c->context, row);
     else if (row->table == TABLE_ID_KEY || row->table == TABLE_ID_LOCK)
-        control_keys_on_row(&c->store, &c->context, t, row);
+        kv_server_on_row(&c->kv, &c->context, t, row);
     else if (row->table == TABLE_ID_SESSION)
-        sessions_on_row(&c->store, &c->context, t, row);
+        sessions_on_row(&c->kv, &c->context, t, row);
     else if (row->table == TABLE_ID_REMOTE || row->table == TABLE_ID_BRIDGE)
-        remotes_on_row(&c->endpoints.lookups.changes, row);
-    else if (row->table == TABLE_ID_TRIAL)
-        mesh_canaries_on_row(&c->endpoints.lookups.changes, &c->context, t, row);
+        remote_lookup_on_row(&c->endpoints.discovery.changes, row);
+    else if (row->table == TABLE_ID_CANARY)
+        mesh_canaries_on_row(&c->endpoints.discovery.changes, &c->context, t, row);
     else if (row->table == TABLE_ID_FLAG)
-        flag_rollouts_on_row(&c->flag_reports, &c->endpoints.lookups.changes, &c->context, t, row);
+        flag_rollouts_on_row(&c->flag_reports, &c->endpoints.discovery.changes, &c->context, t,
+                             row);
     else if (row->table == TABLE_ID_COMMAND_EVENT)
-        watch_on_event_row(&c->watch, &c->context, t, row);
+        cmd_tracker_on_event_row(&c->cmd_tracker, &c->context, t, row);
     else if (row->table == TABLE_ID_BATCH || row->table == TABLE_ID_DECISION)
         executor_on_row(c, t, row);
     else if (row->table == TABLE_ID_ALERT)
@@ -331,35 +334,36 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
         apply_row(c, t, row);
     network_on_row(&c->network, &c->context, row);
     https_on_row(&c->https, &c->context, t, row);
-    exporting_on_row(&c->exporting, row);
+    telemetry_agent_on_row(&c->telemetry, row);
 }
 
-void control_on_ports_reserved(struct control *c, struct turn *t, const struct event_claimed *e)
+void control_on_ports_reserved(struct control *c, struct turn *t,
+                               const struct event_ports_probed *e)
 {
-    struct local *inst = local_find(&c->locals, &e->instance);
+    struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
     /* The instance is about to start, and HAProxy should be up as soon as it is. */
-    mesh_use_update(&c->endpoints, &c->context, &c->locals, t->now_us);
+    mesh_use_update(&c->endpoints, &c->context, &c->local_instances, t->now_us);
     if (inst && !rebind_on_ports_checked(&c->context, t, inst, e))
-        lifecycle_on_ports_checked(&c->locals, &c->context, t, inst, e);
+        lifecycle_on_ports_checked(&c->local_instances, &c->context, t, inst, e);
     c->context.dirty = true;
 }
 
 void control_on_started(struct control *c, struct turn *t, const struct event_started *e)
 {
-    struct local *inst = local_find(&c->locals, &e->instance);
+    struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
     if (inst)
-        lifecycle_on_started(&c->locals, &c->context, t, inst, e);
+        lifecycle_on_started(&c->local_instances, &c->context, t, inst, e);
     c->context.dirty = true;
 }
 
 void control_on_exited(struct control *c, struct turn *t, const struct event_exited *e)
 {
-    struct local *inst = local_find(&c->locals, &e->instance);
+    struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
-    if (inst && inst->phase != PHASE_IDLE && inst->phase != PHASE_CLAIMING)
-        lifecycle_on_exited(&c->locals, &c->context, t, inst, e);
+    if (inst && inst->phase != PHASE_IDLE && inst->phase != PHASE_CHECKING_PORTS)
+        lifecycle_on_exited(&c->local_instances, &c->context, t, inst, e);
     else
         lifecycle_clean(t, &e->instance); /* No local instance owns this process; see adopt.h. */
     c->context.dirty = true;
@@ -368,21 +372,22 @@ void control_on_exited(struct control *c, struct turn *t, const struct event_exi
 /* Several modules start probes, so the result is offered to each until one recognizes it. */
 void control_on_check_result(struct control *c, struct turn *t, const struct event_checked *e)
 {
-    struct local *inst = local_find(&c->locals, &e->instance);
+    struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
     struct context *ctx = &c->context;
     struct ulid changed_node;
 
     if (bridges_on_check_result(&c->bridges, e) ||
-        reachability_on_check_result(&c->healing.reachability, &c->locals, ctx, t, e)) {
+        reachability_on_check_result(&c->remediation.reachability, &c->local_instances, ctx, t,
+                                     e)) {
         ctx->dirty = true;
         return;
     }
-    if (lost_on_probe_result(&c->place.lost, e, &changed_node)) {
+    if (lost_hosts_on_probe_result(&c->scheduler.lost_hosts, e, &changed_node)) {
         ctx->dirty = true;
         if (!ulid_is_zero(&changed_node)) {
-            c->place.recheck_us = t->now_us;
-            registrations_touch_node(&c->endpoints, &c->context, &changed_node);
+            c->scheduler.recheck_us = t->now_us;
+            registrations_republish_node(&c->endpoints, &c->context, &changed_node);
             network_mark_dirty(&c->network, ctx);
         }
         return;
@@ -390,29 +395,30 @@ void control_on_check_result(struct control *c, struct turn *t, const struct eve
     struct event_checked redacted = *e;
 
     if (inst) {
-        redacted.text = checking_redact(inst, e, &t->out->mem);
-        listening_on_check_result(&c->locals, ctx, t, inst, e);
+        redacted.text = health_probes_redact(inst, e, &t->out->mem);
+        listen_wait_on_check_result(&c->local_instances, ctx, t, inst, e);
     }
     if (!inst) {
         ctx->dirty = true;
         if (checkrun_on_result(&c->endpoints, ctx, t, e))
             return;
-    } else if (draining_on_request_count(ctx, t, inst, e) ||
-               checking_on_result(ctx, t, inst, &redacted)) {
+    } else if (request_drain_on_count(ctx, t, inst, e) ||
+               health_probes_on_result(ctx, t, inst, &redacted)) {
         ctx->dirty = true;
     } else { /* the common case: the result changes no decision */
         inst->deadline_us = kith_time_min(inst->deadline_us, lifecycle_deadline(inst));
-        c->locals.deadline_us = kith_time_min(c->locals.deadline_us, inst->deadline_us);
-        ctx->deadline_us = kith_time_min(ctx->deadline_us, c->locals.deadline_us);
+        c->local_instances.deadline_us =
+            kith_time_min(c->local_instances.deadline_us, inst->deadline_us);
+        ctx->deadline_us = kith_time_min(ctx->deadline_us, c->local_instances.deadline_us);
     }
     if (c->check_waiters.count > 0)
         ctx->dirty = true;
-    check_now_on_result(&c->locals, &c->check_waiters, t, &redacted);
+    check_now_on_result(&c->local_instances, &c->check_waiters, t, &redacted);
 }
 
-void control_on_disk_usage(struct control *c, struct turn *t, const struct event_sized *e)
+void control_on_disk_usage(struct control *c, struct turn *t, const struct event_disk_measured *e)
 {
-    struct local *inst = local_find(&c->locals, &e->instance);
+    struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
     if (inst)
         disk_limit_on_measured(&c->context, t, inst, e->bytes);
@@ -423,8 +429,8 @@ void control_on_disk_usage(struct control *c, struct turn *t, const struct event
 
 void control_on_timezone(struct control *c, struct turn *t, const struct event_zone_read *e)
 {
-    zones_on_read(&c->context.zones, t, e);
-    c->place.job_check_us = t->now_us;
+    tz_cache_on_read(&c->context.time_zones, t, e);
+    c->scheduler.job_check_us = t->now_us;
     c->context.dirty = true;
 }
 
@@ -432,9 +438,9 @@ void control_on_measurements(struct control *c, struct turn *t, const struct eve
 {
     metrics_report_add_usage(c, e);
     /* `figures` are the measured metrics. */
-    facts_replace(&c->alerts.facts, e->figures, e->figures_n, t->now_us);
-    control_metrics_measure(&c->metrics, &c->mesh, &c->context, &c->locals, &c->alerts, &c->scaling,
-                            t);
+    alert_inputs_replace(&c->alerts.inputs, e->metrics, e->metrics_n, t->now_us);
+    control_metrics_measure(&c->metrics, &c->mesh_report, &c->context, &c->local_instances,
+                            &c->alerts, &c->autoscaler, t);
 }
 
 /* Moves decisions away from hosts whose disk writes have stalled. */
@@ -443,55 +449,56 @@ static void check_stalled_disks(struct control *c, struct turn *t)
     struct catalog *catalog = &c->context.catalog;
     struct ulid id;
 
-    while (stalled_nodes_update(&catalog->stalled, catalog->members, t->loads, t->now_us, &id)) {
+    while (
+        stalled_nodes_update(&catalog->stalled_nodes, catalog->members, t->loads, t->now_us, &id)) {
         catalog_reset_coordinators(catalog);
-        control_keys_on_member(&c->store, t, &id);
+        kv_server_on_member(&c->kv, t, &id);
         c->context.dirty = true;
     }
 }
 
 void control_on_sample(struct control *c, struct turn *t)
 {
-    c->alerts.facts.network_down = c->network.problem.len > 0;
-    c->alerts.facts.ports_taken = c->network.status.taken_n;
+    c->alerts.inputs.network_down = c->network.problem.len > 0;
+    c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
     alerts_tick(&c->alerts, &c->context, t);
     update_mesh(c, t);
-    mesh_canaries_tick(&c->context, t, &c->mesh.status);
-    version_check_on_mesh_status(&c->place, &c->context, t, &c->mesh.status);
+    mesh_canaries_tick(&c->context, t, &c->mesh_report.status);
+    version_check_on_mesh_status(&c->scheduler, &c->context, t, &c->mesh_report.status);
     flag_reports_flush(&c->flag_reports, &c->context, t);
     flag_rollouts_tick(&c->context, t);
     check_stalled_disks(c, t);
-    backup_runs_tick(&c->storage.backups, &c->locals, &c->context, t);
-    app_token_sweep(&c->locals, &c->context, t);
-    lost_tokens_update(c, t);
+    backup_runs_tick(&c->storage.backups, &c->local_instances, &c->context, t);
+    app_token_sweep(&c->local_instances, &c->context, t);
+    orphan_tokens_update(c, t);
     subscriptions_recheck(&c->authorizer.subscriptions);
     /* The mesh reports a request that waits for an instance only once. */
     control_check_demand(c, t);
-    scaling_evaluate(c, t);
+    autoscaler_evaluate(c, t);
     healing_tick(c, t);
-    bus_start_tick(&c->bus, c, t);
-    if (exporting_tick(&c->exporting, &c->context, t))
+    bus_start_tick(&c->bus_start, c, t);
+    if (telemetry_agent_tick(&c->telemetry, &c->context, t))
         metrics_report_push(c, t);
 }
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    if (backup_request_complete(&c->reads, &c->context, t, e))
+    if (backup_request_complete(&c->pending_reads, &c->context, t, e))
         return;
-    arrivals_on_pass_done(&c->arrivals, &c->locals, &c->context, t, e);
-    preflight_on_result(&c->locals, &c->context, t, e);
+    slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);
+    preflight_on_result(&c->local_instances, &c->context, t, e);
     storage_on_result(&c->storage, &c->context, t, e);
     c->context.dirty = true;
 }
 
 void control_on_lookup_failure(struct control *c, const struct turn *t)
 {
-    lookups_schedule_full(&c->endpoints, &c->context, t, t->now_us + LOOKUPS_RETRY);
+    discovery_schedule_full(&c->endpoints, &c->context, t, t->now_us + DISCOVERY_RETRY);
 }
 
 void control_on_report_surge(struct control *c, kith_time until_us)
 {
-    c->place.surge_until_us = until_us;
+    c->scheduler.surge_until_us = until_us;
 }
 
 void control_on_caught_up(struct control *c)
@@ -502,20 +509,20 @@ void control_on_caught_up(struct control *c)
 
 void control_publish_changes(struct control *c, struct turn *t)
 {
-    if (relayed_touch_new(&c->endpoints, &c->context))
+    if (remote_mesh_republish_new(&c->endpoints, &c->context))
         /* The route to the remote cluster must be published. */
         c->bridges.dirty = c->context.dirty = true;
-    lookups_publish(&c->endpoints, &c->context, t);
-    mesh_addresses_save(c->context.mesh, t->state);
-    keyfeed_flush(&c->store, &c->context, t);
+    discovery_publish(&c->endpoints, &c->context, t);
+    mesh_addresses_save(c->context.mesh_addrs, t->state);
+    keyfeed_flush(&c->kv, &c->context, t);
 }
 
 void control_leave(struct control *c, struct turn *t)
 {
     if (!c->context.leaving)
-        c->context.leaving_us = t->now_us;
+        c->context.leaving_since_us = t->now_us;
     c->context.leaving = true;
-    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh.status.ingress);
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem);
     c->context.dirty = true;
 }
 
@@ -523,7 +530,8 @@ bool control_is_idle(const struct control *c)
 {
     struct service *s;
 
-    if (!host_is_idle(&c->locals) || c->store.voting.resigning || c->storage.delays_shutdown)
+    if (!host_is_idle(&c->local_instances) || c->kv.reconfig.resigning ||
+        c->storage.delays_shutdown)
         return false;
     if (!c->context.halting)
         return true;
@@ -537,7 +545,7 @@ bool control_is_idle(const struct control *c)
 
 kith_time control_grace_end(const struct control *c)
 {
-    return host_grace_end(&c->locals);
+    return host_grace_end(&c->local_instances);
 }
 
 bool control_is_halting(const struct control *c)

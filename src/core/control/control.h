@@ -2,7 +2,7 @@
 #define KITH_CONTROL_CONTROL_H
 /*
  * The control plane, which runs on every host and combines the roles of the API server, scheduler and kubelet of
- * Kubernetes: the desired state (catalog.h), commands (command.h), scheduling (place.h), the instances on this host
+ * Kubernetes: the desired state (catalog.h), commands (command.h), scheduling (scheduler.h), the instances on this host
  * (host.h), health (health.h), and requests about them (request.h). This header is all that src/core/peer needs.
  *
  * A row is a record of a replicated table. A turn holds the time, the state and the output for handling one event. The
@@ -34,7 +34,7 @@ bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming
 bool control_receive(struct control *c, struct turn *t, const struct incoming *in);
 /* Handles a frame from another cluster, received on SOCKET_GATEWAY. */
 void control_on_bridge_frame(struct control *c, struct turn *t, const struct event_frame *e);
-/* Pub/sub across bridges (federation/crossing.h). control_bridged_patterns() returns, in `mem`, the patterns that
+/* Pub/sub across bridges (federation/topic_bridge.h). control_bridged_patterns() returns, in `mem`, the patterns that
  * this peer subscribes to for other clusters. control_forward_topics() forwards the matching messages.
  * control_take_topic() dequeues a message from another cluster, valid for this step, or returns false. */
 uint32_t control_bridged_patterns(struct control *c, const struct bytes **ret, struct arena *mem);
@@ -50,13 +50,14 @@ void control_respond_after_ack(struct control *c, struct turn *t, const struct i
 /* Handles a changed row. `before` is the member's previous state for a member row, and otherwise NULL. */
 void control_on_row(struct control *c, struct turn *t, const struct row *row,
                     const struct member *before);
-void control_on_ports_reserved(struct control *c, struct turn *t, const struct event_claimed *e);
+void control_on_ports_reserved(struct control *c, struct turn *t,
+                               const struct event_ports_probed *e);
 void control_on_started(struct control *c, struct turn *t, const struct event_started *e);
 void control_on_exited(struct control *c, struct turn *t, const struct event_exited *e);
 void control_on_check_result(struct control *c, struct turn *t, const struct event_checked *e);
-void control_on_disk_usage(struct control *c, struct turn *t, const struct event_sized *e);
+void control_on_disk_usage(struct control *c, struct turn *t, const struct event_disk_measured *e);
 void control_on_timezone(struct control *c, struct turn *t, const struct event_zone_read *e);
-void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_said *e);
+void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_response *e);
 void control_on_log_read(struct control *c, struct turn *t, const struct event_log_read *e);
 void control_on_measurements(struct control *c, struct turn *t, const struct event_measure *e);
 /* Handles EVENT_SAMPLE, about once a second. Runs the periodic work that has no deadline of its own. */
@@ -83,7 +84,7 @@ void control_on_caught_up(struct control *c);
  * alternates between control_on_row() and this function until nothing changes. Returns true if there may be more
  * changes. If the call is skipped, control_deadline() is due immediately and control_on_timer() does the work. */
 bool control_reconcile(struct control *c, struct turn *t);
-/* Publishes changes to this host's applications (lookups.h). Call after control_reconcile(). */
+/* Publishes changes to this host's applications (discovery.h). Call after control_reconcile(). */
 void control_publish_changes(struct control *c, struct turn *t);
 /* Starts leaving the cluster: accepts no new instances, and stops the local ones, dependants first. */
 void control_leave(struct control *c, struct turn *t);

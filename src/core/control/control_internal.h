@@ -8,8 +8,8 @@
 #include "core/control/access/authorize.h"
 #include "core/control/alerts/alerts.h"
 #include "core/control/bus/bus_start.h"
+#include "core/control/commands/cmd_tracker.h"
 #include "core/control/commands/executor.h"
-#include "core/control/commands/watch.h"
 #include "core/control/common/context.h"
 #include "core/control/control.h"
 #include "core/control/endpoints/endpoint_set.h"
@@ -17,62 +17,62 @@
 #include "core/control/federation/bridges.h"
 #include "core/control/flags/flag_reports.h"
 #include "core/control/healing/healing.h"
-#include "core/control/host/arrival.h"
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 #include "core/control/host/mesh_trust.h"
+#include "core/control/host/slot_migration.h"
 #include "core/control/https/https.h"
 #include "core/control/kv/key_store.h"
 #include "core/control/network/network.h"
-#include "core/control/placement/balance.h"
-#include "core/control/placement/place.h"
-#include "core/control/placement/regroup.h"
-#include "core/control/requests/backup.h"
+#include "core/control/placement/descheduler.h"
+#include "core/control/placement/rebalancer.h"
+#include "core/control/placement/scheduler.h"
 #include "core/control/requests/check_now.h"
 #include "core/control/requests/control_metrics.h"
 #include "core/control/requests/exec.h"
 #include "core/control/requests/log_list.h"
 #include "core/control/requests/logs.h"
 #include "core/control/requests/mesh_report.h"
+#include "core/control/requests/state_backup.h"
 #include "core/control/requests/why_output.h"
-#include "core/control/scaling/scaling.h"
+#include "core/control/scaling/autoscaler.h"
 #include "core/control/secrets/sealing.h"
 #include "core/control/storage/storage.h"
-#include "core/control/telemetry/exporting.h"
+#include "core/control/telemetry/telemetry_agent.h"
 
 struct control {
     struct context context;
     struct authorizer authorizer;
-    struct place place; /* Assigns slots (replicas) to hosts. */
-    struct balance balance;
-    struct regroup regroup;
-    struct locals locals;
-    struct arrivals arrivals; /* slots that move here with their data */
+    struct scheduler scheduler; /* Assigns slots (replicas) to hosts. */
+    struct rebalancer rebalancer;
+    struct descheduler affinity_repair;
+    struct local_instances local_instances;
+    struct slot_migrations inbound_moves; /* slots that move here with their data */
     struct storage storage;
     struct endpoint_set endpoints;
-    struct key_store store;
-    struct watch watch;
+    struct key_store kv;
+    struct cmd_tracker cmd_tracker;
     struct executor executor;
-    struct reads reads;
+    struct host_queries pending_reads;
     struct control_metrics metrics;
     struct mesh_trust mesh_trust;
     struct network network;
-    struct sealing sealing;
-    struct mesh_report mesh;
+    struct sealing secret_sealer;
+    struct mesh_report mesh_report;
     struct ingress ingress;
     struct https https;
-    struct exporting exporting;
+    struct telemetry_agent telemetry;
     struct check_requests check_waiters; /* clients that wait for on-demand health checks */
     /* `kith why` requests that wait for the output of failed checks. */
-    struct why_waits why_waits;
-    struct log_lists log_lists;
-    struct backups backups;
+    struct why_requests why_requests;
+    struct log_searches log_lists;
+    struct state_backups backup_requests;
     struct alerts alerts;
     /* Links to other clusters. */
     struct bridges bridges;
-    struct scaling scaling;
+    struct autoscaler autoscaler;
     struct flag_reports flag_reports;
-    struct healing healing;
-    struct bus_start bus;
+    struct healing remediation;
+    struct bus_start bus_start;
 };
 
 /* Call when new request counts arrive: services with `scale:` may need to scale up immediately. */

@@ -14,10 +14,10 @@ static void add_counter(struct info *info, struct counter *counters, const char 
 
 static int64_t count_local_instances(const struct control *c)
 {
-    struct local *inst;
+    struct local_instance *inst;
     int64_t n = 0;
 
-    TREE_FOREACH_FROM(inst, local_tree, locals_first(&c->locals))
+    TREE_FOREACH_FROM(inst, local_tree, local_instances_first(&c->local_instances))
     n += inst->phase != PHASE_IDLE;
     return n;
 }
@@ -34,10 +34,10 @@ static void add_storage_counters(struct info *info, struct counter *counters,
         degraded += volumes[k].degraded;
         unavailable += volumes[k].unavailable;
     }
-    if (c->backed_up_n) {
+    if (c->with_backup_n) {
         SERVICES_FOREACH(s, c)
         {
-            struct backup_risk risk = s->backed_up && service_exists(c, s)
+            struct backup_risk risk = s->has_backup && service_exists(c, s)
                                           ? data_risks_assess_backup(c, t, s)
                                           : (struct backup_risk){0};
 
@@ -48,7 +48,7 @@ static void add_storage_counters(struct info *info, struct counter *counters,
     add_counter(info, counters, "volumes.replicated", replicated);
     add_counter(info, counters, "volumes.degraded", degraded);
     add_counter(info, counters, "volumes.unavailable", unavailable);
-    add_counter(info, counters, "backups.services", c->backed_up_n);
+    add_counter(info, counters, "backups.services", c->with_backup_n);
     add_counter(info, counters, "backups.failed", failed);
     add_counter(info, counters, "backups.overdue", overdue);
 }
@@ -61,32 +61,32 @@ void control_add_counters(const struct control *c, const struct turn *t, struct 
     for (uint32_t k = 0; k < ret->counters_n; k++)
         counters[k] = ret->counters[k];
     ret->counters = counters;
-    add_counter(ret, counters, "services", c->context.catalog.known_n);
+    add_counter(ret, counters, "services", c->context.catalog.with_row_n);
     add_counter(ret, counters, "instances_here", count_local_instances(c));
     /* Dependencies that are excluded from the graph. */
     add_counter(ret, counters, "needs_held_out",
                 (int64_t)graph_held_count(c->context.catalog.graph));
-    add_counter(ret, counters, "logs_under_way", c->reads.count);
+    add_counter(ret, counters, "logs_under_way", c->pending_reads.count);
     add_counter(ret, counters, "registrations_here", c->endpoints.registrations.local_n);
     add_counter(ret, counters, "audit.waiting_bytes", (int64_t)c->context.audit->unflushed.len);
-    add_counter(ret, counters, "keys.decisions", (int64_t)c->store.proposer.decisions);
-    add_counter(ret, counters, "keys.refusals", (int64_t)c->store.proposer.refusals);
-    add_counter(ret, counters, "keys.adoptions", (int64_t)c->store.proposer.adoptions);
+    add_counter(ret, counters, "keys.decisions", (int64_t)c->kv.proposer.decisions);
+    add_counter(ret, counters, "keys.refusals", (int64_t)c->kv.proposer.failed_requests);
+    add_counter(ret, counters, "keys.adoptions", (int64_t)c->kv.proposer.recovered_values);
     struct quorum votes = quorum_of(&c->context.catalog);
 
     add_counter(ret, counters, "keys.voters", votes.total);
-    add_counter(ret, counters, "keys.voters_there", votes.waiting ? 0 : votes.alive);
+    add_counter(ret, counters, "keys.voters_there", votes.bootstrapping ? 0 : votes.alive);
     add_storage_counters(ret, counters, &c->context.catalog, t, mem);
-    if (c->https.used) {
+    if (c->https.has_certificates) {
         add_counter(ret, counters, "https.certificates", c->https.totals.valid);
         add_counter(ret, counters, "https.failing", c->https.totals.failing);
         add_counter(ret, counters, "https.first_expiry_seconds",
                     c->https.totals.first_expiry_ms / 1000);
     }
-    if (c->exporting.enabled)
-        add_counter(ret, counters, "telemetry.sinks", c->exporting.status.exports_n);
+    if (c->telemetry.enabled)
+        add_counter(ret, counters, "telemetry.sinks", c->telemetry.status.exports_n);
 #define CONTROL_COUNT_SHOWN(field, name)                                                           \
-    add_counter(ret, counters, name, (int64_t)c->context.counts.field);
+    add_counter(ret, counters, name, (int64_t)c->context.counters.field);
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1

@@ -5,15 +5,15 @@
 #include "core/control/federation/dispatch.h"
 #include "core/control/requests/audit_requests.h"
 
-void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_said *e)
+void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_response *e)
 {
-    exec_relay_output(&c->reads, t, e);
+    exec_relay_output(&c->pending_reads, t, e);
 }
 
 void control_on_log_read(struct control *c, struct turn *t, const struct event_log_read *e)
 {
     if (!log_list_on_read(&c->log_lists, &c->context, e))
-        logs_on_read(&c->reads, &c->context, t, e);
+        logs_on_read(&c->pending_reads, &c->context, t, e);
 }
 
 void control_on_action_done(struct control *c, struct turn *t, const struct event *e)
@@ -21,22 +21,21 @@ void control_on_action_done(struct control *c, struct turn *t, const struct even
     if (e->kind == EVENT_ACME)
         https_on_result(&c->https, &c->context, t, &e->acme);
     else if (e->kind == EVENT_TELEMETRY)
-        exporting_on_status(&c->exporting, &e->telemetry);
+        telemetry_agent_on_status(&c->telemetry, &e->telemetry);
     else if (e->kind == EVENT_REMEDIATED)
         healing_on_step_done(c, t, &e->remediated);
     else
-        receivers_handle_result(&c->alerts.receivers, &c->alerts.rules, &c->context, t,
-                                &e->notified);
+        notifier_handle_result(&c->alerts.notifier, &c->alerts.rules, &c->context, t, &e->notified);
 }
 
 void control_on_history_read(struct control *c, struct turn *t, const struct event_history_read *e)
 {
-    control_metrics_on_read(&c->reads, t, e);
+    control_metrics_on_read(&c->pending_reads, t, e);
 }
 
 void control_on_audit_result(struct control *c, struct turn *t, const struct event_audited *e)
 {
-    audit_requests_complete(&c->reads, &c->context, t, e);
+    audit_requests_complete(&c->pending_reads, &c->context, t, e);
 }
 
 void control_stop(struct control *c, struct turn *t)
@@ -46,7 +45,7 @@ void control_stop(struct control *c, struct turn *t)
 
 void control_on_backup_done(struct control *c, struct turn *t, const struct event_backed_up *e)
 {
-    backup_on_done(&c->backups, t, e);
+    state_backup_on_done(&c->backup_requests, t, e);
 }
 
 void control_check_demand(struct control *c, struct turn *t)
@@ -58,25 +57,25 @@ void control_check_demand(struct control *c, struct turn *t)
     struct metric_value *metrics = arena_array(
         &mem, MESH_REPORT_SERVICES * MESH_REPORT_SERIES + APP_METRICS_MAX * APP_METRICS_SERIES,
         sizeof(*metrics));
-    struct facts facts = {.measured = metrics};
+    struct alert_inputs facts = {.samples = metrics};
 
-    facts.measured_n = mesh_report_sample_recent(&c->mesh, t->now_us, metrics, &mem);
-    facts.measured_n +=
-        app_metrics_collect(&c->metrics.apps, t->now_us, metrics + facts.measured_n, &mem);
-    if (facts.measured_n || c->mesh.status.services_n)
-        demand_report_spikes(&c->scaling.demand, &c->context, &facts, &c->mesh.status, t);
+    facts.samples_n = mesh_report_sample_recent(&c->mesh_report, t->now_us, metrics, &mem);
+    facts.samples_n +=
+        app_metrics_collect(&c->metrics.apps, t->now_us, metrics + facts.samples_n, &mem);
+    if (facts.samples_n || c->mesh_report.status.services_n)
+        demand_report_spikes(&c->autoscaler.demand, &c->context, &facts, &c->mesh_report.status, t);
     arena_deinit(&mem);
 }
 
 void control_on_mesh_status(struct control *c, struct turn *t, struct bytes status)
 {
-    mesh_report_update(&c->mesh, status, t);
-    c->alerts.facts.mesh_down = mesh_report_state(&c->mesh) == MESH_TRUST_FAILS;
-    c->alerts.facts.ingress_bad = c->mesh.status.certificates.len > 0;
-    mesh_trust_sync(&c->mesh_trust, &c->context, t, c->endpoints.lookups.mesh_used,
-                    mesh_report_state(&c->mesh));
+    mesh_report_update(&c->mesh_report, status, t);
+    c->alerts.inputs.mesh_down = mesh_report_state(&c->mesh_report) == MESH_TRUST_FAILS;
+    c->alerts.inputs.ingress_cert_bad = c->mesh_report.status.cert_problem.len > 0;
+    mesh_trust_sync(&c->mesh_trust, &c->context, t, c->endpoints.discovery.mesh_used,
+                    mesh_report_state(&c->mesh_report));
     control_check_demand(c, t);
-    if (mesh_addresses_on_status(c->context.mesh, &c->mesh.status))
+    if (mesh_addresses_on_status(c->context.mesh_addrs, &c->mesh_report.status))
         c->context.dirty = true; /* an instance may be waiting for its mesh addresses */
     network_mark_dirty(&c->network, &c->context);
 }
@@ -92,25 +91,25 @@ void control_on_network_event(struct control *c, struct turn *t, const struct ev
 
 void control_on_bridge_frame(struct control *c, struct turn *t, const struct event_frame *e)
 {
-    dispatch_bridge_frame(&c->bridges, &c->endpoints, &c->store, &c->context, t, e);
+    dispatch_bridge_frame(&c->bridges, &c->endpoints, &c->kv, &c->context, t, e);
     c->context.dirty = true;
 }
 
 uint32_t control_bridged_patterns(struct control *c, const struct bytes **ret, struct arena *mem)
 {
-    return c->bridges.links ? crossing_list_patterns(&c->bridges, ret, mem) : 0;
+    return c->bridges.links ? topic_bridge_list_patterns(&c->bridges, ret, mem) : 0;
 }
 
 void control_forward_topics(struct control *c, struct turn *t, const struct topic_message *messages,
                             uint32_t n)
 {
-    crossing_send(&c->bridges, &c->context, t, messages, n);
+    topic_bridge_forward(&c->bridges, &c->context, t, messages, n);
 }
 
 bool control_take_topic(struct control *c, const struct topic_message **ret,
                         struct bytes *ret_cluster)
 {
-    return crossing_inbox_pop(&c->bridges.inbox, ret, ret_cluster);
+    return topic_inbox_pop(&c->bridges.topic_inbox, ret, ret_cluster);
 }
 
 void control_on_link(struct control *c, const struct event_link *link)

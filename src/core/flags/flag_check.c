@@ -32,7 +32,7 @@ static const char *check_rule(const struct flag_rule *r)
 /* Validates `trial`, which is a rollout (one new value) or an experiment (several values). */
 static const char *check_rollout(const struct flag_spec *spec)
 {
-    const struct flag_trial *t = &spec->trial;
+    const struct flag_rollout *t = &spec->rollout;
 
     if (!t->values_n)
         return NULL;

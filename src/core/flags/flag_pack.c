@@ -11,24 +11,24 @@ struct entry { /* an element of a set */
 
 bool flag_is_experiment(const struct flag_spec *spec)
 {
-    return spec->trial.values_n > 1;
+    return spec->rollout.values_n > 1;
 }
 
 uint32_t flag_arm_count(const struct flag_spec *spec)
 {
-    return spec->trial.values_n == 1 ? 2 : spec->trial.values_n;
+    return spec->rollout.values_n == 1 ? 2 : spec->rollout.values_n;
 }
 
 const struct flag_value *flag_arm_value(const struct flag_spec *spec, uint32_t arm)
 {
     if (flag_is_experiment(spec))
-        return &spec->trial.values[arm];
-    return arm ? &spec->trial.values[0] : &spec->value;
+        return &spec->rollout.values[arm];
+    return arm ? &spec->rollout.values[0] : &spec->value;
 }
 
 uint32_t flag_step_ppm(const struct flag_spec *spec, uint32_t step)
 {
-    return step < spec->trial.steps_n ? spec->trial.steps[step] : 0;
+    return step < spec->rollout.steps_n ? spec->rollout.steps[step] : 0;
 }
 
 static void add_word(struct buf *out, uint64_t word)

@@ -1,6 +1,6 @@
 #include "core/flags/flag_tally.h"
 
-_Static_assert(FLAG_ARM_TOOK_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a histogram");
+_Static_assert(FLAG_ARM_LATENCY_BUCKETS_MAX_ITEMS == HISTOGRAM_BUCKETS, "an arm holds a histogram");
 
 static void add_scores(struct flag_tally *t, const struct flag_arm *arm)
 {
@@ -17,21 +17,22 @@ void flag_tally_count(struct flag_tally *t, const struct flag_report *r)
         add_scores(t, &(struct flag_arm){.scores = 1,
                                          .sum = r->score,
                                          .squares_low = (uint64_t)(r->score * r->score)});
-    if (r->scored && !r->failed && !r->took_us)
+    if (r->scored && !r->failed && !r->duration_us)
         return;
     t->requests++;
     t->errors += r->failed;
-    if (r->took_us)
-        histogram_add(&t->latency, r->took_us < KITH_HOUR ? (kith_time)r->took_us : KITH_HOUR);
+    if (r->duration_us)
+        histogram_add(&t->latency,
+                      r->duration_us < KITH_HOUR ? (kith_time)r->duration_us : KITH_HOUR);
 }
 
 void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm)
 {
     t->requests += arm->requests;
     t->errors += arm->errors;
-    for (uint32_t i = 0; i < arm->took_n; i++) {
+    for (uint32_t i = 0; i < arm->latency_buckets_n; i++) {
         uint32_t headroom = UINT32_MAX - t->latency.bucket[i];
-        uint32_t more = arm->took[i] < headroom ? arm->took[i] : headroom;
+        uint32_t more = arm->latency_buckets[i] < headroom ? arm->latency_buckets[i] : headroom;
 
         t->latency.bucket[i] += more;
         t->latency.count += more;
@@ -58,8 +59,8 @@ struct flag_arm flag_tally_to_arm(const struct flag_tally *t)
         n--;
     return (struct flag_arm){.requests = t->requests,
                              .errors = t->errors,
-                             .took = t->latency.bucket,
-                             .took_n = n,
+                             .latency_buckets = t->latency.bucket,
+                             .latency_buckets_n = n,
                              .scores = t->scores,
                              .sum = t->sum,
                              .squares_high = t->squares_high,

@@ -6,7 +6,7 @@
 
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/broadcast/overlay.h"
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/detector/detect.h"
 #include "core/gossip/load/loadcast.h"
 #include "core/gossip/membership/admit.h"
@@ -17,7 +17,7 @@
 #include "core/gossip/membership/reap.h"
 #include "core/gossip/membership/rejoin.h"
 #include "core/gossip/membership/rekey.h"
-#include "core/gossip/membership/self.h"
+#include "core/gossip/membership/self_member.h"
 #include "core/gossip/membership/tombstone_gc.h"
 #include "core/gossip/topics/topics.h"
 #include "core/state/merge.h"
@@ -26,8 +26,8 @@
 #include <string.h>
 
 struct gossip {
-    struct core core;
-    struct self *self;
+    struct gossip_ctx core;
+    struct self_member *self;
     struct admit *admit;
     struct rekey *rekey;
     struct forgery *forgery;
@@ -39,8 +39,8 @@ struct gossip {
     struct member_events member_events;
     struct reaper reaper;
     struct tombstone_gc tombstone_gc;
-    struct deferred_response done; /* result of the latest frame's command */
-    bool entered;                  /* enter_cluster() has run */
+    struct deferred_response deferred; /* result of the latest frame's command */
+    bool has_entered_cluster;          /* enter_cluster() has run */
 };
 
 static bool is_suspected(void *arg, const struct ulid *id)
@@ -57,10 +57,10 @@ struct gossip *gossip_new(struct members *members, struct sync *sync)
     g->core.clone_check = clone_check_new();
     g->core.coordinates = coordinates_new(&g->core.self);
     g->core.transports = transports_new(members);
-    g->self = self_new(&g->core);
+    g->self = self_member_new(&g->core);
     g->forgery = forgery_new(&g->core, g->self);
     g->rekey = rekey_new(&g->core);
-    g->admit = admit_new(&g->core, rekey_rotations(g->rekey));
+    g->admit = admit_new(&g->core, rekey_keyring(g->rekey));
     g->joiner = joiner_new(&g->core, g->admit, g->rekey, g->self);
     g->detect = detect_new(&g->core);
     g->overlay = overlay_new(&g->core, g->detect);
@@ -80,13 +80,13 @@ void gossip_free(struct gossip *g)
     admit_free(g->admit);
     rekey_free(g->rekey);
     forgery_free(g->forgery);
-    self_free(g->self);
+    self_member_free(g->self);
     transports_free(g->core.transports);
     coordinates_free(g->core.coordinates);
     clone_check_free(g->core.clone_check);
     buf_deinit(&g->core.seed_uri);
     buf_deinit(&g->core.first_start.awaited_seeds);
-    buf_deinit(&g->done.changed);
+    buf_deinit(&g->deferred.changed);
     mem_free(g);
 }
 
@@ -121,11 +121,11 @@ static void apply_transport_changes(struct gossip *g, struct turn *t)
  * large state takes seconds, so timers set during that event would already be late. */
 static void enter_cluster(struct gossip *g, struct turn *t)
 {
-    if (g->entered || !g->core.is_member)
+    if (g->has_entered_cluster || !g->core.is_member)
         return;
-    g->entered = true;
+    g->has_entered_cluster = true;
     g->core.last_contact_us = t->now_us;
-    self_join(g->self, t);
+    self_member_join(g->self, t);
     detect_on_join(g->detect, t);
     const struct member *m = members_first(g->core.members);
     for (; m; m = members_next(g->core.members, m))
@@ -164,14 +164,14 @@ static void load_stored_rows(struct gossip *g, struct turn *t)
 void gossip_start(struct gossip *g, struct turn *t, const struct event_start *start)
 {
     g->core.self = start->node;
-    g->core.boot = start->boot;
+    g->core.boot_id = start->boot;
     g->core.wan = start->wan;
     g->core.insecure = start->insecure;
-    g->reaper.horizon_us = start->horizon_us;
+    g->reaper.horizon_us = start->forget_after_us;
     rejoin_start(&g->core, t, start);
     load_stored_rows(g, t);
-    tombstone_gc_start(&g->tombstone_gc, &g->core, t, start->tombstones_us);
-    self_start(g->self, t, start);
+    tombstone_gc_start(&g->tombstone_gc, &g->core, t, start->tombstone_gc_us);
+    self_member_start(g->self, t, start);
     rekey_start(g->rekey, start);
     joiner_start(g->joiner, t, start);
 }
@@ -180,21 +180,22 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
 static void begin_step(struct gossip *g, struct turn *t)
 {
     detect_check_pause(g->detect, t);
-    g->core.unicast = g->core.pushed = g->core.live_changes = g->core.from_seed = false;
+    g->core.frame_is_unicast = g->core.frame_is_push = g->core.live_changes =
+        g->core.frame_from_seed = false;
 }
 
-bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame *frame,
-                     const struct envelope *envelope, struct principal *ret)
+bool gossip_authenticate(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                         const struct envelope *envelope, struct principal *ret)
 {
     const struct ulid *publisher =
         frame->socket == SOCKET_SUB ? overlay_find_publisher(g->overlay, frame->from) : NULL;
     begin_step(g, t);
-    if (!admit_identify(g->admit, t, frame, envelope, publisher, ret)) {
-        if (ulid_equal(&envelope->boot, &g->core.boot))
+    if (!admit_authenticate(g->admit, t, frame, envelope, publisher, ret)) {
+        if (ulid_equal(&envelope->boot, &g->core.boot_id))
             joiner_receive_own(g->joiner, t, envelope);
         return false;
     }
-    g->core.unicast = frame->socket != SOCKET_SUB;
+    g->core.frame_is_unicast = frame->socket != SOCKET_SUB;
     if (ret->kind == PRINCIPAL_KIND_NODE) {
         members_on_frame(g->core.members, &ret->id, &envelope->boot, t->wall_us);
         overlay_on_frame(g->overlay, t, &ret->id);
@@ -207,7 +208,7 @@ bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame 
 void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
                            const char *why)
 {
-    refusal_log_refuse(&g->core.refusal_log, t, REFUSAL_GARBAGE, frame->from,
+    refusal_log_record(&g->core.refusal_log, t, REFUSAL_GARBAGE, frame->from,
                        "sends an invalid frame: %s", why);
 }
 
@@ -217,19 +218,19 @@ static bool receive_from_member(struct gossip *g, struct turn *t, const struct i
     if (in->who.kind != PRINCIPAL_KIND_NODE || !g->core.is_member)
         return false;
     g->core.live_changes = true;
-    return self_receive(g->self, t, in) || detect_receive(g->detect, t, in) ||
+    return self_member_receive(g->self, t, in) || detect_receive(g->detect, t, in) ||
            overlay_receive(g->overlay, t, in) || topics_receive(g->topics, t, in) ||
            loadcast_receive(g->load, t, in);
 }
 
 bool gossip_receive(struct gossip *g, struct turn *t, const struct incoming *in)
 {
-    const struct request request = {.core = &g->core,
-                                    .admit = g->admit,
-                                    .joiner = g->joiner,
-                                    .detect = g->detect,
-                                    .done = &g->done};
-    buf_reset(&g->done.changed);
+    const struct gossip_request request = {.core = &g->core,
+                                           .admit = g->admit,
+                                           .joiner = g->joiner,
+                                           .detect = g->detect,
+                                           .deferred = &g->deferred};
+    buf_reset(&g->deferred.changed);
     bool handled = admit_receive(g->admit, t, in) || joiner_receive(g->joiner, t, in) ||
                    receive_from_member(g, t, in) || gossip_request_handle(&request, t, in) ||
                    topics_on_request(g->topics, t, in) || rekey_receive(g->rekey, t, in);
@@ -247,8 +248,8 @@ void gossip_check_signatures(struct gossip *g, struct turn *t, const struct even
 
 bool gossip_pending_response(const struct gossip *g, struct ack *ret_ack, struct bytes *ret_changed)
 {
-    *ret_ack = g->done.ack;
-    *ret_changed = buf_bytes(&g->done.changed);
+    *ret_ack = g->deferred.ack;
+    *ret_changed = buf_bytes(&g->deferred.changed);
     return ret_changed->len > 0;
 }
 
@@ -266,8 +267,8 @@ void gossip_on_link(struct gossip *g, struct turn *t, const struct event_link *l
 static void sync_if_revived(struct gossip *g, struct turn *t, const struct member *before,
                             const struct member *now)
 {
-    if (before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE && g->core.unicast &&
-        !ulid_equal(&now->id, &g->core.self))
+    if (before->state == MEMBER_STATE_DEAD && now->state == MEMBER_STATE_ALIVE &&
+        g->core.frame_is_unicast && !ulid_equal(&now->id, &g->core.self))
         sync_with(g->core.sync, t, member_uri(now, ADDR_ROLE_BULK));
 }
 
@@ -280,7 +281,7 @@ static void record_convergence(struct gossip *g, struct turn *t, const struct ro
         ulid_equal(&row->origin, &g->core.self))
         return;
     histogram_add(&g->core.convergence, took_us);
-    g->core.counts.convergence_late += took_us > CORE_SLOW_CONVERGENCE;
+    g->core.counts.convergence_late += took_us > GOSSIP_SLOW_CONVERGENCE;
 }
 
 /* Whether a dead member is alive again with the same boot id, so that it never stopped. */
@@ -307,7 +308,7 @@ void gossip_on_row(struct gossip *g, struct turn *t, const struct row *row,
     record_convergence(g, t, row);
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT) {
         if (bytes_equal(row->key, ulid_bytes(&g->core.self)))
-            self_on_row(g->self, t, row);
+            self_member_on_row(g->self, t, row);
     }
     if (!before)
         return;
@@ -352,7 +353,7 @@ void gossip_on_sample(struct gossip *g, struct turn *t, const struct event_sampl
     loadcast_on_sample(g->load, t, sample);
 }
 
-/* Ignores results without an instance: they are for remote ports (core/control/catalog/lost.h). */
+/* Ignores results without an instance: they are for remote ports (core/control/catalog/lost_hosts.h). */
 void gossip_on_check_result(struct gossip *g, struct turn *t, const struct event_checked *checked)
 {
     if (!ulid_is_zero(&checked->instance))
@@ -365,28 +366,28 @@ bool gossip_must_rejoin(const struct gossip *g, uint64_t *ret_stamp)
     return g->core.must_rejoin;
 }
 
-void gossip_resign(struct gossip *g, struct turn *t)
+void gossip_resign_voter(struct gossip *g, struct turn *t)
 {
-    self_resign(g->self, t);
+    self_member_resign(g->self, t);
 }
 
 void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us)
 {
-    self_leave(g->self, t, back_us);
+    self_member_leave(g->self, t, back_us);
     detect_on_member(g->detect, t, &g->core.self);
 }
 
-void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n)
+void gossip_set_tap(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n)
 {
     topics_set_tap(g->topics, t, patterns, n);
 }
 
-uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret)
+uint32_t gossip_read_tap(const struct gossip *g, const struct topic_message **ret)
 {
     return topics_read_tap(g->topics, ret);
 }
 
-void gossip_clear_inbox(struct gossip *g)
+void gossip_clear_tap(struct gossip *g)
 {
     topics_clear_tap(g->topics);
 }
@@ -405,11 +406,11 @@ void gossip_on_time(struct gossip *g, struct turn *t)
     rekey_on_time(g->rekey, t);
     forgery_on_time(g->forgery, t);
     joiner_on_time(g->joiner, t);
-    self_on_time(g->self, t);
+    self_member_on_time(g->self, t);
     detect_on_time(g->detect, t);
     if (g->core.is_member && !g->core.leaving)
         coordinates_on_time(g->core.coordinates, t, members_alive_count(g->core.members),
-                            core_has_packet_loss(&g->core));
+                            gossip_ctx_has_packet_loss(&g->core));
     transports_on_time(g->core.transports, t, g->core.wan);
     overlay_set_muted(g->overlay, detect_is_isolated(g->detect));
     overlay_on_time(g->overlay, t);
@@ -422,9 +423,9 @@ void gossip_on_time(struct gossip *g, struct turn *t)
 
 kith_time gossip_deadline(const struct gossip *g)
 {
-    if (g->core.is_member && !g->entered)
+    if (g->core.is_member && !g->has_entered_cluster)
         return 0;
-    kith_time at_us = kith_time_min(joiner_deadline(g->joiner), self_deadline(g->self));
+    kith_time at_us = kith_time_min(joiner_deadline(g->joiner), self_member_deadline(g->self));
     at_us = kith_time_min(at_us, admit_deadline(g->admit));
     at_us = kith_time_min(at_us, rekey_deadline(g->rekey));
     at_us = kith_time_min(at_us, forgery_deadline(g->forgery));
@@ -449,16 +450,16 @@ static void add_counter(struct info *ret, struct counter *counters, struct arena
 
 void gossip_add_counters(const struct gossip *g, struct info *ret, struct arena *mem)
 {
-    const struct core_counts *c = &g->core.counts;
+    const struct gossip_counts *c = &g->core.counts;
     size_t fields = sizeof(*c) / sizeof(uint64_t);
     struct counter *counters =
-        arena_array(mem, ret->counters_n + fields + REFUSALS + 4, sizeof(*counters));
+        arena_array(mem, ret->counters_n + fields + REFUSAL_COUNT + 4, sizeof(*counters));
     for (uint32_t i = 0; i < ret->counters_n; i++)
         counters[i] = ret->counters[i];
 #define CORE_COUNT_ADD(field) add_counter(ret, counters, mem, #field, c->field);
-    CORE_COUNTS(CORE_COUNT_ADD)
+    GOSSIP_COUNTS(CORE_COUNT_ADD)
 #undef CORE_COUNT_ADD
-    for (int i = 0; i < REFUSALS; i++)
+    for (int i = 0; i < REFUSAL_COUNT; i++)
         add_counter(ret, counters, mem,
                     arena_printf(mem, "refused_%s", refusal_name((enum refusal)i)),
                     g->core.refusal_log.refused[i]);

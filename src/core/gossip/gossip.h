@@ -26,8 +26,8 @@ void gossip_start(struct gossip *g, struct turn *t, const struct event_start *st
 /* Authenticates a frame: checks its key, socket, boot and sender against the admissions. Returns false if the frame
  * must be dropped; this is counted, and logged once an hour per address and reason. A hello from a key that is not
  * admitted yields the principal `NOBODY`. */
-bool gossip_identify(struct gossip *g, struct turn *t, const struct event_frame *frame,
-                     const struct envelope *envelope, struct principal *ret);
+bool gossip_authenticate(struct gossip *g, struct turn *t, const struct event_frame *frame,
+                         const struct envelope *envelope, struct principal *ret);
 
 /* Records a frame without a valid envelope for this cluster and version. `why` comes from frame_unpack(). */
 void gossip_refuse_garbage(struct gossip *g, struct turn *t, const struct event_frame *frame,
@@ -52,7 +52,7 @@ const struct ring_keys *gossip_ring_keys(const struct gossip *g);
 /* Valid until gossip_free(). */
 const struct first_start *gossip_first_start(const struct gossip *g);
 /* Asks the voters to remove this host from their set. */
-void gossip_resign(struct gossip *g, struct turn *t);
+void gossip_resign_voter(struct gossip *g, struct turn *t);
 /* Broadcasts a `rows` payload to all peers. */
 void gossip_broadcast(struct gossip *g, struct turn *t, struct bytes rows_payload);
 /* Signals a surge: until `until_us`, many hosts broadcast non-urgent rows. Meanwhile broadcasts are forwarded in
@@ -77,9 +77,9 @@ void gossip_leave(struct gossip *g, struct turn *t, kith_time back_us);
 /* Pub/sub across bridges (links to other clusters). The tap captures this cluster's messages for export
  * (topics/topics.h). In order: set the tap's patterns, borrow the captured messages, clear them, and inject a
  * message from another cluster. */
-void gossip_listen(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n);
-uint32_t gossip_inbox(const struct gossip *g, const struct topic_message **ret);
-void gossip_clear_inbox(struct gossip *g);
+void gossip_set_tap(struct gossip *g, struct turn *t, const struct bytes *patterns, size_t n);
+uint32_t gossip_read_tap(const struct gossip *g, const struct topic_message **ret);
+void gossip_clear_tap(struct gossip *g);
 void gossip_inject_topic(struct gossip *g, struct turn *t, const struct topic_message *message,
                          struct bytes cluster);
 void gossip_on_time(struct gossip *g, struct turn *t);

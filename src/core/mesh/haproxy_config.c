@@ -107,7 +107,7 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
 }
 
 /* HAProxy refuses an empty body, and any body with status 204 or 304 (RFC 9110, 6.4.1). */
-static void write_body(struct buf *out, const struct mesh_answer *response)
+static void write_body(struct buf *out, const struct mesh_fallback_response *response)
 {
     struct bytes type = config_rules_content_type(response->type);
 
@@ -134,13 +134,14 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
         buf_printf(out, "  use_backend " BYTES_FMT " if %s\n", BYTES_ARG(spec->fallback),
                    buf_cstr(&no_servers));
     haproxy_stale_write_rules(out, s, buf_cstr(&no_servers));
-    if (spec->answer.status && spec->kind == MESH_KIND_HTTP) {
+    if (spec->fallback_response.status && spec->kind == MESH_KIND_HTTP) {
         /* `http-request return` would take precedence over the stale cache. `http-error` only replaces the responses
          * that HAProxy generates. */
-        buf_printf(out, "  http-%s status %u", spec->answer.stale_ms ? "error" : "request return",
-                   spec->answer.status);
-        write_body(out, &spec->answer);
-        if (!spec->answer.stale_ms)
+        buf_printf(out, "  http-%s status %u",
+                   spec->fallback_response.stale_ms ? "error" : "request return",
+                   spec->fallback_response.status);
+        write_body(out, &spec->fallback_response);
+        if (!spec->fallback_response.stale_ms)
             buf_printf(out, " if %s", buf_cstr(&no_servers));
         buf_byte(out, '\n');
     }
@@ -257,7 +258,8 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
         buf_str(out, "  http-request disable-l7-retry if ");
         haproxy_marks_write_no_retries(out, s);
         buf_printf(out, "\n  timeout server %u\n",
-                   (unsigned)(s->spec.answer_ms ? s->spec.answer_ms : HAPROXY_SERVER_TIMEOUT_MS));
+                   (unsigned)(s->spec.response_timeout_ms ? s->spec.response_timeout_ms
+                                                          : HAPROXY_SERVER_TIMEOUT_MS));
     }
     write_balance(out, &s->spec);
     for (uint32_t i = 0; i < s->servers_n; i++) {

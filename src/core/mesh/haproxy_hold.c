@@ -69,7 +69,7 @@ void haproxy_hold_write_rules(struct buf *out, const struct mesh_service *s)
     bool http = s->spec.kind == MESH_KIND_HTTP;
     struct buf no_servers = {0};
 
-    if (!s->scales_to_zero || s->spec.fallback.len || s->spec.answer.status)
+    if (!s->scales_to_zero || s->spec.fallback.len || s->spec.fallback_response.status)
         return;
     buf_printf(&no_servers, "{ nbsrv(" BYTES_FMT ") eq 0 }", BYTES_ARG(s->name));
     buf_str(out, "  .if feature(LUA)\n");

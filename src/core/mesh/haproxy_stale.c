@@ -6,12 +6,13 @@
 
 static bool has_stale(const struct mesh_service *s)
 {
-    return s->spec.kind == MESH_KIND_HTTP && s->spec.answer.stale_ms;
+    return s->spec.kind == MESH_KIND_HTTP && s->spec.fallback_response.stale_ms;
 }
 
 static unsigned stale_s(const struct mesh_service *s)
 {
-    return s->spec.answer.stale_ms < 1000 ? 1 : s->spec.answer.stale_ms / 1000;
+    return s->spec.fallback_response.stale_ms < 1000 ? 1
+                                                     : s->spec.fallback_response.stale_ms / 1000;
 }
 
 /* HAProxy truncates the name of a cache to 32 characters. The address is shorter than that, and unique. */

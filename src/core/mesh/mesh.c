@@ -392,7 +392,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
     readmit_last_servers(s);
     assign_haproxy_ids(s);
     (void)update_tls_flags(m, s);
-    s->scales_to_zero = settings->held;
+    s->scales_to_zero = settings->scales_to_zero;
     bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) &&
                 s->scales_to_zero == old->scales_to_zero && bytes_equal(s->address, old->address) &&
                 bytes_equal(s->relay_sni, old->relay_sni);
@@ -401,7 +401,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
         s->refusal = arena_bytes(&s->mem, old->refusal);
     s->configured = old->configured && same && same_server_targets(s, old);
     s->loaded = old->loaded && s->configured;
-    keep_concurrency(s, old, settings->at_once);
+    keep_concurrency(s, old, settings->concurrency);
     s->stats = old->stats;
     s->stats.active = true;
     rollouts_set_version(&s->stats.rollout, &settings->version);
@@ -433,14 +433,14 @@ static void drop_unseen(struct mesh *m, struct mesh_services *tree)
     }
 }
 
-/* A full snapshot begins with e->anew and ends with e->whole. `gates` are gateways to another cluster, which replace
+/* A full snapshot begins with e->anew and ends with e->whole. `gateways` are gateways to another cluster, which replace
  * the service's endpoints. */
 void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
 {
     struct mesh_service *s;
     uint32_t next = 0; /* e->mesh has the same order as e->services */
 
-    if (e->anew) {
+    if (e->full_begin) {
         TREE_FOREACH (s, mesh_services, &m->services)
             s->seen = false;
         TREE_FOREACH (s, mesh_services, &m->excluded)
@@ -453,9 +453,9 @@ void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
         bool in_mesh = settings && bytes_equal(settings->service, entry.name);
 
         entry.name = mesh_relay_escape_name(entry.name, &mem);
-        if (in_mesh && (settings->relay.len || settings->gates_n)) {
-            entry.endpoints = settings->gates;
-            entry.endpoints_n = settings->gates_n;
+        if (in_mesh && (settings->relay.len || settings->gateways_n)) {
+            entry.endpoints = settings->gateways;
+            entry.endpoints_n = settings->gateways_n;
         }
         next += in_mesh;
         if (in_mesh) {
@@ -466,7 +466,7 @@ void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
         }
         arena_deinit(&mem);
     }
-    if (e->whole) {
+    if (e->full_end) {
         drop_unseen(m, &m->services);
         drop_unseen(m, &m->excluded);
     }

@@ -45,7 +45,7 @@ bool mesh_relay_update(struct mesh_relay *r, const struct effect_mesh_relay *set
     mesh_relay_deinit(r);
     r->encoded = text;
     r->on = effect_mesh_relay_decode(&r->settings, buf_bytes(&r->encoded), &r->mem, &err) == 0 &&
-            r->settings.ways_n;
+            r->settings.routes_n;
     mesh_authority_init(&r->authority, &r->settings.cluster, &r->settings.secret);
     return true;
 }
@@ -77,14 +77,14 @@ static void print_sni_suffix(struct buf *out, const struct ulid *to)
 }
 
 /* The name of the file with the remote cluster's CA certificate. */
-static const char *remote_ca_file(const struct relay_way *w, struct arena *mem)
+static const char *remote_ca_file(const struct relay_route *w, struct arena *mem)
 {
     return arena_printf(mem, "relay-%s.crt", mesh_label(&w->cluster).s);
 }
 
 /* The ALPN token that proves to a gateway that a connection to the remote cluster comes from its own cluster. An
  * eavesdropper can read the token, but would then fail the remote gateway's TLS authentication. */
-static struct ulid_text alpn_token(const struct mesh_relay *r, const struct relay_way *w)
+static struct ulid_text alpn_token(const struct mesh_relay *r, const struct relay_route *w)
 {
     const struct key32 *seed = &r->authority.seed;
     struct key32 mac;
@@ -108,12 +108,12 @@ void mesh_relay_write_server(struct buf *out, const struct mesh_relay *r, struct
 {
     struct arena mem = {0};
     struct buf end = {0};
-    const struct relay_way *route = NULL;
+    const struct relay_route *route = NULL;
 
-    for (uint32_t i = 0; i < r->settings.ways_n && !route; i++) {
+    for (uint32_t i = 0; i < r->settings.routes_n && !route; i++) {
         buf_reset(&end);
-        print_sni_suffix(&end, &r->settings.ways[i].cluster);
-        route = ends_with(name, buf_bytes(&end)) ? &r->settings.ways[i] : NULL;
+        print_sni_suffix(&end, &r->settings.routes[i].cluster);
+        route = ends_with(name, buf_bytes(&end)) ? &r->settings.routes[i] : NULL;
     }
     /* There is no route if the bridge was just removed. Nothing serves that name then. */
     buf_printf(out,
@@ -136,7 +136,7 @@ static const struct mesh_service *find_callable(const struct mesh *m, struct byt
 
 /* Defines an ACL of the services of this kind that the remote cluster may call, and returns false if there are none.
  * Each has its own line, because HAProxy limits line length. */
-static bool write_callable_acl(struct buf *out, const struct mesh *m, const struct relay_way *w,
+static bool write_callable_acl(struct buf *out, const struct mesh *m, const struct relay_route *w,
                                enum mesh_kind kind, const char *acl, const char *sample)
 {
     bool any = false;
@@ -164,8 +164,8 @@ static bool write_sni_frontend(struct buf *out, const struct mesh *m)
     buf_str(out, "\n  no log\n" SPLICED "  tcp-request inspect-delay 10s\n"
                  "  tcp-request content accept if { req.ssl_hello_type 1 }\n"
                  "  tcp-request content reject\n");
-    for (uint32_t i = 0; i < r->settings.ways_n; i++) {
-        const struct relay_way *w = &r->settings.ways[i];
+    for (uint32_t i = 0; i < r->settings.routes_n; i++) {
+        const struct relay_route *w = &r->settings.routes[i];
 
         if (w->gateways_n) {
             buf_printf(
@@ -203,10 +203,10 @@ static void write_tls_terminator(struct buf *out, const struct mesh *m, enum mes
         "  tcp-request content set-var(sess.as) str(_)\n"
         "  tcp-request content set-var(sess.to) ssl_fc_sni,lower,field(1,.)\n",
         mode, mode, BYTES_ARG(settings->bind), mode, mode, mode, BYTES_ARG(settings->bind));
-    for (uint32_t i = 0; i < settings->ways_n; i++) {
-        struct ulid_text issuer = mesh_label(&settings->ways[i].cluster);
+    for (uint32_t i = 0; i < settings->routes_n; i++) {
+        struct ulid_text issuer = mesh_label(&settings->routes[i].cluster);
 
-        if (write_callable_acl(out, m, &settings->ways[i], kind, issuer.s, "var(sess.to)"))
+        if (write_callable_acl(out, m, &settings->routes[i], kind, issuer.s, "var(sess.to)"))
             buf_printf(out, "  tcp-request content accept if { ssl_c_i_dn(CN) -m str %s } %s\n",
                        issuer.s, issuer.s);
     }
@@ -215,7 +215,7 @@ static void write_tls_terminator(struct buf *out, const struct mesh *m, enum mes
 
 /* Writes the passthrough backend for a remote cluster's gateways. Its timeout is shorter than CONNECT_TIMEOUT in
  * haproxy_config.c, so that another gateway is tried while the caller still waits. */
-static void write_gateways(struct buf *out, const struct relay_way *w)
+static void write_gateways(struct buf *out, const struct relay_route *w)
 {
     if (!w->gateways_n)
         return;
@@ -236,14 +236,14 @@ void mesh_relay_write_config(struct buf *out, const struct mesh *m)
     if (write_sni_frontend(out, m))
         write_tls_terminator(out, m, MESH_KIND_HTTP);
     write_tls_terminator(out, m, MESH_KIND_TCP);
-    for (uint32_t i = 0; i < r->settings.ways_n; i++)
-        write_gateways(out, &r->settings.ways[i]);
+    for (uint32_t i = 0; i < r->settings.routes_n; i++)
+        write_gateways(out, &r->settings.routes[i]);
 }
 
 /* ---- certificate files ---- */
 
 static void add_ca_file(struct haproxy_files *f, const char *name, struct buf *all,
-                        const struct mesh_authority_row *row, const struct ulid *cluster)
+                        const struct mesh_ca_row *row, const struct ulid *cluster)
 {
     struct buf one = {0};
 
@@ -255,7 +255,7 @@ static void add_ca_file(struct haproxy_files *f, const char *name, struct buf *a
 
 uint32_t mesh_relay_max_files(const struct mesh_relay *r)
 {
-    return 2 + r->settings.ways_n;
+    return 2 + r->settings.routes_n;
 }
 
 uint32_t mesh_relay_build_files(struct haproxy_file *list, struct mesh_relay *r, int64_t now_s,
@@ -270,10 +270,10 @@ uint32_t mesh_relay_build_files(struct haproxy_file *list, struct mesh_relay *r,
         return 0;
     r->renew_at_s = mesh_identity_issue(&text, &identity, &r->authority, now_s);
     haproxy_files_add(&f, MESH_RELAY_CERT, &text);
-    for (uint32_t i = 0; i < r->settings.ways_n; i++) {
-        const struct relay_way *w = &r->settings.ways[i];
+    for (uint32_t i = 0; i < r->settings.routes_n; i++) {
+        const struct relay_route *w = &r->settings.routes[i];
 
-        add_ca_file(&f, remote_ca_file(w, mem), &all, &w->authority, &w->cluster);
+        add_ca_file(&f, remote_ca_file(w, mem), &all, &w->ca, &w->cluster);
     }
     haproxy_files_add(&f, CALLER_CAS, &all);
     buf_deinit(&text);

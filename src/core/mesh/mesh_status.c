@@ -37,8 +37,8 @@ static void fill_endpoint(struct mesh_endpoint *ret, const struct mesh_server *s
         .port = server->port,
         .weight = server->weight,
         .latency_us = server->latency ? ewma_current_us(server->latency, now_ms) + 1 : 0,
-        .out_ms = ejected ? (uint32_t)server->ejection - now_ms : 0,
-        .outs = (uint32_t)(server->ejection >> BREAKER_EJECTIONS_SHIFT & BREAKER_FIELD_MASK),
+        .ejected_ms = ejected ? (uint32_t)server->ejection - now_ms : 0,
+        .ejections = (uint32_t)(server->ejection >> BREAKER_EJECTIONS_SHIFT & BREAKER_FIELD_MASK),
         .limit = server->limit,
     };
 }
@@ -59,10 +59,10 @@ static void fill_service_info(struct mesh_info *ret, const struct mesh_service *
         .p95_us = stats->p95_us,
         .p99_us = stats->p99_us,
         .panic = stats->panic,
-        .answers = s->loaded,
+        .listening = s->loaded,
         .withdrawn = bytes_str(stats->why),
-        .withdrawn_trials = stats->withdrawn,
-        .does_well = canaries_is_healthy(s),
+        .withdrawn_canaries = stats->withdrawn,
+        .canary_healthy = canaries_is_healthy(s),
     };
     if (s->per_instance) {
         struct concurrency_load load = concurrency_load(s->concurrency, s->per_instance, now_ms);
@@ -80,7 +80,8 @@ static void fill_service_info(struct mesh_info *ret, const struct mesh_service *
         if (s->servers[i].wanted)
             fill_endpoint(&list[ret->endpoints_n++], &s->servers[i], now_ms);
     }
-    ret->falls_back = !ret->endpoints_n && (s->spec.fallback.len || s->spec.answer.status);
+    ret->fallback_active =
+        !ret->endpoints_n && (s->spec.fallback.len || s->spec.fallback_response.status);
 }
 
 static struct mesh_info excluded_service_info(const struct mesh_service *s, struct arena *mem)
@@ -114,11 +115,12 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
     struct mesh_info *list = arena_array(&mem, MESH_STATUS_SERVICES_MAX_ITEMS, sizeof(*list));
     struct mesh_status status = {
         .services = list,
-        .goes_on = problems->problem && problems->still_running,
-        .certificates =
-            wire_text_sanitize(&mem, problems->certificates, MESH_STATUS_CERTIFICATES_MAX),
-        .https = problems->certificates.len && problems->https,
-        .ingress = wire_text_sanitize(&mem, problems->ingress, MESH_STATUS_INGRESS_MAX),
+        .still_serving = problems->problem && problems->still_running,
+        .cert_problem =
+            wire_text_sanitize(&mem, problems->certificates, MESH_STATUS_CERT_PROBLEM_MAX),
+        .previous_certs_active = problems->certificates.len && problems->https,
+        .ingress_problem =
+            wire_text_sanitize(&mem, problems->ingress, MESH_STATUS_INGRESS_PROBLEM_MAX),
         .starting = problems->starting,
     };
     struct mesh_service *s;
@@ -127,10 +129,11 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
         status.problem =
             wire_text_sanitize(&mem, bytes_str(problems->problem), MESH_STATUS_PROBLEM_MAX);
     if (m->tls.port_in_use)
-        status.entry = bytes_str(arena_printf(&mem,
-                                              "another program uses port %u of " BYTES_FMT
-                                              ", which is needed for incoming mesh traffic",
-                                              PORT_MESH_TLS, BYTES_ARG(buf_bytes(&m->tls.bind))));
+        status.inbound_problem =
+            bytes_str(arena_printf(&mem,
+                                   "another program uses port %u of " BYTES_FMT
+                                   ", which is needed for incoming mesh traffic",
+                                   PORT_MESH_TLS, BYTES_ARG(buf_bytes(&m->tls.bind))));
     TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->excluded) {
         if (status.services_n < MESH_STATUS_SERVICES_MAX_ITEMS)
             list[status.services_n++] = excluded_service_info(s, &mem);

@@ -34,13 +34,13 @@ static bool update_node(struct mesh_tls *t, const struct mesh_peer *p, const str
 {
     struct mesh_node *n = mesh_tls_find_node(t, &p->node);
 
-    if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->authority.key)) {
+    if (n && keys_equal(&n->identity, &p->identity) && keys_equal(&n->key, &p->ca.key)) {
         n->seen = true;
         /* Needs a reload only if the host has servers: see mesh_apply_trust(). */
-        n->inbound_closed = p->authority.shut;
+        n->inbound_closed = p->ca.outbound_only;
         return false;
     }
-    if (!mesh_authority_check(&p->authority, &p->node, cluster, &p->identity))
+    if (!mesh_authority_check(&p->ca, &p->node, cluster, &p->identity))
         return false; /* an existing entry stays unseen, and is removed */
     bool known = n != NULL;
 
@@ -49,10 +49,10 @@ static bool update_node(struct mesh_tls *t, const struct mesh_peer *p, const str
     n = mem_alloc(sizeof(*n));
     *n = (struct mesh_node){.id = p->node,
                             .identity = p->identity,
-                            .key = p->authority.key,
+                            .key = p->ca.key,
                             .seen = true,
-                            .inbound_closed = p->authority.shut};
-    mesh_authority_write_cert(&n->certificate, &p->authority, &p->node);
+                            .inbound_closed = p->ca.outbound_only};
+    mesh_authority_write_cert(&n->certificate, &p->ca, &p->node);
     TREE_INSERT(mesh_nodes, &t->nodes, n);
     *ret_new += !known;
     return known;
@@ -76,7 +76,7 @@ bool mesh_tls_update(struct mesh_tls *t, const struct effect_mesh_trust *e)
 
     mesh_authority_init(&t->authority, &e->self, &e->secret);
     changed = replace_text(&t->bind, e->bind) || changed;
-    changed = replace_text(&t->local_addr, e->here) || changed;
+    changed = replace_text(&t->local_addr, e->local_addr) || changed;
     TREE_FOREACH (n, mesh_nodes, &t->nodes)
         n->seen = false;
     for (uint32_t i = 0; i < e->peers_n; i++)

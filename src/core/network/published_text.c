@@ -49,13 +49,13 @@ const char *published_text_read(struct published_port *ret, struct bytes text)
     else if (found && !bytes_equal_str(protocol, "tcp"))
         return "the protocol must be tcp or udp";
     rest = found ? rest : text;
-    if (!read_range(take_last(&rest, ':', &found), &ret->inside, &ret->more))
+    if (!read_range(take_last(&rest, ':', &found), &ret->container_port, &ret->extra_ports))
         return "the container's port must be a number from 1 to 65535, or a range";
     struct bytes host_ports = take_last(&rest, ':', &has_address);
 
     if (host_ports.len && !read_range(host_ports, &ret->port, &more))
         return "the host's port must be a number from 1 to 65535, or a range";
-    if (host_ports.len && more != ret->more)
+    if (host_ports.len && more != ret->extra_ports)
         return "the two ranges have different lengths";
     if (has_address && !ipv4_parse(&address, rest))
         return "ports are published on IPv4 addresses only";
@@ -75,8 +75,8 @@ void published_text_write(struct buf *out, const struct published_port *port)
     if (port->address.len)
         buf_printf(out, BYTES_FMT ":", BYTES_ARG(port->address));
     if (port->port)
-        write_range(out, port->port, port->more);
+        write_range(out, port->port, port->extra_ports);
     buf_str(out, port->address.len || port->port ? ":" : "");
-    write_range(out, port->inside, port->more);
+    write_range(out, port->container_port, port->extra_ports);
     buf_str(out, port->protocol == PORT_PROTOCOL_UDP ? "/udp" : "");
 }

@@ -185,18 +185,20 @@ static void add_service(struct buf *all, const struct plan_service *s)
 
 static void add_port(struct buf *all, const struct plan_port *p)
 {
-    uint32_t protocol = p->at.protocol == PORT_PROTOCOL_UDP ? 17 : 6, port = p->at.port;
-    uint32_t address = p->at.address, n = p->backends_n;
+    uint32_t protocol = p->host_port.protocol == PORT_PROTOCOL_UDP ? 17 : 6,
+             port = p->host_port.port;
+    uint32_t address = p->host_port.address, n = p->backends_n;
 
     if (!n)
         return;
     add_element(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
     add_element(all, address ? (struct ruleset_element){MAP_BOUND, {address, protocol, port}, {n}}
                              : (struct ruleset_element){MAP_PORTS, {protocol, port}, {n}});
-    add_element(
-        all,
-        address ? (struct ruleset_element){MAP_BOUND_INSIDE, {address, protocol, port}, {p->inside}}
-                : (struct ruleset_element){MAP_PORT_INSIDE, {protocol, port}, {p->inside}});
+    add_element(all, address ? (struct ruleset_element){MAP_BOUND_INSIDE,
+                                                        {address, protocol, port},
+                                                        {p->container_port}}
+                             : (struct ruleset_element){
+                                   MAP_PORT_INSIDE, {protocol, port}, {p->container_port}});
     for (uint32_t i = 0; i < n; i++)
         add_element(all, address ? (struct ruleset_element){MAP_BOUND_BACKENDS,
                                                             {address, protocol, port, i},

@@ -49,7 +49,7 @@ bool info_receive(struct info_state *stats, struct turn *t, const struct incomin
     stats->waiters[stats->waiters_n++] =
         (struct info_waiter){.route = in->route, .correlation = in->envelope->correlation};
     if (stats->waiters_n == 1)
-        effects_add(t->out, &(struct effect){.kind = EFFECT_COUNT});
+        effects_add(t->out, &(struct effect){.kind = EFFECT_READ_COUNTERS});
     return true;
 }
 
@@ -76,7 +76,7 @@ static void add_machine_counters(struct info *info, const struct info_state *sta
 
 /* Adds frames and bytes by lane, and the counters from outside the state machine. */
 static void add_traffic(struct info *info, const struct info_state *stats, const struct turn *t,
-                        const struct event_counted *counted, struct arena *mem)
+                        const struct event_counters_read *counted, struct arena *mem)
 {
     const struct wire_enum *lanes = &wire_lane_enum;
     size_t capacity = info->counters_n + 4 * lanes->values_n + counted->counters_n;
@@ -99,7 +99,7 @@ static void add_traffic(struct info *info, const struct info_state *stats, const
 
 void info_reply_all(struct info_state *stats, const struct gossip *gossip,
                     const struct control *control, const struct members *members, struct turn *t,
-                    const struct event_counted *counted)
+                    const struct event_counters_read *counted)
 {
     struct arena mem = {0};
     struct info info = {
@@ -114,7 +114,7 @@ void info_reply_all(struct info_state *stats, const struct gossip *gossip,
         .rows = state_count(t->state),
         .digest = state_digest(t->state),
         .clock_ahead = state_is_clock_ahead(t->state),
-        .clock_off_ms = state_clock_skew(t->state) / KITH_MS,
+        .clock_offset_ms = state_clock_skew(t->state) / KITH_MS,
     };
     add_machine_counters(&info, stats, t, &mem);
     gossip_add_counters(gossip, &info, &mem);

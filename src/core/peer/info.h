@@ -3,12 +3,12 @@
 /*
  * The data of `kith info`. Each part adds its counters, and this module adds those that belong to no part. Counters
  * from outside the state machine (connections, queues) are requested first, so the response to get_info is sent when
- * EVENT_COUNTED arrives. Nothing is collected without a request. This module also responds to the ping of `kith probe`.
+ * EVENT_COUNTERS_READ arrives. Nothing is collected without a request. This module also responds to the ping of `kith probe`.
  */
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"
 
-#define INFO_WAITERS_MAX 16 /* requests waiting for EVENT_COUNTED; more fail as busy */
+#define INFO_WAITERS_MAX 16 /* requests waiting for EVENT_COUNTERS_READ; more fail as busy */
 
 struct info_waiter {
     uint64_t route, correlation;
@@ -32,9 +32,9 @@ void info_count_frame(struct info_state *stats, enum wire_lane lane, size_t byte
 /* Handles get_info and ping. Returns false for other message kinds. */
 bool info_receive(struct info_state *stats, struct turn *t, const struct incoming *in);
 
-/* Handles EVENT_COUNTED: responds to all waiting requests. */
+/* Handles EVENT_COUNTERS_READ: responds to all waiting requests. */
 void info_reply_all(struct info_state *stats, const struct gossip *gossip,
                     const struct control *control, const struct members *members, struct turn *t,
-                    const struct event_counted *counted);
+                    const struct event_counters_read *counted);
 
 #endif

@@ -7,8 +7,8 @@ static bool is_first_start(const struct instance_row *i)
     bool starting = i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING ||
                     i->state == INSTANCE_STATE_RUNNING;
 
-    return starting && !i->restarts && !i->ends && !i->given_up && !i->yields &&
-           ulid_is_zero(&i->unreached);
+    return starting && !i->restarts && !i->exits && !i->relinquished && !i->yielding &&
+           ulid_is_zero(&i->unreachable_dep);
 }
 
 static bool is_routine_instance(const struct row *row)

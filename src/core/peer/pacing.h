@@ -27,7 +27,7 @@
 /* On an overloaded host every start-related row counts as exceeding the rate, and the surge is extended by this
  * multiple of the host's lag. */
 #define PACING_LAG_FACTOR 3
-/* The longest wait grows with the number of live members. Without a backlog it stays below VACANCY_REPORT_WAIT,
+/* The longest wait grows with the number of live members. Without a backlog it stays below SLOT_REPORT_WAIT,
  * because the surge may have ended on the other hosts. */
 #define PACING_PER_MEMBER  (100 * KITH_MS)
 #define PACING_MAX         (10 * KITH_SEC)

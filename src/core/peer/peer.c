@@ -73,11 +73,11 @@ static void exchange_bridge_topics(struct gossip *g, struct control *c, struct t
     struct bytes cluster;
     uint32_t n = control_bridged_patterns(c, &patterns, &mem);
 
-    gossip_listen(g, t, patterns, n);
-    n = gossip_inbox(g, &tapped);
+    gossip_set_tap(g, t, patterns, n);
+    n = gossip_read_tap(g, &tapped);
     if (n) {
         control_forward_topics(c, t, tapped, n);
-        gossip_clear_inbox(g);
+        gossip_clear_tap(g);
     }
     while (control_take_topic(c, &message, &cluster))
         gossip_inject_topic(g, t, message, cluster);
@@ -155,9 +155,9 @@ static struct turn make_turn(struct peer *p, const struct event *event)
 
 static struct bytes find_local_row(const struct event_start *s, const char *name)
 {
-    for (size_t i = 0; i < s->locals_n; i++) {
-        if (bytes_equal_str(s->locals[i].name, name))
-            return s->locals[i].value;
+    for (size_t i = 0; i < s->local_rows_n; i++) {
+        if (bytes_equal_str(s->local_rows[i].name, name))
+            return s->local_rows[i].value;
     }
     return (struct bytes){0};
 }
@@ -187,9 +187,9 @@ static void load_stored_state(struct peer *p, const struct event *event)
         if (state_load(p->state, s->records[i]) != 0)
             effect_log(&p->step_effects, LOG_WARN_, "a stored row is unreadable and was skipped");
     }
-    for (size_t i = 0; i < s->locals_n; i++) {
-        state_load_collected(p->state, s->locals[i].name, s->locals[i].value);
-        (void)state_load_conflict(p->state, s->locals[i].name, s->locals[i].value);
+    for (size_t i = 0; i < s->local_rows_n; i++) {
+        state_load_collected(p->state, s->local_rows[i].name, s->local_rows[i].value);
+        (void)state_load_conflict(p->state, s->local_rows[i].name, s->local_rows[i].value);
     }
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
@@ -212,7 +212,7 @@ static void peer_start(struct peer *p, const struct event *event)
     struct state_config config = {.cluster = s->cluster,
                                   .self = s->node,
                                   .shared = p->shared,
-                                  .conflicts_us = s->conflicts_us};
+                                  .conflicts_us = s->conflict_ttl_us};
     p->state = state_new(&config);
     p->members = members_new();
     p->journal = journal_new();
@@ -259,7 +259,7 @@ static bool handle_leave(struct peer *p, struct turn *t, const struct incoming *
     done_encode(&payload, &done);
     turn_reply(t, in, WIRE_DONE, buf_bytes(&payload), 0);
     buf_deinit(&payload);
-    gossip_resign(p->gossip, t);
+    gossip_resign_voter(p->gossip, t);
     p->termination.leave = true;
     termination_leave(&p->termination, t->now_us);
     control_leave(p->control, t);
@@ -294,7 +294,7 @@ static void handle_frame(struct peer *p, struct turn *t, const struct event_fram
                           .socket = e->socket,
                           .route = e->route,
                           .from = e->from};
-    if (!gossip_identify(p->gossip, t, e, &frame.envelope, &in.who)) {
+    if (!gossip_authenticate(p->gossip, t, e, &frame.envelope, &in.who)) {
         control_record_refusal(p->control, t, &in);
         return;
     }
@@ -373,8 +373,8 @@ static void handle_file_result(struct peer *p, struct turn *t, const struct even
 {
     if (event->kind == EVENT_LOG_READ)
         control_on_log_read(p->control, t, &event->log_read);
-    else if (event->kind == EVENT_SIZED)
-        control_on_disk_usage(p->control, t, &event->sized);
+    else if (event->kind == EVENT_DISK_MEASURED)
+        control_on_disk_usage(p->control, t, &event->disk_measured);
     else if (event->kind == EVENT_ZONE_READ)
         control_on_timezone(p->control, t, &event->zone_read);
     else if (event->kind == EVENT_HISTORY_READ)
@@ -404,8 +404,8 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
     case EVENT_LINK:
         handle_link(p, t, &e->link);
         break;
-    case EVENT_CLAIMED:
-        control_on_ports_reserved(p->control, t, &e->claimed);
+    case EVENT_PORTS_PROBED:
+        control_on_ports_reserved(p->control, t, &e->ports_probed);
         break;
     case EVENT_STARTED:
         control_on_started(p->control, t, &e->started);
@@ -427,15 +427,15 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
     case EVENT_LISTENERS:
         control_on_network_event(p->control, t, e);
         break;
-    case EVENT_SIZED:
+    case EVENT_DISK_MEASURED:
     case EVENT_ZONE_READ:
     case EVENT_LOG_READ:
     case EVENT_HISTORY_READ:
     case EVENT_AUDITED:
         handle_file_result(p, t, e);
         break;
-    case EVENT_EXEC_SAID:
-        control_on_exec_output(p->control, t, &e->exec_said);
+    case EVENT_EXEC_RESPONSE:
+        control_on_exec_output(p->control, t, &e->exec_response);
         break;
     case EVENT_MEASURE:
         control_on_measurements(p->control, t, &e->measure);
@@ -449,8 +449,8 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
     case EVENT_LOOKUP_FAILED:
         control_on_lookup_failure(p->control, t);
         break;
-    case EVENT_COUNTED:
-        info_reply_all(&p->info, p->gossip, p->control, p->members, t, &e->counted);
+    case EVENT_COUNTERS_READ:
+        info_reply_all(&p->info, p->gossip, p->control, p->members, t, &e->counters_read);
         break;
     case EVENT_BACKED_UP:
         control_on_backup_done(p->control, t, &e->backed_up);
@@ -459,7 +459,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         control_on_data_moved(p->control, t, &e->data_moved);
         break;
     case EVENT_STOP:
-        handle_stop(p, t, e->leave, e->back_us);
+        handle_stop(p, t, e->leave, e->return_within_us);
         break;
     }
 }
@@ -553,7 +553,7 @@ static void reset_and_restart(struct peer *p, struct turn *t, struct bytes backu
     state_start_empty(p->state);
     state_put_local(p->state, bytes_str("node/anew"), bytes_of(&stamp, sizeof(stamp)));
     effects_add(t->out, &(struct effect){
-                            .kind = EFFECT_EXIT, .again = true, .wait = state_token(p->state)});
+                            .kind = EFFECT_EXIT, .restart = true, .wait = state_token(p->state)});
 }
 
 static void broadcast_rows(struct peer *p, struct turn *t)

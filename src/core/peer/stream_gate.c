@@ -23,7 +23,7 @@ bool stream_gate_receive(const struct members *members, struct turn *t, const st
     }
     effects_add(t->out, &(struct effect){.kind = EFFECT_STREAM,
                                          .stream = {.node = in->who.id,
-                                                    .on = true,
+                                                    .accept = true,
                                                     .route = in->route,
                                                     .key = frame->key,
                                                     .frame = frame->frame}});

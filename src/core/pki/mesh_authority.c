@@ -67,7 +67,7 @@ static void write_key_binding(struct buf *out, const struct ulid *node, const st
     buf_append(out, key->b, sizeof(key->b));
 }
 
-void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_authority *authority,
+void mesh_authority_make_row(struct mesh_ca_row *ret, const struct mesh_authority *authority,
                              const struct ulid *cluster, const struct sign_pair *identity,
                              struct arena *mem)
 {
@@ -81,20 +81,20 @@ void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_a
     write_key_binding(&text, &authority->node, cluster, key);
     keys_sign(node_sig, BINDING_CONTEXT, buf_bytes(&text), identity);
     buf_deinit(&text);
-    *ret = (struct mesh_authority_row){
+    *ret = (struct mesh_ca_row){
         .key = *key,
         .signature = arena_bytes(mem, bytes_of(ca_sig, sizeof(ca_sig))),
-        .vouched = arena_bytes(mem, bytes_of(node_sig, sizeof(node_sig))),
+        .host_signature = arena_bytes(mem, bytes_of(node_sig, sizeof(node_sig))),
     };
 }
 
-bool mesh_authority_check(const struct mesh_authority_row *row, const struct ulid *node,
+bool mesh_authority_check(const struct mesh_ca_row *row, const struct ulid *node,
                           const struct ulid *cluster, const struct key32 *identity)
 {
     struct buf text = {0};
 
     write_key_binding(&text, node, cluster, &row->key);
-    bool good = keys_verify(row->vouched, BINDING_CONTEXT, buf_bytes(&text), identity);
+    bool good = keys_verify(row->host_signature, BINDING_CONTEXT, buf_bytes(&text), identity);
 
     buf_reset(&text);
     write_ca_body(&text, node, &row->key);
@@ -103,7 +103,7 @@ bool mesh_authority_check(const struct mesh_authority_row *row, const struct uli
     return good;
 }
 
-void mesh_authority_write_cert(struct buf *out, const struct mesh_authority_row *row,
+void mesh_authority_write_cert(struct buf *out, const struct mesh_ca_row *row,
                                const struct ulid *node)
 {
     struct buf text = {0}, der = {0};

@@ -28,16 +28,16 @@ void mesh_authority_init(struct mesh_authority *ret, const struct ulid *node,
                          const struct key32 *seed);
 
 /* Builds the signed row that publishes the CA. `identity` is the node's key pair. *ret points into `mem`. */
-void mesh_authority_make_row(struct mesh_authority_row *ret, const struct mesh_authority *authority,
+void mesh_authority_make_row(struct mesh_ca_row *ret, const struct mesh_authority *authority,
                              const struct ulid *cluster, const struct sign_pair *identity,
                              struct arena *mem);
 
 /* Verifies that the row is signed both by the node, whose public key is `identity`, and by the CA's key. */
-bool mesh_authority_check(const struct mesh_authority_row *row, const struct ulid *node,
+bool mesh_authority_check(const struct mesh_ca_row *row, const struct ulid *node,
                           const struct ulid *cluster, const struct key32 *identity);
 
 /* Appends the CA certificate as PEM. The row must have been verified. */
-void mesh_authority_write_cert(struct buf *out, const struct mesh_authority_row *row,
+void mesh_authority_write_cert(struct buf *out, const struct mesh_ca_row *row,
                                const struct ulid *node);
 
 /* An id as a DNS label, in lower case. */

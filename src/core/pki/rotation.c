@@ -68,22 +68,23 @@ bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revo
 
     if (to && !sealed_key_make(sealed, ring_secret, to, /* own= */ ring_secret))
         return false;
-    ring_news_encode(out, &(struct ring_news){.rotations = r.all,
-                                              .rotations_n = r.n,
-                                              .box = bytes_of(sealed, to ? sizeof(sealed) : 0),
-                                              .revoked = revoked,
-                                              .proof = revoked_list_mac(revoked, ring_secret)});
+    rotation_notice_encode(
+        out, &(struct rotation_notice){.rotations = r.all,
+                                       .rotations_n = r.n,
+                                       .sealed_secret = bytes_of(sealed, to ? sizeof(sealed) : 0),
+                                       .revoked = revoked,
+                                       .proof = revoked_list_mac(revoked, ring_secret)});
     return true;
 }
 
-bool rotation_unseal_ring_key(struct curve_pair *ret, const struct ring_news *news,
+bool rotation_unseal_ring_key(struct curve_pair *ret, const struct rotation_notice *news,
                               const struct curve_pair *recipient)
 {
     struct rotation latest =
         rotation_at((struct rotations){news->rotations, news->rotations_n}, news->rotations_n);
     struct key32 secret;
 
-    if (!sealed_key_open(&secret, news->box, recipient))
+    if (!sealed_key_open(&secret, news->sealed_secret, recipient))
         return false;
     keys_curve_pair_from_secret(ret, &secret);
     keys_wipe(&secret, sizeof(secret));

@@ -46,7 +46,7 @@ bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revo
                           const struct key32 *ring_secret, const struct key32 *to);
 /* Unseals the ring's latest key pair. Returns false if the secret is sealed to another key or does not match the
  * last rotation, or if `revoked` was altered. The chain is not verified here. */
-bool rotation_unseal_ring_key(struct curve_pair *ret, const struct ring_news *news,
+bool rotation_unseal_ring_key(struct curve_pair *ret, const struct rotation_notice *news,
                               const struct curve_pair *recipient);
 
 #endif

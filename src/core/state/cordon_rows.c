@@ -19,16 +19,16 @@ bool cordon_is_drained(const struct state *s, const struct ulid *node)
 
 int64_t cordon_read_quarantine(const struct state *s, struct bytes key, bool *ret_ended)
 {
-    struct heal_rest_row quarantine = {0};
+    struct heal_quarantine_row quarantine = {0};
     struct arena mem = {0};
     struct wire_error err;
     struct row row;
     int64_t ret = 0;
 
     if (state_get_into(s, TABLE_ID_ALERT, key, &row) &&
-        heal_rest_row_decode(&quarantine, row.value, &mem, &err) == 0)
+        heal_quarantine_row_decode(&quarantine, row.value, &mem, &err) == 0)
         ret = quarantine.until_ms;
-    *ret_ended = ret && !quarantine.times;
+    *ret_ended = ret && !quarantine.count;
     arena_deinit(&mem);
     return ret;
 }

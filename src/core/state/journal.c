@@ -96,7 +96,7 @@ format_entry(int64_t at_ms, const char *kind, struct bytes subject, const char *
     struct arena mem = {0};
     struct bytes text = wire_text_format(&mem, EVENT_INFO_TEXT_MAX, format, args);
     struct journal_entry *e =
-        entry_new(wire_text_sanitize(&mem, bytes_str(kind), EVENT_INFO_WHAT_MAX),
+        entry_new(wire_text_sanitize(&mem, bytes_str(kind), EVENT_INFO_TYPE_MAX),
                   wire_text_sanitize(&mem, subject, EVENT_INFO_SUBJECT_MAX), text);
 
     e->at_ms = at_ms;
@@ -147,7 +147,7 @@ void journal_read(const struct journal *j, uint64_t after, uint32_t limit, struc
         items[i] = (struct event_info){
             .position = first + i,
             .at_ms = e->at_ms,
-            .what = arena_bytes(mem, e->kind),
+            .type = arena_bytes(mem, e->kind),
             .subject = arena_bytes(mem, e->subject),
             .text = arena_bytes(mem, e->text),
         };

@@ -177,8 +177,8 @@ static const struct member_row *decode_member_row(struct members *m, const struc
     d->row.addrs_n = filter_known_addrs(d->addrs, r.addrs_n);
     d->row.tags = copy_list(&at, r.tags, tags_bytes);
     d->row.capacity.models = copy_list(&at, r.capacity.models, models_bytes);
-    d->row.claims.models = NULL; /* resource claims have only amounts */
-    d->row.claims.models_n = 0;
+    d->row.allocatable.models = NULL; /* resource claims have only amounts */
+    d->row.allocatable.models_n = 0;
     content_set_decoded(content, d);
     return &d->row;
 }
@@ -258,7 +258,7 @@ static void apply_verdict(struct members *m, struct node *n, const struct row *r
  * timestamp of that). `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
-    return a && a->active && a->forgets && (!m->row || m->row->anew < a->stamp);
+    return a && a->active && a->forgets && (!m->row || m->row->reset_stamp < a->stamp);
 }
 
 static bool verdict_applies(const struct member *m, const struct accusation *a,
@@ -275,8 +275,9 @@ static enum member_state derive_state(const struct member *m, const struct accus
         return a && a->active ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
     if (m->row->left && !verdict_applies(m, a, m->incarnation + 1))
         return MEMBER_STATE_LEFT; /* a member that has left is expected to be silent */
-    return m->row->back_ms > 0 || verdict_applies(m, a, m->incarnation) ? MEMBER_STATE_DEAD
-                                                                        : MEMBER_STATE_ALIVE;
+    return m->row->return_within_ms > 0 || verdict_applies(m, a, m->incarnation)
+               ? MEMBER_STATE_DEAD
+               : MEMBER_STATE_ALIVE;
 }
 
 /* ---- restarting members ---- */
@@ -288,9 +289,9 @@ static kith_time restart_deadline_us(const struct members *m, const struct node 
 
     if (n->member.state != MEMBER_STATE_DEAD || n->member.forgotten || !row)
         return 0;
-    if (row->back_ms > 0)
-        announced_us = kith_time_min(row->ended_ms * KITH_MS, n->member.changed_wall_us) +
-                       row->back_ms * KITH_MS;
+    if (row->return_within_ms > 0)
+        announced_us = kith_time_min(row->shutdown_ms * KITH_MS, n->member.changed_wall_us) +
+                       row->return_within_ms * KITH_MS;
     if (n->alive_at_load)
         grace_us = m->grace_start_us + MEMBERS_START_GRACE;
     return announced_us > grace_us ? announced_us : grace_us;
@@ -549,8 +550,8 @@ uint32_t members_feature_level(const struct members *m)
     for (const struct member *at = members_first(m); at; at = members_next(m, at)) {
         bool counts = at->row && !at->forgotten && at->state != MEMBER_STATE_LEFT;
 
-        if (counts && at->row->feature < lowest)
-            lowest = at->row->feature;
+        if (counts && at->row->feature_level < lowest)
+            lowest = at->row->feature_level;
     }
     return lowest == UINT32_MAX ? 0 : lowest;
 }

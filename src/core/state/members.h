@@ -47,7 +47,7 @@ struct members;
 #define FEATURE_ALERTS     2 /* table alert */
 #define FEATURE_VALUES     2 /* KV values larger than KEYS_VALUE_MAX_LEGACY */
 #define FEATURE_LEASES     2 /* partition: quorum and owner, table lease */
-/* Table voters. Only live members need this level: core/control/kv/paxos/voting.h. */
+/* Table voters. Only live members need this level: core/control/kv/paxos/voter_reconfig.h. */
 #define FEATURE_VOTERS        2
 #define FEATURE_STRATEGY      2 /* place.strategy cheap and adaptive */
 #define FEATURE_BRIDGES       2 /* tables bridge, remote and bridge_state */

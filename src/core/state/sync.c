@@ -161,7 +161,7 @@ void sync_with(struct sync *s, struct turn *t, struct bytes bulk_uri)
 static bool is_response(uint16_t kind)
 {
     return kind == WIRE_SYNC_DIFF || kind == WIRE_SYNC_ROWS || kind == WIRE_SYNC_PAGE ||
-           kind == WIRE_SYNC_TAKEN;
+           kind == WIRE_SYNC_PUSH_ACK;
 }
 
 static struct sync_request *find_request(struct sync_session *session, uint64_t correlation)
@@ -198,7 +198,7 @@ static void dispatch_response(struct sync *s, struct turn *t, const struct incom
 
 bool sync_receive(struct sync *s, struct turn *t, const struct incoming *in)
 {
-    if (in->envelope->kind < WIRE_SYNC_COMPARE || in->envelope->kind > WIRE_SYNC_TAKEN)
+    if (in->envelope->kind < WIRE_SYNC_COMPARE || in->envelope->kind > WIRE_SYNC_PUSH_ACK)
         return false;
     owners_sign(t->state); /* any row may be sent now */
     const struct member *sender = members_get(s->members, &in->envelope->sender);

@@ -380,7 +380,7 @@ bool sync_handle_response(struct sync *s, struct turn *t, struct sync_session *s
         ok = handle_rows(s, t, session, &req->task, in->payload, &mem);
     else if (in->envelope->kind == WIRE_SYNC_PAGE && req->kind == WIRE_SYNC_RANGE)
         ok = handle_page(s, t, session, &req->task, in->payload, &mem);
-    else if (in->envelope->kind == WIRE_SYNC_TAKEN && req->kind == WIRE_SYNC_PUSH)
+    else if (in->envelope->kind == WIRE_SYNC_PUSH_ACK && req->kind == WIRE_SYNC_PUSH)
         ok = handle_push_ack(session, &req->task);
     arena_deinit(&mem);
     return ok;

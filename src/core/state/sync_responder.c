@@ -219,8 +219,8 @@ static bool serve_push(struct sync *s, struct turn *t, const struct incoming *in
         (void)state_merge(t->state,
                           push.records[i]); /* state_merge_count() counts the rejections */
     s->counts.rows_in += push.records_n;
-    sync_taken_encode(out, &(struct sync_taken){0});
-    turn_reply(t, in, WIRE_SYNC_TAKEN, buf_bytes(out), 0);
+    sync_push_ack_encode(out, &(struct sync_push_ack){0});
+    turn_reply(t, in, WIRE_SYNC_PUSH_ACK, buf_bytes(out), 0);
     return true;
 }
 

@@ -18,8 +18,9 @@ bool votes_can_cast(const struct voter *voter, const struct member *m)
     if (m->state == MEMBER_STATE_UNKNOWN || m->forgotten)
         return false;
     /* `anew` is when the host last restarted with an empty state, and `store` identifies its on-disk store. */
-    return !m->row || (m->row->anew == voter->anew &&
-                       (!m->row->store || !voter->store || m->row->store == voter->store));
+    return !m->row ||
+           (m->row->reset_stamp == voter->reset_stamp &&
+            (!m->row->store_id || !voter->store_id || m->row->store_id == voter->store_id));
 }
 
 uint32_t votes_voter_count(const struct state *s)

@@ -85,7 +85,7 @@ struct bytes config_rules_content_type(struct bytes type)
     return is_one_line(type, "") ? type : (struct bytes){0};
 }
 
-static bool check_fallback(const struct mesh_answer *a, struct buf *why)
+static bool check_fallback(const struct mesh_fallback_response *a, struct buf *why)
 {
     if (a->status && (a->status < CONFIG_RULES_STATUS_MIN || a->status > CONFIG_RULES_STATUS_MAX))
         return fail_with(why, "fallback.status must be from 200 to 599");
@@ -99,7 +99,7 @@ static bool check_fallback(const struct mesh_answer *a, struct buf *why)
 
 bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
 {
-    if (!m->host.len && (m->more_names_n || m->certificate.len || m->no_redirect))
+    if (!m->host.len && (m->extra_names_n || m->certificate.len || m->no_redirect))
         return fail_with(why, "ingress needs a host name, such as shop.example");
     if (m->certificate.len && !label_is_valid(m->certificate))
         return fail_with(why, "ingress.certificate must be the name of a secret");
@@ -121,8 +121,9 @@ bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
 
 static bool check_mesh(const struct mesh_spec *m, struct buf *why)
 {
-    if (m->kind != MESH_KIND_HTTP && (m->header.len || m->cookie.len || m->answer.status ||
-                                      m->host.len || m->http2 || m->sheds_load))
+    if (m->kind != MESH_KIND_HTTP &&
+        (m->header.len || m->cookie.len || m->fallback_response.status || m->host.len || m->http2 ||
+         m->sheds_load))
         return fail_with(
             why,
             "ingress, shed_load, a fallback response, and balancing by header or cookie need mesh: http");
@@ -134,13 +135,13 @@ static bool check_mesh(const struct mesh_spec *m, struct buf *why)
         (m->path.len && !config_rules_is_path(m->path)))
         return fail_with(
             why, "ingress needs a host name and the path of a URL, such as shop.example and /api");
-    if (m->answer_ms > CONFIG_RULES_DAY_MS)
+    if (m->response_timeout_ms > CONFIG_RULES_DAY_MS)
         return fail_with(why, "answer_timeout can be at most 24h");
     for (uint32_t i = 0; i < m->allow_n; i++) {
         if (!label_is_valid(m->allow[i]))
             return fail_with(why, "allow must list names of services");
     }
-    return config_rules_check_ingress(m, why) && check_fallback(&m->answer, why);
+    return config_rules_check_ingress(m, why) && check_fallback(&m->fallback_response, why);
 }
 
 /* ---- the message bus ---- */
@@ -177,8 +178,8 @@ bool config_rules_check_bus(const struct service_spec *spec, struct buf *why)
 
 static bool check_hosts(const struct container_spec *c, struct buf *why)
 {
-    for (uint32_t i = 0; i < c->hosts_n; i++) {
-        if (!is_one_line(c->hosts[i].key, "#") || !is_one_line(c->hosts[i].value, "#"))
+    for (uint32_t i = 0; i < c->extra_hosts_n; i++) {
+        if (!is_one_line(c->extra_hosts[i].key, "#") || !is_one_line(c->extra_hosts[i].value, "#"))
             return fail_with(
                 why,
                 "run.hosts: /etc/hosts cannot hold a name or address with # or a control character");

@@ -114,7 +114,7 @@ bool container_rules_check_mount(const struct mount_spec *m, struct buf *why)
     bool has_options =
         m->kind == MOUNT_KIND_HOST || m->kind == MOUNT_KIND_TMPFS || m->kind == MOUNT_KIND_DEVICE;
 
-    if (!is_mount_point(m->at))
+    if (!is_mount_point(m->target))
         return fail_with(why, "a mount point must be an absolute path below /, without . and ..");
     if (m->subpath.len &&
         ((!is_volume && m->kind != MOUNT_KIND_CONTENT) || !relpath_is_valid(m->subpath)))
@@ -198,9 +198,9 @@ static bool is_cdi_name(struct bytes name)
 static bool check_device(const struct device_spec *d, struct buf *why)
 {
     if (is_cdi_name(d->host))
-        return (!d->at.len && !d->access.len) ||
+        return (!d->target.len && !d->access.len) ||
                fail_with(why, "a CDI device has no path or access: its CDI file sets them");
-    if (!is_absolute(d->host) || (d->at.len && !is_mount_point(d->at)))
+    if (!is_absolute(d->host) || (d->target.len && !is_mount_point(d->target)))
         return fail_with(why,
                          "the device " BYTES_FMT
                          " needs absolute paths, or a CDI name such as nvidia.com/gpu=0",
@@ -244,7 +244,7 @@ bool container_rules_check(const struct service_spec *spec, struct buf *why)
     for (uint32_t i = 0; ok && i < c->mounts_n; i++) {
         ok = container_rules_check_mount(&c->mounts[i], why);
         if (!ok)
-            buf_printf(why, " (at " BYTES_FMT ")", BYTES_ARG(c->mounts[i].at));
+            buf_printf(why, " (at " BYTES_FMT ")", BYTES_ARG(c->mounts[i].target));
     }
     return ok;
 }

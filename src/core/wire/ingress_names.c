@@ -6,13 +6,13 @@
 
 uint32_t ingress_names_count(const struct mesh_spec *mesh)
 {
-    return mesh->host.len ? 1 + mesh->more_names_n : 0;
+    return mesh->host.len ? 1 + mesh->extra_names_n : 0;
 }
 
 struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t index)
 {
     if (index)
-        return mesh->more_names[index - 1];
+        return mesh->extra_names[index - 1];
     return (struct ingress_name){.host = mesh->host,
                                  .name_claim = mesh->name_claim,
                                  .path_claim = mesh->path_claim,
@@ -27,8 +27,8 @@ void ingress_names_set(struct mesh_spec *mesh, const struct ingress_name *names,
     mesh->name_claim = first.name_claim;
     mesh->path_claim = first.path_claim;
     mesh->author = first.author;
-    mesh->more_names = count > 1 ? names + 1 : NULL;
-    mesh->more_names_n = count > 1 ? count - 1 : 0;
+    mesh->extra_names = count > 1 ? names + 1 : NULL;
+    mesh->extra_names_n = count > 1 ? count - 1 : 0;
 }
 
 static uint8_t to_lower(uint8_t c)

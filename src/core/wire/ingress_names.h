@@ -5,7 +5,7 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-#define INGRESS_NAMES_MAX (1u + MESH_SPEC_MORE_NAMES_MAX_ITEMS)
+#define INGRESS_NAMES_MAX (1u + MESH_SPEC_EXTRA_NAMES_MAX_ITEMS)
 
 uint32_t ingress_names_count(const struct mesh_spec *mesh);
 struct ingress_name ingress_names_get(const struct mesh_spec *mesh, uint32_t index);

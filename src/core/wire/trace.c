@@ -31,10 +31,10 @@ void event_encode(struct buf *out, const struct event *event)
         append_bytes(out, event->start.records[i]);
     for (size_t i = 0; i < event->start.restored_n; i++)
         append_bytes(out, event->start.restored[i]);
-    append_number(out, event->start.locals_n);
-    for (size_t i = 0; i < event->start.locals_n; i++) {
-        append_bytes(out, event->start.locals[i].name);
-        append_bytes(out, event->start.locals[i].value);
+    append_number(out, event->start.local_rows_n);
+    for (size_t i = 0; i < event->start.local_rows_n; i++) {
+        append_bytes(out, event->start.local_rows[i].name);
+        append_bytes(out, event->start.local_rows[i].value);
     }
 }
 
@@ -44,7 +44,7 @@ void event_print(struct buf *out, const struct event *event)
     wire_print(out, event_kinds[event->kind].table, &event->start);
     if (event->kind == EVENT_START)
         buf_printf(out, " %zu records, %zu local rows", event->start.records_n,
-                   event->start.locals_n);
+                   event->start.local_rows_n);
     if (event->kind == EVENT_FRAME) {
         buf_byte(out, ' ');
         frame_print(out, event->frame.frame);

@@ -252,7 +252,7 @@ static void make_command(struct command *c, const char *dir, const struct effect
     if (s->dns.provider.len == 0) /* HAProxy answers the challenge */
         add_args(c, "--http --http.webroot webroot", none);
     else
-        add_args(c, s->dns.skips_check ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
+        add_args(c, s->dns.skip_propagation ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
     for (uint32_t i = 0; i < s->dns.resolvers_n; i++)
         add_args(c, "--dns.resolvers", s->dns.resolvers[i]);
     add_args(c, "run", none);

@@ -49,7 +49,7 @@ static void report_remediated(const struct operation *op, bool refused, const ch
     struct report *r = report_new(EVENT_REMEDIATED);
     r->event.remediated.number = op->id;
     r->event.remediated.refused = refused;
-    r->event.remediated.text = wire_text_sanitize(&r->mem, bytes_str(text), HEAL_TRY_TEXT_MAX);
+    r->event.remediated.text = wire_text_sanitize(&r->mem, bytes_str(text), HEAL_ATTEMPT_TEXT_MAX);
     actor_msg_send(op->sender->pipe, r);
 }
 
@@ -192,10 +192,11 @@ static void on_hook_ended(void *arg, int status, const char *why)
     on_step_ended(op, status, text);
 }
 
-/* Builds the command of a remediation step (`mend` in the generated types) in `mem`. Returns false, with the reason
+/* Builds the command of a remediation step (`remediate` in the generated types) in `mem`. Returns false, with the reason
  * in *ret_why, if this host cannot run it. */
-static bool plan_remediation(const struct remediator_config *config, const struct effect_mend *e,
-                             struct program_plan *ret, const char **ret_why, struct arena *mem)
+static bool plan_remediation(const struct remediator_config *config,
+                             const struct effect_remediate *e, struct program_plan *ret,
+                             const char **ret_why, struct arena *mem)
 {
     *ret = (struct program_plan){0};
     if (e->hook && config->hook == NULL) {
@@ -214,7 +215,7 @@ static bool plan_remediation(const struct remediator_config *config, const struc
     return true;
 }
 
-static void start_remediation(struct operation *op, const struct effect_mend *e)
+static void start_remediation(struct operation *op, const struct effect_remediate *e)
 {
     struct arena mem = {0};
     struct program_plan plan;
@@ -281,10 +282,10 @@ static void handle_effect(struct alert_sender *s, const struct effect *e)
     if (e->kind == EFFECT_NOTIFY)
         start_notification(s, &e->notify);
     else
-        op = alloc_operation(s, e->mend.number, /* is_remediation= */ true,
-                             e->mend.timeout_ms * KITH_MS);
+        op = alloc_operation(s, e->remediate.number, /* is_remediation= */ true,
+                             e->remediate.timeout_ms * KITH_MS);
     if (op != NULL)
-        start_remediation(op, &e->mend);
+        start_remediation(op, &e->remediate);
 }
 
 static void expire_operations(struct alert_sender *s, kith_time now_us)

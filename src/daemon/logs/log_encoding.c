@@ -3,7 +3,7 @@
 #include "core/wire/text.h"
 #include "daemon/telemetry/otlp.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
 
 #include <string.h>
@@ -129,7 +129,7 @@ static void put_syslog_messages(struct log_messages *out, enum log_framing frami
     struct buf header = {0}, escaped = {0};
 
     put_syslog_header(&header, framing, l);
-    safe_lines(&escaped, l->text);
+    term_escape_lines(&escaped, l->text);
     size_t max_len = LOG_SYSLOG_BYTES - header.len - strlen(SYSLOG_PART_END "\n");
 
     for (struct bytes rest = buf_bytes(&escaped);;) {

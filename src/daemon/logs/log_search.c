@@ -30,7 +30,7 @@ static uint64_t start_offset(const struct search *s)
 {
     const struct effect_read_log *e = s->request;
 
-    if (e->offset || s->query->exact)
+    if (e->offset || s->query->exact_offset)
         return e->offset;
     return e->since_ms ? s->low : outlog_reader_tail(&s->reader, e->tail_bytes);
 }
@@ -161,7 +161,7 @@ static void keep_record(struct search *s, struct log_record r)
 static bool has_capacity(const struct search *s)
 {
     return s->records.len < RECORDS_MAX * sizeof(struct log_record) && s->bytes < s->page_bytes &&
-           (!s->query->last || s->lines < s->query->last);
+           (!s->query->tail_lines || s->lines < s->query->tail_lines);
 }
 
 static void search_forwards(struct search *s)
@@ -227,9 +227,9 @@ static void search_backwards(struct search *s)
 /* In the query, `whole` withholds a last line that is still being written, and `last` requests the last N lines. */
 static void read_page(struct search *s)
 {
-    if (s->query->whole)
+    if (s->query->complete_lines)
         s->reader.now_ms = clock_wall_us() / KITH_MS;
-    if (s->query->last)
+    if (s->query->tail_lines)
         search_backwards(s);
     else
         search_forwards(s);
@@ -238,7 +238,7 @@ static void read_page(struct search *s)
     struct log_record *records = arena_array(s->mem, count, sizeof(*records));
 
     for (size_t i = 0; i < count; i++)
-        records[i] = found[s->query->last ? count - 1 - i : i];
+        records[i] = found[s->query->tail_lines ? count - 1 - i : i];
     s->response->has_page = true;
     s->response->page.end = s->high;
     s->response->page.records = records;

@@ -429,7 +429,7 @@ static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
     a->used = e->mesh_used;
     /* The daemon's initial full update arrives in parts: `anew` marks the first, and `whole` the last. Later updates
      * are incremental. */
-    a->complete = a->complete || e->whole || (!a->has_update && !e->anew);
+    a->complete = a->complete || e->full_end || (!a->has_update && !e->full_begin);
     a->has_update = true;
     a->needs_reweight = true;
 }
@@ -445,8 +445,8 @@ static void apply_ingress(struct mesh_actor *a, const struct effect_ingress *e)
 static void apply_trust(struct mesh_actor *a, const struct effect_mesh_trust *e)
 {
     mesh_apply_trust(&a->mesh, e);
-    if (e->notice_ms > 0)
-        a->earliest_load_us = clock_now_us() + e->notice_ms * KITH_MS;
+    if (e->start_delay_ms > 0)
+        a->earliest_load_us = clock_now_us() + e->start_delay_ms * KITH_MS;
 }
 
 static void update_tracing(struct mesh_actor *a)

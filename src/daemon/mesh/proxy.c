@@ -478,7 +478,7 @@ static void handle_process_event(struct proxy *p, const struct event *e, kith_ti
 {
     struct effect clean = {.kind = EFFECT_CLEAN, .clean = p->instance};
     char file[RUNDIR_PATH_MAX];
-    bool failed = e->kind == EVENT_STARTED && e->started.pid == 0 && !e->started.fetches;
+    bool failed = e->kind == EVENT_STARTED && e->started.pid == 0 && !e->started.pulling;
     if (e->kind != EVENT_EXITED && !failed)
         return;
     if (!p->stopping && !failed)

@@ -1,6 +1,6 @@
 #include "daemon/metrics/anomaly_watch.h"
 
-#include "core/control/alerts/wording.h"
+#include "core/control/alerts/alert_text.h"
 #include "lib/base/mem.h"
 #include "metrics/forecast/anomaly.h"
 #include "metrics/store/window.h"
@@ -54,22 +54,22 @@ static uint64_t round_to_u64(double value)
     return value < 1e18 ? (uint64_t)(value + .5) : (uint64_t)1e18;
 }
 
-static void explain_alarm(struct anomaly_series *s, enum figure_unit unit, double value)
+static void explain_alarm(struct anomaly_series *s, enum metric_unit unit, double value)
 {
     const struct anomaly *model = s->model;
     struct buf text = {0};
 
     buf_printf(&text, BYTES_FMT " is ", BYTES_ARG(last_part(s->name)));
-    wording_print_value(&text, round_to_u64(value), unit);
+    alert_text_print_value(&text, round_to_u64(value), unit);
     if (model->sustained) {
         buf_printf(&text,
                    ", and for an hour it was further %s the expected value than at any time in "
                    "four weeks; expected ",
                    value > model->expected ? "above" : "below");
-        wording_print_value(&text, round_to_u64(model->expected), unit);
+        alert_text_print_value(&text, round_to_u64(model->expected), unit);
     } else {
         buf_str(&text, ", and the closest value in four weeks was ");
-        wording_print_value(&text, round_to_u64(model->nearest_value), unit);
+        alert_text_print_value(&text, round_to_u64(model->nearest_value), unit);
     }
     mem_free((void *)(uintptr_t)s->why.data);
     s->why = bytes_of(mem_copy(text.data, text.len), text.len);
@@ -96,7 +96,7 @@ static void feed_model(struct anomaly_series *s, const struct history *h,
         } else if (anomaly_add(s->model, at_s, (double)values[i])) {
             s->alarm_s = at_s + step_s;
             s->score = (uint64_t)(s->model->score * SCORE_SCALE);
-            explain_alarm(s, (enum figure_unit)source->unit, (double)values[i]);
+            explain_alarm(s, (enum metric_unit)source->unit, (double)values[i]);
         }
     }
     s->until_s = to_s;
@@ -145,7 +145,7 @@ static struct metric_value make_metric(const struct anomaly_series *s, uint64_t 
                                          BYTES_ARG(last))),
         .value = anomalous ? s->score : 0,
         .why = anomalous ? arena_bytes(mem, s->why) : (struct bytes){0},
-        .unit = FIGURE_UNIT_COUNT};
+        .unit = METRIC_UNIT_COUNT};
 }
 
 /* A merge join: the history and w->items are both sorted by name. */

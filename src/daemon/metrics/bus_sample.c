@@ -52,7 +52,7 @@ size_t bus_sample_read(struct history_point *ret, const char *data, struct bytes
         const struct history_values_series *s = &sample.series[i];
         struct bytes name = full_series_name(s->series, prefix, mem);
         /* In the file, 0 means no value, and other values are offset by 1. */
-        if (name.len > 0 && s->values_n == 1 && s->unit <= FIGURE_UNIT_BYTES_PER_SECOND)
+        if (name.len > 0 && s->values_n == 1 && s->unit <= METRIC_UNIT_BYTES_PER_SECOND)
             ret[n++] =
                 (struct history_point){.series = name,
                                        .unit = (uint8_t)s->unit,

@@ -83,7 +83,7 @@ static struct metric_value make_metric(const struct demand_series *s, struct are
         .series = bytes_str(arena_printf(mem, "%.*sexpected", (int)(s->name.len - end.len),
                                          (const char *)s->name.data)),
         .value = peak < 1e15 ? (uint64_t)peak : (uint64_t)1e15,
-        .unit = FIGURE_UNIT_COUNT};
+        .unit = METRIC_UNIT_COUNT};
 }
 
 static void drop_inactive(struct demand_watch *w)

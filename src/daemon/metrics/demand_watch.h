@@ -1,7 +1,7 @@
 #ifndef KITH_SHELL_DEMAND_WATCH_H
 #define KITH_SHELL_DEMAND_WATCH_H
 /*
- * Forecasts the demand on autoscaled services (core/control/scaling/scaling.h) until new instances could serve: the
+ * Forecasts the demand on autoscaled services (core/control/scaling/autoscaler.h) until new instances could serve: the
  * peak that is expected within DEMAND_WATCH_AHEAD minutes, at a level that suffices 9 times in 10. The model is trained
  * from the history when a series service/NAME/demand first appears, and then minute by minute. With less than
  * DEMAND_WATCH_WARMUP minutes of data there is no forecast, because a single step in them would be expected to recur

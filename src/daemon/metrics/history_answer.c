@@ -81,7 +81,7 @@ static uint64_t series_maximum(const struct history_series *s)
     const struct bytes cpu = bytes_str("/cpu"), host = bytes_str("host/");
     bool per_cpu = s->name.len > cpu.len && !bytes_starts(s->name, host) &&
                    bytes_equal(bytes_of(s->name.data + s->name.len - cpu.len, cpu.len), cpu);
-    return s->unit == FIGURE_UNIT_PERCENT && !per_cpu ? 100000 : UINT64_MAX;
+    return s->unit == METRIC_UNIT_PERCENT && !per_cpu ? 100000 : UINT64_MAX;
 }
 
 static uint64_t min_u64(uint64_t value, uint64_t max)
@@ -99,12 +99,12 @@ static const struct forecast *convert_forecast(const struct series_forecast *src
                                                int64_t wall_ms, struct arena *mem)
 {
     struct forecast *ret = arena_array(mem, 1, sizeof *ret);
-    struct expected_minute *minutes = arena_array(mem, SERIES_FORECAST_HORIZONS, sizeof *minutes);
+    struct forecast_point *minutes = arena_array(mem, SERIES_FORECAST_HORIZONS, sizeof *minutes);
     uint64_t *hours = arena_array(mem, HOURS_AHEAD, sizeof *hours);
     for (uint32_t i = 0; i < src->minutes_n; i++)
-        minutes[i] = (struct expected_minute){.ahead_s = series_forecast_ahead_s[i],
-                                              .value = min_u64(src->minutes[i], max),
-                                              .high = min_u64(src->high[i], max)};
+        minutes[i] = (struct forecast_point){.ahead_s = series_forecast_ahead_s[i],
+                                             .value = min_u64(src->minutes[i], max),
+                                             .p90 = min_u64(src->high[i], max)};
     for (uint32_t i = 0; i < src->hours_n; i++)
         hours[i] = min_u64(src->hours[i], max);
     *ret = (struct forecast){.from_ms = wall_ms,
@@ -114,7 +114,7 @@ static const struct forecast *convert_forecast(const struct series_forecast *src
                              .hours = hours,
                              .hours_n = src->hours_n,
                              .error = encode_optional(src->error),
-                             .covered = encode_optional(src->covered),
+                             .coverage = encode_optional(src->covered),
                              .hours_error = encode_optional(src->hours_error)};
     return ret;
 }
@@ -135,8 +135,8 @@ static void add_needs(const struct history *h, const struct history_series *foun
 {
     for (uint32_t i = 0; i < n; i++) {
         uint64_t needs = needs_estimate(h, &found[i], (uint64_t)wall_ms / 1000);
-        series[i].needs = needs == METRIC_NONE ? 0 : needs + 1;
-        series[i].course = bytes_str(
+        series[i].recommendation = needs == METRIC_NONE ? 0 : needs + 1;
+        series[i].pattern = bytes_str(
             capacity_kind_name(needs_usage_pattern(h, &found[i], (uint64_t)wall_ms / 1000)));
     }
 }
@@ -152,10 +152,10 @@ const char *history_answer_query(const struct history *h, const struct get_histo
     struct history_values_series *series = arena_array(mem, n, sizeof *series);
     for (uint32_t i = 0; i < n; i++) {
         series[i].series = found[i].name;
-        series[i].unit = (enum figure_unit)found[i].unit;
+        series[i].unit = (enum metric_unit)found[i].unit;
     }
     *ret = (struct history_values){.series = series, .series_n = n};
-    if (q->series_n > 0 && q->needs) {
+    if (q->series_n > 0 && q->recommend) {
         add_needs(h, found, min_u32(n, HISTORY_NEEDS_MAX), wall_ms, series);
     } else if (q->series_n > 0) {
         struct window w = query_window(h, q, wall_ms, n);

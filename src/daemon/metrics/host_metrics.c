@@ -13,7 +13,7 @@ struct point_writer {
     uint64_t elapsed_us; /* since the previous sample; 0 for the first */
 };
 
-static void add_point(struct point_writer *w, const char *series, enum figure_unit unit,
+static void add_point(struct point_writer *w, const char *series, enum metric_unit unit,
                       uint64_t value)
 {
     w->points[w->n++] =
@@ -48,7 +48,7 @@ static void sample_pressure(struct point_writer *w, struct host_metrics *h)
         if (file == NULL)
             continue;
         if (fscanf(file, "some avg10=%*f avg60=%*f avg300=%*f total=%llu", &total) == 1)
-            add_point(w, sources[i].series, FIGURE_UNIT_PERCENT,
+            add_point(w, sources[i].series, METRIC_UNIT_PERCENT,
                       to_percent(update_rate(w, &h->stalled_us[i], total)));
         fclose(file);
     }
@@ -71,8 +71,8 @@ static void sample_network(struct point_writer *w, struct host_metrics *h)
         out += sent;
     }
     fclose(file);
-    add_point(w, "host/net_in", FIGURE_UNIT_BYTES_PER_SECOND, update_rate(w, &h->net_in, in));
-    add_point(w, "host/net_out", FIGURE_UNIT_BYTES_PER_SECOND, update_rate(w, &h->net_out, out));
+    add_point(w, "host/net_in", METRIC_UNIT_BYTES_PER_SECOND, update_rate(w, &h->net_in, in));
+    add_point(w, "host/net_out", METRIC_UNIT_BYTES_PER_SECOND, update_rate(w, &h->net_out, out));
 }
 
 static void sample_disk(struct point_writer *w, const char *data)
@@ -81,8 +81,8 @@ static void sample_disk(struct point_writer *w, const char *data)
     if (statvfs(data, &s) != 0 || s.f_blocks == 0)
         return;
     uint64_t used = s.f_blocks - s.f_bfree, usable = used + s.f_bavail; /* as df counts it */
-    add_point(w, "host/disk", FIGURE_UNIT_PERCENT, usable > 0 ? used * 100000 / usable : 0);
-    add_point(w, "host/disk_free", FIGURE_UNIT_BYTES, s.f_bavail * s.f_frsize);
+    add_point(w, "host/disk", METRIC_UNIT_PERCENT, usable > 0 ? used * 100000 / usable : 0);
+    add_point(w, "host/disk_free", METRIC_UNIT_BYTES, s.f_bavail * s.f_frsize);
 }
 
 static void sample_daemon(struct point_writer *w, struct host_metrics *h)
@@ -92,13 +92,13 @@ static void sample_daemon(struct point_writer *w, struct host_metrics *h)
     FILE *file = fopen("/proc/self/statm", "re");
     if (file != NULL) {
         if (fscanf(file, "%*u %lu", &pages) == 1)
-            add_point(w, "kith/memory", FIGURE_UNIT_BYTES, pages * (uint64_t)sysconf(_SC_PAGESIZE));
+            add_point(w, "kith/memory", METRIC_UNIT_BYTES, pages * (uint64_t)sysconf(_SC_PAGESIZE));
         fclose(file);
     }
     getrusage(RUSAGE_SELF, &used);
     uint64_t cpu_us = (uint64_t)(used.ru_utime.tv_sec + used.ru_stime.tv_sec) * 1000000 +
                       (uint64_t)(used.ru_utime.tv_usec + used.ru_stime.tv_usec);
-    add_point(w, "kith/cpu", FIGURE_UNIT_PERCENT,
+    add_point(w, "kith/cpu", METRIC_UNIT_PERCENT,
               to_percent(update_rate(w, &h->own_cpu_us, cpu_us)));
 }
 
@@ -108,9 +108,9 @@ size_t host_metrics_sample(struct host_metrics *h, kith_time now_us, struct hist
         .points = ret, .elapsed_us = h->sampled_us > 0 ? (uint64_t)(now_us - h->sampled_us) : 0};
     struct event_sample sample = shell_host_sample(&h->sampler);
     h->sampled_us = now_us;
-    add_point(&w, "host/cpu", FIGURE_UNIT_PERCENT,
+    add_point(&w, "host/cpu", METRIC_UNIT_PERCENT,
               w.elapsed_us > 0 ? sample.cpu_permille * 100u : METRIC_NONE);
-    add_point(&w, "host/memory", FIGURE_UNIT_PERCENT, sample.memory_permille * 100u);
+    add_point(&w, "host/memory", METRIC_UNIT_PERCENT, sample.memory_permille * 100u);
     sample_disk(&w, h->data);
     sample_pressure(&w, h);
     sample_network(&w, h);

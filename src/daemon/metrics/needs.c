@@ -133,7 +133,7 @@ static void compute_estimates(struct needs_watch *w, const struct history *h,
                                              (int)(source.name.len - metric.len),
                                              (const char *)source.name.data, BYTES_ARG(metric))),
             .value = value,
-            .unit = (enum figure_unit)source.unit};
+            .unit = (enum metric_unit)source.unit};
     }
 }
 

@@ -43,7 +43,7 @@ struct recorder {
 /* ---- writing ---- */
 
 /* The generated types call a metric a "figure". */
-static void add_point(struct recorder *r, struct bytes series, enum figure_unit unit,
+static void add_point(struct recorder *r, struct bytes series, enum metric_unit unit,
                       uint64_t value, bool adds_up)
 {
     r->points[r->points_n++] = (struct history_point){
@@ -55,7 +55,7 @@ static void add_lookups(struct recorder *r, kith_time elapsed_us)
     uint64_t all = r->config->count_lookups(r->config->arg);
     uint64_t delta = all - r->lookups;
     r->lookups = all;
-    add_point(r, bytes_str("kith/lookups"), FIGURE_UNIT_PER_SECOND,
+    add_point(r, bytes_str("kith/lookups"), METRIC_UNIT_PER_SECOND,
               elapsed_us > 0 ? delta * 1000 * 1000000 / (uint64_t)elapsed_us : METRIC_NONE,
               /* adds_up= */ false);
 }
@@ -68,18 +68,18 @@ static void add_usage(struct recorder *r, const struct effect_metrics *e, kith_t
     r->usages = arena_array(mem, e->processes_n, sizeof *r->usages);
     r->usages_n = 0;
     for (uint32_t i = 0; i < e->processes_n; i++) {
-        const struct bytes prefix = e->processes[i].of;
+        const struct bytes prefix = e->processes[i].series_prefix;
         bool known = sums[i].cpu_known && elapsed_us > 0;
         if (known)
             r->usages[r->usages_n++] = (struct metric_usage){.instance = e->processes[i].instance,
                                                              .cpu_us = sums[i].cpu_us,
                                                              .memory_bytes = sums[i].memory_bytes};
         add_point(r, bytes_str(arena_printf(mem, BYTES_FMT "/cpu", BYTES_ARG(prefix))),
-                  FIGURE_UNIT_PERCENT,
+                  METRIC_UNIT_PERCENT,
                   known ? sums[i].cpu_us * 100000 / (uint64_t)elapsed_us : METRIC_NONE,
                   /* adds_up= */ false);
         add_point(r, bytes_str(arena_printf(mem, BYTES_FMT "/memory", BYTES_ARG(prefix))),
-                  FIGURE_UNIT_BYTES, sums[i].memory_bytes > 0 ? sums[i].memory_bytes : METRIC_NONE,
+                  METRIC_UNIT_BYTES, sums[i].memory_bytes > 0 ? sums[i].memory_bytes : METRIC_NONE,
                   /* adds_up= */ false);
     }
 }
@@ -89,7 +89,7 @@ static void add_bus(struct recorder *r, const struct effect_metrics *e, struct a
 {
     size_t n = 0;
     for (uint32_t i = 0; i < e->processes_n && n == 0; i++)
-        n = bus_sample_read(r->points + r->points_n, r->config->data, e->processes[i].of,
+        n = bus_sample_read(r->points + r->points_n, r->config->data, e->processes[i].series_prefix,
                             (int64_t)r->step_end_s * 1000, mem);
     r->points_n += n;
 }
@@ -97,8 +97,8 @@ static void add_bus(struct recorder *r, const struct effect_metrics *e, struct a
 static void add_duration(struct event_measure *m, struct metric_value *metrics, const char *series,
                          uint64_t value)
 {
-    metrics[m->figures_n++] =
-        (struct metric_value){.series = bytes_str(series), .value = value, .unit = FIGURE_UNIT_MS};
+    metrics[m->metrics_n++] =
+        (struct metric_value){.series = bytes_str(series), .value = value, .unit = METRIC_UNIT_MS};
 }
 
 /* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
@@ -109,20 +109,20 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
 {
     struct report *next = report_new(EVENT_MEASURE);
     struct event_measure *m = &next->event.measure;
-    struct metric_value *metrics =
-        arena_array(&next->mem,
-                    r->points_n + 2 + DEMAND_WATCH_MAX + (e->odd_n > 0 ? ANOMALY_WATCH_MAX : 0) +
-                        (e->needs_n > 0 ? NEEDS_MAX : 0),
-                    sizeof *metrics);
+    struct metric_value *metrics = arena_array(
+        &next->mem,
+        r->points_n + 2 + DEMAND_WATCH_MAX + (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
+            (e->recommend_series_n > 0 ? NEEDS_MAX : 0),
+        sizeof *metrics);
     uint64_t full_in =
         disk_trend_time_to_full(&r->disk, history_file_content(r->config->file), r->step_end_s);
     int64_t ends_s = r->config->cert_expiry_s();
     int64_t left_us = (ends_s - (int64_t)r->step_end_s) * KITH_SEC;
-    for (; m->figures_n < r->points_n; m->figures_n++) {
-        const struct history_point *p = &r->points[m->figures_n];
-        metrics[m->figures_n] = (struct metric_value){.series = arena_bytes(&next->mem, p->series),
+    for (; m->metrics_n < r->points_n; m->metrics_n++) {
+        const struct history_point *p = &r->points[m->metrics_n];
+        metrics[m->metrics_n] = (struct metric_value){.series = arena_bytes(&next->mem, p->series),
                                                       .value = p->value,
-                                                      .unit = (enum figure_unit)p->unit};
+                                                      .unit = (enum metric_unit)p->unit};
     }
     for (uint32_t i = 0; i < e->processes_n; i++)
         metrics[first_usage + SERIES_PER_PROCESS * (size_t)i].starting = e->processes[i].starting;
@@ -130,15 +130,15 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
         add_duration(m, metrics, "host/disk_full_in", full_in);
     if (ends_s > 0)
         add_duration(m, metrics, "kith/certificate_left", left_us > 0 ? (uint64_t)left_us : 0);
-    m->figures_n +=
-        anomaly_watch_update(&r->anomalies, history_file_content(r->config->file), e->odd, e->odd_n,
-                             r->step_end_s, metrics + m->figures_n, &next->mem);
-    m->figures_n += demand_watch_update(&r->demand, history_file_content(r->config->file),
-                                        r->step_end_s, metrics + m->figures_n, &next->mem);
-    m->figures_n +=
-        needs_watch_update(&r->needs, history_file_content(r->config->file), e->needs, e->needs_n,
-                           r->step_end_s, metrics + m->figures_n, &next->mem);
-    m->figures = metrics;
+    m->metrics_n += anomaly_watch_update(&r->anomalies, history_file_content(r->config->file),
+                                         e->anomaly_series, e->anomaly_series_n, r->step_end_s,
+                                         metrics + m->metrics_n, &next->mem);
+    m->metrics_n += demand_watch_update(&r->demand, history_file_content(r->config->file),
+                                        r->step_end_s, metrics + m->metrics_n, &next->mem);
+    m->metrics_n += needs_watch_update(&r->needs, history_file_content(r->config->file),
+                                       e->recommend_series, e->recommend_series_n, r->step_end_s,
+                                       metrics + m->metrics_n, &next->mem);
+    m->metrics = metrics;
     struct metric_usage *usages = arena_array(&next->mem, r->usages_n, sizeof *usages);
     for (; m->usages_n < r->usages_n; m->usages_n++)
         usages[m->usages_n] = r->usages[m->usages_n];
@@ -154,7 +154,7 @@ static void record_step(struct recorder *r, const struct effect_metrics *e)
     struct arena mem = {0};
     r->points = arena_array(&mem,
                             HOST_METRICS_MAX + 1 + BUS_SERIES_MAX +
-                                SERIES_PER_PROCESS * (size_t)e->processes_n + e->figures_n,
+                                SERIES_PER_PROCESS * (size_t)e->processes_n + e->metrics_n,
                             sizeof *r->points);
     r->points_n = host_metrics_sample(&r->host, now_us, r->points);
     add_lookups(r, elapsed_us);
@@ -162,9 +162,9 @@ static void record_step(struct recorder *r, const struct effect_metrics *e)
     add_usage(r, e, elapsed_us, &mem);
     add_bus(r, e, &mem);
     prepare_measure_event(r, e, first_usage);
-    for (uint32_t i = 0; i < e->figures_n; i++)
-        add_point(r, e->figures[i].series, e->figures[i].unit, e->figures[i].value,
-                  e->figures[i].adds_up);
+    for (uint32_t i = 0; i < e->metrics_n; i++)
+        add_point(r, e->metrics[i].series, e->metrics[i].unit, e->metrics[i].value,
+                  e->metrics[i].is_delta);
     size_t refused =
         history_add(history_file_content(r->config->file), r->step_end_s, r->points, r->points_n);
     if (++r->steps == RELEASE_EVERY_STEPS) {
@@ -207,10 +207,10 @@ static void handle_query(const struct recorder *r, const struct effect_read_hist
     struct event_history_read *ret = &report->event.history_read;
     struct arena mem = {0};
     struct buf out = {0};
-    const char *why = run_query(r, e->question, &out, &mem);
+    const char *why = run_query(r, e->query, &out, &mem);
     ret->request = e->request;
     ret->why = why != NULL ? bytes_str(why) : (struct bytes){0};
-    ret->answer = arena_bytes(&report->mem, buf_bytes(&out));
+    ret->response = arena_bytes(&report->mem, buf_bytes(&out));
     actor_msg_send(r->pipe, report);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -222,7 +222,7 @@ static void handle_job(struct recorder *r, struct job *j)
 {
     const struct effect *e = &j->effects.items[0];
     if (e->kind == EFFECT_METRICS && r->step_end_s > 0)
-        record_step(r, &e->figures);
+        record_step(r, &e->metrics);
     else if (e->kind == EFFECT_READ_HISTORY)
         handle_query(r, &e->read_history);
     job_free(j);

@@ -263,7 +263,7 @@ int transport_set_ring(struct transport *t, const struct effect_ring *ring)
 
 void transport_admit(struct transport *t, const struct effect_admit *a, kith_time now_us)
 {
-    if (!zap_admit(t->zap, &a->key, a->on) || a->on || t->keys.insecure)
+    if (!zap_admit(t->zap, &a->key, a->allow) || a->allow || t->keys.insecure)
         return;
     /* libzmq cannot disconnect a single subscriber. The others reconnect within SOCKETS_RECONNECT_MS, and
      * anti-entropy repairs the rows that they missed. */

@@ -61,7 +61,7 @@ static struct addresses list_backends(const struct network_plan *plan, struct ar
 
 static int compare_port(const void *key, const void *element)
 {
-    return host_port_compare(key, &((const struct plan_port *)element)->at);
+    return host_port_compare(key, &((const struct plan_port *)element)->host_port);
 }
 
 static bool is_port_served(const struct network_plan *plan, struct host_port at)
@@ -85,8 +85,8 @@ bool conntrack_needs_sweep(const struct network_plan *before, const struct netwo
     for (uint32_t i = 0; i < before->running_n && !due; i++)
         due = !ipv4_is_listed(plan->running, plan->running_n, before->running[i]);
     for (uint32_t i = 0; i < plan->ports_n && !due; i++)
-        due = plan->ports[i].at.protocol == PORT_PROTOCOL_UDP && plan->ports[i].backends_n &&
-              !is_port_served(before, plan->ports[i].at);
+        due = plan->ports[i].host_port.protocol == PORT_PROTOCOL_UDP && plan->ports[i].backends_n &&
+              !is_port_served(before, plan->ports[i].host_port);
     arena_deinit(&mem);
     return due;
 }

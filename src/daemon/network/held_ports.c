@@ -67,9 +67,10 @@ static void release_unwanted(struct held_ports *h, const struct network_plan *pl
     uint32_t k = 0, kept = 0;
 
     for (uint32_t i = 0; i < h->count; i++) {
-        while (k < plan->ports_n && host_port_compare(&plan->ports[k].at, &h->items[i].at) < 0)
+        while (k < plan->ports_n &&
+               host_port_compare(&plan->ports[k].host_port, &h->items[i].at) < 0)
             k++;
-        if (k < plan->ports_n && host_port_compare(&plan->ports[k].at, &h->items[i].at) == 0)
+        if (k < plan->ports_n && host_port_compare(&plan->ports[k].host_port, &h->items[i].at) == 0)
             h->items[kept++] = h->items[i];
         else
             close(h->items[i].fd);
@@ -82,14 +83,15 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
 {
     struct held_port *items = mem_grow(NULL, plan->ports_n + 1, sizeof *items);
     struct plan_port *served = arena_array(mem, plan->ports_n, sizeof *served);
-    struct host_port *taken = arena_array(mem, NETWORK_STATUS_TAKEN_MAX_ITEMS, sizeof *taken);
+    struct host_port *taken =
+        arena_array(mem, NETWORK_STATUS_PORTS_IN_USE_MAX_ITEMS, sizeof *taken);
     uint32_t old_index = 0, n = 0;
 
     release_unwanted(h, plan);
-    status->taken = taken;
-    status->taken_n = 0;
+    status->ports_in_use = taken;
+    status->ports_in_use_n = 0;
     for (uint32_t k = 0; k < plan->ports_n; k++) {
-        const struct host_port *at = &plan->ports[k].at;
+        const struct host_port *at = &plan->ports[k].host_port;
         bool is_bound = old_index < h->count && host_port_compare(&h->items[old_index].at, at) == 0;
         int fd = is_bound ? h->items[old_index++].fd : reserve_unless_ssh(h, at);
 
@@ -97,8 +99,8 @@ void held_ports_update(struct held_ports *h, struct network_plan *plan,
             items[n] = (struct held_port){*at, fd};
             served[n++] = plan->ports[k];
         } else if (errno != EADDRNOTAVAIL && /* the address is another host's */
-                   status->taken_n < NETWORK_STATUS_TAKEN_MAX_ITEMS) {
-            taken[status->taken_n++] = *at;
+                   status->ports_in_use_n < NETWORK_STATUS_PORTS_IN_USE_MAX_ITEMS) {
+            taken[status->ports_in_use_n++] = *at;
         }
     }
     mem_free(h->items);

@@ -65,14 +65,15 @@ static void collect_socket(void *arg, uint16_t type, struct bytes payload)
     struct inet_diag_msg m;
     struct bytes attributes = netlink_read_header(payload, &m, sizeof m);
     uint16_t port = ntohs(m.id.idiag_sport);
-    struct socket_found found = {{.at = {.protocol = s->protocol, .port = port}}, m.idiag_inode};
+    struct socket_found found = {{.host_port = {.protocol = s->protocol, .port = port}},
+                                 m.idiag_inode};
     uint32_t mark;
 
     (void)type;
     netlink_get_fixed(attributes, INET_DIAG_MARK, &mark, sizeof mark);
     if (port && mark != RULESET_MARK && (port < s->watch->skip_low || port > s->watch->skip_high) &&
         (s->protocol == PORT_PROTOCOL_TCP || port < EPHEMERAL_LOW) &&
-        get_ipv4_address(&m, attributes, &found.listener.at.address))
+        get_ipv4_address(&m, attributes, &found.listener.host_port.address))
         buf_append(&s->sockets, &found, sizeof found);
 }
 
@@ -146,8 +147,8 @@ static void name_programs(struct socket_found *all, size_t n, struct arena *mem)
 
 static int compare_sockets(const void *a, const void *b)
 {
-    const struct host_port *x = &((const struct socket_found *)a)->listener.at;
-    const struct host_port *y = &((const struct socket_found *)b)->listener.at;
+    const struct host_port *x = &((const struct socket_found *)a)->listener.host_port;
+    const struct host_port *y = &((const struct socket_found *)b)->listener.host_port;
 
     return x->port != y->port ? (int)x->port - (int)y->port : host_port_compare(x, y);
 }
@@ -163,7 +164,7 @@ static uint64_t normalize_sockets(struct socket_found *all, size_t *n)
     for (size_t i = 0; i < *n && kept < PORT_LISTENERS_ITEMS_MAX_ITEMS; i++) {
         if (kept && compare_sockets(&all[kept - 1], &all[i]) == 0)
             continue;
-        host_port_encode(&text, &all[i].listener.at);
+        host_port_encode(&text, &all[i].listener.host_port);
         all[kept++] = all[i];
     }
     uint64_t hash = hash64(buf_bytes(&text));

@@ -69,7 +69,8 @@ static int apply_table(struct network_actor *a, const struct network_plan *plan,
     if (routing_record(&a->routing, plan, why) != 0)
         return 1;
     tunnel_prune(&a->tunnel, plan);
-    if (firewall_apply(&a->firewall, plan, setup->closed, setup->closed_n, why) != 0)
+    if (firewall_apply(&a->firewall, plan, setup->non_forwarding, setup->non_forwarding_n, why) !=
+        0)
         return 1;
     if (conntrack_needs_sweep(&a->applied, plan))
         conntrack_sweep(plan);
@@ -139,9 +140,9 @@ static void apply_plan(struct network_actor *a)
         remove_all(a, plan);
     status.problem = wire_text_sanitize(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
     report_status(a, &status);
-    a->apply_at_us = why.len || status.taken_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
-                     : plan->block             ? a->recheck_us
-                                               : KITH_NEVER;
+    a->apply_at_us = why.len || status.ports_in_use_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
+                     : plan->block                    ? a->recheck_us
+                                                      : KITH_NEVER;
     buf_deinit(&why);
     arena_deinit(&mem);
 }

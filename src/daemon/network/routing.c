@@ -161,18 +161,18 @@ static void find_non_forwarding(struct routing *r)
 
     if (links == NULL)
         return;
-    while (n < NETWORK_SETUP_CLOSED_MAX_ITEMS && links[n].if_name != NULL)
+    while (n < NETWORK_SETUP_NON_FORWARDING_MAX_ITEMS && links[n].if_name != NULL)
         n++;
     struct bytes *closed = arena_array(&r->mem, n, sizeof *closed);
 
-    r->setup.closed = closed;
-    r->setup.closed_n = 0;
+    r->setup.non_forwarding = closed;
+    r->setup.non_forwarding_n = 0;
     for (uint32_t i = 0; i < n; i++) {
         const char *name = links[i].if_name;
 
         if (!is_kith_link(name) && wire_text_ok(bytes_str(name)) &&
             !is_sysctl_on(arena_printf(&r->mem, "/proc/sys/net/ipv4/conf/%s/forwarding", name)))
-            closed[r->setup.closed_n++] = arena_bytes(&r->mem, bytes_str(name));
+            closed[r->setup.non_forwarding_n++] = arena_bytes(&r->mem, bytes_str(name));
     }
     if_freenameindex(links);
 }
@@ -195,8 +195,8 @@ static bool remove_block(struct routing *r)
 
         if (known)
             (void)netdev_delete(&r->requests, link->if_name);
-        for (uint32_t i = 0; i < r->setup.closed_n; i++)
-            known = known || bytes_equal_str(r->setup.closed[i], link->if_name);
+        for (uint32_t i = 0; i < r->setup.non_forwarding_n; i++)
+            known = known || bytes_equal_str(r->setup.non_forwarding[i], link->if_name);
         has_new_links = has_new_links || !known;
     }
     if (links != NULL)
@@ -275,9 +275,9 @@ void routing_remove(struct routing *r)
         return;
     bool has_new_links = remove_block(r);
 
-    if (r->setup.closed_n && !has_new_links)
+    if (r->setup.non_forwarding_n && !has_new_links)
         (void)netdev_sysctl("0", "ipv4/ip_forward");
-    else if (r->setup.closed_n)
+    else if (r->setup.non_forwarding_n)
         log_line(LOG_WARN_, "net.ipv4.ip_forward stays on, because links that appeared after Kith "
                             "turned it on may need it");
     if (rundir_path(path, r->dir, SETUP_FILE, NULL))

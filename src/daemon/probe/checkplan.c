@@ -141,20 +141,20 @@ static bool may_be_link_local(const struct checkplan *p)
     struct checktarget target;
     const char *why;
 
-    return p->effect->elsewhere || (checktarget_parse(&target, plan_of(p), &why) == 0 &&
-                                    checktarget_is_link_local(target.host));
+    return p->effect->allow_other_hosts || (checktarget_parse(&target, plan_of(p), &why) == 0 &&
+                                            checktarget_is_link_local(target.host));
 }
 
 void *checkplan_start(struct checkplan *p, struct http_get *h, void *owner, const char **ret_why)
 {
     const struct check_plan *plan = plan_of(p);
-    struct http_call call = {.skip_tls_verify = plan->unverified,
+    struct http_call call = {.skip_tls_verify = plan->tls_skip_verify,
                              .no_link_local = !may_be_link_local(p)};
     struct arena mem = {0};
 
-    if (plan->kind == RUN_KIND_HTTP) {
+    if (plan->kind == CHECK_PLAN_KIND_HTTP) {
         build_http_call(p, &call, &mem);
-    } else if (plan->kind == RUN_KIND_GRPC) {
+    } else if (plan->kind == CHECK_PLAN_KIND_GRPC) {
         build_grpc_call(p, &call, &mem);
     } else {
         call.url = arena_printf(&mem, "http://" BYTES_FMT, BYTES_ARG(plan->target));
@@ -184,10 +184,10 @@ static bool is_same_host(struct bytes a, struct bytes b)
     struct checktarget x, y;
     const char *why;
 
-    return checktarget_parse(&x, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = a}, &why) ==
-               0 &&
-           checktarget_parse(&y, &(struct check_plan){.kind = RUN_KIND_HTTP, .target = b}, &why) ==
-               0 &&
+    return checktarget_parse(&x, &(struct check_plan){.kind = CHECK_PLAN_KIND_HTTP, .target = a},
+                             &why) == 0 &&
+           checktarget_parse(&y, &(struct check_plan){.kind = CHECK_PLAN_KIND_HTTP, .target = b},
+                             &why) == 0 &&
            bytes_equal(x.host, y.host);
 }
 
@@ -200,7 +200,7 @@ static enum checkplan_result follow_redirect(struct checkplan *p, const struct h
         buf_printf(text, "redirected more than %u times", CHECKPLAN_HOPS);
         return CHECKPLAN_FAILING;
     }
-    if (!p->effect->elsewhere && !is_same_host(plan_of(p)->target, to)) {
+    if (!p->effect->allow_other_hosts && !is_same_host(plan_of(p)->target, to)) {
         buf_str(text, "redirected to another host: that needs kithd --check-other-hosts");
         return CHECKPLAN_FAILING;
     }
@@ -265,9 +265,9 @@ static enum checkplan_result evaluate_grpc(const struct checkplan *p, const stru
 enum checkplan_result checkplan_evaluate(struct checkplan *p, const struct http_response *r,
                                          struct buf *text)
 {
-    if (plan_of(p)->kind == RUN_KIND_HTTP)
+    if (plan_of(p)->kind == CHECK_PLAN_KIND_HTTP)
         return evaluate_http(p, r, text);
-    if (plan_of(p)->kind == RUN_KIND_GRPC)
+    if (plan_of(p)->kind == CHECK_PLAN_KIND_GRPC)
         return evaluate_grpc(p, r, text);
     buf_printf(text, "TCP connect " BYTES_FMT ": %s", BYTES_ARG(plan_of(p)->target),
                r->failure == HTTP_FAILURE_NONE ? "Success" : r->summary);

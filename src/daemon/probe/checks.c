@@ -67,7 +67,7 @@ static void send_result(struct checks *s, const struct effect_check *effect, kit
         .ok = result->ok,
         .warning = result->warning,
         .refused = result->refused,
-        .took_us = clock_now_us() - started_us,
+        .duration_us = clock_now_us() - started_us,
         .text = wire_text_sanitize(&r->mem, result->text, TEXT_MAX),
     };
     actor_msg_send(s->pipe, r);
@@ -182,7 +182,7 @@ static void start_plan(struct checks *s, struct check *c, struct arena *mem)
 {
     const char *why = "";
     c->plan.effect = c->effect;
-    if (c->effect->plan->kind == RUN_KIND_SCRIPT) {
+    if (c->effect->plan->kind == CHECK_PLAN_KIND_SCRIPT) {
         start_script(s, c, mem);
         return;
     }

@@ -304,7 +304,7 @@ int audit_files_add(const char *dir, const struct effect_audit *e, int64_t wall_
     if (r == 0 && e->lines.len)
         r = add_lines(&segs, e, wall_ms, &out_of_sequence);
     if (r == 0)
-        r = remove_before(&segs, e->kept_from);
+        r = remove_before(&segs, e->retain_from);
     *ret = r == 0 ? (struct audit_files_added){first_to_keep(&segs, e, wall_ms), out_of_sequence}
                   : (struct audit_files_added){0};
     segments_deinit(&segs);
@@ -368,7 +368,7 @@ static int read_backward(struct reader *r)
         (void)audit_line_next(&rest, &line); /* this line starts before the chunk */
     if (!rest.len)
         r->offset = 0;
-    while (r->matched < r->query->newest && pop_last_line(&rest, &line)) {
+    while (r->matched < r->query->tail_lines && pop_last_line(&rest, &line)) {
         append_if_matching(r, line);
         r->offset -= line.len;
     }
@@ -387,7 +387,7 @@ static bool seek_to_cursor(struct reader *r)
 {
     const struct get_audit *q = r->query;
 
-    if (!q->file && q->newest && r->segments.count) {
+    if (!q->file && q->tail_lines && r->segments.count) {
         r->at = r->segments.count - 1;
         r->offset = r->segments.items[r->at].bytes;
     }
@@ -396,7 +396,7 @@ static bool seek_to_cursor(struct reader *r)
     while (r->at < r->segments.count && r->segments.items[r->at].first != q->file)
         r->at++;
     if (r->at == r->segments.count)
-        return q->newest > 0; /* all older segments are gone too */
+        return q->tail_lines > 0; /* all older segments are gone too */
     r->offset =
         q->offset < r->segments.items[r->at].bytes ? q->offset : r->segments.items[r->at].bytes;
     return true;
@@ -414,9 +414,9 @@ int audit_files_read(struct audit_page *ret, struct buf *lines, const char *dir,
         problem = AUDIT_FILES_ROTATED;
     for (size_t seen = 0;
          problem == 0 && r.at < r.segments.count && seen < AUDIT_FILES_SCAN &&
-         lines->len < AUDIT_FILES_PAGE / 2 && (!query->newest || r.matched < query->newest);
+         lines->len < AUDIT_FILES_PAGE / 2 && (!query->tail_lines || r.matched < query->tail_lines);
          seen += AUDIT_FILES_PAGE)
-        problem = query->newest ? read_backward(&r) : read_forward(&r);
+        problem = query->tail_lines ? read_backward(&r) : read_forward(&r);
     *ret = (struct audit_page){.lines = buf_bytes(lines)};
     if (r.at < r.segments.count) {
         ret->file = r.segments.items[r.at].first;

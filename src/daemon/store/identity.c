@@ -39,7 +39,7 @@ static int create_identity(struct identity *ret, const char *dir, const char *pa
 {
     struct buf text = {0};
 
-    *ret = (struct identity){.id = identity_new_id(wall_ms), .made_ms = wall_ms};
+    *ret = (struct identity){.id = identity_new_id(wall_ms), .created_ms = wall_ms};
     identity_random(&ret->seed, sizeof(ret->seed));
     buf_str(
         &text,
@@ -72,7 +72,7 @@ static int parse_identity(struct identity *ret, struct bytes text, const char *p
                    "restore it, or move it away to start as a new host",
                    path);
     else
-        *ret = (struct identity){.id = ret->id, .seed = ret->seed, .made_ms = ret->made_ms};
+        *ret = (struct identity){.id = ret->id, .seed = ret->seed, .created_ms = ret->created_ms};
     arena_deinit(&mem);
     return problem;
 }

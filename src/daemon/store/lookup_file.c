@@ -337,7 +337,8 @@ static int put_detail_row(struct lookup_file *f, const struct lookup_service *se
  * gets either the old or the new state of the service. */
 static int put_service(struct lookup_file *f, const struct lookup_service *service)
 {
-    struct lookup_service none = {.space = service->space, .name = service->name, .gone = true};
+    struct lookup_service none = {
+        .name_space = service->name_space, .name = service->name, .gone = true};
     bool is_basic = lookup_pack_is_basic(service);
     int r = is_basic ? put_basic_row(f, service) : put_detail_row(f, service);
 
@@ -348,7 +349,7 @@ static int put_service(struct lookup_file *f, const struct lookup_service *servi
 
 int lookup_file_put(struct lookup_file *f, const struct lookup_service *service)
 {
-    if (!bytes_equal_str(service->space, FLAG_SPACE))
+    if (!bytes_equal_str(service->name_space, FLAG_SPACE))
         return put_service(f, service);
     lookup_pack_flag(&f->pack, service);
     return put_row(f);

@@ -110,7 +110,7 @@ static void fill_endpoint(struct lookup_pack *p, struct shared_texts *texts, uin
 
     memcpy(&w[LOOKUP_ENDPOINT_INSTANCE], e->instance.b, sizeof(e->instance.b));
     memcpy(&w[LOOKUP_ENDPOINT_NODE], e->node.b, sizeof(e->node.b));
-    w[LOOKUP_ENDPOINT_WEIGHT] = e->weight | (uint64_t)e->distance_us << 32;
+    w[LOOKUP_ENDPOINT_WEIGHT] = e->weight | (uint64_t)e->rtt_us << 32;
     w[LOOKUP_ENDPOINT_PORT] = e->port | (uint64_t)addr.len << 16 | (uint64_t)port_name.len << 24 |
                               (uint64_t)node_name.len << 32 | (uint64_t)tags.count << 40;
     w[LOOKUP_ENDPOINT_TEXTS] = addr_at | port_name_at << 32;
@@ -138,8 +138,8 @@ void lookup_pack_service(struct lookup_pack *p, const struct lookup_service *s)
     uint32_t count = s->endpoints_n < LOOKUP_ENDPOINTS_MAX ? s->endpoints_n : LOOKUP_ENDPOINTS_MAX;
     struct shared_texts texts = {.count = 0};
 
-    begin_row(p, truncate_text(s->space, LOOKUP_NAME_MAX), truncate_text(s->name, LOOKUP_NAME_MAX),
-              s->gone ? LOOKUP_ROW_GONE : 0);
+    begin_row(p, truncate_text(s->name_space, LOOKUP_NAME_MAX),
+              truncate_text(s->name, LOOKUP_NAME_MAX), s->gone ? LOOKUP_ROW_GONE : 0);
     uint32_t at = add_words(p, (size_t)count * LOOKUP_ENDPOINT_WORDS);
 
     if (count)
@@ -154,7 +154,8 @@ void lookup_pack_service(struct lookup_pack *p, const struct lookup_service *s)
 static bool is_plain(const struct lookup_endpoint *e)
 {
     return !e->own_tags && !e->ttl_ms && e->health == ENDPOINT_HEALTH_PASSING &&
-           !e->registration.len && !e->output.len && !e->meta_n && !e->by_host && !e->checks_n;
+           !e->registration.len && !e->output.len && !e->meta_n && !e->health_from_host &&
+           !e->checks_n;
 }
 
 bool lookup_pack_is_basic(const struct lookup_service *s)
@@ -232,10 +233,11 @@ static void fill_endpoint_detail(struct lookup_pack *p, uint32_t at,
     uint64_t meta = add_pairs(p, e->meta, e->meta_n);
     uint64_t *w = p->words + at;
 
-    w[LOOKUP_MORE_HEALTH] = (uint64_t)e->health | (e->own_tags ? LOOKUP_MORE_OWN : 0) |
-                            (e->checks_n ? LOOKUP_MORE_CHECKS : 0) |
-                            (e->by_host ? LOOKUP_MORE_HOST | (uint64_t)e->own << 16 : 0) |
-                            (uint64_t)e->ttl_ms << 32;
+    w[LOOKUP_MORE_HEALTH] =
+        (uint64_t)e->health | (e->own_tags ? LOOKUP_MORE_OWN : 0) |
+        (e->checks_n ? LOOKUP_MORE_CHECKS : 0) |
+        (e->health_from_host ? LOOKUP_MORE_HOST | (uint64_t)e->own_health << 16 : 0) |
+        (uint64_t)e->ttl_ms << 32;
     w[LOOKUP_MORE_NAME] = name;
     w[LOOKUP_MORE_OUTPUT] = output;
     w[LOOKUP_MORE_META] = meta;
@@ -270,7 +272,7 @@ void lookup_pack_detail(struct lookup_pack *p, const struct lookup_service *s)
     uint32_t all = s->gone ? 0 : s->endpoints_n + s->failing_n;
     uint32_t count = all < LOOKUP_ENDPOINTS_MAX ? all : LOOKUP_ENDPOINTS_MAX;
     char space[LOOKUP_NAME_MAX];
-    struct bytes service_space = truncate_text(s->space, sizeof(space) - 1);
+    struct bytes service_space = truncate_text(s->name_space, sizeof(space) - 1);
 
     space[0] = LOOKUP_DETAIL[0];
     if (service_space.len)
@@ -324,7 +326,7 @@ void lookup_pack_named(struct lookup_pack *p, struct bytes name, const struct ul
 
 void lookup_pack_flag(struct lookup_pack *p, const struct lookup_service *flag)
 {
-    begin_row(p, flag->space, truncate_text(flag->name, LOOKUP_NAME_MAX),
+    begin_row(p, flag->name_space, truncate_text(flag->name, LOOKUP_NAME_MAX),
               LOOKUP_ROW_OTHER | (flag->gone ? LOOKUP_ROW_GONE : 0));
     if (flag->meta_n)
         add_text(p, flag->meta[0].value);

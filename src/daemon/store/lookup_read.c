@@ -129,7 +129,7 @@ static bool read_endpoint(const struct row_copy *c, uint32_t i, struct lookup_en
     lookup_copy_id(ref, LOOKUP_ENDPOINT_NODE, ret->node.b);
     ret->port = ref->port;
     ret->weight = ref->weight;
-    ret->distance_us = ref->distance_us;
+    ret->rtt_us = ref->distance_us;
     return true;
 }
 
@@ -147,7 +147,7 @@ static bool read_check(const struct row_copy *c, uint64_t *at, struct arena *mem
     if ((uint8_t)(c->row.at[*at] >> LOOKUP_CHECK_KIND)) {
         struct check_plan *plan = arena_alloc(mem, sizeof(*plan));
 
-        plan->kind = (enum run_kind)(uint8_t)(c->row.at[*at] >> LOOKUP_CHECK_KIND);
+        plan->kind = (enum check_plan_kind)(uint8_t)(c->row.at[*at] >> LOOKUP_CHECK_KIND);
         ret->plan = plan;
     }
     ++*at;
@@ -189,8 +189,8 @@ static bool read_endpoint_detail(const struct row_copy *c, const uint64_t *more,
 
     ret->health = (enum endpoint_health)(uint8_t)health;
     ret->own_tags = health & LOOKUP_MORE_OWN;
-    ret->by_host = health & LOOKUP_MORE_HOST;
-    ret->own = (enum endpoint_health)(uint8_t)(health >> 16);
+    ret->health_from_host = health & LOOKUP_MORE_HOST;
+    ret->own_health = (enum endpoint_health)(uint8_t)(health >> 16);
     ret->ttl_ms = (uint32_t)(health >> 32);
     if (ret->own_tags) {
         ret->tags_n = ref->tags_n;
@@ -277,8 +277,8 @@ int lookup_read_service(const struct lookup_map *m, struct bytes space, struct b
     struct row_copy detail, basic;
     int problem = find_detail_row(m, space, name, mem, &detail);
 
-    *ret =
-        (struct lookup_service){.space = arena_bytes(mem, space), .name = arena_bytes(mem, name)};
+    *ret = (struct lookup_service){.name_space = arena_bytes(mem, space),
+                                   .name = arena_bytes(mem, name)};
     if (problem == LOOKUP_NONE) {
         problem = find_row(m, space, name, mem, &basic);
         if (problem)

@@ -111,15 +111,16 @@ void execs_free(struct execs *ex)
 
 static void send_error(struct execs *ex, uint64_t request, const char *why)
 {
-    struct report *r = report_new(EVENT_EXEC_SAID);
-    r->event.exec_said =
-        (struct event_exec_said){.request = request, .why = arena_bytes(&r->mem, bytes_str(why))};
+    struct report *r = report_new(EVENT_EXEC_RESPONSE);
+    r->event.exec_response = (struct event_exec_response){
+        .request = request, .why = arena_bytes(&r->mem, bytes_str(why))};
     actor_msg_send(ex->config.pipe, r);
 }
 
 static struct bytes next_chunk(const struct output_stream *o)
 {
-    size_t len = o->buffered.len < EXEC_SAID_OUTPUT_MAX ? o->buffered.len : EXEC_SAID_OUTPUT_MAX;
+    size_t len =
+        o->buffered.len < EXEC_RESPONSE_OUTPUT_MAX ? o->buffered.len : EXEC_RESPONSE_OUTPUT_MAX;
     return bytes_of(o->buffered.data, len);
 }
 
@@ -131,19 +132,19 @@ static bool is_finished(const struct session *ses)
 /* Responds to the pending poll with the message `exec_said`: the buffered output, and at the end the exit status. */
 static void send_response(struct session *ses)
 {
-    struct report *r = report_new(EVENT_EXEC_SAID);
-    struct exec_said response = {.input_taken = ses->in_received,
-                                 .output = next_chunk(&ses->out[0]),
-                                 .errors = next_chunk(&ses->out[1]),
-                                 .node = ses->node};
+    struct report *r = report_new(EVENT_EXEC_RESPONSE);
+    struct exec_response response = {.input_accepted = ses->in_received,
+                                     .output = next_chunk(&ses->out[0]),
+                                     .stderr_data = next_chunk(&ses->out[1]),
+                                     .node = ses->node};
     struct buf text = {0};
-    response.ended = is_finished(ses) && response.output.len == ses->out[0].buffered.len &&
-                     response.errors.len == ses->out[1].buffered.len;
-    response.status = response.ended ? ses->status : 0;
-    ses->is_reported = response.ended;
-    exec_said_encode(&text, &response);
-    r->event.exec_said = (struct event_exec_said){.request = ses->pending_request,
-                                                  .answer = arena_bytes(&r->mem, buf_bytes(&text))};
+    response.exited = is_finished(ses) && response.output.len == ses->out[0].buffered.len &&
+                      response.stderr_data.len == ses->out[1].buffered.len;
+    response.status = response.exited ? ses->status : 0;
+    ses->is_reported = response.exited;
+    exec_response_encode(&text, &response);
+    r->event.exec_response = (struct event_exec_response){
+        .request = ses->pending_request, .response = arena_bytes(&r->mem, buf_bytes(&text))};
     buf_deinit(&text);
     actor_msg_send(ses->execs->config.pipe, r);
     ses->pending_request = 0;
@@ -196,8 +197,8 @@ static void write_input(void *arg)
 /* Buffers and writes the request's input, skipping retransmitted bytes. */
 static void accept_input(struct session *ses, const struct exec *req)
 {
-    uint64_t duplicate = ses->in_received - req->input_from;
-    if (req->input_from <= ses->in_received && duplicate < req->input.len &&
+    uint64_t duplicate = ses->in_received - req->input_offset;
+    if (req->input_offset <= ses->in_received && duplicate < req->input.len &&
         ses->in.len < EXEC_INPUT_MAX) {
         size_t len = req->input.len - (size_t)duplicate;
         ses->in_received += len;
@@ -205,7 +206,7 @@ static void accept_input(struct session *ses, const struct exec *req)
             buf_append(&ses->in, req->input.data + duplicate, len);
     }
     ses->in_eof =
-        ses->in_eof || (req->input_ends && ses->in_received == req->input_from + req->input.len);
+        ses->in_eof || (req->input_eof && ses->in_received == req->input_offset + req->input.len);
     if (ses->in_fd >= 0)
         write_input(ses);
 }
@@ -378,7 +379,7 @@ void execs_handle_request(struct execs *ex, const struct effect_exec *e)
     struct wire_error err;
     struct exec req;
     struct session *ses =
-        exec_decode(&req, e->question, &mem, &err) == 0 ? open_session(ex, e, &req, &mem) : NULL;
+        exec_decode(&req, e->payload, &mem, &err) == 0 ? open_session(ex, e, &req, &mem) : NULL;
     if (ses != NULL) {
         if (ses->pending_request != 0)
             send_response(ses); /* the client is no longer waiting for the previous poll */
@@ -386,10 +387,10 @@ void execs_handle_request(struct execs *ex, const struct effect_exec *e)
         ses->last_poll_us = clock_now_us();
         ses->respond_by_us =
             ses->last_poll_us + kith_time_min(req.wait_ms * KITH_MS, EXECS_WAIT_US);
-        if (req.end)
+        if (req.cancel)
             ses->last_poll_us = ses->respond_by_us = 0;
-        drop_output(&ses->out[0], req.output_from);
-        drop_output(&ses->out[1], req.errors_from);
+        drop_output(&ses->out[0], req.output_offset);
+        drop_output(&ses->out[1], req.stderr_offset);
         accept_input(ses, &req);
         if (req.rows > 0 && ses->is_terminal && ses->in_fd >= 0)
             ioctl(ses->in_fd, TIOCSWINSZ,

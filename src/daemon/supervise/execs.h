@@ -21,7 +21,7 @@ struct execs;
 
 struct execs_config { /* borrowed until execs_free() */
     struct pollset *set;
-    zsock_t *pipe; /* receives the responses, as EVENT_EXEC_SAID */
+    zsock_t *pipe; /* receives the responses, as EVENT_EXEC_RESPONSE */
     const char *data, *kith_run;
     uint64_t open_files; /* the programs' open-file limit; 0: the daemon's own */
 };

@@ -160,8 +160,8 @@ static struct report *new_started_report(const struct ulid *id, const struct lin
     struct report *r = report_new(EVENT_STARTED);
     r->event.started = *started;
     r->event.started.instance = *id;
-    r->event.started.data = data->data;
-    r->event.started.aside = data->retained;
+    r->event.started.lineage = data->data;
+    r->event.started.retained_lineage = data->retained;
     r->event.started.why = arena_bytes(&r->mem, started->why);
     return r;
 }
@@ -178,8 +178,10 @@ static void send_exited(struct procs *p, const struct ulid *id, const struct run
     struct report *r = report_new(EVENT_EXITED);
     if (p->execs != NULL)
         execs_on_instance_exit(p->execs, id);
-    r->event.exited = (struct event_exited){
-        .instance = *id, .exit_status = e->status, .ran_out = e->ran_out, .lapsed = e->lapsed};
+    r->event.exited = (struct event_exited){.instance = *id,
+                                            .exit_status = e->status,
+                                            .oom_killed = e->oom_killed,
+                                            .lease_expired = e->lease_expired};
     actor_msg_send(p->pipe, r);
 }
 
@@ -233,7 +235,7 @@ static void update_log_source(struct procs *p, const struct effect_log_source *e
 
 /* Measures an instance's disk usage: its data directory and its container's writable layer. The id may also be a
  * volume's. */
-static void measure_disk_usage(struct procs *p, const struct effect_size *e)
+static void measure_disk_usage(struct procs *p, const struct effect_measure_disk *e)
 {
     const struct ulid *id = &e->id;
     /* A data directory may have the same id as the first instance that used it. */
@@ -292,7 +294,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->lease_grace_ms = e->lease_grace_ms;
     ret->open_files = p->open_files;
     /* kith-run is to report the started process directly to this daemon. */
-    ret->hears = true;
+    ret->notify_parent = true;
     ret->artifact = e->artifact;
     ret->version = e->version;
     ret->secrets = e->secrets_n > 0;
@@ -355,20 +357,20 @@ static const char *launch_runner(struct procs *p, const struct effect_start *e,
     return NULL;
 }
 
-/* Prepares the data directory if the instance has persistent data (`data_counts`), and checks its lineage, the id of
+/* Prepares the data directory if the instance has persistent data (`has_lineage`), and checks its lineage, the id of
  * that data. Returns NULL, or an error message. */
 static const char *prepare_data(const struct effect_start *e, const struct run_intent *intent,
                                 struct lineage_found *ret, bool *ret_host_fault, struct arena *mem)
 {
     struct lineage_want want = {.instance = e->instance,
-                                .data = e->data,
-                                .stateful = e->state,
-                                .already_created = e->began,
-                                .start_empty = e->anew};
+                                .data = e->lineage,
+                                .stateful = e->require_lineage,
+                                .already_created = e->lineage_created,
+                                .start_empty = e->start_empty};
     struct buf why = {0};
     const char *text = NULL;
     int rc =
-        e->data_counts ? lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
+        e->has_lineage ? lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
     if (rc != 0)
         text = arena_str(mem, buf_bytes(&why));
     *ret_host_fault = rc == LINEAGE_IO_ERROR;
@@ -393,7 +395,7 @@ static void start_instance(struct procs *p, const struct effect_start *e)
         why = launch_runner(p, e, &intent, dir, &data, &host_fault, &mem);
     if (why != NULL)
         send_started(p, &e->instance, &data,
-                     &(struct event_started){.why = bytes_str(why), .by_host = host_fault});
+                     &(struct event_started){.why = bytes_str(why), .host_fault = host_fault});
     arena_deinit(&mem);
 }
 
@@ -421,7 +423,7 @@ static void on_report(struct procs *p, struct instance *i)
     text[got > 0 ? got : 0] = '\0';
     if (text[0] == RUNDIR_PROGRESS) {
         send_started(p, &i->id, &i->data,
-                     &(struct event_started){.why = bytes_str(text + 1), .fetches = true});
+                     &(struct event_started){.why = bytes_str(text + 1), .pulling = true});
         return;
     }
     close_report_fd(i);
@@ -433,7 +435,7 @@ static void on_report(struct procs *p, struct instance *i)
                               : "kith-run exited immediately";
         bool host_fault = got > 1 && text[got - 1] == '\0';
         struct run_exit e;
-        started = (struct event_started){.why = bytes_str(why), .by_host = host_fault};
+        started = (struct event_started){.why = bytes_str(why), .host_fault = host_fault};
         if (text[0] == RUNDIR_HOOK_FAILED && rundir_read_exit(i->dir, &e))
             started.hook_status = e.status;
         i->failure_report = new_started_report(&i->id, &i->data, &started);
@@ -535,9 +537,9 @@ static void sweep_logs(struct procs *p)
 /* ---- the actor ---- */
 
 /* Reports which of the ports are in use. */
-static void check_ports(struct procs *p, const struct effect_claim *e)
+static void check_ports(struct procs *p, const struct effect_probe_ports *e)
 {
-    struct report *r = report_new(EVENT_CLAIMED);
+    struct report *r = report_new(EVENT_PORTS_PROBED);
     struct bound_port *in_use = arena_array(&r->mem, e->ports_n, sizeof *in_use);
     uint32_t count = 0;
     for (uint32_t i = 0; i < e->ports_n; i++) {
@@ -546,8 +548,8 @@ static void check_ports(struct procs *p, const struct effect_claim *e)
         in_use[count] = e->ports[i];
         in_use[count++].name = arena_bytes(&r->mem, e->ports[i].name);
     }
-    r->event.claimed =
-        (struct event_claimed){.instance = e->instance, .ports = in_use, .ports_n = count};
+    r->event.ports_probed =
+        (struct event_ports_probed){.instance = e->instance, .ports = in_use, .ports_n = count};
     actor_msg_send(p->pipe, r);
 }
 
@@ -560,8 +562,8 @@ static void on_job(struct procs *p, const struct effect *e)
     case EFFECT_FILES:
         update_files(p, &e->files);
         break;
-    case EFFECT_SIZE:
-        measure_disk_usage(p, &e->size);
+    case EFFECT_MEASURE_DISK:
+        measure_disk_usage(p, &e->measure_disk);
         break;
     case EFFECT_SIGNAL:
         forward_signal(p, &e->signal);
@@ -575,8 +577,8 @@ static void on_job(struct procs *p, const struct effect *e)
     case EFFECT_DISCARD:
         discards_add(&p->discards, &p->set, p->data, &e->clean);
         break;
-    case EFFECT_CLAIM:
-        check_ports(p, &e->claim);
+    case EFFECT_PROBE_PORTS:
+        check_ports(p, &e->probe_ports);
         break;
     case EFFECT_READ_ZONE:
         actor_msg_send(p->pipe, zoneinfo_read(e->read_zone));
@@ -695,14 +697,15 @@ static void adopt_instance(struct adoption_scan *scan, const char *name)
     i->ports = a.intent.ports;
     i->ports_n = a.intent.ports_n;
     i->exit_status = EXIT_UNKNOWN;
-    i->told = rundir_path(stop_marker, a.dir, "told", NULL) && access(stop_marker, F_OK) == 0;
+    i->stop_requested =
+        rundir_path(stop_marker, a.dir, "told", NULL) && access(stop_marker, F_OK) == 0;
     if (i->running) {
         i->pid = a.state.pid;
         watch_instance(scan->procs, &i->instance, a.dir, &a.runner, /* report_fd= */ -1);
     } else if (rundir_read_exit(a.dir, &e)) {
         i->exit_status = e.status;
-        i->ran_out = e.ran_out;
-        i->lapsed = e.lapsed;
+        i->oom_killed = e.oom_killed;
+        i->lease_expired = e.lease_expired;
     } else {
         confine_sweep("", name);
     }

@@ -129,9 +129,9 @@ void sizes_poll(struct sizes *s)
         return;
     ssize_t got = read(s->fd, text, sizeof text - 1); /* the walker writes once, before it exits */
     text[got > 0 ? got : 0] = '\0';
-    struct report *r = report_new(EVENT_SIZED);
-    r->event.sized = (struct event_sized){.instance = STAILQ_FIRST(&s->queue)->instance,
-                                          .bytes = strtoull(text, NULL, 10)};
+    struct report *r = report_new(EVENT_DISK_MEASURED);
+    r->event.disk_measured = (struct event_disk_measured){
+        .instance = STAILQ_FIRST(&s->queue)->instance, .bytes = strtoull(text, NULL, 10)};
     actor_msg_send(s->pipe, r);
     /* Without a pidfd, the walker may not have exited yet. */
     (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);

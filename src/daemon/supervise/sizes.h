@@ -2,7 +2,7 @@
 #define KITH_SHELL_SIZES_H
 /*
  * Measures the directories of instances with `kith-run measure`, at the lowest priority. It measures one instance at a
- * time, so many large directories cause no more load than one. Each result is an EVENT_SIZED.
+ * time, so many large directories cause no more load than one. Each result is an EVENT_DISK_MEASURED.
  */
 #include "core/wire/effect.h"
 #include "daemon/pollset.h"

@@ -83,7 +83,7 @@ static int start_as_root(struct transfer *transfer, struct pollset *set, struct 
 }
 
 static int start_rsync_server(struct transfer *transfer, struct pollset *set, const char *dir,
-                              const struct stat *st, const struct data_wanted *wanted,
+                              const struct stat *st, const struct data_stream_header *wanted,
                               struct stream_user *ret, struct arena *mem, struct buf *why)
 {
     /* The arguments that the rsync client in move.c would pass to a remote rsync. */
@@ -91,7 +91,7 @@ static int start_rsync_server(struct transfer *transfer, struct pollset *set, co
         .uid = st->st_uid,
         .gid = st->st_gid,
         .argv = {"rsync", "--server", "--sender",
-                 arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(wanted->abilities)),
+                 arena_printf(mem, "-lHogDtpAXrSze." BYTES_FMT, BYTES_ARG(wanted->capabilities)),
                  "--compress-choice=lz4", "--inplace"},
         .piped = true,
         .on_exit = on_program_ended,
@@ -118,15 +118,15 @@ int data_sender_accept(void *arg, struct stream *s, const struct stream_call *ca
 {
     struct data_sender *sender = arg;
     struct arena mem = {0};
-    struct data_wanted wanted;
+    struct data_stream_header wanted;
     struct wire_error err;
     struct stat st;
     char *dir = NULL;
-    int failed = data_wanted_decode(&wanted, call->header, &mem, &err);
+    int failed = data_stream_header_decode(&wanted, call->header, &mem, &err);
 
     if (!failed)
         dir = procenv_data_dir(&mem, sender->data, wanted.service, wanted.slot);
-    if (failed || !dir || !is_capability_list(wanted.abilities)) {
+    if (failed || !dir || !is_capability_list(wanted.capabilities)) {
         buf_str(why, "the request does not specify which data");
         failed = 1;
     } else if (lstat(dir, &st) != 0 || !S_ISDIR(st.st_mode)) {

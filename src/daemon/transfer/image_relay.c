@@ -68,7 +68,7 @@ static struct stream *open_stream(struct caller *c, struct bytes request, const 
     struct buf header = {0};
 
     if (image_call_decode(&call, request, &mem, &err) == 0) {
-        image_wanted_encode(&header, &call.wanted);
+        image_stream_header_encode(&header, &call.header);
         ret = stream_set_open(c->relay->config->streams,
                               &(struct stream_call){.node = call.host.node,
                                                     .purpose = bytes_str(IMAGE_RELAY_PURPOSE),
@@ -222,12 +222,12 @@ int image_relay_accept(void *arg, struct stream *s, const struct stream_call *ca
                        struct stream_user *ret, struct buf *why)
 {
     struct image_relay *r = arg;
-    struct image_wanted wanted;
+    struct image_stream_header wanted;
     struct wire_error err;
     struct arena mem = {0};
     int rc = 1;
 
-    if (image_wanted_decode(&wanted, call->header, &mem, &err) != 0)
+    if (image_stream_header_decode(&wanted, call->header, &mem, &err) != 0)
         buf_printf(why, "the request for an image is invalid: %s", err.why);
     else if (r->servers_n >= IMAGE_RELAY_SERVED_MAX)
         buf_printf(why, "it is sending %d images already", IMAGE_RELAY_SERVED_MAX);

@@ -102,8 +102,8 @@ static void finish_move(struct move *m, const char *why)
     struct event_data_moved e = {.number = m->effect.number,
                                  .bytes = m->bytes,
                                  .why = bytes_str(why),
-                                 .aside = m->found.retained,
-                                 .by_host = m->host_fault};
+                                 .retained_lineage = m->found.retained,
+                                 .host_fault = m->host_fault};
 
     if (m->effect.pass != DATA_PASS_GIVE_UP && m->effect.number != 0)
         mover->config->on_moved(mover->config->arg, &e);
@@ -150,7 +150,8 @@ static void on_synced(void *arg, int status, const char *why)
     if (status != 0)
         buf_str(&error, why);
     else
-        (void)lineage_install(m->dir.incoming, m->dir.target, &m->effect.data, &m->found, &error);
+        (void)lineage_install(m->dir.incoming, m->dir.target, &m->effect.lineage, &m->found,
+                              &error);
     finish_move(m, buf_cstr(&error));
     buf_deinit(&error);
 }
@@ -235,15 +236,15 @@ static void on_stream_ended(void *arg, const struct stream_result *result)
 
 static void open_stream(struct move *m, const char *argv, size_t len, const int fds[2])
 {
-    struct data_wanted wanted = {.service = m->effect.service,
-                                 .slot = m->effect.slot,
-                                 .abilities = rsh_call_capabilities(argv, len),
-                                 .numeric_ids = m->effect.numeric_ids};
+    struct data_stream_header wanted = {.service = m->effect.service,
+                                        .slot = m->effect.slot,
+                                        .capabilities = rsh_call_capabilities(argv, len),
+                                        .numeric_ids = m->effect.numeric_ids};
     struct stream_user user = {
         .from_fd = fds[0], .to_fd = fds[1], .ended = on_stream_ended, .arg = m};
     struct buf header = {0};
 
-    data_wanted_encode(&header, &wanted);
+    data_stream_header_encode(&header, &wanted);
     struct stream_call c = {.node = m->effect.from,
                             .purpose = bytes_str(DATA_SENDER_PURPOSE),
                             .header = buf_bytes(&header),
@@ -360,7 +361,7 @@ static void start_copy(struct move *m)
     m->state = STATE_COPYING;
     m->next_tick_us = clock_now_us() + DISK_CHECK_US;
     pool_layout_unlink(m->dir.target); /* such a link points to data from before a failover */
-    lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.data);
+    lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage);
     int failed = staging_dir_make(&m->dir, &why);
 
     if (!failed && abort_if_disk_low(m))
@@ -504,7 +505,7 @@ static void retire_local_data(struct move *m)
 {
     struct buf path = {0};
 
-    lineage_retire(&path, m->dir.target, &m->effect.data);
+    lineage_retire(&path, m->dir.target, &m->effect.lineage);
     m->dir.incoming = arena_str(&m->mem, buf_bytes(&path));
     buf_deinit(&path);
 }
@@ -590,7 +591,7 @@ static struct move *find_superseded(const struct mover *mover, const struct effe
         if (bytes_equal(m->effect.service, e->service) && bytes_equal(m->effect.slot, e->slot) &&
             m->effect.pass != DATA_PASS_PROBE && e->pass != DATA_PASS_PROBE &&
             (m->effect.pass == DATA_PASS_REMOVE) == (e->pass == DATA_PASS_REMOVE) &&
-            (e->pass != DATA_PASS_REMOVE || ulid_equal(&m->effect.data, &e->data)))
+            (e->pass != DATA_PASS_REMOVE || ulid_equal(&m->effect.lineage, &e->lineage)))
             return m;
     }
     return NULL;

@@ -48,11 +48,11 @@ int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *cal
 {
     struct pool_relay *r = arg;
     struct helper_plan plan = r->plan;
-    struct copy_wanted wanted;
+    struct copy_stream_header wanted;
     struct wire_error err;
     struct arena mem = {0};
     struct buf order = {0};
-    int bad = copy_wanted_decode(&wanted, call->header, &mem, &err);
+    int bad = copy_stream_header_decode(&wanted, call->header, &mem, &err);
 
     arena_deinit(&mem);
     buf_str(why, "the volume's host: ");

@@ -39,7 +39,7 @@ static void close_from_fd(struct stream *s)
 static void send_end(struct stream *s, bool half, const char *why)
 {
     struct buf payload = {0};
-    struct stream_end end = {.offset = s->flow.sent, .half = half, .again = s->retryable};
+    struct stream_end end = {.offset = s->flow.sent, .half_close = half, .retryable = s->retryable};
 
     if (why)
         end.why = wire_text_clip(bytes_str(why), STREAMS_WHY_MAX);
@@ -175,12 +175,12 @@ void stream_finish(struct stream *s, const char *why)
 void stream_send_window(struct stream *s, kith_time now_us)
 {
     struct buf payload = {0};
-    struct stream_room window = {.until = flow_window_end(&s->flow)};
+    struct stream_window window = {.max_offset = flow_window_end(&s->flow)};
 
-    stream_room_encode(&payload, &window);
-    stream_send(s, WIRE_STREAM_ROOM, buf_bytes(&payload));
+    stream_window_encode(&payload, &window);
+    stream_send(s, WIRE_STREAM_WINDOW, buf_bytes(&payload));
     buf_deinit(&payload);
-    s->flow.advertised = window.until;
+    s->flow.advertised = window.max_offset;
     s->last_sent_us = now_us;
 }
 
@@ -261,9 +261,9 @@ static void handle_data(struct stream *s, const struct stream_data *d)
 
 static void handle_end(struct stream *s, const struct stream_end *e)
 {
-    s->retryable = e->again;
+    s->retryable = e->retryable;
     buf_append(&s->why, e->why.data, e->why.len);
-    if (e->again) {
+    if (e->retryable) {
         stream_close(s, close_reason(s), /* notify= */ false);
         return;
     }
@@ -272,7 +272,7 @@ static void handle_end(struct stream *s, const struct stream_end *e)
         return;
     }
     s->received_eof = true;
-    if (!e->half) { /* the remote side has stopped reading too */
+    if (!e->half_close) { /* the remote side has stopped reading too */
         s->sent_eof = true;
         close_from_fd(s);
     }
@@ -294,7 +294,7 @@ void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time 
 {
     union {
         struct stream_data data;
-        struct stream_room window;
+        struct stream_window window;
         struct stream_end end;
         struct failed failed;
     } msg;
@@ -308,10 +308,10 @@ void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time 
         if ((bad = stream_data_decode(&msg.data, frame->payload, &mem, &err)) == 0)
             handle_data(s, &msg.data);
         break;
-    case WIRE_STREAM_ROOM:
-        if ((bad = stream_room_decode(&msg.window, frame->payload, &mem, &err)) == 0) {
+    case WIRE_STREAM_WINDOW:
+        if ((bad = stream_window_decode(&msg.window, frame->payload, &mem, &err)) == 0) {
             s->established = true;
-            s->flow.send_limit = msg.window.until;
+            s->flow.send_limit = msg.window.max_offset;
             stream_pump(s, now_us);
         }
         break;

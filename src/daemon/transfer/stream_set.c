@@ -155,10 +155,10 @@ static void encode_open_frame(struct stream *s, const struct stream_call *call)
     struct buf payload = {0};
     struct stream_open open = {.purpose = call->purpose,
                                .header = call->header,
-                               .room = flow_window_end(&s->flow),
+                               .window = flow_window_end(&s->flow),
                                .rate = call->rate};
 
-    s->flow.advertised = open.room;
+    s->flow.advertised = open.window;
     stream_open_encode(&payload, &open);
     struct bytes frame = pack_frame(s, WIRE_STREAM_OPEN, buf_bytes(&payload));
 
@@ -215,7 +215,7 @@ static void handle_open(struct stream *s, const struct stream_open *open, kith_t
     struct buf why = {0};
 
     s->pacer.bytes_per_s = open->rate;
-    s->flow.send_limit = open->room;
+    s->flow.send_limit = open->window;
     if (!purpose)
         buf_printf(&why, "that host does not support streams of type \"" BYTES_FMT "\"",
                    BYTES_ARG(open->purpose));
@@ -258,7 +258,7 @@ void stream_set_on_effect(struct stream_set *streams, const struct effect_stream
 {
     struct stream *s;
 
-    if (e->on) {
+    if (e->accept) {
         accept_stream(streams, e);
         return;
     }

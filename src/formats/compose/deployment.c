@@ -7,7 +7,8 @@
 #define ENVELOPE_RESERVE 8192 /* also covers the origin, and the token of an HTTP request */
 
 /* Returns the image's index, or `count` if it is absent. */
-static uint32_t find_image(const struct image_facts *images, uint32_t count, struct bytes reference)
+static uint32_t find_image(const struct image_metadata *images, uint32_t count,
+                           struct bytes reference)
 {
     uint32_t i = 0;
 
@@ -34,7 +35,7 @@ static bool is_built(const struct translated *services, struct bytes name)
     return build != NULL;
 }
 
-static const struct image_facts *find_deployed(const struct stack_info *stack, struct bytes name)
+static const struct image_metadata *find_deployed(const struct stack_info *stack, struct bytes name)
 {
     uint32_t at = stack ? find_image(stack->images, stack->images_n, name) : 0;
 
@@ -43,14 +44,15 @@ static const struct image_facts *find_deployed(const struct stack_info *stack, s
 
 /* Returns the image for service number i. Returns NULL if it must be resolved from its registry or OCI layout, or
  * after reporting an error. */
-static const struct image_facts *choose_image(struct compose_context *c,
-                                              const struct translated *services,
-                                              const struct tree *model, uint32_t i,
-                                              const struct compose_resolver *r)
+static const struct image_metadata *choose_image(struct compose_context *c,
+                                                 const struct translated *services,
+                                                 const struct tree *model, uint32_t i,
+                                                 const struct compose_resolver *r)
 {
     struct bytes name = services->specs[i].container.image;
-    const struct image_facts *pushed = r->pushed && r->pushed[i].digest.len ? &r->pushed[i] : NULL;
-    const struct image_facts *deployed = find_deployed(r->deployed, name);
+    const struct image_metadata *pushed =
+        r->pushed && r->pushed[i].digest.len ? &r->pushed[i] : NULL;
+    const struct image_metadata *deployed = find_deployed(r->deployed, name);
     struct pull_policy policy = pull_policy_of(model);
     bool has_registry =
         tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
@@ -77,24 +79,26 @@ static const struct image_facts *choose_image(struct compose_context *c,
 }
 
 /* Lists each distinct image once. It is resolved again if any of its services requires that. */
-static struct image_facts *list_images(struct translate_options *options, struct compose_context *c,
-                                       const struct compose_project *project,
-                                       const struct translated *services,
-                                       const struct compose_resolver *resolver)
+static struct image_metadata *list_images(struct translate_options *options,
+                                          struct compose_context *c,
+                                          const struct compose_project *project,
+                                          const struct translated *services,
+                                          const struct compose_resolver *resolver)
 {
     const struct tree *models = tree_get(project->model, "services");
-    struct image_facts *images = arena_array(c->mem, services->count, sizeof(*images));
+    struct image_metadata *images = arena_array(c->mem, services->count, sizeof(*images));
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < services->count; i++) {
         struct bytes reference = services->specs[i].container.image;
-        const struct image_facts *chosen = choose_image(c, services, models->items[i], i, resolver);
+        const struct image_metadata *chosen =
+            choose_image(c, services, models->items[i], i, resolver);
         uint32_t at = find_image(images, count, reference);
 
         if (!chosen)
-            images[at] = (struct image_facts){.reference = reference};
+            images[at] = (struct image_metadata){.reference = reference};
         else if (at == count)
-            wire_copy(c->mem, &image_facts_struct, &images[at], chosen);
+            wire_copy(c->mem, &image_metadata_struct, &images[at], chosen);
         count += at == count;
     }
     options->images = images;
@@ -106,7 +110,7 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
                      const struct compose_project *project, struct translate_options *options,
                      const struct compose_resolver *resolver)
 {
-    struct image_facts *images = list_images(options, c, project, services, resolver);
+    struct image_metadata *images = list_images(options, c, project, services, resolver);
     bool *queried = arena_array(c->mem, options->images_n + 1, sizeof(*queried));
 
     if (c->errors_n)

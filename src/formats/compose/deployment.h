@@ -14,13 +14,13 @@
 
 /* The caller's image resolver. `run` has the contract of image_inspect(), which is in a higher layer. */
 struct compose_resolver {
-    bool (*run)(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
+    bool (*run)(void *arg, struct image_metadata *images, uint32_t count, struct arena *mem,
                 struct buf *why);
     void *arg;
     const struct stack_info *deployed; /* NULL: there is no such stack yet */
     /* For each service, the pushed or just built image with the name that the service uses. The digest is empty if
      * there is no such image. NULL if no service has one. */
-    const struct image_facts *pushed;
+    const struct image_metadata *pushed;
     int64_t now_ms; /* wall clock */
     bool pull;
 };

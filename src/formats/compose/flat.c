@@ -95,7 +95,7 @@ static void read_program(struct arena *mem, const struct tree *service, struct s
         spec->argv_n = 0;
     append_words(mem, command, 0, argv, &spec->argv_n);
     spec->argv = argv;
-    spec->container.arguments = !entrypoint && command;
+    spec->container.use_entrypoint = !entrypoint && command;
     spec->container.workdir = bytes_str(tree_text(service, "working_dir"));
     spec->user = bytes_str(tree_text(service, "user"));
 }
@@ -138,10 +138,10 @@ static void read_healthcheck(struct arena *mem, const struct tree *health, struc
     append_words(mem, test, 1, argv, &check->argv_n);
     check->kind = CHECK_KIND_EXEC;
     check->argv = argv;
-    check->every_ms = translation_ms(health, "interval", DOCKER_CHECK_MS);
+    check->interval_ms = translation_ms(health, "interval", DOCKER_CHECK_MS);
     check->timeout_ms = translation_ms(health, "timeout", DOCKER_CHECK_MS);
     if (retries > 0)
-        check->fail = retries < 1000 ? (uint32_t)retries : 1000;
+        check->failure_threshold = retries < 1000 ? (uint32_t)retries : 1000;
 }
 
 /* Without the key `restart` the service is restarted, as is the default in a service file. */
@@ -203,7 +203,7 @@ static void read_volumes(struct flattening *f, const struct tree *service,
         volumes[spec->container.volumes_n++] = (struct volume_spec){
             bytes_str(tree_text(item, "target")), bytes_str(bind ? source : ""), read_only};
         if (!bind || !read_only) /* on another host the mount would start empty */
-            spec->data = DATA_KIND_STATE;
+            spec->data = DATA_KIND_PERSISTENT;
         if (bind && strstr(source, "/docker.sock"))
             flat_add_note(f, service,
                           "it mounts Docker's socket, and cannot work without a Docker engine");
@@ -215,7 +215,8 @@ static void read_volumes(struct flattening *f, const struct tree *service,
 }
 
 static void note_image_omissions(struct flattening *f, const struct tree *service,
-                                 const struct service_spec *spec, const struct image_facts *image)
+                                 const struct service_spec *spec,
+                                 const struct image_metadata *image)
 {
     if (!image) {
         flat_add_note(f, service,
@@ -226,7 +227,7 @@ static void note_image_omissions(struct flattening *f, const struct tree *servic
         bool mounted = false;
 
         for (uint32_t k = 0; k < spec->container.volumes_n; k++)
-            mounted |= bytes_equal(spec->container.volumes[k].at, image->volumes[i]);
+            mounted |= bytes_equal(spec->container.volumes[k].target, image->volumes[i]);
         if (!mounted)
             flat_add_note(f, service,
                           "its image keeps data in " BYTES_FMT
@@ -292,7 +293,7 @@ static void read_service(struct flattening *f, uint32_t i)
 }
 
 bool compose_flatten(struct flat_services *ret, struct compose_context *c,
-                     const struct compose_project *project, const struct image_facts *images,
+                     const struct compose_project *project, const struct image_metadata *images,
                      uint32_t images_n)
 {
     const struct tree *services = tree_get(project->model, "services"), *service;
@@ -308,7 +309,7 @@ bool compose_flatten(struct flat_services *ret, struct compose_context *c,
     TREE_EACH (service, services)
         read_service(&f, service_i);
     TREE_EACH (service, services) {
-        const struct image_facts *image = NULL;
+        const struct image_metadata *image = NULL;
 
         for (uint32_t i = 0; i < images_n; i++) {
             if (images[i].digest.len &&

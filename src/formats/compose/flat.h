@@ -19,7 +19,7 @@ struct flat_services {
 /* `images` may be incomplete; an image without a digest counts as absent. Returns false with the reasons in
  * c->errors. The result is allocated in c->mem. */
 bool compose_flatten(struct flat_services *ret, struct compose_context *c,
-                     const struct compose_project *project, const struct image_facts *images,
+                     const struct compose_project *project, const struct image_metadata *images,
                      uint32_t images_n);
 
 /* ---- shared by flat.c and flat_relations.c ---- */
@@ -37,6 +37,6 @@ struct flattening {
 void flat_add_note(struct flattening *f, const struct tree *service, const char *format, ...)
     __attribute__((format(printf, 3, 4), nonnull(3)));
 /* Infers the `needs`, `wants`, host names and ports of service number i. Call it after all services have been read. */
-void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_facts *image);
+void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_metadata *image);
 
 #endif

@@ -183,9 +183,9 @@ static void add_port(struct flattening *f, struct service_spec *spec, struct por
     const char *name = arena_printf(f->c->mem, "p%u", inside);
 
     for (uint32_t i = 0; i < spec->ports_n; i++) {
-        if ((ports[i].inside ? ports[i].inside : ports[i].port) != inside)
+        if ((ports[i].container_port ? ports[i].container_port : ports[i].port) != inside)
             continue;
-        if (port.inside && port.port != ports[i].port)
+        if (port.container_port && port.port != ports[i].port)
             flat_add_note(f, f->services->items[spec - f->specs],
                           "omitted: a second host port for %u", inside);
         return;
@@ -212,9 +212,10 @@ static struct port_spec map_published_port(struct flattening *f, const struct tr
     if (*published &&
         (!short_syntax_parse_ports(published, &first, &last) || first != last || !first))
         first = inside;
-    struct port_spec port = {.port = (uint16_t)first, .inside = first == inside ? 0 : inside};
+    struct port_spec port = {.port = (uint16_t)first,
+                             .container_port = first == inside ? 0 : inside};
 
-    if (port.inside && has_port(mentioned, inside)) {
+    if (port.container_port && has_port(mentioned, inside)) {
         flat_add_note(
             f, service,
             "it listens on port %u of its host, not on %s, because other services use that port",
@@ -242,7 +243,7 @@ static void add_exposed(struct flattening *f, struct service_spec *spec, struct 
 }
 
 static void find_ports(struct flattening *f, const struct tree *service, struct service_spec *spec,
-                       const struct image_facts *image)
+                       const struct image_metadata *image)
 {
     struct port_spec *ports = arena_array(f->c->mem, SERVICE_SPEC_PORTS_MAX_ITEMS, sizeof(*ports));
     struct mentions mentioned = {0};
@@ -276,11 +277,11 @@ static void find_ports(struct flattening *f, const struct tree *service, struct 
 static void add_host(struct service_spec *spec, struct pair *hosts, const char *name,
                      const char *value)
 {
-    for (uint32_t i = 0; i < spec->container.hosts_n; i++) {
+    for (uint32_t i = 0; i < spec->container.extra_hosts_n; i++) {
         if (bytes_equal_str(hosts[i].key, name))
             return;
     }
-    hosts[spec->container.hosts_n++] = (struct pair){bytes_str(name), bytes_str(value)};
+    hosts[spec->container.extra_hosts_n++] = (struct pair){bytes_str(name), bytes_str(value)};
 }
 
 /* A database with MARIADB_DATABASE=wordpress does not use the service wordpress that depends on it. */
@@ -333,10 +334,10 @@ static void find_relations(struct flattening *f, const struct tree *service,
     }
     spec->needs = needs;
     spec->wants = wants;
-    spec->container.hosts = hosts;
+    spec->container.extra_hosts = hosts;
 }
 
-void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_facts *image)
+void flat_infer_relations(struct flattening *f, uint32_t i, const struct image_metadata *image)
 {
     if (!f->index)
         f->index = index_services(f->services, f->c->mem);

@@ -165,7 +165,7 @@ static void translate_labels(struct translation *t)
     }
 }
 
-static bool has_platform(const struct image_facts *image, const char *platform)
+static bool has_platform(const struct image_metadata *image, const char *platform)
 {
     for (uint32_t i = 0; i < image->platforms_n; i++) {
         if (bytes_starts(bytes_str(platform), image->platforms[i]))

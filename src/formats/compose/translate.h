@@ -15,7 +15,7 @@ struct translate_options {
     struct compose_list publish; /* OLD=NEW, +OFFSET, auto or none */
     /* The images of the services. If NULL, their settings are not merged in; the translation still finds nearly all
      * errors. */
-    const struct image_facts *images;
+    const struct image_metadata *images;
     uint32_t images_n;
     enum compose_building building;
 };

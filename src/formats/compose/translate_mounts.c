@@ -32,7 +32,7 @@ static struct mount_spec *add_mount(struct mount_builder *m, enum mount_kind kin
     if (tree_get(m->targets, target))
         return NULL;
     tree_put(m->t->c, m->targets, target, TREE_NULL, "");
-    m->mounts[m->count] = (struct mount_spec){.kind = kind, .at = bytes_str(target)};
+    m->mounts[m->count] = (struct mount_spec){.kind = kind, .target = bytes_str(target)};
     return &m->mounts[m->count++];
 }
 
@@ -206,7 +206,7 @@ static bool is_volumes_from_source(const struct translation *t)
 /* An anonymous volume belongs to one replica (MOUNT_KIND_SLOT), unless another service mounts it with volumes_from. */
 static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
-    const char *name = name_from_path(t->mem, arena_str(t->mem, mount->at));
+    const char *name = name_from_path(t->mem, arena_str(t->mem, mount->target));
 
     mount->kind = is_volumes_from_source(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
     mount->volume = bytes_str(
@@ -244,7 +244,7 @@ static void apply_driver_options(struct translation *t, struct mount_spec *mount
             t,
             "the mount options of " BYTES_FMT
             " are stored unencrypted, with their password; to avoid that, mount the share on the hosts",
-            BYTES_ARG(mount->at));
+            BYTES_ARG(mount->target));
     mount->read_only |= strstr(listed, ",ro,") != NULL;
 }
 
@@ -331,7 +331,7 @@ static void mount_volumes_from(struct mount_builder *m, const struct tree *item)
         struct mount_spec *mount =
             shared->kind == MOUNT_KIND_TMPFS || shared->kind == MOUNT_KIND_SECRET
                 ? NULL
-                : add_mount(m, shared->kind, arena_str(t->mem, shared->at));
+                : add_mount(m, shared->kind, arena_str(t->mem, shared->target));
 
         if (!mount)
             continue;
@@ -419,7 +419,7 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
 
 static void mount_image_volumes(struct mount_builder *m)
 {
-    const struct image_facts *image = m->t->image;
+    const struct image_metadata *image = m->t->image;
 
     for (uint32_t i = 0; image && i < image->volumes_n; i++) {
         struct mount_spec *mount =
@@ -448,12 +448,12 @@ static void classify_persistence(struct translation *t)
         if (cache || (mount->kind != MOUNT_KIND_SLOT &&
                       (mount->kind != MOUNT_KIND_HOST || mount->read_only)))
             continue;
-        t->spec->data = DATA_KIND_STATE;
+        t->spec->data = DATA_KIND_PERSISTENT;
         translation_note(
             t,
             "cannot fail over: " BYTES_FMT
             " keeps data on its host; if the data may be lost, add `x-kith: {data: cache}`",
-            BYTES_ARG(mount->at));
+            BYTES_ARG(mount->target));
     }
 }
 

@@ -98,11 +98,11 @@ static void translate_names(struct translation *t, struct network_spec *network)
                 bytes_str(item->text + len + 1),
                 translation_full_name(t, arena_str(t->mem, bytes_of(item->text, len)))};
     }
-    t->spec->container.hosts = hosts;
+    t->spec->container.extra_hosts = hosts;
     TREE_EACH (item, extra) {
         size_t len = strcspn(item->text, "=");
 
-        hosts[t->spec->container.hosts_n++] = (struct pair){
+        hosts[t->spec->container.extra_hosts_n++] = (struct pair){
             bytes_of(item->text, len), compose_escape(t->mem, bytes_str(item->text + len + 1))};
     }
     network->dns = translation_texts(t->mem, tree_get(t->service, "dns"), &network->dns_n);
@@ -159,7 +159,7 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     if (first != last)
         translation_note(t, "of the ports %s the first is published, for all replicas", published);
     *ret = (struct published_port){
-        .inside = (uint16_t)target,
+        .container_port = (uint16_t)target,
         .port = (uint16_t)port,
         .protocol = tree_is(item, "protocol", "udp") ? PORT_PROTOCOL_UDP : PORT_PROTOCOL_TCP,
         .address = bytes_str(strcmp(address, "0.0.0.0") == 0 ? "" : address),
@@ -171,9 +171,10 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
  * first. */
 static bool extends_range(const struct published_port *range, const struct published_port *p)
 {
-    return range->port && p->port == range->port + range->more + 1 &&
-           p->inside == range->inside + range->more + 1 && p->protocol == range->protocol &&
-           p->local == range->local && bytes_equal(p->address, range->address);
+    return range->port && p->port == range->port + range->extra_ports + 1 &&
+           p->container_port == range->container_port + range->extra_ports + 1 &&
+           p->protocol == range->protocol && p->local == range->local &&
+           bytes_equal(p->address, range->address);
 }
 
 static void translate_published(struct translation *t, struct network_spec *network)
@@ -193,7 +194,7 @@ static void translate_published(struct translation *t, struct network_spec *netw
         if (!read_port(t, item, &ports[n]))
             continue;
         if (n && extends_range(&ports[n - 1], &ports[n]))
-            ports[n - 1].more++;
+            ports[n - 1].extra_ports++;
         else
             n++;
     }
@@ -214,11 +215,11 @@ static void add_named_port(struct translation *t, struct port_spec *ports, const
         *n == SERVICE_SPEC_PORTS_MAX_ITEMS)
         return;
     for (uint32_t i = 0; i < *n; i++) {
-        if (ports[i].inside == number)
+        if (ports[i].container_port == number)
             return;
     }
     ports[(*n)++] = (struct port_spec){.name = bytes_str(arena_printf(t->mem, "p%lu", number)),
-                                       .inside = (uint16_t)number};
+                                       .container_port = (uint16_t)number};
 }
 
 static void translate_named_ports(struct translation *t)

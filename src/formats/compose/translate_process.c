@@ -62,7 +62,7 @@ static void translate_arguments(struct translation *t)
     if (entrypoint && !t->spec->argv_n)
         compose_error(t->c, entrypoint->key_at, "an empty entrypoint needs a command");
     t->spec->argv = argv;
-    t->spec->container.arguments = !entrypoint && b->command_n;
+    t->spec->container.use_entrypoint = !entrypoint && b->command_n;
 }
 
 /* Builds a health check's argv from `test`, which starts with CMD, CMD-SHELL or NONE. Returns the number of
@@ -89,33 +89,34 @@ static uint32_t first_nonzero(uint32_t file, uint32_t image, uint32_t otherwise)
     return file ? file : image ? image : otherwise;
 }
 
-static void translate_check_times(const struct tree *health, const struct image_facts *image,
+static void translate_check_times(const struct tree *health, const struct image_metadata *image,
                                   struct check_spec *check)
 {
     int64_t retries = tree_int(health, "retries", 0);
     uint32_t start_every_ms = first_nonzero(translation_ms(health, "start_interval", 0),
                                             image->start_interval_ms, UINT32_MAX);
 
-    check->every_ms =
+    check->interval_ms =
         first_nonzero(translation_ms(health, "interval", 0), image->interval_ms, CHECK_INTERVAL_MS);
     check->timeout_ms =
         first_nonzero(translation_ms(health, "timeout", 0), image->timeout_ms, CHECK_TIMEOUT_MS);
     check->start_period_ms =
         first_nonzero(translation_ms(health, "start_period", 0), image->start_period_ms, 0);
-    check->fail = first_nonzero(retries < 0            ? 0
-                                : retries > UINT16_MAX ? UINT16_MAX
-                                                       : (uint32_t)retries,
-                                image->retries, CHECK_RETRIES);
-    check->start_every_ms = check->every_ms < CHECK_START_MS ? check->every_ms : CHECK_START_MS;
-    if (start_every_ms < check->start_every_ms)
-        check->start_every_ms = start_every_ms;
+    check->failure_threshold = first_nonzero(retries < 0            ? 0
+                                             : retries > UINT16_MAX ? UINT16_MAX
+                                                                    : (uint32_t)retries,
+                                             image->retries, CHECK_RETRIES);
+    check->start_interval_ms =
+        check->interval_ms < CHECK_START_MS ? check->interval_ms : CHECK_START_MS;
+    if (start_every_ms < check->start_interval_ms)
+        check->start_interval_ms = start_every_ms;
 }
 
 /* Each setting of the file overrides that of the image. */
 static void translate_healthcheck(struct translation *t)
 {
-    static const struct image_facts no_image;
-    const struct image_facts *image = t->image ? t->image : &no_image;
+    static const struct image_metadata no_image;
+    const struct image_metadata *image = t->image ? t->image : &no_image;
     const struct tree *health = tree_get(t->service, "healthcheck");
     const struct tree *extension = tree_get(t->service, "x-kith");
     struct check_spec *check = &t->spec->check;

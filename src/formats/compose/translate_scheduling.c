@@ -78,7 +78,7 @@ static void translate_restart(struct translation *t)
     if (tree_get(policy, "max_attempts"))
         restart->max = (uint32_t)scaled_value(tree_get(policy, "max_attempts"), 1, UINT16_MAX);
     if (restart->max)
-        restart->per_ms = translation_ms(policy, "window", RETRY_WINDOW_MS);
+        restart->window_ms = translation_ms(policy, "window", RETRY_WINDOW_MS);
     if (translation_ms(policy, "delay", 0)) {
         uint32_t *delay = arena_alloc(t->mem, sizeof(*delay));
 
@@ -134,12 +134,12 @@ static void translate_placement(struct translation *t, const struct tree *placem
         const char *spread = tree_text(item, "spread");
 
         if (item_i == 0 && strncmp(spread, "node.labels.", 12) == 0)
-            t->spec->over = bytes_str(spread + 12);
+            t->spec->spread_tag = bytes_str(spread + 12);
         else
             translation_refuse(t, item, "deploy.placement.preferences",
                                "Kith spreads over one tag: node.labels.TAG");
     }
-    t->spec->apart = per_host == 1;
+    t->spec->distinct_hosts = per_host == 1;
     if (per_host > 1 && per_host < t->spec->count)
         translation_refuse(t, limit, "deploy.placement.max_replicas_per_node",
                            "Kith supports only 1; it spreads replicas evenly by default");
@@ -148,7 +148,8 @@ static void translate_placement(struct translation *t, const struct tree *placem
 static void translate_update(struct translation *t, const struct tree *update)
 {
     const struct check_spec *check = &t->spec->check;
-    uint64_t startup_ms = check->start_period_ms + (uint64_t)check->fail * check->every_ms;
+    uint64_t startup_ms =
+        check->start_period_ms + (uint64_t)check->failure_threshold * check->interval_ms;
 
     t->spec->min_up_ms = translation_ms(update, "monitor", MIN_UP_MS);
     if (tree_get(update, "order"))

@@ -18,7 +18,7 @@ struct translation {
     struct service_spec *spec;
     /* The service's values that are stored encrypted: environment, command lines and secret files. */
     struct bundle *bundle;
-    const struct image_facts *image; /* NULL: not known yet */
+    const struct image_metadata *image; /* NULL: not known yet */
 };
 
 /* Whether --ignore names this key, or one above it. */

@@ -56,9 +56,9 @@ static void name_secrets(struct compose_context *c, struct service_spec *spec, s
         *m = spec->container.mounts[i];
         if (!bytes_starts(m->secret, bytes_str(SEALED_FILE_PREFIX)))
             continue;
-        const char *at = arena_str(c->mem, m->at), *name = at + 1;
+        const char *at = arena_str(c->mem, m->target), *name = at + 1;
 
-        if (bytes_starts(m->at, bytes_str("/run/secrets/")))
+        if (bytes_starts(m->target, bytes_str("/run/secrets/")))
             name = at + strlen("/run/secrets/");
         m->secret = stack_full_name(c->mem, spec->name, bytes_str(name));
         const char *line = arena_printf(

@@ -14,8 +14,8 @@ static void read_when(struct schema_context *c, const struct schema_key *key,
 {
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    if (node->text.len > ALERT_RULE_WHEN_MAX) {
-        schema_refuse(c, key, node->at, "is longer than %d bytes", ALERT_RULE_WHEN_MAX);
+    if (node->text.len > ALERT_RULE_CONDITION_MAX) {
+        schema_refuse(c, key, node->at, "is longer than %d bytes", ALERT_RULE_CONDITION_MAX);
         return;
     }
     const char *error = alert_when_read(node->text, field, c->mem);
@@ -46,8 +46,8 @@ static const struct schema_key rule_keys[] = {
     {.name = "says",
      .example = "says: \"{subject} answers with errors\"",
      .type = SCHEMA_TEXT,
-     .max = ALERT_RULE_SAYS_MAX,
-     .offset = offsetof(struct alert_rule, says)},
+     .max = ALERT_RULE_SUMMARY_MAX,
+     .offset = offsetof(struct alert_rule, summary)},
     {.name = "do",
      .example = "do: \"kith logs {subject}\"",
      .type = SCHEMA_TEXT,
@@ -56,7 +56,7 @@ static const struct schema_key rule_keys[] = {
     {.name = "off",
      .example = "off: true",
      .type = SCHEMA_BOOL,
-     .offset = offsetof(struct alert_rule, off)},
+     .offset = offsetof(struct alert_rule, disabled)},
 };
 static const struct schema rule_schema = {"a rule", "rules.", rule_keys, SCHEMA_COUNT(rule_keys)};
 
@@ -91,7 +91,7 @@ static const struct schema_key receiver_keys[] = {
     {.name = "kept",
      .example = "kept: true",
      .type = SCHEMA_BOOL,
-     .offset = offsetof(struct alert_receiver, kept)},
+     .offset = offsetof(struct alert_receiver, keep_address)},
 };
 static const struct schema receiver_schema = {"a receiver", "receivers.", receiver_keys,
                                               SCHEMA_COUNT(receiver_keys)};
@@ -123,11 +123,11 @@ static void check_receiver(struct schema_context *c, const struct yaml_node *map
 {
     int addresses = !!r->webhook.len + !!r->mail.len + !!r->alertmanager.len;
 
-    if (r->kept && addresses)
+    if (r->keep_address && addresses)
         spec_error(
             c->errors, map->at,
             "receivers: kept keeps the current address: remove either kept or the new address");
-    else if (!r->kept && addresses != 1)
+    else if (!r->keep_address && addresses != 1)
         spec_error(c->errors, map->at,
                    "receivers: each receiver needs one of webhook, mail and alertmanager");
     if (r->webhook.len && !is_url(r->webhook))
@@ -166,10 +166,10 @@ static void read_rules(struct schema_context *c, const struct schema_key *key,
         struct alert_rule *rule = &rules[ret->rules_n++];
 
         schema_read(c, &rule_schema, item, rule);
-        if (!rule->off && !yaml_get(item, "when"))
+        if (!rule->disabled && !yaml_get(item, "when"))
             spec_error(c->errors, item->at, "rules.when is missing: write %s",
                        rule_keys[1].example);
-        if (rule->off && !rule->series.len)
+        if (rule->disabled && !rule->series.len)
             rule->series = bytes_str("*");
     }
     ret->rules = rules;
@@ -243,12 +243,12 @@ static void write_rule(struct buf *out, const struct alert_rule *r)
     buf_str(out, "  - name: ");
     yaml_write(out, r->name);
     buf_byte(out, '\n');
-    write_key(out, "when", r->when);
+    write_key(out, "when", r->condition);
     if (r->severity == ALERT_SEVERITY_CRITICAL)
         write_key(out, "severity", bytes_str("critical"));
-    write_key(out, "says", r->says);
+    write_key(out, "says", r->summary);
     write_key(out, "do", r->advice);
-    if (r->off)
+    if (r->disabled)
         buf_str(out, "    off: true\n");
 }
 

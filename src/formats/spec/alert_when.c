@@ -16,72 +16,72 @@
  * metric's unit. */
 static const struct {
     const char *series;
-    enum figure_unit unit;
+    enum metric_unit unit;
 } known_metrics[] = {
-    {"host/cpu", FIGURE_UNIT_PERCENT},
-    {"host/memory", FIGURE_UNIT_PERCENT},
-    {"host/disk", FIGURE_UNIT_PERCENT},
-    {"host/disk_free", FIGURE_UNIT_BYTES},
-    {"host/disk_full_in", FIGURE_UNIT_MS},
-    {"host/cpu_pressure", FIGURE_UNIT_PERCENT},
-    {"host/memory_pressure", FIGURE_UNIT_PERCENT},
-    {"host/io_pressure", FIGURE_UNIT_PERCENT},
-    {"host/net_in", FIGURE_UNIT_BYTES_PER_SECOND},
-    {"host/net_out", FIGURE_UNIT_BYTES_PER_SECOND},
-    {"kith/lookups", FIGURE_UNIT_PER_SECOND},
-    {"kith/commands", FIGURE_UNIT_COUNT},
-    {"kith/unstored", FIGURE_UNIT_COUNT},
-    {"kith/clock_off", FIGURE_UNIT_MS},
-    {"kith/certificate_left", FIGURE_UNIT_MS},
-    {"kith/mesh_out", FIGURE_UNIT_COUNT},
-    {"kith/network_out", FIGURE_UNIT_COUNT},
-    {"kith/ports_taken", FIGURE_UNIT_COUNT},
-    {"kith/no_majority", FIGURE_UNIT_COUNT},
-    {"kith/ingress_certificate_bad", FIGURE_UNIT_COUNT},
-    {"kith/audit_unwritten", FIGURE_UNIT_COUNT},
-    {"kith/cpu", FIGURE_UNIT_PERCENT},
-    {"kith/memory", FIGURE_UNIT_BYTES},
-    {"instance/*/*/restarts", FIGURE_UNIT_COUNT},
-    {"instance/*/*/checks", FIGURE_UNIT_PERCENT},
-    {"instance/*/*/check_latency", FIGURE_UNIT_MS},
-    {"instance/*/*/requests", FIGURE_UNIT_PER_SECOND},
-    {"instance/*/*/errors", FIGURE_UNIT_PERCENT},
-    {"instance/*/*/latency_p50", FIGURE_UNIT_MS},
-    {"instance/*/*/latency_p95", FIGURE_UNIT_MS},
-    {"instance/*/*/latency_p99", FIGURE_UNIT_MS},
-    {"instance/*/*/cpu", FIGURE_UNIT_PERCENT},
-    {"instance/*/*/memory", FIGURE_UNIT_BYTES},
-    {"service/*/missing", FIGURE_UNIT_COUNT},
-    {"service/*/healthy", FIGURE_UNIT_COUNT},
-    {"service/*/wanted", FIGURE_UNIT_COUNT},
-    {"service/*/trial_withdrawn", FIGURE_UNIT_COUNT},
-    {"service/*/https_left", FIGURE_UNIT_MS},
-    {"service/*/https_used", FIGURE_UNIT_PERCENT},
-    {"service/*/shared_user", FIGURE_UNIT_COUNT},
-    {"service/*/backup_age", FIGURE_UNIT_MS},
-    {"service/*/backup_failed", FIGURE_UNIT_COUNT},
-    {"service/*/backup_overdue", FIGURE_UNIT_COUNT},
-    {"service/*/growing", FIGURE_UNIT_COUNT},
-    {"receiver/*/failing", FIGURE_UNIT_COUNT},
-    {"queue/*/waiting", FIGURE_UNIT_COUNT},
-    {"queue/*/taken", FIGURE_UNIT_COUNT},
-    {"queue/*/dead", FIGURE_UNIT_COUNT},
-    {"queue/*/bytes", FIGURE_UNIT_BYTES},
-    {"queue/*/in", FIGURE_UNIT_PER_SECOND},
-    {"stream/*/messages", FIGURE_UNIT_COUNT},
-    {"stream/*/dead", FIGURE_UNIT_COUNT},
-    {"stream/*/bytes", FIGURE_UNIT_BYTES},
-    {"stream/*/in", FIGURE_UNIT_PER_SECOND},
-    {"instance/*/*/connections", FIGURE_UNIT_COUNT},
-    {"instance/*/*/store", FIGURE_UNIT_BYTES},
-    {"instance/*/*/store_used", FIGURE_UNIT_PERCENT},
-    {"instance/*/*/left_out", FIGURE_UNIT_COUNT},
-    {"member/*/gone", FIGURE_UNIT_COUNT},
-    {"member/*/audit_broken", FIGURE_UNIT_COUNT},
-    {"realm/*/behind", FIGURE_UNIT_MS},
-    {"volume/*/copy_age", FIGURE_UNIT_MS},
-    {"volume/*/degraded", FIGURE_UNIT_COUNT},
-    {"volume/*/unavailable", FIGURE_UNIT_COUNT},
+    {"host/cpu", METRIC_UNIT_PERCENT},
+    {"host/memory", METRIC_UNIT_PERCENT},
+    {"host/disk", METRIC_UNIT_PERCENT},
+    {"host/disk_free", METRIC_UNIT_BYTES},
+    {"host/disk_full_in", METRIC_UNIT_MS},
+    {"host/cpu_pressure", METRIC_UNIT_PERCENT},
+    {"host/memory_pressure", METRIC_UNIT_PERCENT},
+    {"host/io_pressure", METRIC_UNIT_PERCENT},
+    {"host/net_in", METRIC_UNIT_BYTES_PER_SECOND},
+    {"host/net_out", METRIC_UNIT_BYTES_PER_SECOND},
+    {"kith/lookups", METRIC_UNIT_PER_SECOND},
+    {"kith/commands", METRIC_UNIT_COUNT},
+    {"kith/unstored", METRIC_UNIT_COUNT},
+    {"kith/clock_off", METRIC_UNIT_MS},
+    {"kith/certificate_left", METRIC_UNIT_MS},
+    {"kith/mesh_out", METRIC_UNIT_COUNT},
+    {"kith/network_out", METRIC_UNIT_COUNT},
+    {"kith/ports_taken", METRIC_UNIT_COUNT},
+    {"kith/no_majority", METRIC_UNIT_COUNT},
+    {"kith/ingress_certificate_bad", METRIC_UNIT_COUNT},
+    {"kith/audit_unwritten", METRIC_UNIT_COUNT},
+    {"kith/cpu", METRIC_UNIT_PERCENT},
+    {"kith/memory", METRIC_UNIT_BYTES},
+    {"instance/*/*/restarts", METRIC_UNIT_COUNT},
+    {"instance/*/*/checks", METRIC_UNIT_PERCENT},
+    {"instance/*/*/check_latency", METRIC_UNIT_MS},
+    {"instance/*/*/requests", METRIC_UNIT_PER_SECOND},
+    {"instance/*/*/errors", METRIC_UNIT_PERCENT},
+    {"instance/*/*/latency_p50", METRIC_UNIT_MS},
+    {"instance/*/*/latency_p95", METRIC_UNIT_MS},
+    {"instance/*/*/latency_p99", METRIC_UNIT_MS},
+    {"instance/*/*/cpu", METRIC_UNIT_PERCENT},
+    {"instance/*/*/memory", METRIC_UNIT_BYTES},
+    {"service/*/missing", METRIC_UNIT_COUNT},
+    {"service/*/healthy", METRIC_UNIT_COUNT},
+    {"service/*/wanted", METRIC_UNIT_COUNT},
+    {"service/*/trial_withdrawn", METRIC_UNIT_COUNT},
+    {"service/*/https_left", METRIC_UNIT_MS},
+    {"service/*/https_used", METRIC_UNIT_PERCENT},
+    {"service/*/shared_user", METRIC_UNIT_COUNT},
+    {"service/*/backup_age", METRIC_UNIT_MS},
+    {"service/*/backup_failed", METRIC_UNIT_COUNT},
+    {"service/*/backup_overdue", METRIC_UNIT_COUNT},
+    {"service/*/growing", METRIC_UNIT_COUNT},
+    {"receiver/*/failing", METRIC_UNIT_COUNT},
+    {"queue/*/waiting", METRIC_UNIT_COUNT},
+    {"queue/*/taken", METRIC_UNIT_COUNT},
+    {"queue/*/dead", METRIC_UNIT_COUNT},
+    {"queue/*/bytes", METRIC_UNIT_BYTES},
+    {"queue/*/in", METRIC_UNIT_PER_SECOND},
+    {"stream/*/messages", METRIC_UNIT_COUNT},
+    {"stream/*/dead", METRIC_UNIT_COUNT},
+    {"stream/*/bytes", METRIC_UNIT_BYTES},
+    {"stream/*/in", METRIC_UNIT_PER_SECOND},
+    {"instance/*/*/connections", METRIC_UNIT_COUNT},
+    {"instance/*/*/store", METRIC_UNIT_BYTES},
+    {"instance/*/*/store_used", METRIC_UNIT_PERCENT},
+    {"instance/*/*/left_out", METRIC_UNIT_COUNT},
+    {"member/*/gone", METRIC_UNIT_COUNT},
+    {"member/*/audit_broken", METRIC_UNIT_COUNT},
+    {"realm/*/behind", METRIC_UNIT_MS},
+    {"volume/*/copy_age", METRIC_UNIT_MS},
+    {"volume/*/degraded", METRIC_UNIT_COUNT},
+    {"volume/*/unavailable", METRIC_UNIT_COUNT},
 };
 #define KNOWN_COUNT (sizeof(known_metrics) / sizeof(known_metrics[0]))
 
@@ -195,26 +195,27 @@ static const char *read_value(struct bytes text, struct alert_rule *ret)
     int64_t us = 0;
 
     switch (ret->unit) {
-    case FIGURE_UNIT_PERCENT:
-        return units_parse_millis(strip_suffix(text, "%"), &ret->value)
+    case METRIC_UNIT_PERCENT:
+        return units_parse_millis(strip_suffix(text, "%"), &ret->threshold)
                    ? "write a percentage, such as 5 %"
                    : NULL;
-    case FIGURE_UNIT_MS: /* the value is in thousandths of a millisecond */
+    case METRIC_UNIT_MS: /* the value is in thousandths of a millisecond */
         if (units_parse_duration_us(text, &us) || us < 0)
             return "write a duration, such as 200ms or 3d";
-        ret->value = (uint64_t)us;
+        ret->threshold = (uint64_t)us;
         return NULL;
-    case FIGURE_UNIT_BYTES:
-    case FIGURE_UNIT_BYTES_PER_SECOND:
-        return units_parse_size(strip_suffix(text, "/s"), &ret->value)
+    case METRIC_UNIT_BYTES:
+    case METRIC_UNIT_BYTES_PER_SECOND:
+        return units_parse_size(strip_suffix(text, "/s"), &ret->threshold)
                    ? "write a size, such as 2GiB"
                    : NULL;
-    case FIGURE_UNIT_COUNT:
-    case FIGURE_UNIT_PER_SECOND:
+    case METRIC_UNIT_COUNT:
+    case METRIC_UNIT_PER_SECOND:
         break;
     }
-    return units_parse_millis(strip_suffix(text, "/s"), &ret->value) ? "write a number, such as 3"
-                                                                     : NULL;
+    return units_parse_millis(strip_suffix(text, "/s"), &ret->threshold)
+               ? "write a number, such as 3"
+               : NULL;
 }
 
 /* ---- anomaly conditions: odd METRIC ---- */
@@ -246,7 +247,7 @@ static const char *read_anomaly(struct bytes text, struct alert_rule *ret, struc
     ret->series = bytes_str(arena_printf(mem, "%.*s" METRIC_ANOMALY "%.*s", (int)at,
                                          (const char *)series.data, (int)(series.len - at),
                                          (const char *)series.data + at));
-    ret->unit = FIGURE_UNIT_COUNT;
+    ret->unit = METRIC_UNIT_COUNT;
     return ret->series.len > ALERT_RULE_SERIES_MAX ? "the metric name is too long" : NULL;
 }
 
@@ -256,7 +257,7 @@ const char *alert_when_read(struct bytes text, struct alert_rule *ret, struct ar
     int64_t for_us = 0;
     size_t at = 0;
 
-    ret->when = rest;
+    ret->condition = rest;
     if (split_for(&rest, &duration) &&
         (units_parse_duration_us(duration, &for_us) || for_us < 0 || for_us > DURATION_MAX))
         return "for: write a duration of up to 7d, such as 5m";

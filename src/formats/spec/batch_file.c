@@ -212,7 +212,7 @@ static void read_apply(struct schema_context *c, struct file_command *cmd)
 
 bool batch_file_parse_expect(struct batch_step *step, struct bytes text)
 {
-    step->expects = true;
+    step->check_version = true;
     return bytes_equal_str(text, "none") || ulid_parse(&step->version, text) == 0;
 }
 

@@ -92,7 +92,7 @@ static void read_ulimits(struct schema_context *c, const struct schema_key *key,
 
 static const struct schema_key device_keys[] = {
     {"host", "host: /dev/ttyUSB0", TEXT(device_spec, host, DEVICE_SPEC_HOST_MAX), .required = true},
-    {"at", "at: /dev/ttyUSB0", TEXT(device_spec, at, DEVICE_SPEC_AT_MAX)},
+    {"at", "at: /dev/ttyUSB0", TEXT(device_spec, target, DEVICE_SPEC_TARGET_MAX)},
     {"access", "access: rw", TEXT(device_spec, access, DEVICE_SPEC_ACCESS_MAX)},
 };
 static const struct schema device_schema = {"a device", "container.devices.", device_keys,
@@ -172,10 +172,10 @@ static const struct schema_key mount_keys[] = {
     {"slot", "slot: data", TEXT(mount_spec, volume, MOUNT_SPEC_VOLUME_MAX)},
     {"host", "host: /srv/media", TEXT(mount_spec, host, MOUNT_SPEC_HOST_MAX)},
     {"content", "content: ./site", TEXT(mount_spec, content, MOUNT_SPEC_CONTENT_MAX)},
-    {"tmpfs", "tmpfs: /tmp", TEXT(mount_spec, at, MOUNT_SPEC_AT_MAX)},
+    {"tmpfs", "tmpfs: /tmp", TEXT(mount_spec, target, MOUNT_SPEC_TARGET_MAX)},
     {"device", "device: \":/export\"", TEXT(mount_spec, host, MOUNT_SPEC_HOST_MAX)},
     {"secret", "secret: db-password", TEXT(mount_spec, secret, MOUNT_SPEC_SECRET_MAX)},
-    {"at", "at: /srv", TEXT(mount_spec, at, MOUNT_SPEC_AT_MAX)},
+    {"at", "at: /srv", TEXT(mount_spec, target, MOUNT_SPEC_TARGET_MAX)},
     {"subpath", "subpath: logs", TEXT(mount_spec, subpath, MOUNT_SPEC_SUBPATH_MAX)},
     {"seed", "seed: ./data", TEXT(mount_spec, seed, MOUNT_SPEC_SEED_MAX)},
     {"type", "type: nfs", TEXT(mount_spec, type, MOUNT_SPEC_TYPE_MAX)},

@@ -112,7 +112,7 @@ static void read_rules(struct schema_context *c, const struct yaml_node *list,
 static void read_steps(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {
-    struct flag_trial *trial = field;
+    struct flag_rollout *trial = field;
     uint32_t *steps = arena_array(c->mem, key->max_items, sizeof(*steps));
     bool list = node->kind == YAML_LIST;
 
@@ -132,19 +132,19 @@ static const struct schema_key rollout_keys[] = {
     {.name = "steps",
      .example = "steps: [5%, 25%, 100%]",
      .type = SCHEMA_CUSTOM,
-     .max_items = FLAG_TRIAL_STEPS_MAX_ITEMS,
+     .max_items = FLAG_ROLLOUT_STEPS_MAX_ITEMS,
      .read = read_steps},
     {.name = "for",
      .example = "for: 10m",
      .type = SCHEMA_DURATION_MS,
      .min = 1,
      .max = MONTH_MS,
-     .offset = offsetof(struct flag_trial, every_ms)},
+     .offset = offsetof(struct flag_rollout, min_step_ms)},
     {.name = "reports",
      .example = "reports: 100",
      .type = SCHEMA_U32,
      .max = UINT32_MAX,
-     .offset = offsetof(struct flag_trial, reports)},
+     .offset = offsetof(struct flag_rollout, min_reports)},
 };
 static const struct schema rollout_schema = {"a rollout", "rollout.", rollout_keys,
                                              SCHEMA_COUNT(rollout_keys)};
@@ -165,8 +165,8 @@ static void read_rollout(struct schema_context *c, const struct yaml_node *map,
 {
     struct flag_value *value = arena_alloc(c->mem, sizeof(*value));
 
-    spec->trial = flag_text_default_rollout(value);
-    schema_read(c, &rollout_schema, map, &spec->trial);
+    spec->rollout = flag_text_default_rollout(value);
+    schema_read(c, &rollout_schema, map, &spec->rollout);
     read_value(c, yaml_get(map, "value"), spec->kind, value);
 }
 
@@ -177,8 +177,8 @@ static void read_experiment(struct schema_context *c, const struct yaml_node *ma
     struct flag_value *values = arena_array(c->mem, FLAG_ARMS, sizeof(*values));
     const struct yaml_node *list = yaml_get(map, "values");
 
-    spec->trial = (struct flag_trial){.values = values, .steps = &all, .steps_n = 1};
-    schema_read(c, &experiment_schema, map, &spec->trial);
+    spec->rollout = (struct flag_rollout){.values = values, .steps = &all, .steps_n = 1};
+    schema_read(c, &experiment_schema, map, &spec->rollout);
     if (!list)
         return;
     if (list->kind != YAML_LIST || list->count < 2 || list->count > FLAG_ARMS) {
@@ -187,7 +187,7 @@ static void read_experiment(struct schema_context *c, const struct yaml_node *ma
         return;
     }
     for (const struct yaml_node *item = list->items; item; item = item->next)
-        read_value(c, item, spec->kind, &values[spec->trial.values_n++]);
+        read_value(c, item, spec->kind, &values[spec->rollout.values_n++]);
 }
 
 static void read_rollout_or_experiment(struct schema_context *c, const struct yaml_node *item,
@@ -221,8 +221,8 @@ static const struct schema_key flag_keys[] = {
     {.name = "about",
      .example = "about: what it is for",
      .type = SCHEMA_TEXT,
-     .max = FLAG_SPEC_ABOUT_MAX,
-     .offset = offsetof(struct flag_spec, about)},
+     .max = FLAG_SPEC_DESCRIPTION_MAX,
+     .offset = offsetof(struct flag_spec, description)},
     DEFERRED("type", "type: bool", false),
     DEFERRED("value", "value: false", true),
     DEFERRED("rules", "rules: [{users: [u17], value: true}]", false),
@@ -331,7 +331,7 @@ static void write_rule(struct buf *out, const struct flag_spec *spec, const stru
 
 static void write_rollout_or_experiment(struct buf *out, const struct flag_spec *spec)
 {
-    const struct flag_trial *t = &spec->trial;
+    const struct flag_rollout *t = &spec->rollout;
     bool experiment = flag_is_experiment(spec);
 
     buf_str(out, experiment ? "    experiment: {values: [" : "    rollout: {value: ");
@@ -346,8 +346,8 @@ static void write_rollout_or_experiment(struct buf *out, const struct flag_spec 
     }
     if (!experiment) {
         buf_str(out, "], for: ");
-        units_print_ms(out, t->every_ms);
-        buf_printf(out, ", reports: %u", t->reports);
+        units_print_ms(out, t->min_step_ms);
+        buf_printf(out, ", reports: %u", t->min_reports);
     }
     buf_str(out, "}\n");
 }
@@ -356,9 +356,9 @@ static void write_flag(struct buf *out, const struct flag_spec *spec)
 {
     buf_str(out, "  - name: ");
     yaml_write(out, spec->name);
-    if (spec->about.len) {
+    if (spec->description.len) {
         buf_str(out, "\n    about: ");
-        yaml_write(out, spec->about);
+        yaml_write(out, spec->description);
     }
     buf_printf(out, "\n    type: %s\n    value: ", flag_kind_name(spec->kind));
     write_value(out, spec, &spec->value);

@@ -15,16 +15,16 @@
 #define DATE_LEN   10u /* 2026-12-24 */
 #define MINUTE_LEN 16u /* 2026-12-24T18:00 */
 
-struct flag_trial flag_text_default_rollout(const struct flag_value *value)
+struct flag_rollout flag_text_default_rollout(const struct flag_value *value)
 {
     static const uint32_t steps[] = {50000, 250000, 500000, 1000000};
 
-    return (struct flag_trial){.values = value,
-                               .values_n = 1,
-                               .steps = steps,
-                               .steps_n = sizeof(steps) / sizeof(steps[0]),
-                               .every_ms = FLAG_DEFAULT_STEP_MS,
-                               .reports = FLAG_DEFAULT_REPORTS};
+    return (struct flag_rollout){.values = value,
+                                 .values_n = 1,
+                                 .steps = steps,
+                                 .steps_n = sizeof(steps) / sizeof(steps[0]),
+                                 .min_step_ms = FLAG_DEFAULT_STEP_MS,
+                                 .min_reports = FLAG_DEFAULT_REPORTS};
 }
 
 const struct yaml_node *flag_text_parse_arg(const char *word, struct arena *mem)

@@ -11,7 +11,7 @@
 #define FLAG_DEFAULT_REPORTS 100u
 
 /* Returns the default rollout: steps of 5%, 25%, 50% and 100%, with the two defaults above. */
-struct flag_trial flag_text_default_rollout(const struct flag_value *value);
+struct flag_rollout flag_text_default_rollout(const struct flag_value *value);
 
 /* Converts a command-line argument to a node: a map or list if it parses as one in YAML or JSON, otherwise an
  * unquoted string. */

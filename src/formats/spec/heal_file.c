@@ -9,20 +9,20 @@
 #define DEFAULT_WITHIN_MS (60 * 1000)
 #define DAY_MS            (24 * 60 * 60 * 1000)
 
-static const struct schema_choice conditions[] = {{"crash-loop", HEAL_TROUBLE_CRASH_LOOP, false},
-                                                  {"hung", HEAL_TROUBLE_HUNG, false},
-                                                  {"unreachable", HEAL_TROUBLE_UNREACHABLE, false},
-                                                  {"stale-data", HEAL_TROUBLE_STALE_DATA, false},
-                                                  {"bad-host", HEAL_TROUBLE_BAD_HOST, false},
+static const struct schema_choice conditions[] = {{"crash-loop", HEAL_TRIGGER_CRASH_LOOP, false},
+                                                  {"hung", HEAL_TRIGGER_HUNG, false},
+                                                  {"unreachable", HEAL_TRIGGER_UNREACHABLE, false},
+                                                  {"stale-data", HEAL_TRIGGER_STALE_DATA, false},
+                                                  {"bad-host", HEAL_TRIGGER_BAD_HOST, false},
                                                   {NULL, 0, false}};
 #define WHEN_ALERT    "alert "
 #define STEPS_EXAMPLE "steps: [{do: restart, within: 1m}, {do: move}]"
 
 static const struct schema_choice actions[] = {
     {"restart", HEAL_ACTION_RESTART, false}, {"move", HEAL_ACTION_MOVE, false},
-    {"rest", HEAL_ACTION_REST, false},       {"fresh", HEAL_ACTION_FRESH, false},
+    {"rest", HEAL_ACTION_QUARANTINE, false}, {"fresh", HEAL_ACTION_RESTART_EMPTY, false},
     {"clean", HEAL_ACTION_CLEAN, false},     {"hook", HEAL_ACTION_HOOK, false},
-    {"spare", HEAL_ACTION_SPARE, false},     {NULL, 0, false}};
+    {"spare", HEAL_ACTION_USE_SPARE, false}, {NULL, 0, false}};
 
 static const struct schema_key step_keys[] = {
     {.name = "do",
@@ -36,7 +36,7 @@ static const struct schema_key step_keys[] = {
      .type = SCHEMA_DURATION_MS,
      .min = 1000,
      .max = DAY_MS,
-     .offset = offsetof(struct heal_step, within_ms)},
+     .offset = offsetof(struct heal_step, timeout_ms)},
 };
 static const struct schema step_schema = {"a step", "steps.", step_keys, SCHEMA_COUNT(step_keys)};
 
@@ -50,7 +50,7 @@ static void read_steps(struct schema_context *c, const struct schema_key *key,
     struct heal_step *steps = arena_array(c->mem, node->count, sizeof(*steps));
 
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        steps[flow->steps_n].within_ms = DEFAULT_WITHIN_MS;
+        steps[flow->steps_n].timeout_ms = DEFAULT_WITHIN_MS;
         schema_read(c, &step_schema, item, &steps[flow->steps_n++]);
     }
     flow->steps = steps;
@@ -93,11 +93,11 @@ static const struct schema_key flow_keys[] = {
      .type = SCHEMA_DURATION_MS,
      .min = 1000,
      .max = DAY_MS,
-     .offset = offsetof(struct heal_flow, per_ms)},
+     .offset = offsetof(struct heal_flow, window_ms)},
     {.name = "off",
      .example = "off: true",
      .type = SCHEMA_BOOL,
-     .offset = offsetof(struct heal_flow, off)},
+     .offset = offsetof(struct heal_flow, disabled)},
 };
 static const struct schema flow_schema = {"a workflow", "flows.", flow_keys,
                                           SCHEMA_COUNT(flow_keys)};
@@ -109,13 +109,13 @@ static bool read_when(struct bytes text, struct heal_flow *flow)
 
     for (const struct schema_choice *c = conditions; c->name; c++) {
         if (bytes_equal_str(text, c->name)) {
-            flow->trouble = c->value;
+            flow->trigger = c->value;
             return true;
         }
     }
     if (!bytes_starts(text, bytes_str(WHEN_ALERT)))
         return false;
-    flow->trouble = HEAL_TROUBLE_ALERT;
+    flow->trigger = HEAL_TRIGGER_ALERT;
     flow->rule = bytes_of(text.data + skip, text.len - skip);
     return schema_is_name(flow->rule);
 }
@@ -139,16 +139,16 @@ static void check_when(struct schema_context *c, const struct yaml_node *map,
 static void read_flow(struct schema_context *c, const struct yaml_node *item,
                       struct heal_flow *flow)
 {
-    *flow = (struct heal_flow){.budget = DEFAULT_BUDGET, .per_ms = DEFAULT_PER_MS};
+    *flow = (struct heal_flow){.budget = DEFAULT_BUDGET, .window_ms = DEFAULT_PER_MS};
     schema_read(c, &flow_schema, item, flow);
     const struct yaml_node *steps = yaml_get(item, "steps");
 
-    if (!flow->off && !steps)
+    if (!flow->disabled && !steps)
         spec_error(c->errors, item->at, "flows.steps is missing: write %s", STEPS_EXAMPLE);
-    else if (!flow->off && steps->kind == YAML_LIST && !steps->count)
+    else if (!flow->disabled && steps->kind == YAML_LIST && !steps->count)
         spec_error(c->errors, steps->at, "flows.steps is empty: write %s, or off: true",
                    STEPS_EXAMPLE);
-    if (!flow->off)
+    if (!flow->disabled)
         check_when(c, item, flow);
 }
 
@@ -175,7 +175,7 @@ static const struct schema_key file_keys[] = {
     {.name = "on",
      .example = "on: yes",
      .type = SCHEMA_BOOL,
-     .offset = offsetof(struct heal_flows, on)},
+     .offset = offsetof(struct heal_flows, enabled)},
 };
 static const struct schema file_schema = {"a workflow file", "", file_keys,
                                           SCHEMA_COUNT(file_keys)};
@@ -183,7 +183,7 @@ static const struct schema file_schema = {"a workflow file", "", file_keys,
 int heal_file_read(struct heal_flows *ret, struct bytes text, struct arena *mem,
                    struct spec_errors *errors)
 {
-    *ret = (struct heal_flows){.on = true};
+    *ret = (struct heal_flows){.enabled = true};
     return map_file_read(&file_schema, "workflows must be a map of keys; begin with flows:", ret,
                          text, mem, errors);
 }
@@ -203,14 +203,14 @@ static void write_flow(struct buf *out, const struct heal_flow *f)
 {
     buf_str(out, "  - name: ");
     yaml_write(out, f->name);
-    if (f->off) {
+    if (f->disabled) {
         buf_str(out, "\n    off: true\n");
         return;
     }
-    if (f->trouble == HEAL_TROUBLE_ALERT)
+    if (f->trigger == HEAL_TRIGGER_ALERT)
         buf_printf(out, "\n    when: " WHEN_ALERT BYTES_FMT, BYTES_ARG(f->rule));
     else
-        buf_printf(out, "\n    when: %s", choice_name(conditions, f->trouble));
+        buf_printf(out, "\n    when: %s", choice_name(conditions, f->trigger));
     if (f->for_ms) {
         buf_str(out, "\n    for: ");
         units_print_ms(out, f->for_ms);
@@ -218,11 +218,11 @@ static void write_flow(struct buf *out, const struct heal_flow *f)
     buf_str(out, "\n    steps:\n");
     for (uint32_t i = 0; i < f->steps_n; i++) {
         buf_printf(out, "      - {do: %s, within: ", choice_name(actions, f->steps[i].action));
-        units_print_ms(out, f->steps[i].within_ms);
+        units_print_ms(out, f->steps[i].timeout_ms);
         buf_str(out, "}\n");
     }
     buf_printf(out, "    budget: %u\n    per: ", f->budget);
-    units_print_ms(out, f->per_ms);
+    units_print_ms(out, f->window_ms);
     buf_byte(out, '\n');
 }
 
@@ -231,6 +231,6 @@ void heal_file_write(struct buf *out, const struct heal_flow_list *list)
     buf_str(out, list->flows_n ? "flows:\n" : "flows: []\n");
     for (uint32_t i = 0; i < list->flows_n; i++)
         write_flow(out, &list->flows[i]);
-    if (!list->on)
+    if (!list->enabled)
         buf_str(out, "on: no\n");
 }

@@ -79,7 +79,7 @@ void relative_paths_resolve(struct service_file *file, const char *path, struct 
             struct backup_spec *backup = arena_alloc(mem, sizeof(*backup));
 
             *backup = *s->backup;
-            resolve_program(&backup->before.argv, backup->before.argv_n, 0, dir, mem);
+            resolve_program(&backup->pre_hook.argv, backup->pre_hook.argv_n, 0, dir, mem);
             s->backup = backup;
         }
     }

@@ -59,10 +59,10 @@ static const struct schema_key rule_keys[] = {
      .example = "stay: [EU]",
      .type = SCHEMA_TEXTS,
      .required = true,
-     .max_items = RESIDENCY_RULE_STAY_MAX_ITEMS,
-     .max = RESIDENCY_RULE_STAY_MAX,
-     .offset = offsetof(struct residency_rule, stay),
-     .offset_n = offsetof(struct residency_rule, stay_n)},
+     .max_items = RESIDENCY_RULE_LOCATIONS_MAX_ITEMS,
+     .max = RESIDENCY_RULE_LOCATIONS_MAX,
+     .offset = offsetof(struct residency_rule, locations),
+     .offset_n = offsetof(struct residency_rule, locations_n)},
 };
 static const struct schema rule_schema = {"a residency rule", "", rule_keys,
                                           SCHEMA_COUNT(rule_keys)};

@@ -9,8 +9,8 @@
 
 /* ---- rules ---- */
 
-static void add_rule(struct schema_context *c, struct role_row *role, enum access_right permission,
-                     const struct yaml_node *on)
+static void add_rule(struct schema_context *c, struct role_row *role,
+                     enum access_permission permission, const struct yaml_node *on)
 {
     struct access_rule *rules = (struct access_rule *)(uintptr_t)role->rules;
     struct access_object object;
@@ -31,7 +31,7 @@ static void read_rule(struct schema_context *c, struct role_row *role, const str
     const struct yaml_node *deny = map && rule->count == 1 ? yaml_get(rule, "deny") : NULL;
     const struct yaml_node *may_node = map && rule->count == 2 ? yaml_get(rule, "may") : NULL;
     const struct yaml_node *on = may_node ? yaml_get(rule, "on") : deny;
-    enum access_right permission = ACCESS_RIGHT_DENY;
+    enum access_permission permission = ACCESS_PERMISSION_DENY;
 
     if (!on) {
         spec_error(c->errors, rule->at, "invalid rule; write " RULE_EXAMPLE);
@@ -158,11 +158,11 @@ static void write_rule(struct buf *out, const struct access_rule *rule)
     struct arena mem = {0};
     struct buf on = {0};
 
-    access_print_object(&on, &rule->on);
-    if (rule->may == ACCESS_RIGHT_DENY)
+    access_print_object(&on, &rule->object);
+    if (rule->permission == ACCESS_PERMISSION_DENY)
         buf_str(out, "  - {deny: ");
     else
-        buf_printf(out, "  - {may: %s, on: ", access_right_name(rule->may));
+        buf_printf(out, "  - {may: %s, on: ", access_permission_name(rule->permission));
     write_text(out, "", wire_text_sanitize(&mem, buf_bytes(&on), 4 * on.len), "}\n");
     buf_deinit(&on);
     arena_deinit(&mem);

@@ -181,13 +181,13 @@ static void infer_data_kind(struct service_spec *spec, const struct yaml_node *d
                             const struct yaml_node *run)
 {
     if (spec->copies && (!spec->container.image.len || container_has_data(&spec->container)))
-        spec->data = DATA_KIND_STATE;
+        spec->data = DATA_KIND_PERSISTENT;
     if (!yaml_get(document, "data") &&
         (uses_data_variable(run ? yaml_get(run, "exec") : NULL) ||
          uses_data_variable(yaml_get(document, "env")) ||
          hook_uses_data(document, "before_start") || hook_uses_data(document, "before_stop") ||
          file_keys_uses_data_dir(spec) || container_has_data(&spec->container)))
-        spec->data = DATA_KIND_STATE;
+        spec->data = DATA_KIND_PERSISTENT;
 }
 
 /* ---- programs ---- */

@@ -119,11 +119,11 @@ static void write_ports(struct buf *out, const struct service_spec *s)
 
         memcpy(name, s->ports[i].name.data, s->ports[i].name.len);
         name[s->ports[i].name.len] = '\0';
-        if (s->ports[i].inside && s->ports[i].port)
+        if (s->ports[i].container_port && s->ports[i].port)
             buf_printf(add_key(&map, name), "{port: %u, inside: %u}", s->ports[i].port,
-                       s->ports[i].inside);
-        else if (s->ports[i].inside)
-            buf_printf(add_key(&map, name), "{inside: %u}", s->ports[i].inside);
+                       s->ports[i].container_port);
+        else if (s->ports[i].container_port)
+            buf_printf(add_key(&map, name), "{inside: %u}", s->ports[i].container_port);
         else if (s->ports[i].port)
             buf_printf(add_key(&map, name), "%u", s->ports[i].port);
         else
@@ -142,19 +142,19 @@ static void write_run(struct buf *out, const struct service_spec *s)
     uint32_t program_index = functions_program_index(s);
 
     if (s->argv_n || !container->image.len)
-        print_texts(add_key(&map, program_index          ? "function"
-                                  : container->arguments ? "args"
-                                                         : "exec"),
+        print_texts(add_key(&map, program_index               ? "function"
+                                  : container->use_entrypoint ? "args"
+                                                              : "exec"),
                     s->argv + program_index, s->argv_n - program_index);
     if (container->workdir.len)
         yaml_write(add_key(&map, "workdir"), container->workdir);
-    for (uint32_t i = 0; i < container->hosts_n; i++) {
+    for (uint32_t i = 0; i < container->extra_hosts_n; i++) {
         buf_str(i ? out : add_key(&map, "hosts"), i ? ", " : "{");
-        yaml_write(out, container->hosts[i].key);
+        yaml_write(out, container->extra_hosts[i].key);
         buf_str(out, ": ");
-        yaml_write(out, container->hosts[i].value);
+        yaml_write(out, container->extra_hosts[i].value);
     }
-    if (container->hosts_n)
+    if (container->extra_hosts_n)
         buf_byte(out, '}');
     end_map(&map);
 }
@@ -167,10 +167,10 @@ static void write_volumes(struct buf *out, const struct container_spec *containe
         const struct volume_spec *v = &container->volumes[i];
 
         buf_str(out, v->host.len ? "  - {host: " : "  - {data: ");
-        yaml_write(out, v->host.len ? v->host : v->at);
+        yaml_write(out, v->host.len ? v->host : v->target);
         if (v->host.len) {
             buf_str(out, ", at: ");
-            yaml_write(out, v->at);
+            yaml_write(out, v->target);
         }
         buf_str(out, v->read_only ? ", read_only: true}\n" : "}\n");
     }
@@ -196,18 +196,18 @@ static void write_check(struct buf *out, const char *key, const struct check_spe
         print_texts(add_key(&map, "exec"), c->argv, c->argv_n);
         break;
     }
-    if (c->every_ms != d->every_ms)
-        print_ms(add_key(&map, "every"), c->every_ms);
+    if (c->interval_ms != d->interval_ms)
+        print_ms(add_key(&map, "every"), c->interval_ms);
     if (c->timeout_ms != d->timeout_ms)
         print_ms(add_key(&map, "timeout"), c->timeout_ms);
-    if (c->fail != d->fail)
-        buf_printf(add_key(&map, "fail"), "%u", c->fail);
-    if (c->pass != d->pass)
-        buf_printf(add_key(&map, "pass"), "%u", c->pass);
+    if (c->failure_threshold != d->failure_threshold)
+        buf_printf(add_key(&map, "fail"), "%u", c->failure_threshold);
+    if (c->success_threshold != d->success_threshold)
+        buf_printf(add_key(&map, "pass"), "%u", c->success_threshold);
     if (c->start_period_ms)
         print_ms(add_key(&map, "start_period"), c->start_period_ms);
-    if (c->start_every_ms)
-        print_ms(add_key(&map, "start_every"), c->start_every_ms);
+    if (c->start_interval_ms)
+        print_ms(add_key(&map, "start_every"), c->start_interval_ms);
     end_map(&map);
 }
 
@@ -267,8 +267,8 @@ static void write_restart(struct buf *out, const struct restart_policy *r)
     }
     if (r->max != d->max)
         buf_printf(add_key(&map, "max"), "%u", r->max);
-    if (r->per_ms != d->per_ms)
-        print_ms(add_key(&map, "per"), r->per_ms);
+    if (r->window_ms != d->window_ms)
+        print_ms(add_key(&map, "per"), r->window_ms);
     if (r->unhealthy_ms)
         print_ms(add_key(&map, "unhealthy"), r->unhealthy_ms);
     end_map(&map);
@@ -283,8 +283,8 @@ static void write_stop(struct buf *out, const struct stop_policy *s)
         signals_print(add_key(&map, "signal"), s->signal);
     if (s->grace_ms != d->grace_ms)
         print_ms(add_key(&map, "grace"), s->grace_ms);
-    if (s->after_ms)
-        print_ms_or_off(add_key(&map, "after"), s->after_ms);
+    if (s->drain_delay_ms)
+        print_ms_or_off(add_key(&map, "after"), s->drain_delay_ms);
     end_map(&map);
 }
 
@@ -311,15 +311,15 @@ static void write_job(struct buf *out, const struct job_spec *j)
             yaml_write(add_key(&map, "zone"), j->zone);
         break;
     case JOB_KIND_EVERY:
-        print_ms(add_key(&map, "every"), j->every_ms);
+        print_ms(add_key(&map, "every"), j->interval_ms);
         break;
     default:
-        if (j->timeout_ms || j->missed == MISSED_SKIP || j->overlap == OVERLAP_QUEUE)
+        if (j->timeout_ms || j->missed == MISSED_RUN_POLICY_SKIP || j->overlap == OVERLAP_QUEUE)
             buf_str(add_key(&map, "when"), j->kind == JOB_KIND_ONCE ? "once" : "manual");
         else
             buf_str(out, j->kind == JOB_KIND_ONCE ? "job: once\n" : "job: manual\n");
     }
-    if (map.begun && j->missed == MISSED_SKIP)
+    if (map.begun && j->missed == MISSED_RUN_POLICY_SKIP)
         buf_str(add_key(&map, "missed"), "skip");
     if (map.begun && j->overlap == OVERLAP_QUEUE)
         buf_str(add_key(&map, "overlap"), "queue");
@@ -376,7 +376,7 @@ static void write_data(struct buf *out, const struct service_spec *s)
         buf_printf(out, "data: {snapshots: %u}\n", s->copies->snapshots);
     } else if (s->copies) {
         buf_printf(out, "data: {copies: %u, every: ", s->copies->count);
-        print_ms(out, s->copies->every_ms);
+        print_ms(out, s->copies->interval_ms);
         buf_str(out, ", max_loss: ");
         print_ms(out, s->copies->max_loss_ms);
         buf_printf(out, ", failover: %s, snapshots: %u}\n",
@@ -386,7 +386,7 @@ static void write_data(struct buf *out, const struct service_spec *s)
         print_ms(out, s->data_wait_ms);
         buf_str(out, "}\n");
     } else {
-        buf_str(out, s->data == DATA_KIND_STATE ? "data: state\n" : "data: cache\n");
+        buf_str(out, s->data == DATA_KIND_PERSISTENT ? "data: state\n" : "data: cache\n");
     }
 }
 
@@ -430,16 +430,16 @@ static void write_sla(struct buf *out, const struct sla_spec *s)
 
 static void write_backup(struct buf *out, const struct backup_spec *b)
 {
-    const struct backup_keep *k = &b->keep;
+    const struct backup_retention *k = &b->keep;
 
     buf_str(out, "backup:\n  to: ");
-    yaml_write(out, b->to);
+    yaml_write(out, b->destination);
     buf_str(out, "\n  every: ");
-    print_ms(out, b->every_ms);
+    print_ms(out, b->interval_ms);
     buf_printf(out,
                "\n  keep: {last: %u, hourly: %u, daily: %u, weekly: %u, monthly: %u, yearly: %u}\n",
                k->last, k->hourly, k->daily, k->weekly, k->monthly, k->yearly);
-    write_hook(out, "  before", &b->before);
+    write_hook(out, "  before", &b->pre_hook);
     buf_str(out, "  pause: ");
     print_ms_or_off(out, b->pause_ms ? b->pause_ms : UINT32_MAX);
     buf_str(out, "\n  password: ");
@@ -495,8 +495,8 @@ void service_write(struct buf *out, const struct service_spec *s)
     write_sla(out, &s->sla);
     write_logs(out, &s->logs);
     mesh_write(out, &s->mesh);
-    peering_keys_write(out, &s->abroad);
-    if (s->bus.uses)
+    peering_keys_write(out, &s->remote);
+    if (s->bus.enabled)
         messages_write(out, &s->bus);
     functions_write(out, s);
     write_pairs(out, "env", s->env, s->env_n);

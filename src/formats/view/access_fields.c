@@ -25,10 +25,10 @@ static json_t *rules_as_objects(const void *item)
     for (uint32_t i = 0; i < role->rules_n; i++) {
         struct buf on = {0};
 
-        access_print_object(&on, &role->rules[i].on);
-        json_array_append_new(array,
-                              json_pack("{s:s, s:o}", "may", access_right_name(role->rules[i].may),
-                                        "on", buf_into_json(&on)));
+        access_print_object(&on, &role->rules[i].object);
+        json_array_append_new(array, json_pack("{s:s, s:o}", "may",
+                                               access_permission_name(role->rules[i].permission),
+                                               "on", buf_into_json(&on)));
     }
     return array;
 }
@@ -70,15 +70,15 @@ static const struct column access_token_items[] = {
 };
 COLUMNS(access_token, token_row);
 
-static const struct column may_told_items[] = {
+static const struct column permission_response_items[] = {
     {.name = "allowed", .field = "allowed"},
     {.name = "role", .field = "role"},
     {.name = "rule", .field = "rule"},
     {.name = "text", .field = "text"},
 };
-COLUMNS(may_told, may_told);
+COLUMNS(permission_response, permission_response);
 
-static const struct column identity_told_items[] = {
+static const struct column identity_response_items[] = {
     {.name = "name", .title = "NAME", .field = "name"},
     {.name = "by", .title = "KNOWN BY", .field = "by"},
     {.name = "accessor", .title = "ACCESSOR", .field = "accessor"},
@@ -86,7 +86,7 @@ static const struct column identity_told_items[] = {
     {.name = "limits", .title = "LIMITS", .field = "limits"},
     {.name = "roles", .field = "roles", .as = COLUMN_ROWS, .rows = &role_columns},
 };
-COLUMNS(identity_told, identity_told);
+COLUMNS(identity_response, identity_response);
 
 static const struct column claim_items[] = {
     {.name = "claim", .field = "claim"},

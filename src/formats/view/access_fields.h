@@ -4,8 +4,8 @@
  * cluster's keys. */
 #include "formats/view/column.h"
 
-/* may_told is the result of a permission check, and identity_told is the caller's identity. */
-extern const struct columns role_columns, access_token_columns, may_told_columns,
-    identity_told_columns, issuer_columns, secret_columns, rotation_columns;
+/* permission_response is the result of a permission check, and identity_response is the caller's identity. */
+extern const struct columns role_columns, access_token_columns, permission_response_columns,
+    identity_response_columns, issuer_columns, secret_columns, rotation_columns;
 
 #endif

@@ -10,9 +10,11 @@ static json_t *alert_state(const void *item)
 {
     const struct alert_info *a = item;
 
-    if (a->over_ms)
+    if (a->resolved_ms)
         return json_string("over");
-    return json_string(a->silenced_ms ? "silenced" : a->acked_by.len ? "acknowledged" : "open");
+    return json_string(a->silenced_until_ms ? "silenced"
+                       : a->acked_by.len    ? "acknowledged"
+                                            : "open");
 }
 
 static const struct column alert_items[] = {
@@ -51,7 +53,7 @@ static const struct column rule_items[] = {
 COLUMNS(rule, alert_rule);
 
 /* Names on the wire have an underscore where files have a hyphen. */
-static void put_name(struct buf *out, const char *name)
+static void print_hyphenated(struct buf *out, const char *name)
 {
     for (; *name; name++)
         buf_byte(out, *name == '_' ? '-' : (uint8_t)*name);
@@ -70,12 +72,12 @@ static json_t *format_flow_condition(const void *item)
     const struct heal_flow *f = item;
     struct buf text = {0};
 
-    if (f->off)
+    if (f->disabled)
         return json_null();
-    if (f->trouble == HEAL_TROUBLE_ALERT)
+    if (f->trigger == HEAL_TRIGGER_ALERT)
         buf_printf(&text, "alert " BYTES_FMT, BYTES_ARG(f->rule));
     else
-        put_name(&text, heal_trouble_name(f->trouble));
+        print_hyphenated(&text, heal_trigger_name(f->trigger));
     return buf_into_json(&text);
 }
 
@@ -87,11 +89,11 @@ static json_t *format_flow_steps(const void *item)
 
     for (uint32_t i = 0; i < f->steps_n; i++) {
         buf_str(&text, i ? ", " : "");
-        put_name(&text, heal_action_name(f->steps[i].action));
-        if (!f->steps[i].within_ms)
+        print_hyphenated(&text, heal_action_name(f->steps[i].action));
+        if (!f->steps[i].timeout_ms)
             continue;
         buf_byte(&text, ' ');
-        duration_print_ms(&text, f->steps[i].within_ms);
+        duration_print_ms(&text, f->steps[i].timeout_ms);
     }
     return buf_into_json(&text);
 }
@@ -101,10 +103,10 @@ static json_t *format_flow_budget(const void *item)
     const struct heal_flow *f = item;
     struct buf text = {0};
 
-    if (f->off)
+    if (f->disabled)
         return json_null();
     buf_printf(&text, "%u in ", f->budget);
-    duration_print_ms(&text, f->per_ms);
+    duration_print_ms(&text, f->window_ms);
     return buf_into_json(&text);
 }
 

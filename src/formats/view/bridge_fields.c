@@ -21,12 +21,12 @@ static const struct column bridge_items[] = {
 };
 COLUMNS(bridge, bridge_info);
 
-static const struct column probe_way_items[] = {
+static const struct column probe_path_items[] = {
     {.name = "from", .title = "FROM", .field = "from"},
     {.name = "to", .title = "TO", .field = "to"},
     {.name = "reached", .title = "REACHED", .field = "reached"},
 };
-COLUMNS(probe_way, probe_way);
+COLUMNS(probe_path, probe_path);
 
 static const struct column residency_items[] = {
     {.name = "name", .title = "RULE", .field = "name"},

@@ -1,7 +1,7 @@
 #include "formats/view/chart.h"
 
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_forecast.h"
 #include "formats/view/view_history.h"
 
@@ -27,25 +27,25 @@ static void print_byte_size(struct buf *out, uint64_t value)
 }
 
 /* Rounds for display: to at most three decimals below 1, one decimal below 100, and none from 100 on. */
-static uint64_t round_for_display(uint64_t thousandths, enum figure_unit unit)
+static uint64_t round_for_display(uint64_t thousandths, enum metric_unit unit)
 {
     /* 0.699 % is false precision for seven clock ticks. */
-    uint64_t min_step = unit == FIGURE_UNIT_PERCENT ? 10 : 1;
+    uint64_t min_step = unit == METRIC_UNIT_PERCENT ? 10 : 1;
     uint64_t step = thousandths < 1000 ? min_step : thousandths < 100000 ? 100 : 1000;
 
     return (thousandths + step / 2) / step * step;
 }
 
-void chart_print_value(struct buf *out, enum figure_unit unit, uint64_t value)
+void chart_print_value(struct buf *out, enum metric_unit unit, uint64_t value)
 {
-    static const char *const suffixes[] = {[FIGURE_UNIT_COUNT] = "",
-                                           [FIGURE_UNIT_PERCENT] = " %",
-                                           [FIGURE_UNIT_PER_SECOND] = "/s",
-                                           [FIGURE_UNIT_MS] = " ms"};
+    static const char *const suffixes[] = {[METRIC_UNIT_COUNT] = "",
+                                           [METRIC_UNIT_PERCENT] = " %",
+                                           [METRIC_UNIT_PER_SECOND] = "/s",
+                                           [METRIC_UNIT_MS] = " ms"};
 
-    if (unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND) {
+    if (unit == METRIC_UNIT_BYTES || unit == METRIC_UNIT_BYTES_PER_SECOND) {
         print_byte_size(out, value);
-        buf_str(out, unit == FIGURE_UNIT_BYTES ? "" : "/s");
+        buf_str(out, unit == METRIC_UNIT_BYTES ? "" : "/s");
         return;
     }
     view_print_metric(out, unit, round_for_display(value, unit));
@@ -79,7 +79,7 @@ static struct series_summary summarize_series(const struct history_values_series
 static void print_title(struct buf *out, const struct history_values_series *s,
                         const struct series_summary *summary, bool is_forecast)
 {
-    safe_line(out, s->series);
+    term_escape_line(out, s->series);
     if (summary->n == 0) {
         buf_str(out, "  no data in this period\n");
         return;
@@ -94,7 +94,7 @@ static void print_title(struct buf *out, const struct history_values_series *s,
     buf_byte(out, '\n');
 }
 
-static void print_y_label(struct buf *out, enum figure_unit unit, uint64_t value, bool visible)
+static void print_y_label(struct buf *out, enum metric_unit unit, uint64_t value, bool visible)
 {
     struct buf text = {0};
 
@@ -207,7 +207,7 @@ void chart_print_table(struct buf *out, const struct history_values *h)
     buf_printf(out, "%-20s", "TIME");
     for (uint32_t i = 0; i < h->series_n; i++) {
         buf_str(out, "  ");
-        safe_line(out, h->series[i].series);
+        term_escape_line(out, h->series[i].series);
     }
     buf_byte(out, '\n');
     for (uint32_t step = 0; step < h->steps; step++) {
@@ -224,7 +224,7 @@ void chart_print_table(struct buf *out, const struct history_values *h)
 
             if (step < s->values_n && s->values[step])
                 chart_print_value(&value, s->unit, s->values[step] - 1);
-            buf_printf(out, "  %*s", (int)safe_width(s->series),
+            buf_printf(out, "  %*s", (int)term_escape_width(s->series),
                        value.len ? buf_cstr(&value) : "-");
             buf_deinit(&value);
         }

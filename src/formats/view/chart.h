@@ -11,7 +11,7 @@
 #define CHART_MIN_WIDTH   20
 
 /* Prints a value with its unit: 12.5 %, 1.5 GiB, 3 ms. `value` is in thousandths, except for byte units. */
-void chart_print_value(struct buf *out, enum figure_unit unit, uint64_t value);
+void chart_print_value(struct buf *out, enum metric_unit unit, uint64_t value);
 
 /* Draws each series, scaled from 0 to its maximum, followed by its forecast if it has one. `columns` is the
  * terminal's width. `blocks` selects Unicode block characters instead of ASCII. */

@@ -1,7 +1,7 @@
 #include "formats/view/column.h"
 
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/ascii.h"
 #include "lib/base/traceparent.h"
 #include "lib/jsonschema/json_exact.h"
@@ -237,7 +237,7 @@ static void print_object(struct buf *out, const json_t *value)
         if (!first)
             buf_byte(out, ',');
         first = false;
-        safe_line(out, bytes_str(key));
+        term_escape_line(out, bytes_str(key));
         buf_byte(out, '=');
         column_print_cell(out, v);
     }
@@ -248,9 +248,9 @@ void column_print_cell(struct buf *out, const json_t *value)
     size_t before = out->len;
 
     if (json_exact_token(value).len)
-        safe_line(out, json_exact_token(value));
+        term_escape_line(out, json_exact_token(value));
     else if (json_is_string(value))
-        safe_line(out, bytes_of(json_string_value(value), json_string_length(value)));
+        term_escape_line(out, bytes_of(json_string_value(value), json_string_length(value)));
     else if (json_is_number(value))
         print_number(out, value);
     else if (json_is_boolean(value))

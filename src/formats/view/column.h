@@ -10,7 +10,7 @@
 
 #include <jansson.h>
 
-enum column_as {
+enum column_format {
     COLUMN_PLAIN,    /* by the field's type; a struct or a list of structs field by field */
     COLUMN_TIME,     /* ms since 1970 -> RFC 3339; null for 0 */
     COLUMN_US_AS_MS, /* microseconds -> fractional milliseconds; null for 0 */
@@ -28,7 +28,7 @@ struct column {
     const char *title; /* table heading; NULL: in JSON only */
     size_t width;      /* minimum width, which keeps streamed rows aligned */
     const char *field; /* name of the struct's field; unused for COLUMN_COMPUTED */
-    enum column_as as;
+    enum column_format as;
     bool wide;     /* in wide tables only */
     bool optional; /* omitted from a table in which no row has a value for it */
     const struct columns *rows;

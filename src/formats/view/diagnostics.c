@@ -1,6 +1,6 @@
 #include "formats/view/diagnostics.h"
 
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 
 #include <jansson.h>
 #include <stdarg.h>
@@ -24,7 +24,7 @@ static void print_line(const char *prefix, struct bytes text)
 {
     struct buf safe = {0};
 
-    safe_lines(&safe, text);
+    term_escape_lines(&safe, text);
     fprintf(stderr, "%s%s\n", prefix, buf_cstr(&safe));
     buf_deinit(&safe);
 }
@@ -38,7 +38,7 @@ static void print_error(const char *code, const char *prefix, struct bytes text)
         print_line(prefix, text);
         return;
     }
-    safe_lines(&safe, text); /* also makes the text valid UTF-8 */
+    term_escape_lines(&safe, text); /* also makes the text valid UTF-8 */
     json_t *line = json_pack("{s:s, s:s}", "error", buf_cstr(&safe), "code", code);
 
     json_dumpf(line, stderr, JSON_COMPACT);

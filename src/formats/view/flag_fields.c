@@ -5,7 +5,7 @@
 #include "core/wire/text.h"
 #include "formats/view/flag_outcome.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/jsonschema/json_exact.h"
 
 #define SUMMARY_VALUE_MAX 40u /* bytes of a value in a summary */
@@ -67,19 +67,19 @@ static void describe_value(struct buf *out, const struct flag_value *value)
 }
 
 /* An arm is the group of users that gets one value in a rollout or experiment. Arm 0 is the baseline. */
-static struct flag_tally tally_arm(const struct flag_arm *arm)
+static struct flag_tally sum_arm_stats(const struct flag_arm *arm)
 {
-    struct flag_tally tally = {0};
+    struct flag_tally stats = {0};
 
-    flag_tally_add(&tally, arm);
-    return tally;
+    flag_tally_add(&stats, arm);
+    return stats;
 }
 
 /* Describes the condition for the rollout's next step. */
 static void describe_next_step(struct buf *out, const struct flag_info *f)
 {
-    const struct flag_trial *t = &f->spec.trial;
-    struct flag_tally arm = tally_arm(&f->arms[1]), baseline = tally_arm(&f->arms[0]);
+    const struct flag_rollout *t = &f->spec.rollout;
+    struct flag_tally arm = sum_arm_stats(&f->arms[1]), baseline = sum_arm_stats(&f->arms[0]);
     struct buf regression = {0};
 
     if (f->progress.step + 1 >= t->steps_n)
@@ -87,18 +87,18 @@ static void describe_next_step(struct buf *out, const struct flag_info *f)
     buf_printf(out, "; %g %% follow ", ppm_to_percent(t->steps[f->progress.step + 1]));
     if (flag_guard_compare(&arm, &baseline, &regression) != FLAG_VERDICT_FINE)
         buf_printf(out, "unless it proves significant that %s", buf_cstr(&regression));
-    else if (arm.requests < t->reports)
-        buf_printf(out, "once %u of their requests are reported (%llu so far)", t->reports,
+    else if (arm.requests < t->min_reports)
+        buf_printf(out, "once %u of their requests are reported (%llu so far)", t->min_reports,
                    (unsigned long long)arm.requests);
     else
-        buf_printf(out, "at %.19sZ", rfc3339_text(f->progress.since_ms + t->every_ms).s);
+        buf_printf(out, "at %.19sZ", rfc3339_text(f->progress.since_ms + t->min_step_ms).s);
     buf_deinit(&regression);
 }
 
 /* A split (struct flag_trial) is the flag's rollout or experiment. */
 static void describe_split(struct buf *out, const struct flag_info *f, bool next)
 {
-    const struct flag_trial *t = &f->spec.trial;
+    const struct flag_rollout *t = &f->spec.rollout;
 
     if (f->progress.phase == FLAG_PHASE_NONE || !t->values_n ||
         f->arms_n != flag_arm_count(&f->spec))
@@ -159,7 +159,7 @@ static void describe_score(struct buf *out, const struct flag_info *f, uint32_t 
 
 static void describe_arm(struct buf *out, const struct flag_info *f, uint32_t i)
 {
-    struct flag_tally t = tally_arm(&f->arms[i]);
+    struct flag_tally t = sum_arm_stats(&f->arms[i]);
 
     describe_value(out, flag_arm_value(&f->spec, i));
     buf_printf(out, ": %llu requests", (unsigned long long)t.requests);
@@ -179,7 +179,7 @@ static void show_line(struct buf *out, const char *title, struct buf *text)
     if (!text->len)
         return;
     buf_printf(out, "%-11s ", title);
-    safe_line(out, buf_bytes(text));
+    term_escape_line(out, buf_bytes(text));
     buf_byte(out, '\n');
     buf_reset(text);
 }
@@ -191,7 +191,7 @@ void flag_fields_show(struct buf *out, const struct flag_info *info)
 
     buf_printf(&text, BYTES_FMT " (%s)", BYTES_ARG(spec->name), flag_kind_name(spec->kind));
     show_line(out, "flag", &text);
-    buf_printf(&text, BYTES_FMT, BYTES_ARG(spec->about));
+    buf_printf(&text, BYTES_FMT, BYTES_ARG(spec->description));
     show_line(out, "about", &text);
     buf_printf(&text, BYTES_FMT "%s", BYTES_ARG(spec->value.text),
                spec->value.text.len ? "" : "\"\"");
@@ -231,7 +231,7 @@ static json_t *make_type(const void *item)
 
 static json_t *make_about(const void *item)
 {
-    return bytes_to_json(spec_of(item)->about);
+    return bytes_to_json(spec_of(item)->description);
 }
 
 static json_t *make_value(const void *item)
@@ -299,7 +299,7 @@ static json_t *quantile_ms(const struct flag_tally *t, uint32_t permille)
 
 static json_t *arm_to_json(const struct flag_info *f, uint32_t i)
 {
-    struct flag_tally t = tally_arm(&f->arms[i]);
+    struct flag_tally t = sum_arm_stats(&f->arms[i]);
     struct flag_outcome o = {0};
     bool compared = i > 0 && flag_outcome_compare(&f->arms[i], &f->arms[0], &o);
 

@@ -109,7 +109,7 @@ static json_t *report_score(const void *item)
 /* The number of omitted items. The field is absent if that is 0. */
 static json_t *omitted_item_count(const void *item)
 {
-    uint32_t more = ((const struct health_report *)item)->more;
+    uint32_t more = ((const struct health_report *)item)->omitted;
 
     return more ? json_integer(more) : NULL;
 }

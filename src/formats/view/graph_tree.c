@@ -1,6 +1,6 @@
 #include "formats/view/graph_tree.h"
 
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_table.h"
 
 #include <stdlib.h>
@@ -23,7 +23,7 @@ struct vertex {
     struct vertex *next;              /* link in the work list */
 };
 
-struct index {
+struct graph_index {
     struct vertex *vertices; /* sorted by name */
     uint32_t count;
     struct link *links; /* one for each edge */
@@ -36,7 +36,7 @@ static int compare_names(const void *a, const void *b)
     return bytes_compare(x->node->name, y->node->name);
 }
 
-static struct vertex *find_vertex(const struct index *x, struct bytes name)
+static struct vertex *find_vertex(const struct graph_index *x, struct bytes name)
 {
     struct node_info node = {.name = name};
 
@@ -44,11 +44,11 @@ static struct vertex *find_vertex(const struct index *x, struct bytes name)
                    compare_names);
 }
 
-static struct index build_index(const struct service_graph *g, struct arena *mem)
+static struct graph_index build_index(const struct service_graph *g, struct arena *mem)
 {
-    struct index x = {.vertices = arena_array(mem, g->nodes_n + 1, sizeof(*x.vertices)),
-                      .count = g->nodes_n,
-                      .links = arena_array(mem, g->edges_n, sizeof(*x.links))};
+    struct graph_index x = {.vertices = arena_array(mem, g->nodes_n + 1, sizeof(*x.vertices)),
+                            .count = g->nodes_n,
+                            .links = arena_array(mem, g->edges_n, sizeof(*x.links))};
 
     for (uint32_t k = 0; k < g->nodes_n; k++)
         x.vertices[k].node = &g->nodes[k];
@@ -96,7 +96,7 @@ static void mark_reachable(struct vertex *first, bool upwards)
 bool graph_tree_subgraph(struct service_graph *ret, const struct service_graph *g,
                          struct bytes name, struct arena *mem)
 {
-    struct index x = build_index(g, mem);
+    struct graph_index x = build_index(g, mem);
     struct vertex *centre = find_vertex(&x, name);
     struct node_info *nodes = arena_array(mem, g->nodes_n, sizeof(*nodes));
     struct edge_info *edges = arena_array(mem, g->edges_n, sizeof(*edges));
@@ -126,7 +126,8 @@ struct drawing {
     struct buf *out;
     struct graph_tree_style style;
     const struct link *path[MAX_DEPTH]; /* from the root to the line that is being drawn */
-    struct vertex *first, *last;        /* queue of roots that continue trees which got too deep */
+    struct vertex *queue_head,
+        *queue_tail; /* queue of roots that continue trees which got too deep */
 };
 
 static void print_service(const struct drawing *d, const struct node_info *n)
@@ -135,7 +136,7 @@ static void print_service(const struct drawing *d, const struct node_info *n)
     const char *colour =
         d->style.colours && n->count ? view_table_colour("STATE", bytes_str(word)) : NULL;
 
-    safe_line(d->out, n->name);
+    term_escape_line(d->out, n->name);
     buf_printf(d->out, "  %s%u/%u%s", colour ? colour : "", n->healthy, n->count,
                colour ? VIEW_COLOUR_END : "");
 }
@@ -143,7 +144,7 @@ static void print_service(const struct drawing *d, const struct node_info *n)
 static void print_branch(const struct drawing *d, unsigned depth)
 {
     const struct link *l = d->path[depth];
-    bool dashed = l->edge->wants || l->edge->held;
+    bool dashed = l->edge->optional || l->edge->cyclic;
 
     for (unsigned k = 0; k < depth; k++)
         buf_str(d->out, !d->path[k]->next_out ? "    " : d->style.unicode ? "│   " : "|   ");
@@ -161,16 +162,17 @@ static void print_edge(const struct drawing *d, unsigned depth)
     if (l->to) {
         print_service(d, l->to->node);
     } else {
-        safe_line(d->out, l->edge->to);
+        term_escape_line(d->out, l->edge->to);
         buf_str(d->out, "  missing");
     }
-    if (l->edge->wants)
+    if (l->edge->optional)
         buf_str(d->out, "  optional");
     if (l->edge->on_loss != ON_LOSS_IGNORE)
         buf_printf(d->out, "  on loss: %s", on_loss_name(l->edge->on_loss));
-    if (l->edge->held) {
+    if (l->edge->cyclic) {
         buf_str(d->out, "  HELD OUT: ");
-        safe_line(d->out, l->edge->why.len ? l->edge->why : bytes_str("it would create a cycle"));
+        term_escape_line(d->out,
+                         l->edge->why.len ? l->edge->why : bytes_str("it would create a cycle"));
     }
 }
 
@@ -178,18 +180,18 @@ static void print_edge(const struct drawing *d, unsigned depth)
 static bool finish_edge_line(struct drawing *d, unsigned depth)
 {
     const struct link *l = d->path[depth];
-    bool has_more = l->to && l->to->out && !l->edge->held;
-    bool expand_here = has_more && !l->to->drawn && !l->edge->wants && depth + 1 < MAX_DEPTH;
+    bool has_more = l->to && l->to->out && !l->edge->cyclic;
+    bool expand_here = has_more && !l->to->drawn && !l->edge->optional && depth + 1 < MAX_DEPTH;
 
     if (has_more && !expand_here)
         buf_str(d->out, "  (*)");
     buf_byte(d->out, '\n');
-    if (!l->to || l->to->drawn || l->edge->held || (has_more && l->edge->wants))
+    if (!l->to || l->to->drawn || l->edge->cyclic || (has_more && l->edge->optional))
         return false;
     l->to->drawn = true;
     if (has_more && !expand_here) {
-        *(d->first ? &d->last->next : &d->first) = l->to;
-        d->last = l->to;
+        *(d->queue_head ? &d->queue_tail->next : &d->queue_head) = l->to;
+        d->queue_tail = l->to;
     }
     return expand_here;
 }
@@ -217,9 +219,9 @@ static void draw_tree(struct drawing *d, const struct vertex *root)
 static void draw_from(struct drawing *d, struct vertex *root)
 {
     root->drawn = true;
-    d->first = d->last = root;
-    for (; d->first; d->first = d->first->next)
-        draw_tree(d, d->first);
+    d->queue_head = d->queue_tail = root;
+    for (; d->queue_head; d->queue_head = d->queue_head->next)
+        draw_tree(d, d->queue_head);
 }
 
 /* The round in which a vertex that is not yet drawn becomes a root: 0 without dependents, 1 with only optional or
@@ -227,7 +229,7 @@ static void draw_from(struct drawing *d, struct vertex *root)
 static unsigned root_round(const struct vertex *v)
 {
     for (const struct link *l = v->in; l; l = l->next_in) {
-        if (!l->edge->wants && !l->edge->held)
+        if (!l->edge->optional && !l->edge->cyclic)
             return 2;
     }
     return v->in ? 1 : 0;
@@ -236,7 +238,7 @@ static unsigned root_round(const struct vertex *v)
 void graph_tree_draw(struct buf *out, const struct service_graph *g, struct graph_tree_style style)
 {
     struct arena mem = {0};
-    struct index x = build_index(g, &mem);
+    struct graph_index x = build_index(g, &mem);
     struct drawing d = {.out = out, .style = style};
 
     for (unsigned round = 0; round < 3; round++) {

@@ -30,7 +30,7 @@ static json_t *make_schedule(const void *item)
     else
         buf_str(&text, job->kind == JOB_KIND_ONCE ? "once" : "manual");
     if (job->kind == JOB_KIND_EVERY)
-        duration_print_ms(&text, job->every_ms);
+        duration_print_ms(&text, job->interval_ms);
     json_t *ret = json_stringn((const char *)text.data, text.len);
 
     buf_deinit(&text);
@@ -82,8 +82,8 @@ static const struct column job_items[] = {
 };
 COLUMNS(job, job_info);
 
-static const struct column job_begun_items[] = {
+static const struct column job_started_items[] = {
     {.name = "id", .field = "id"},
     {.name = "service", .field = "service"},
 };
-COLUMNS(job_begun, job_begun);
+COLUMNS(job_started, job_started);

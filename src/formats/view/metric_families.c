@@ -147,27 +147,27 @@ static const struct metric_family families[FAMILIES] = {
 };
 
 struct point_collector {
-    struct buf points[FAMILIES]; /* arrays of struct metric_point */
-    struct metric_point next;    /* template with the labels of the current object */
+    struct buf points[FAMILIES];    /* arrays of struct metric_point */
+    struct metric_point next_point; /* template with the labels of the current object */
     int64_t started_ms;
 };
 
 static void begin_object(struct point_collector *pc, const char *label, struct bytes name,
                          struct bytes stack)
 {
-    pc->next = (struct metric_point){.labels = {{label, name}, {"stack", stack}},
-                                     .since_ms = pc->started_ms};
+    pc->next_point = (struct metric_point){.labels = {{label, name}, {"stack", stack}},
+                                           .since_ms = pc->started_ms};
 }
 
 static void set_last_label(struct point_collector *pc, const char *label, struct bytes value)
 {
-    pc->next.labels[METRIC_LABELS_MAX - 1] = (struct metric_label){label, value};
+    pc->next_point.labels[METRIC_LABELS_MAX - 1] = (struct metric_label){label, value};
 }
 
 static void add_point(struct point_collector *pc, enum family_id id, uint64_t value)
 {
-    pc->next.value = value;
-    buf_append(&pc->points[id], &pc->next, sizeof(pc->next));
+    pc->next_point.value = value;
+    buf_append(&pc->points[id], &pc->next_point, sizeof(pc->next_point));
 }
 
 /* For values where 0 means absent: these get no point. */
@@ -190,14 +190,14 @@ static void add_instance(struct point_collector *pc, const struct instance_metri
 {
     begin_object(pc, "service", i->service, i->stack);
     set_last_label(pc, "slot", i->slot);
-    pc->next.since_ms = i->created_ms;
+    pc->next_point.since_ms = i->created_ms;
     add_point(pc, INSTANCE_HEALTHY, i->healthy);
     add_unless_zero(pc, INSTANCE_START, (uint64_t)i->started_ms);
     add_point(pc, INSTANCE_RESTARTS, i->restarts);
     add_unless_zero(pc, INSTANCE_LIMIT, i->memory_limit_bytes);
     if (!i->measured)
         return;
-    pc->next.since_ms = i->created_ms > pc->started_ms ? i->created_ms : pc->started_ms;
+    pc->next_point.since_ms = i->created_ms > pc->started_ms ? i->created_ms : pc->started_ms;
     add_point(pc, INSTANCE_CPU, i->cpu_us);
     add_unless_zero(pc, INSTANCE_MEMORY, i->memory_bytes);
 }
@@ -218,10 +218,10 @@ static void add_traffic(struct point_collector *pc, const struct mesh_traffic *t
     add_point(pc, t->ingress ? INGRESS_ERRORS : MESH_ERRORS, t->errors);
     add_point(pc, t->ingress ? INGRESS_RETRIES : MESH_RETRIES, t->retries);
     add_unless_zero(pc, MESH_UNLOGGED, t->unlogged);
-    pc->next.buckets = t->buckets;
+    pc->next_point.buckets = t->buckets;
     if (t->buckets_n == LATENCY_BUCKETS)
         add_point(pc, t->ingress ? INGRESS_DURATION : MESH_DURATION, t->sum_us);
-    pc->next.buckets = NULL;
+    pc->next_point.buckets = NULL;
     for (uint32_t i = 0; i < t->responses_n; i++) {
         set_last_label(pc, "class", bytes_str(classes[i]));
         add_unless_zero(pc, t->ingress ? INGRESS_REQUESTS : MESH_REQUESTS, t->responses[i]);

@@ -26,12 +26,12 @@ static json_t *make_address(const void *item)
 
 static json_t *make_port(const void *item)
 {
-    return format_port_range(get_published(item)->port, get_published(item)->more);
+    return format_port_range(get_published(item)->port, get_published(item)->extra_ports);
 }
 
 static json_t *make_container_port(const void *item)
 {
-    return format_port_range(get_published(item)->inside, get_published(item)->more);
+    return format_port_range(get_published(item)->container_port, get_published(item)->extra_ports);
 }
 
 static json_t *make_protocol(const void *item)

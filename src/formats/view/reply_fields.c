@@ -9,17 +9,17 @@
 #include "formats/view/alert_fields.h"
 #include "formats/view/audit_fields.h"
 #include "formats/view/backup_fields.h"
-#include "formats/view/batch_fields.h"
 #include "formats/view/bridge_fields.h"
+#include "formats/view/command_fields.h"
 #include "formats/view/flag_fields.h"
 #include "formats/view/graph_fields.h"
 #include "formats/view/job_fields.h"
 #include "formats/view/network_fields.h"
-#include "formats/view/safe.h"
 #include "formats/view/service_fields.h"
 #include "formats/view/stack_fields.h"
 #include "formats/view/storage_fields.h"
 #include "formats/view/telemetry_fields.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/base64.h"
 #include "lib/base/duration.h"
 
@@ -68,24 +68,25 @@ static json_t *member_state(const void *item)
 {
     const struct member_info *m = item;
 
-    return json_string(member_state_label(m->state, m->back_ms > 0));
+    return json_string(member_state_label(m->state, m->return_by_ms > 0));
 }
 
 /* Appends drain, quarantine and clock skew to the state, because the default table has no columns for them. */
 static json_t *member_state_cell(const void *item)
 {
     const struct member_info *m = item;
-    bool behind = m->clock_off_ms < 0;
+    bool behind = m->clock_offset_ms < 0;
     struct buf text = {0};
 
-    buf_str(&text, member_state_label(m->state, m->back_ms > 0));
+    buf_str(&text, member_state_label(m->state, m->return_by_ms > 0));
     if (m->drained)
         buf_str(&text, " (drained)");
-    if (m->rests_ms)
+    if (m->quarantine_until_ms)
         buf_str(&text, " (quarantined)");
-    if (m->clock_off_ms != 0 && m->state == MEMBER_STATE_ALIVE && m->back_ms == 0) {
+    if (m->clock_offset_ms != 0 && m->state == MEMBER_STATE_ALIVE && m->return_by_ms == 0) {
         buf_str(&text, " (clock ");
-        duration_print_ms(&text, behind ? -(uint64_t)m->clock_off_ms : (uint64_t)m->clock_off_ms);
+        duration_print_ms(&text,
+                          behind ? -(uint64_t)m->clock_offset_ms : (uint64_t)m->clock_offset_ms);
         buf_str(&text, behind ? " behind)" : " ahead)");
     }
     json_t *cell = json_string(buf_cstr(&text));
@@ -270,7 +271,7 @@ static json_t *delivery_cell(const void *item)
     const struct topic_delivery *d = item;
     struct buf line = {0};
 
-    safe_line(&line, d->payload);
+    term_escape_line(&line, d->payload);
     json_t *value = payload_to_json(buf_bytes(&line));
     buf_deinit(&line);
     return value;
@@ -355,11 +356,11 @@ static const struct column session_items[] = {
 static COLUMNS(session, session_info);
 
 /* The response that identifies a single session. */
-static const struct column session_told_items[] = {
+static const struct column session_response_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "node", .title = "NODE", .field = "node"},
 };
-static COLUMNS(session_told, session_told);
+static COLUMNS(session_response, session_response);
 
 static const struct column done_items[] = {{.name = "text", .field = "text"},
                                            {.name = "warning", .field = "warning"}};
@@ -380,73 +381,79 @@ static const struct column bus_items[] = {
 static COLUMNS(bus, bus);
 
 const struct reply_fields reply_fields_all[] = {
-    {.kind = WIRE_FAILED, .columns = &failed_columns, .text = "text"},
-    {.kind = WIRE_MEMBER_LIST, .list = "members", .columns = &member_columns},
-    {.kind = WIRE_RTTS, .list = "rtts", .columns = &rtt_columns},
+    {.kind = WIRE_FAILED, .columns = &failed_columns, .text_field = "text"},
+    {.kind = WIRE_MEMBER_LIST, .list_field = "members", .columns = &member_columns},
+    {.kind = WIRE_RTTS, .list_field = "rtts", .columns = &rtt_columns},
     {.kind = WIRE_INFO, .columns = &info_columns},
-    {.kind = WIRE_BACKED_UP, .columns = &backed_up_columns, .text = "text"},
-    {.kind = WIRE_REGISTERED, .columns = &registered_columns, .text = "text"},
-    {.kind = WIRE_REGISTERED_ENDPOINTS, .list = "registered", .columns = &registered_info_columns},
-    {.kind = WIRE_CHANGED, .columns = &changed_columns, .text = "text"},
-    {.kind = WIRE_SERVICES, .list = "services", .columns = &service_columns},
-    {.kind = WIRE_INSTANCES, .list = "instances", .columns = &instance_columns},
-    {.kind = WIRE_CHECK_RESULTS, .list = "results", .columns = &check_result_columns},
-    {.kind = WIRE_ENDPOINTS, .list = "endpoints", .columns = &endpoint_columns},
+    {.kind = WIRE_BACKED_UP, .columns = &backed_up_columns, .text_field = "text"},
+    {.kind = WIRE_REGISTERED, .columns = &registered_columns, .text_field = "text"},
+    {.kind = WIRE_REGISTERED_ENDPOINTS,
+     .list_field = "registered",
+     .columns = &registered_info_columns},
+    {.kind = WIRE_CHANGED, .columns = &changed_columns, .text_field = "text"},
+    {.kind = WIRE_SERVICES, .list_field = "services", .columns = &service_columns},
+    {.kind = WIRE_INSTANCES, .list_field = "instances", .columns = &instance_columns},
+    {.kind = WIRE_CHECK_RESULTS, .list_field = "results", .columns = &check_result_columns},
+    {.kind = WIRE_ENDPOINTS, .list_field = "endpoints", .columns = &endpoint_columns},
     {.kind = WIRE_SERVICE_GRAPH, .columns = &graph_columns},
-    {.kind = WIRE_GRAPH_VERSIONS, .list = "versions", .columns = &graph_version_columns},
+    {.kind = WIRE_GRAPH_VERSIONS, .list_field = "versions", .columns = &graph_version_columns},
     {.kind = WIRE_GRAPH_DIFF, .columns = &graph_diff_columns},
-    {.kind = WIRE_IMPACT_LIST, .list = "services", .columns = &impact_columns},
+    {.kind = WIRE_IMPACT_LIST, .list_field = "services", .columns = &impact_columns},
     {.kind = WIRE_HEALTH_REPORT, .columns = &health_columns},
-    {.kind = WIRE_COMMANDS, .list = "commands", .columns = &command_columns},
-    {.kind = WIRE_BLAME, .list = "entries", .columns = &blame_columns},
-    {.kind = WIRE_REFS, .list = "refs", .columns = &ref_columns},
-    {.kind = WIRE_REGISTRY, .list = "tables", .columns = &table_columns},
-    {.kind = WIRE_STALE_LIST, .list = "stale", .columns = &stale_columns},
+    {.kind = WIRE_COMMANDS, .list_field = "commands", .columns = &command_columns},
+    {.kind = WIRE_BLAME, .list_field = "entries", .columns = &blame_columns},
+    {.kind = WIRE_REFS, .list_field = "refs", .columns = &ref_columns},
+    {.kind = WIRE_REGISTRY, .list_field = "tables", .columns = &table_columns},
+    {.kind = WIRE_STALE_LIST, .list_field = "stale", .columns = &stale_columns},
     {.kind = WIRE_ROLLOUT, .columns = &rollout_columns},
-    {.kind = WIRE_WHY, .columns = &why_columns, .text = "lines"},
-    {.kind = WIRE_EVENTS, .list = "events", .columns = &event_columns},
-    {.kind = WIRE_CONFLICT_LIST, .list = "conflicts", .columns = &conflict_columns},
-    {.kind = WIRE_IMAGE_LIST, .list = "images", .columns = &image_columns},
+    {.kind = WIRE_WHY, .columns = &why_columns, .text_field = "lines"},
+    {.kind = WIRE_EVENTS, .list_field = "events", .columns = &event_columns},
+    {.kind = WIRE_CONFLICT_LIST, .list_field = "conflicts", .columns = &conflict_columns},
+    {.kind = WIRE_IMAGE_LIST, .list_field = "images", .columns = &image_columns},
     {.kind = WIRE_INGRESS_INFO, .columns = &ingress_columns},
-    {.kind = WIRE_CERTIFICATE_LIST, .list = "certificates", .columns = &certificate_columns},
+    {.kind = WIRE_CERTIFICATE_LIST, .list_field = "certificates", .columns = &certificate_columns},
     {.kind = WIRE_HTTPS_INFO, .columns = &https_columns},
     {.kind = WIRE_TELEMETRY_INFO, .columns = &telemetry_columns},
     {.kind = WIRE_AUDIT_SETTINGS, .columns = &audit_settings_columns},
-    {.kind = WIRE_AUDIT_VERDICTS, .list = "logs", .columns = &audit_verdict_columns},
-    {.kind = WIRE_RESIDENCY_REPORT, .list = "items", .columns = &residency_item_columns},
+    {.kind = WIRE_AUDIT_VERDICTS, .list_field = "logs", .columns = &audit_verdict_columns},
+    {.kind = WIRE_RESIDENCY_REPORT, .list_field = "items", .columns = &residency_item_columns},
     {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
-    {.kind = WIRE_STACK_LIST, .list = "stacks", .columns = &stack_columns},
-    {.kind = WIRE_DEPLOY_PLAN, .list = "steps", .columns = &plan_step_columns},
-    {.kind = WIRE_SECRET_LIST, .list = "secrets", .columns = &secret_columns},
-    {.kind = WIRE_VOLUME_LIST, .list = "volumes", .columns = &volume_columns},
-    {.kind = WIRE_VOLUME_SNAPSHOT_LIST, .list = "snapshots", .columns = &volume_snapshot_columns},
-    {.kind = WIRE_BACKUP_LIST, .list = "backups", .columns = &backup_columns},
-    {.kind = WIRE_SNAPSHOT_LIST, .list = "snapshots", .columns = &snapshot_columns},
-    {.kind = WIRE_DATA_LIST, .list = "data", .columns = &data_columns},
-    {.kind = WIRE_FLAG_LIST, .list = "flags", .columns = &flag_columns},
-    {.kind = WIRE_PORT_LIST, .list = "ports", .columns = &port_columns},
-    {.kind = WIRE_JOB_LIST, .list = "jobs", .columns = &job_columns},
-    {.kind = WIRE_JOB_BEGUN, .columns = &job_begun_columns},
-    {.kind = WIRE_SESSION_LIST, .list = "sessions", .columns = &session_columns},
-    {.kind = WIRE_SESSION_TOLD, .columns = &session_told_columns},
-    {.kind = WIRE_BRIDGE_LIST, .list = "bridges", .columns = &bridge_columns},
-    {.kind = WIRE_BRIDGE_PROBED, .list = "ways", .columns = &probe_way_columns},
-    {.kind = WIRE_REALM_LIST, .list = "realms", .columns = &realm_columns},
-    {.kind = WIRE_RESIDENCY, .list = "rules", .columns = &residency_columns},
-    {.kind = WIRE_ROLE_LIST, .list = "roles", .columns = &role_columns},
-    {.kind = WIRE_TOKEN_LIST, .list = "tokens", .columns = &access_token_columns},
-    {.kind = WIRE_LOGIN_LIST, .list = "logins", .columns = &issuer_columns},
-    {.kind = WIRE_MAY_TOLD, .columns = &may_told_columns, .text = "text"},
-    {.kind = WIRE_IDENTITY_TOLD, .columns = &identity_told_columns},
+    {.kind = WIRE_STACK_LIST, .list_field = "stacks", .columns = &stack_columns},
+    {.kind = WIRE_DEPLOY_PLAN, .list_field = "steps", .columns = &plan_step_columns},
+    {.kind = WIRE_SECRET_LIST, .list_field = "secrets", .columns = &secret_columns},
+    {.kind = WIRE_VOLUME_LIST, .list_field = "volumes", .columns = &volume_columns},
+    {.kind = WIRE_VOLUME_SNAPSHOT_LIST,
+     .list_field = "snapshots",
+     .columns = &volume_snapshot_columns},
+    {.kind = WIRE_BACKUP_LIST, .list_field = "backups", .columns = &backup_columns},
+    {.kind = WIRE_SNAPSHOT_LIST, .list_field = "snapshots", .columns = &snapshot_columns},
+    {.kind = WIRE_DATA_LIST, .list_field = "data", .columns = &data_columns},
+    {.kind = WIRE_FLAG_LIST, .list_field = "flags", .columns = &flag_columns},
+    {.kind = WIRE_PORT_LIST, .list_field = "ports", .columns = &port_columns},
+    {.kind = WIRE_JOB_LIST, .list_field = "jobs", .columns = &job_columns},
+    {.kind = WIRE_JOB_STARTED, .columns = &job_started_columns},
+    {.kind = WIRE_SESSION_LIST, .list_field = "sessions", .columns = &session_columns},
+    {.kind = WIRE_SESSION_RESPONSE, .columns = &session_response_columns},
+    {.kind = WIRE_BRIDGE_LIST, .list_field = "bridges", .columns = &bridge_columns},
+    {.kind = WIRE_BRIDGE_PROBED, .list_field = "ways", .columns = &probe_path_columns},
+    {.kind = WIRE_REALM_LIST, .list_field = "realms", .columns = &realm_columns},
+    {.kind = WIRE_RESIDENCY, .list_field = "rules", .columns = &residency_columns},
+    {.kind = WIRE_ROLE_LIST, .list_field = "roles", .columns = &role_columns},
+    {.kind = WIRE_TOKEN_LIST, .list_field = "tokens", .columns = &access_token_columns},
+    {.kind = WIRE_LOGIN_LIST, .list_field = "logins", .columns = &issuer_columns},
+    {.kind = WIRE_PERMISSION_RESPONSE,
+     .columns = &permission_response_columns,
+     .text_field = "text"},
+    {.kind = WIRE_IDENTITY_RESPONSE, .columns = &identity_response_columns},
     {.kind = WIRE_BUS, .columns = &bus_columns},
-    {.kind = WIRE_ALERT_LIST, .list = "alerts", .columns = &alert_columns},
-    {.kind = WIRE_SILENCE_LIST, .list = "silences", .columns = &silence_columns},
-    {.kind = WIRE_ALERT_RULE_LIST, .list = "rules", .columns = &rule_columns},
-    {.kind = WIRE_HEAL_LIST, .list = "heals", .columns = &heal_columns},
-    {.kind = WIRE_HEAL_FLOW_LIST, .list = "flows", .columns = &heal_flow_columns},
-    {.kind = WIRE_DELIVERY, .list = "messages", .columns = &delivery_columns},
+    {.kind = WIRE_ALERT_LIST, .list_field = "alerts", .columns = &alert_columns},
+    {.kind = WIRE_SILENCE_LIST, .list_field = "silences", .columns = &silence_columns},
+    {.kind = WIRE_ALERT_RULE_LIST, .list_field = "rules", .columns = &rule_columns},
+    {.kind = WIRE_HEAL_LIST, .list_field = "heals", .columns = &heal_columns},
+    {.kind = WIRE_HEAL_FLOW_LIST, .list_field = "flows", .columns = &heal_flow_columns},
+    {.kind = WIRE_DELIVERY, .list_field = "messages", .columns = &delivery_columns},
     {.kind = WIRE_PUBLISHED, .columns = &published_columns},
-    {.kind = WIRE_DONE, .columns = &done_columns, .text = "text"},
+    {.kind = WIRE_DONE, .columns = &done_columns, .text_field = "text"},
 };
 const size_t reply_fields_n = sizeof(reply_fields_all) / sizeof(reply_fields_all[0]);
 

@@ -10,9 +10,10 @@
 
 struct reply_fields {
     enum wire_kind kind; /* of the response */
-    const char *list;    /* the field that holds the items; NULL: the response is the only item */
+    const char
+        *list_field; /* the field that holds the items; NULL: the response is the only item */
     const struct columns *columns;
-    const char *text; /* if not NULL, table output prints only this field */
+    const char *text_field; /* if not NULL, table output prints only this field */
 };
 
 /* Returns NULL for a kind that has no output. */

@@ -22,8 +22,8 @@ static json_t *service_desired(const void *item)
 {
     const struct service_info *s = item;
 
-    return s->runs_in.len ? json_sprintf("runs in " BYTES_FMT, BYTES_ARG(s->runs_in))
-                          : json_string(desired_name(s->desired));
+    return s->active_cluster.len ? json_sprintf("runs in " BYTES_FMT, BYTES_ARG(s->active_cluster))
+                                 : json_string(desired_name(s->desired));
 }
 
 static json_t *instance_node(const void *item)
@@ -59,14 +59,14 @@ static json_t *edge_state(const void *item)
 {
     const struct edge_info *e = item;
 
-    if (e->held)
+    if (e->cyclic)
         return json_string("held out: would close a cycle");
     return json_string(e->missing ? "missing" : "ok");
 }
 
 static json_t *edge_kind(const void *item)
 {
-    return json_string(((const struct edge_info *)item)->wants ? "wants" : "needs");
+    return json_string(((const struct edge_info *)item)->optional ? "wants" : "needs");
 }
 
 static json_t *endpoint_load_age(const void *item)

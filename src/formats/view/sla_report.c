@@ -1,7 +1,7 @@
 #include "formats/view/sla_report.h"
 
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 
 #include <inttypes.h>
@@ -19,7 +19,7 @@ const struct sla_span sla_spans[SLA_SPANS] = {
 struct sla_attainment sla_compute_attainment(const struct history_values_series *const *series,
                                              uint32_t n, uint32_t target_ppm, int64_t span_ms)
 {
-    uint64_t sum = 0, known = 0, steps = 0;
+    uint64_t sum = 0, sample_count = 0, steps = 0;
 
     for (uint32_t i = 0; i < n; i++) {
         steps += series[i]->values_n;
@@ -28,19 +28,19 @@ struct sla_attainment sla_compute_attainment(const struct history_values_series 
                 continue;
             /* Thousandths of a percent, stored plus 1; 0 means no sample. */
             sum += series[i]->values[k] - 1;
-            known++;
+            sample_count++;
         }
     }
-    if (!known)
+    if (!sample_count)
         return (struct sla_attainment){.attained_ppm = SLA_UNKNOWN};
-    uint32_t share_ppm = (uint32_t)(sum * 10 / known);
+    uint32_t share_ppm = (uint32_t)(sum * 10 / sample_count);
 
     share_ppm = share_ppm < FULL_PPM ? share_ppm : FULL_PPM;
-    int64_t measured_ms = (int64_t)((uint64_t)span_ms * known / steps);
+    int64_t measured_ms = (int64_t)((uint64_t)span_ms * sample_count / steps);
 
     return (struct sla_attainment){
         .attained_ppm = share_ppm,
-        .left_ms =
+        .budget_left_ms =
             (span_ms * (FULL_PPM - target_ppm) - measured_ms * (FULL_PPM - share_ppm)) / FULL_PPM};
 }
 
@@ -59,15 +59,15 @@ static void put_percent(struct buf *out, uint32_t ppm)
 
 static void put_budget_left(struct buf *out, const struct sla_attainment *att)
 {
-    int64_t s = (att->left_ms < 0 ? -att->left_ms : att->left_ms) / 1000;
+    int64_t s = (att->budget_left_ms < 0 ? -att->budget_left_ms : att->budget_left_ms) / 1000;
 
     if (att->attained_ppm == SLA_UNKNOWN)
         buf_str(out, "-");
     else if (s >= 3600)
-        buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", att->left_ms < 0 ? "-" : "", s / 3600,
-                   s % 3600 / 60);
+        buf_printf(out, "%s%" PRId64 "h%02" PRId64 "m", att->budget_left_ms < 0 ? "-" : "",
+                   s / 3600, s % 3600 / 60);
     else
-        buf_printf(out, "%s%" PRId64 "m%02" PRId64 "s", att->left_ms < 0 ? "-" : "", s / 60,
+        buf_printf(out, "%s%" PRId64 "m%02" PRId64 "s", att->budget_left_ms < 0 ? "-" : "", s / 60,
                    s % 60);
 }
 
@@ -132,7 +132,7 @@ void sla_report_write_table(struct buf *out, const struct sla_report *r)
 
         for (uint32_t j = 0, n = list_objectives(&r->services[i], slos); j < n; j++) {
             from = out->len;
-            safe_line(out, r->services[i].name);
+            term_escape_line(out, r->services[i].name);
             pad_to_width(out, from, 20);
             buf_printf(out, "%s %s", slos[j].name, slos[j].target);
             pad_to_width(out, from, 41);
@@ -156,7 +156,7 @@ static json_t *attainment_json(const struct sla_attainment *att)
     if (att->attained_ppm == SLA_UNKNOWN)
         return json_null();
     return json_pack("{s:f, s:I}", "percent", att->attained_ppm / 10000.0, "left_ms",
-                     (json_int_t)att->left_ms);
+                     (json_int_t)att->budget_left_ms);
 }
 
 void sla_report_write_json(struct buf *out, const struct sla_report *r)
@@ -213,7 +213,7 @@ void sla_report_write_csv(struct buf *out, const struct sla_report *r)
                 if (att->attained_ppm != SLA_UNKNOWN)
                     buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",",
                                att->attained_ppm / 10000, att->attained_ppm % 10000,
-                               att->left_ms / 1000);
+                               att->budget_left_ms / 1000);
                 else
                     buf_str(out, ",,");
                 if (r->services[i].cost_cents)
@@ -266,7 +266,8 @@ void sla_report_write_html(struct buf *out, const struct sla_report *r)
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 buf_str(out, "<td>");
                 put_percent(out, slos[j].attainment[span].attained_ppm);
-                buf_str(out, slos[j].attainment[span].left_ms < 0 ? "<td class=\"used\">" : "<td>");
+                buf_str(out, slos[j].attainment[span].budget_left_ms < 0 ? "<td class=\"used\">"
+                                                                         : "<td>");
                 put_budget_left(out, &slos[j].attainment[span]);
             }
             buf_str(out, "<td>");

@@ -15,8 +15,8 @@ enum { SLA_DAY, SLA_WEEK, SLA_MONTH, SLA_SPANS };
 #define SLA_UNKNOWN UINT32_MAX
 
 struct sla_attainment {
-    uint32_t attained_ppm; /* SLA_UNKNOWN: nothing was measured */
-    int64_t left_ms;       /* remaining error budget */
+    uint32_t attained_ppm;  /* SLA_UNKNOWN: nothing was measured */
+    int64_t budget_left_ms; /* remaining error budget */
 };
 
 struct sla_service {

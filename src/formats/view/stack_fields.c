@@ -8,7 +8,7 @@ static json_t *format_ready_replicas(const void *item)
 {
     const struct stack_service *s = item;
 
-    return json_sprintf("%u/%u", s->ready, s->wanted);
+    return json_sprintf("%u/%u", s->ready, s->desired);
 }
 
 static json_t *short_digest(const void *item)
@@ -40,7 +40,7 @@ COLUMNS(stack_service, stack_service);
 static bool is_ready(const struct stack_service *s)
 {
     if (bytes_equal_str(s->state, "updating"))
-        return s->ready >= s->wanted;
+        return s->ready >= s->desired;
     return s->settled && !bytes_equal_str(s->state, "stopped") &&
            !bytes_equal_str(s->state, "removing");
 }

@@ -1,7 +1,7 @@
 #include "formats/view/telemetry_fields.h"
 
 #include "core/wire/telemetry_rules.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_table.h"
 #include "lib/base/duration.h"
 
@@ -54,7 +54,7 @@ COLUMNS(telemetry, telemetry_info);
 static void print_setting(struct buf *out, const char *name, struct buf *text)
 {
     buf_printf(out, "%-9s", name);
-    safe_line(out, text->len ? buf_bytes(text) : bytes_str("off"));
+    term_escape_line(out, text->len ? buf_bytes(text) : bytes_str("off"));
     buf_byte(out, '\n');
     buf_reset(text);
 }
@@ -117,6 +117,6 @@ void telemetry_fields_print(struct buf *out, const struct telemetry_info *info, 
     view_table_print(out, &export_columns,
                      wire_load_list(column_find_field(&telemetry_info_struct, "exports"), info),
                      (struct view_table_style){.titles = true, .colours = colours});
-    if (info->more)
-        buf_printf(out, "and %u more\n", (unsigned)info->more);
+    if (info->omitted)
+        buf_printf(out, "and %u more\n", (unsigned)info->omitted);
 }

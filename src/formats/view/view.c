@@ -2,7 +2,7 @@
 
 #include "core/wire/frame.h"
 #include "formats/view/reply_fields.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_table.h"
 #include "formats/view/view_yaml.h"
 
@@ -28,11 +28,11 @@ bool view_format_parse(enum view_format *ret, const char *text)
 /* Returns the items of a response, or the response itself if it is not a list. */
 static struct wire_list response_items(const struct reply_fields *fields, const void *response)
 {
-    if (fields->list == NULL)
+    if (fields->list_field == NULL)
         return (struct wire_list){response, 1};
     const struct wire_kind_info *info = frame_kind((uint32_t)fields->kind);
     assert(info != NULL);
-    return wire_load_list(column_find_field(info->type, fields->list), response);
+    return wire_load_list(column_find_field(info->type, fields->list_field), response);
 }
 
 /* ---- JSON and YAML ---- */
@@ -52,7 +52,7 @@ static void write_value(struct buf *out, const json_t *value, struct view_style 
 static void write_structured(struct buf *out, const struct reply_fields *fields,
                              struct wire_list items, struct view_style style)
 {
-    bool single = fields->list == NULL || style.shape == VIEW_ONE;
+    bool single = fields->list_field == NULL || style.shape == VIEW_ONE;
     json_t *array = json_array();
 
     for (uint32_t i = 0; i < items.n; i++)
@@ -125,7 +125,7 @@ static void print_details(struct buf *out, const struct columns *c, const void *
 /* Prints a response that consists of one or more lines of text. */
 static void print_text(struct buf *out, const struct reply_fields *fields, const void *response)
 {
-    const struct wire_field *f = column_find_field(fields->columns->type, fields->text);
+    const struct wire_field *f = column_find_field(fields->columns->type, fields->text_field);
     struct wire_list lines = {wire_field_at(f, response), 1};
 
     if (f->list)
@@ -134,7 +134,7 @@ static void print_text(struct buf *out, const struct reply_fields *fields, const
         struct bytes line = wire_load_bytes(lines.items + i * sizeof(struct bytes));
         if (line.len == 0)
             continue;
-        safe_lines(out, line);
+        term_escape_lines(out, line);
         buf_byte(out, '\n');
     }
 }
@@ -143,9 +143,9 @@ static void print_human_readable(struct buf *out, const struct reply_fields *fie
                                  const void *response, struct view_style style)
 {
     struct wire_list items = response_items(fields, response);
-    bool single = fields->list == NULL || style.shape == VIEW_ONE;
+    bool single = fields->list_field == NULL || style.shape == VIEW_ONE;
 
-    if (fields->text != NULL)
+    if (fields->text_field != NULL)
         print_text(out, fields, response);
     else if (!single)
         view_table_print(out, fields->columns, items, table_style(style, style.shape == VIEW_LIST));
@@ -173,7 +173,7 @@ static void write_dot_string(struct buf *out, struct bytes text)
 {
     struct buf line = {0};
 
-    safe_line(&line, text);
+    term_escape_line(&line, text);
     buf_byte(out, '"');
     for (size_t i = 0; i < line.len; i++) {
         if (line.data[i] == '"' || line.data[i] == '\\')
@@ -186,11 +186,11 @@ static void write_dot_string(struct buf *out, struct bytes text)
 
 static const char *dot_style(const struct edge_info *e)
 {
-    if (e->held)
+    if (e->cyclic)
         return " [style=dashed, color=red, label=\"held out\"]";
     if (e->missing)
         return " [style=dotted, color=gray]";
-    return e->wants ? " [style=dashed]" : "";
+    return e->optional ? " [style=dashed]" : "";
 }
 
 void view_write_dot(struct buf *out, const struct service_graph *g)

@@ -3,7 +3,7 @@
 /*
  * Renders a daemon's response for people and programs. reply_fields.c defines the fields of each response. Times are
  * RFC 3339, durations are milliseconds (`_ms`), and ULIDs are strings. All output is safe for a terminal, whatever the
- * source of the values (safe.h).
+ * source of the values (term_escape.h).
  */
 #include "core/wire/gen/client.h"
 #include "core/wire/gen/kinds.h"

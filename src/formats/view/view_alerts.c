@@ -2,7 +2,7 @@
 
 #include "formats/view/reply_fields.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@
 /* `over_ms` is when the alert ended, or 0 while it is firing. */
 static const char *state_label(const struct alert_info *a)
 {
-    if (a->over_ms)
+    if (a->resolved_ms)
         return "over";
     return a->severity == ALERT_SEVERITY_CRITICAL ? "CRITICAL" : "warning";
 }
@@ -21,9 +21,9 @@ static const char *state_label(const struct alert_info *a)
 static void put_line(struct buf *out, const struct alert_info *a)
 {
     buf_printf(out, "%s: ", state_label(a));
-    safe_line(out, a->text.len && !a->over_ms ? a->text : a->rule);
+    term_escape_line(out, a->text.len && !a->resolved_ms ? a->text : a->rule);
     buf_str(out, " (");
-    safe_line(out, a->subject);
+    term_escape_line(out, a->subject);
     buf_str(out, ")\n");
 }
 
@@ -50,9 +50,9 @@ void view_alerts_write_webhook(struct buf *out, const struct alert_list *list)
             put_line(&text, &list->alerts[i]);
     }
     put_omitted_counts(&text, list->alerts_n > TEXT_MAX ? list->alerts_n - TEXT_MAX : 0,
-                       list->more);
+                       list->omitted);
     json_t *all = json_pack("{s:s%, s:o, s:I}", "text", buf_cstr(&text), text.len, "alerts", alerts,
-                            "more", (json_int_t)list->more);
+                            "more", (json_int_t)list->omitted);
 
     view_json_write(out, all, JSON_COMPACT);
     json_decref(all);
@@ -91,7 +91,7 @@ static json_t *postable_alert(const struct alert_info *a, const struct ulid *clu
     json_t *labels = json_pack("{ss ss}", "cluster", ulid_text(cluster).s, "severity",
                                a->severity == ALERT_SEVERITY_CRITICAL ? "critical" : "warning");
     json_t *annotations = json_object();
-    int64_t ends_ms = a->over_ms ? a->over_ms : now_ms + ALERTS_VALID_MS;
+    int64_t ends_ms = a->resolved_ms ? a->resolved_ms : now_ms + ALERTS_VALID_MS;
     /* The times come from different clocks, and Alertmanager rejects an end before the start. */
     int64_t starts_ms = a->since_ms < ends_ms ? a->since_ms : ends_ms;
 
@@ -113,8 +113,8 @@ void view_alerts_write_alertmanager(struct buf *out, const struct alert_list *li
 
     for (uint32_t i = 0; i < list->alerts_n; i++)
         json_array_append_new(alerts, postable_alert(&list->alerts[i], cluster, now_ms));
-    if (list->more) {
-        buf_printf(&text, "%u more alerts are firing, and are only counted", list->more);
+    if (list->omitted) {
+        buf_printf(&text, "%u more alerts are firing, and are only counted", list->omitted);
         struct alert_info more = {
             .rule = bytes_str("more"), .since_ms = now_ms, .text = buf_bytes(&text)};
 
@@ -161,17 +161,17 @@ void view_alerts_write_mail(struct buf *out, const struct alert_list *list, stru
 
         put_line(out, a);
         buf_printf(out, "  since %s\n", rfc3339_text(a->since_ms).s);
-        if (a->over_ms)
-            buf_printf(out, "  until %s\n", rfc3339_text(a->over_ms).s);
-        if (a->advice.len && !a->over_ms) {
+        if (a->resolved_ms)
+            buf_printf(out, "  until %s\n", rfc3339_text(a->resolved_ms).s);
+        if (a->advice.len && !a->resolved_ms) {
             buf_str(out, "  ");
-            safe_line(out, a->advice);
+            term_escape_line(out, a->advice);
             buf_byte(out, '\n');
         }
         buf_byte(out, '\n');
     }
     put_omitted_counts(out, list->alerts_n > ALERTS_MAIL_MAX ? list->alerts_n - ALERTS_MAIL_MAX : 0,
-                       list->more);
+                       list->omitted);
 }
 
 /* ---- changes ---- */
@@ -187,8 +187,8 @@ static uint64_t hash_alert(const struct alert_info *a)
             h = (h ^ parts[p].data[i]) * UINT64_C(1099511628211);
         h = (h ^ '/') * UINT64_C(1099511628211);
     }
-    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->over_ms << 1) * UINT64_C(1099511628211) ^
-           (uint64_t)a->silenced_ms;
+    return (h ^ (uint64_t)a->since_ms ^ (uint64_t)a->resolved_ms << 1) * UINT64_C(1099511628211) ^
+           (uint64_t)a->silenced_until_ms;
 }
 
 static int compare_hashes(const void *a, const void *b)

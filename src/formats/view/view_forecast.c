@@ -2,7 +2,7 @@
 
 #include "formats/view/chart.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_history.h"
 
 #include <inttypes.h>
@@ -24,17 +24,17 @@ static void write_ratio(struct buf *out, const char *name, uint32_t value)
     if (value == 0)
         buf_str(out, "null");
     else
-        view_print_metric(out, FIGURE_UNIT_COUNT, value - 1);
+        view_print_metric(out, METRIC_UNIT_COUNT, value - 1);
 }
 
-void forecast_write_json(struct buf *out, enum figure_unit unit, const struct forecast *f)
+void forecast_write_json(struct buf *out, enum metric_unit unit, const struct forecast *f)
 {
     buf_printf(out, "{\"from_ms\": %" PRId64 ", \"minutes\": [", f->from_ms);
     for (uint32_t i = 0; i < f->minutes_n; i++) {
         buf_printf(out, "%s{\"ahead_s\": %u, \"value\": ", i ? ", " : "", f->minutes[i].ahead_s);
         view_print_metric(out, unit, f->minutes[i].value);
         buf_str(out, ", \"high\": ");
-        view_print_metric(out, unit, f->minutes[i].high);
+        view_print_metric(out, unit, f->minutes[i].p90);
         buf_byte(out, '}');
     }
     buf_printf(out, "], \"hours_from_ms\": %" PRId64 ", \"hours\": [", f->hours_from_ms);
@@ -44,14 +44,14 @@ void forecast_write_json(struct buf *out, enum figure_unit unit, const struct fo
     }
     buf_byte(out, ']');
     write_ratio(out, "error", f->error);
-    write_ratio(out, "covered", f->covered);
+    write_ratio(out, "covered", f->coverage);
     write_ratio(out, "hours_error", f->hours_error);
     buf_byte(out, '}');
 }
 
 /* ---- text output ---- */
 
-static uint32_t highest_hour(const struct forecast *f)
+static uint32_t find_peak_hour(const struct forecast *f)
 {
     uint32_t highest = 0;
 
@@ -62,24 +62,24 @@ static uint32_t highest_hour(const struct forecast *f)
     return highest;
 }
 
-void forecast_print_summary(struct buf *out, enum figure_unit unit, const struct forecast *f)
+void forecast_print_summary(struct buf *out, enum metric_unit unit, const struct forecast *f)
 {
-    const char *before = "expected: ";
+    const char *separator = "expected: ";
 
     buf_printf(out, "%*s", CHART_LABEL_WIDTH, "");
     if (f->minutes_n) {
-        const struct expected_minute *last = &f->minutes[f->minutes_n - 1];
+        const struct forecast_point *last = &f->minutes[f->minutes_n - 1];
 
-        buf_str(out, before);
+        buf_str(out, separator);
         chart_print_value(out, unit, last->value);
         buf_printf(out, " in %u min, p90 ", last->ahead_s / 60);
-        chart_print_value(out, unit, last->high);
-        before = "; ";
+        chart_print_value(out, unit, last->p90);
+        separator = "; ";
     }
     if (f->hours_n) {
-        uint32_t hour = highest_hour(f);
+        uint32_t hour = find_peak_hour(f);
 
-        buf_printf(out, "%sat most ", before);
+        buf_printf(out, "%sat most ", separator);
         chart_print_value(out, unit, f->hours[hour]);
         buf_printf(out, " in the next 2 days, %.16s UTC",
                    rfc3339_text(f->hours_from_ms + (int64_t)hour * HOUR_MS).s);
@@ -87,14 +87,14 @@ void forecast_print_summary(struct buf *out, enum figure_unit unit, const struct
     buf_byte(out, '\n');
 }
 
-static void show_minutes(struct buf *out, enum figure_unit unit, const struct forecast *f)
+static void show_minutes(struct buf *out, enum metric_unit unit, const struct forecast *f)
 {
     buf_printf(out, "%-8s  %12s  %14s\n", "IN", "EXPECTED", "9 OF 10 BELOW");
     for (uint32_t i = 0; i < f->minutes_n; i++) {
         struct buf value = {0}, high = {0};
 
         chart_print_value(&value, unit, f->minutes[i].value);
-        chart_print_value(&high, unit, f->minutes[i].high);
+        chart_print_value(&high, unit, f->minutes[i].p90);
         buf_printf(out, "%2u min    %12s  %14s\n", f->minutes[i].ahead_s / 60, buf_cstr(&value),
                    buf_cstr(&high));
         buf_deinit(&value);
@@ -132,8 +132,8 @@ static void show_accuracy(struct buf *out, const struct forecast *f)
         buf_str(out, "Over the last day, the next-minute forecast error was ");
         print_ratio(out, f->error);
         buf_str(out, " that of using the previous day's value");
-        if (f->covered)
-            buf_printf(out, "; %u %% of values were below the p90", (f->covered + 4) / 10);
+        if (f->coverage)
+            buf_printf(out, "; %u %% of values were below the p90", (f->coverage + 4) / 10);
         buf_str(out, ".\n");
     } else if (f->minutes_n) {
         buf_str(out, "Forecast accuracy is available after a day.\n");
@@ -148,7 +148,7 @@ static void show_accuracy(struct buf *out, const struct forecast *f)
 void forecast_show(struct buf *out, const struct history_values_series *s, unsigned columns,
                    bool blocks)
 {
-    safe_line(out, s->series);
+    term_escape_line(out, s->series);
     buf_byte(out, '\n');
     if (forecast_is_empty(s->forecast)) {
         buf_str(out,

@@ -10,10 +10,10 @@
 bool forecast_is_empty(const struct forecast *f);
 
 /* {"from_ms": ..., "minutes": [...], "hours": [...], ...} */
-void forecast_write_json(struct buf *out, enum figure_unit unit, const struct forecast *f);
+void forecast_write_json(struct buf *out, enum metric_unit unit, const struct forecast *f);
 
 /* Prints the one-line summary below a chart. */
-void forecast_print_summary(struct buf *out, enum figure_unit unit, const struct forecast *f);
+void forecast_print_summary(struct buf *out, enum metric_unit unit, const struct forecast *f);
 
 /* Prints the forecast for the next minutes and the next 48 hours, and the accuracy of past forecasts. The hours are
  * a chart of width `columns`, or a table if `columns` is 0. */

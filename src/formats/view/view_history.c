@@ -8,14 +8,14 @@
 #include <inttypes.h>
 #include <string.h>
 
-static bool is_byte_unit(enum figure_unit unit)
+static bool is_byte_unit(enum metric_unit unit)
 {
-    return unit == FIGURE_UNIT_BYTES || unit == FIGURE_UNIT_BYTES_PER_SECOND;
+    return unit == METRIC_UNIT_BYTES || unit == METRIC_UNIT_BYTES_PER_SECOND;
 }
 
-void view_print_metric(struct buf *out, enum figure_unit unit, uint64_t value)
+void view_print_metric(struct buf *out, enum metric_unit unit, uint64_t value)
 {
-    uint64_t part = value % 1000;
+    uint64_t fraction = value % 1000;
     int digits = 3;
 
     if (is_byte_unit(unit)) {
@@ -23,11 +23,11 @@ void view_print_metric(struct buf *out, enum figure_unit unit, uint64_t value)
         return;
     }
     buf_printf(out, "%" PRIu64, value / 1000);
-    if (part == 0)
+    if (fraction == 0)
         return;
-    for (; part % 10 == 0; part /= 10)
+    for (; fraction % 10 == 0; fraction /= 10)
         digits--;
-    buf_printf(out, ".%0*" PRIu64, digits, part);
+    buf_printf(out, ".%0*" PRIu64, digits, fraction);
 }
 
 /* ---- JSON ---- */
@@ -70,21 +70,21 @@ void view_history_write_json(struct buf *out, const struct history_values *h)
     for (uint32_t i = 0; i < h->series_n; i++) {
         buf_str(out, i ? ",\n  {\"series\": " : "\n  {\"series\": ");
         write_string(out, h->series[i].series);
-        buf_printf(out, ", \"unit\": \"%s\"", figure_unit_name(h->series[i].unit));
+        buf_printf(out, ", \"unit\": \"%s\"", metric_unit_name(h->series[i].unit));
         if (h->steps)
             write_values(out, &h->series[i]);
         if (h->series[i].forecast) {
             buf_str(out, ", \"forecast\": ");
             forecast_write_json(out, h->series[i].unit, h->series[i].forecast);
         }
-        if (h->series[i].course.len) {
+        if (h->series[i].pattern.len) {
             buf_str(out, ", \"needs\": ");
-            if (h->series[i].needs)
-                view_print_metric(out, h->series[i].unit, h->series[i].needs - 1);
+            if (h->series[i].recommendation)
+                view_print_metric(out, h->series[i].unit, h->series[i].recommendation - 1);
             else
                 buf_str(out, "null");
             buf_str(out, ", \"course\": ");
-            write_string(out, h->series[i].course);
+            write_string(out, h->series[i].pattern);
         }
         buf_byte(out, '}');
     }
@@ -124,19 +124,19 @@ static void write_time(struct buf *out, int64_t wall_ms)
     buf_printf(out, "%s%s", t.s, dot ? "Z" : "");
 }
 
-static void list_csv(struct buf *out, const struct history_values *h)
+static void write_series_names_csv(struct buf *out, const struct history_values *h)
 {
     buf_str(out, "series,unit\r\n");
     for (uint32_t i = 0; i < h->series_n; i++) {
         write_csv_cell(out, h->series[i].series);
-        buf_printf(out, ",%s\r\n", figure_unit_name(h->series[i].unit));
+        buf_printf(out, ",%s\r\n", metric_unit_name(h->series[i].unit));
     }
 }
 
 void view_history_write_csv(struct buf *out, const struct history_values *h)
 {
     if (!h->steps) {
-        list_csv(out, h);
+        write_series_names_csv(out, h);
         return;
     }
     buf_str(out, "time");

@@ -11,6 +11,6 @@ void view_history_write_csv(struct buf *out, const struct history_values *h);
 
 /* Prints a value without a unit suffix, with up to three decimals: 12.5. `value` is in thousandths, except for byte
  * units. */
-void view_print_metric(struct buf *out, enum figure_unit unit, uint64_t value);
+void view_print_metric(struct buf *out, enum metric_unit unit, uint64_t value);
 
 #endif

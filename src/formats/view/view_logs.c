@@ -2,7 +2,7 @@
 
 #include "core/wire/text.h"
 #include "formats/view/rfc3339.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 
 #include <inttypes.h>
 #include <unistd.h>
@@ -20,7 +20,7 @@ void view_log_put(struct buf *out, int fd, struct bytes data)
     if (!is_terminal[fd])
         is_terminal[fd] = isatty(fd) ? 1 : -1;
     if (is_terminal[fd] > 0)
-        safe_lines(out, data);
+        term_escape_lines(out, data);
     else
         buf_append(out, data.data, data.len);
 }

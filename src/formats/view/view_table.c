@@ -1,6 +1,6 @@
 #include "formats/view/view_table.h"
 
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
@@ -80,14 +80,14 @@ static void fill_cell(struct table *t, const struct columns *c, const void *item
 
     column_print_cell(cell, value);
     json_decref(value);
-    size_t width = safe_width(buf_bytes(cell));
+    size_t width = term_escape_width(buf_bytes(cell));
     if (width > t->widths[column])
         t->widths[column] = width;
 }
 
 static void print_cell(struct buf *out, const struct table *t, size_t column, struct bytes text)
 {
-    size_t width = safe_width(text);
+    size_t width = term_escape_width(text);
     const char *colour = t->colours ? view_table_colour(t->columns[column]->title, text) : NULL;
 
     if (colour != NULL)

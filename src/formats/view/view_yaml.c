@@ -1,7 +1,7 @@
 #include "formats/view/view_yaml.h"
 
 #include "core/wire/text.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/jsonschema/json_exact.h"
 
 #include <string.h>
@@ -11,7 +11,7 @@ void view_json_write(struct buf *out, const json_t *value, size_t flags)
     struct buf raw = {0};
 
     json_exact_write(&raw, value, flags | JSON_REAL_PRECISION(10));
-    safe_json(out, buf_bytes(&raw));
+    term_escape_json(out, buf_bytes(&raw));
     buf_deinit(&raw);
 }
 

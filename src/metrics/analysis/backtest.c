@@ -1,7 +1,7 @@
 #include "metrics/analysis/backtest.h"
 
 #include "core/control/scaling/scale_policy.h"
-#include "core/control/scaling/work.h"
+#include "core/control/scaling/service_load.h"
 #include "lib/base/mem.h"
 #include "metrics/analysis/history_series.h"
 #include "metrics/forecast/minutes.h"
@@ -96,7 +96,7 @@ static void mark_starting(struct metric_value *values, uint32_t n, uint64_t star
     }
 }
 
-/* Adds one host's load to each step. The metrics are ordered as a daemon reports them, because work_measure()
+/* Adds one host's load to each step. The metrics are ordered as a daemon reports them, because service_load_measure()
  * depends on that. */
 static void add_load(struct backtest *b, const struct history_values *h, struct arena *mem)
 {
@@ -120,7 +120,8 @@ static void add_load(struct backtest *b, const struct history_values *h, struct 
             append_value(values, &n, find_sibling(h, s->series, "latency_p95"), step);
         }
         mark_starting(values, n, count_starting(h, step));
-        if (at < 0 || at >= b->steps || !n || !work_measure(b->spec, values, n, &busy, &slow))
+        if (at < 0 || at >= b->steps || !n ||
+            !service_load_measure(b->spec, values, n, &busy, &slow))
             continue;
         b->busy[at] += busy + !b->busy[at];
         b->slow[at] = b->slow[at] || slow;
@@ -170,7 +171,7 @@ static struct backtest_outcome replay_scaled(const struct backtest *b)
         if (!b->busy[step])
             continue;
         load.now = b->busy[step] - 1;
-        load.slow = b->slow[step];
+        load.misses_slo = b->slow[step];
         count_step(&o, b, step, instances);
         for (uint32_t i = 0; i < DECISIONS_PER_STEP; i++) {
             uint32_t wanted = scale_decide(&past, &b->scale, &load, instances,
@@ -233,7 +234,7 @@ void backtest_print(struct buf *out, const struct backtest *b, const struct back
 
     snprintf(fixed, sizeof(fixed), "always %u, as now", b->instances);
     buf_printf(out, BYTES_FMT ", from %u to %u by %s, over %.1f hours of history\n",
-               BYTES_ARG(b->spec->name), b->scale.min, b->scale.max, scale_by_name(b->scale.by),
+               BYTES_ARG(b->spec->name), b->scale.min, b->scale.max, scale_by_name(b->scale.metric),
                (double)result->scaled.steps * b->step_ms / HOUR_MS);
     buf_printf(out, "%-22s %14s %6s %5s %14s %8s %6s\n", "", "INSTANCE-HOURS", "LEAST", "MOST",
                "MINUTES SHORT", "CHANGES", "TURNS");

@@ -33,7 +33,7 @@ struct get_history right_sizing_query(const struct right_sizing *advice, struct 
     for (unsigned i = 0; i < 2; i++)
         series[i] = bytes_str(arena_printf(mem, "instance/" BYTES_FMT "/*/%s",
                                            BYTES_ARG(advice->service->name), metrics[i]));
-    return (struct get_history){.series = series, .series_n = 2, .needs = true};
+    return (struct get_history){.series = series, .series_n = 2, .recommend = true};
 }
 
 static void raise_amount(uint64_t *amount, uint64_t estimate, uint64_t step)
@@ -49,15 +49,15 @@ void right_sizing_add_host(struct right_sizing *advice, const struct history_val
 {
     for (uint32_t i = 0; i < response->series_n; i++) {
         const struct history_values_series *s = &response->series[i];
-        bool is_cpu = s->unit == FIGURE_UNIT_PERCENT;
+        bool is_cpu = s->unit == METRIC_UNIT_PERCENT;
 
-        if (is_cpu && !bytes_equal_str(s->course, PATTERN_NEW))
-            advice->pattern = s->course;
-        if (s->needs && is_cpu)
-            raise_amount(&advice->cpu_millis, (s->needs - 1) / VALUE_PER_CPU_MILLI,
+        if (is_cpu && !bytes_equal_str(s->pattern, PATTERN_NEW))
+            advice->pattern = s->pattern;
+        if (s->recommendation && is_cpu)
+            raise_amount(&advice->cpu_millis, (s->recommendation - 1) / VALUE_PER_CPU_MILLI,
                          CPU_STEP_MILLIS);
-        else if (s->needs)
-            raise_amount(&advice->memory_bytes, s->needs - 1, MIB);
+        else if (s->recommendation)
+            raise_amount(&advice->memory_bytes, s->recommendation - 1, MIB);
     }
 }
 
@@ -106,7 +106,7 @@ static void print_memory(struct buf *out, uint64_t bytes)
     if (!bytes || bytes == METRIC_NONE)
         buf_str(out, bytes ? "not known" : "none");
     else
-        chart_print_value(out, FIGURE_UNIT_BYTES, bytes);
+        chart_print_value(out, METRIC_UNIT_BYTES, bytes);
 }
 
 void right_sizing_print_titles(struct buf *out)

@@ -1,7 +1,7 @@
 #include "metrics/analysis/top.h"
 
 #include "formats/view/chart.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/mem.h"
 
 #include <stdlib.h>
@@ -12,15 +12,15 @@
 /* An instance's resource usage, and the metrics that its application reports (docs/guides/operate/monitoring.md). */
 static const struct top_metric {
     const char *name, *title, *json_name;
-    enum figure_unit unit;
+    enum metric_unit unit;
     int width;
     bool optional; /* the column is shown only if some application reports it */
 } metrics[] = {
-    {"cpu", "CPU", "cpu", FIGURE_UNIT_PERCENT, 8, false},
-    {"memory", "MEMORY", "memory_bytes", FIGURE_UNIT_BYTES, 9, false},
-    {"requests", "REQUESTS", "requests", FIGURE_UNIT_PER_SECOND, 9, true},
-    {"errors", "ERRORS", "errors", FIGURE_UNIT_PERCENT, 8, true},
-    {"latency_p95", "P95", "latency_p95_ms", FIGURE_UNIT_MS, 8, true},
+    {"cpu", "CPU", "cpu", METRIC_UNIT_PERCENT, 8, false},
+    {"memory", "MEMORY", "memory_bytes", METRIC_UNIT_BYTES, 9, false},
+    {"requests", "REQUESTS", "requests", METRIC_UNIT_PER_SECOND, 9, true},
+    {"errors", "ERRORS", "errors", METRIC_UNIT_PERCENT, 8, true},
+    {"latency_p95", "P95", "latency_p95_ms", METRIC_UNIT_MS, 8, true},
 };
 #define METRICS (sizeof(metrics) / sizeof(metrics[0]))
 #define CPU     0 /* instances are sorted by these two */
@@ -138,13 +138,13 @@ static void print_cell(struct buf *out, struct bytes text, int width)
 {
     struct buf safe = {0};
 
-    safe_line(&safe, text);
-    buf_printf(out, "%-*s  ", width + (int)(safe.len - safe_width(buf_bytes(&safe))),
+    term_escape_line(&safe, text);
+    buf_printf(out, "%-*s  ", width + (int)(safe.len - term_escape_width(buf_bytes(&safe))),
                buf_cstr(&safe));
     buf_deinit(&safe);
 }
 
-static void print_value(struct buf *out, enum figure_unit unit, uint64_t value_plus_one, int width)
+static void print_value(struct buf *out, enum metric_unit unit, uint64_t value_plus_one, int width)
 {
     struct buf text = {0};
 
@@ -156,7 +156,7 @@ static void print_value(struct buf *out, enum figure_unit unit, uint64_t value_p
 
 static int widen_column(int width, struct bytes text)
 {
-    return (int)safe_width(text) > width ? (int)safe_width(text) : width;
+    return (int)term_escape_width(text) > width ? (int)term_escape_width(text) : width;
 }
 
 static void print_hosts(struct buf *out, const struct top *t, uint32_t max)
@@ -170,9 +170,9 @@ static void print_hosts(struct buf *out, const struct top *t, uint32_t max)
         const struct member_info *m = &t->hosts[i];
 
         print_cell(out, m->name, width);
-        print_value(out, FIGURE_UNIT_PERCENT, m->load ? m->load->cpu_permille * 100u + 1 : 0, 8);
+        print_value(out, METRIC_UNIT_PERCENT, m->load ? m->load->cpu_permille * 100u + 1 : 0, 8);
         buf_str(out, "  ");
-        print_value(out, FIGURE_UNIT_PERCENT, m->load ? m->load->memory_permille * 100u + 1 : 0, 8);
+        print_value(out, METRIC_UNIT_PERCENT, m->load ? m->load->memory_permille * 100u + 1 : 0, 8);
         buf_printf(out, "  %9u\n", m->instances);
     }
 }
@@ -250,7 +250,7 @@ json_t *top_json(const struct top *t)
         for (size_t col = 0; col < METRICS; col++)
             json_object_set_new(
                 object, metrics[col].json_name,
-                metrics[col].unit != FIGURE_UNIT_BYTES ? json_of_value(instance->values[col], 1000)
+                metrics[col].unit != METRIC_UNIT_BYTES ? json_of_value(instance->values[col], 1000)
                 : instance->values[col] ? json_integer((json_int_t)instance->values[col] - 1)
                                         : json_null());
         json_array_append_new(instances, object);

@@ -197,7 +197,7 @@ static int store_image(struct push_state *p)
     if (rc != FETCH_DONE)
         image_blobs_sweep(f->store, INT32_MAX);
     p->image.facts.reference = p->image.facts.pushed = p->order.request.reference;
-    p->result.facts = &p->image.facts;
+    p->result.metadata = &p->image.facts;
     f->push = NULL;
     return rc;
 }

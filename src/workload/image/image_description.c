@@ -65,14 +65,14 @@ static bool read_facts(struct image_description *ret, struct arena *mem, struct 
         buf_str(why, "the image is not for Linux, or names no CPU architecture");
         return false;
     }
-    if (wire_check(&image_facts_struct, &ret->facts, &err)) {
+    if (wire_check(&image_metadata_struct, &ret->facts, &err)) {
         buf_printf(why, "the image is beyond Kith's limits: %s %s", err.field, err.why);
         return false;
     }
     ret->architecture = strchr(arena_str(mem, ret->facts.platforms[0]), '/') + 1;
     ret->facts.digest =
         bytes_str(arena_printf(mem, ALGORITHM "%s", image_description_hash(ret->config, mem)));
-    image_facts_encode(&encoded, &ret->facts);
+    image_metadata_encode(&encoded, &ret->facts);
     bool fits = encoded.len <= FACTS_MAX_BYTES;
 
     buf_deinit(&encoded);

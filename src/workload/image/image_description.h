@@ -16,7 +16,7 @@ struct image_description {
     const char **diff_ids; /* in hexadecimal, the lowest first */
     uint32_t layers_n;
     /* The metadata that deployments use (platform, ports, volumes, health check); has no reference. */
-    struct image_facts facts;
+    struct image_metadata facts;
 };
 
 /* Both return false with the reason in *why. *ret points into mem or `config`. */

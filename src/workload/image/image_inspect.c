@@ -20,7 +20,7 @@
 
 /* One run of skopeo. Its output goes to memfds, so that no pipe has to be drained while it runs. */
 struct inspection {
-    struct image_facts *image;
+    struct image_metadata *image;
     unsigned timeout_s;
     bool needs_config, reads_config;
     pid_t pid;
@@ -29,7 +29,7 @@ struct inspection {
 };
 
 /* skopeo refuses NAME:TAG@DIGEST, so drop the tag, which Docker ignores too. */
-static const char *format_source(const struct image_facts *image, struct arena *mem)
+static const char *format_source(const struct image_metadata *image, struct arena *mem)
 {
     char *name = arena_str(mem, image->reference), *at = strchr(name, '@');
     const char *digest = at ? arena_str(mem, bytes_str(at + 1)) : arena_str(mem, image->digest);
@@ -60,7 +60,7 @@ static bool is_loopback(struct bytes reference, struct arena *mem)
 
 static void start_skopeo(struct inspection *run, bool config, struct arena *mem)
 {
-    const struct image_facts *image = run->image;
+    const struct image_metadata *image = run->image;
     const char *platform = image->platforms_n ? arena_str(mem, image->platforms[0]) : NULL;
     const char *argv[12] = {"skopeo", arena_printf(mem, "--command-timeout=%us", run->timeout_s),
                             "--override-os=linux"};
@@ -132,23 +132,24 @@ static struct bytes copy_string(const json_t *value, struct arena *mem)
     return arena_bytes(mem, bytes_str(json_is_string(value) ? json_string_value(value) : ""));
 }
 
-static void add_platform(struct image_facts *image, struct bytes *all, const json_t *platform,
+static void add_platform(struct image_metadata *image, struct bytes *all, const json_t *platform,
                          struct arena *mem)
 {
     struct bytes architecture = copy_string(json_object_get(platform, "architecture"), mem);
 
     if (architecture.len &&
         bytes_equal_str(copy_string(json_object_get(platform, "os"), mem), "linux") &&
-        image->platforms_n < IMAGE_FACTS_PLATFORMS_MAX_ITEMS)
+        image->platforms_n < IMAGE_METADATA_PLATFORMS_MAX_ITEMS)
         all[image->platforms_n++] =
             bytes_str(arena_printf(mem, "linux/" BYTES_FMT, BYTES_ARG(architecture)));
     image->platforms = all;
 }
 
-static void read_manifest(struct image_facts *image, struct bytes raw, const json_t *manifest,
+static void read_manifest(struct image_metadata *image, struct bytes raw, const json_t *manifest,
                           struct arena *mem)
 {
-    struct bytes *platforms = arena_array(mem, IMAGE_FACTS_PLATFORMS_MAX_ITEMS, sizeof(*platforms));
+    struct bytes *platforms =
+        arena_array(mem, IMAGE_METADATA_PLATFORMS_MAX_ITEMS, sizeof(*platforms));
     const json_t *entries = json_object_get(manifest, "manifests");
     uint8_t sum[crypto_hash_sha256_BYTES];
     char hex[2 * sizeof(sum) + 1];
@@ -181,7 +182,7 @@ static uint32_t get_number(const json_t *object, const char *key, json_int_t uni
     return value < 0 ? 0 : value > INT32_MAX ? INT32_MAX : (uint32_t)value;
 }
 
-static void read_config(struct image_facts *image, const json_t *document, struct arena *mem)
+static void read_config(struct image_metadata *image, const json_t *document, struct arena *mem)
 {
     const json_t *config = json_object_get(document, "config");
     const json_t *health = json_object_get(config, "Healthcheck");
@@ -192,8 +193,8 @@ static void read_config(struct image_facts *image, const json_t *document, struc
     image->volumes = copy_strings(json_object_get(config, "Volumes"), &image->volumes_n, mem);
     image->ports = copy_strings(json_object_get(config, "ExposedPorts"), &image->ports_n, mem);
     /* Safe to truncate: the list is only used to name ports. */
-    if (image->ports_n > IMAGE_FACTS_PORTS_MAX_ITEMS)
-        image->ports_n = IMAGE_FACTS_PORTS_MAX_ITEMS;
+    if (image->ports_n > IMAGE_METADATA_PORTS_MAX_ITEMS)
+        image->ports_n = IMAGE_METADATA_PORTS_MAX_ITEMS;
     image->test = copy_strings(json_object_get(health, "Test"), &image->test_n, mem);
     image->interval_ms = get_number(health, "Interval", 1000000);
     image->timeout_ms = get_number(health, "Timeout", 1000000);
@@ -202,7 +203,7 @@ static void read_config(struct image_facts *image, const json_t *document, struc
     image->retries = get_number(health, "Retries", 1);
 }
 
-bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem)
+bool image_inspect_config(struct image_metadata *image, struct bytes config, struct arena *mem)
 {
     json_t *document = json_loadb((const char *)config.data, config.len, 0, NULL);
     bool ok = document != NULL;
@@ -241,7 +242,7 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
             if (!run->needs_config) /* the digest alone still keeps all replicas on one image */
                 run->failure = NULL;
         }
-        if (!run->failure && wire_check(&image_facts_struct, run->image, &err))
+        if (!run->failure && wire_check(&image_metadata_struct, run->image, &err))
             run->failure = arena_printf(mem, "%s %s", err.field, err.why);
         if (!run->failure)
             continue;
@@ -252,7 +253,7 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
     }
 }
 
-static bool inspect_all(struct image_facts *images, uint32_t count, unsigned timeout_s,
+static bool inspect_all(struct image_metadata *images, uint32_t count, unsigned timeout_s,
                         bool with_config, struct arena *mem, struct buf *why)
 {
     size_t before = why->len;
@@ -271,13 +272,13 @@ static bool inspect_all(struct image_facts *images, uint32_t count, unsigned tim
     return why->len == before;
 }
 
-bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
+bool image_inspect(struct image_metadata *images, uint32_t count, unsigned timeout_s,
                    struct arena *mem, struct buf *why)
 {
     return inspect_all(images, count, timeout_s, /* with_config= */ true, mem, why);
 }
 
-bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
+bool image_inspect_digests(struct image_metadata *images, uint32_t count, unsigned timeout_s,
                            struct arena *mem, struct buf *why)
 {
     return inspect_all(images, count, timeout_s, /* with_config= */ false, mem, why);

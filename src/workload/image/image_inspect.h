@@ -10,14 +10,14 @@
 
 /* Fills in each entry that has a `reference` and no `digest`, several in parallel. Results are allocated in `mem`.
  * Returns false if an image could not be read. Each such image stays without a digest, and gets one line in *why. */
-bool image_inspect(struct image_facts *images, uint32_t count, unsigned timeout_s,
+bool image_inspect(struct image_metadata *images, uint32_t count, unsigned timeout_s,
                    struct arena *mem, struct buf *why);
 
 /* Like image_inspect(), for digests and platforms only. */
-bool image_inspect_digests(struct image_facts *images, uint32_t count, unsigned timeout_s,
+bool image_inspect_digests(struct image_metadata *images, uint32_t count, unsigned timeout_s,
                            struct arena *mem, struct buf *why);
 
 /* Fills in the facts from an image's configuration. Returns false if `config` is not JSON. */
-bool image_inspect_config(struct image_facts *image, struct bytes config, struct arena *mem);
+bool image_inspect_config(struct image_metadata *image, struct bytes config, struct arena *mem);
 
 #endif

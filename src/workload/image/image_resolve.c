@@ -18,7 +18,7 @@
 struct resolving {
     const char *store;
     struct resolve_images request;
-    struct image_facts *images; /* one per requested reference */
+    struct image_metadata *images; /* one per requested reference */
     kith_time deadline_us;
     struct buf why, input;
     struct arena mem;
@@ -40,7 +40,7 @@ static void inspect_here(struct resolving *r, unsigned timeout_s)
         r->images, count, timeout_s > 0 ? timeout_s : 1, &r->mem, &r->why);
     for (uint32_t i = 0; i < count; i++)
         if (r->images[i].digest.len == 0) /* partial facts may exceed the limits of the response */
-            r->images[i] = (struct image_facts){.reference = r->request.references[i]};
+            r->images[i] = (struct image_metadata){.reference = r->request.references[i]};
 }
 
 /* ---- other hosts ---- */
@@ -90,7 +90,7 @@ static void resolve_on_host(struct resolving *r, const struct image_host *host, 
 /* ---- last known digest of a tag ---- */
 
 /* Stores a resolved digest as a pinned reference, or falls back on the stored one. */
-static void save_or_load_digest(struct resolving *r, struct image_facts *image)
+static void save_or_load_digest(struct resolving *r, struct image_metadata *image)
 {
     char path[PATH_MAX];
     if (image_reference_is_layout(image->reference) ||

@@ -52,7 +52,7 @@ static int run_skopeo(struct fetch *f)
 bool image_source_is_local(struct fetch *f)
 {
     struct bytes digest = image_reference_digest(f->reference);
-    struct image_facts facts = {.reference = image_reference_name(f->reference)};
+    struct image_metadata facts = {.reference = image_reference_name(f->reference)};
     struct buf why = {0};
     bool local = digest.len > 0 && image_reference_is_layout(f->reference) &&
                  image_inspect_digests(&facts, 1, LAYOUT_TIMEOUT_S, &f->mem, &why) &&

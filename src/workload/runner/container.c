@@ -367,9 +367,9 @@ static const char *redact_mount_error(const struct start *s, const char *message
 
         if (m->kind != MOUNT_KIND_DEVICE)
             continue;
-        if (strstr(message, arena_printf(s->mem, "\"" BYTES_FMT "\"", BYTES_ARG(m->at))))
+        if (strstr(message, arena_printf(s->mem, "\"" BYTES_FMT "\"", BYTES_ARG(m->target))))
             what = arena_printf(s->mem, "the " BYTES_FMT " volume at " BYTES_FMT,
-                                BYTES_ARG(m->type), BYTES_ARG(m->at));
+                                BYTES_ARG(m->type), BYTES_ARG(m->target));
         else if (!what && strstr(message, arena_str(s->mem, m->host)))
             what = "a volume";
     }
@@ -447,8 +447,8 @@ static int set_up_container(struct start *s)
         portmap_allow_low_ports(s->run->pid);
     if (rc == 0)
         rc = network_confine(s->intent, /* process= */ NULL, s->run->pid, s->why, s->why_size);
-    if (rc == 0 && spec->listens_n > 0 &&
-        portmap_attach(s->run->pid, spec->listens, spec->listens_n, s->why, s->why_size) != 0)
+    if (rc == 0 && spec->port_maps_n > 0 &&
+        portmap_attach(s->run->pid, spec->port_maps, spec->port_maps_n, s->why, s->why_size) != 0)
         rc = CHILD_HOST_ERROR;
     return rc;
 }

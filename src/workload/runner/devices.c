@@ -72,7 +72,7 @@ int devices_find(const struct container_spec *spec, const struct container_devic
         if (path[0] != '/')
             continue; /* a CDI name: see cdi.h */
         s.access = d->access.len > 0 ? arena_str(mem, d->access) : "rwm";
-        if (!add_path(&s, path, d->at.len > 0 ? arena_str(mem, d->at) : path)) {
+        if (!add_path(&s, path, d->target.len > 0 ? arena_str(mem, d->target) : path)) {
             snprintf(why, why_size, "this host has no device %s", path);
             rc = CHILD_HOST_ERROR;
         }

@@ -117,11 +117,11 @@ static int mount_volume(struct preparation *p, int files, bool shared, bool read
 static int use_volume(struct preparation *p, const struct mount_spec *spec, int dir,
                       struct container_mount *m)
 {
-    const char *at = arena_str(p->mem, spec->at);
+    const char *at = arena_str(p->mem, spec->target);
     int files =
         dir >= 0 ? beneath_open(dir, STORAGE_VOLUME_FILES, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS)
                  : -1;
-    int rc = files < 0 ? fail_volume(p, spec->at) : 0;
+    int rc = files < 0 ? fail_volume(p, spec->target) : 0;
     if (rc == 0 && !spec->no_copy && !spec->subpath.len &&
         volume_fill(dir, files, p->opts->root, at) != 0) {
         rc = fail_mount(p, CHILD_HOST_ERROR, "cannot copy the image's files into the volume for",
@@ -144,13 +144,13 @@ static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
         procenv_data_dir(p->mem, p->opts->data, bytes_str(VOLUMES_SERVICE), spec->volume);
     errno = EINVAL;
     if (dir == NULL)
-        return fail_mount(p, CHILD_INVALID, "no volume for", arena_str(p->mem, spec->at));
+        return fail_mount(p, CHILD_INVALID, "no volume for", arena_str(p->mem, spec->target));
     if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
         snprintf(
             p->opts->why, p->opts->why_size,
             "the volume for " BYTES_FMT
             " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
-            BYTES_ARG(spec->at), dir);
+            BYTES_ARG(spec->target), dir);
         return CHILD_INVALID;
     }
     return use_volume(p, spec, open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), m);
@@ -168,10 +168,10 @@ static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
     if (rc != 0)
         return rc;
     if (mkdirat(p->slot_fd, name, 0700) != 0 && errno != EEXIST)
-        return fail_volume(p, spec->at);
+        return fail_volume(p, spec->target);
     int dir = beneath_open(p->slot_fd, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
     if (dir >= 0 && mkdirat(dir, STORAGE_VOLUME_FILES, 0755) != 0 && errno != EEXIST) {
-        rc = fail_volume(p, spec->at);
+        rc = fail_volume(p, spec->target);
         close(dir);
         return rc;
     }
@@ -182,7 +182,7 @@ static int prepare_slot(struct preparation *p, const struct mount_spec *spec,
 static int prepare_path(struct preparation *p, const struct volume_spec *spec,
                         struct container_mount *m)
 {
-    *m = (struct container_mount){spec->at, "bind", arena_str(p->mem, spec->host),
+    *m = (struct container_mount){spec->target, "bind", arena_str(p->mem, spec->host),
                                   bind_options(spec->read_only)};
     if (spec->host.len > 0 && access(m->source, F_OK) != 0) {
         snprintf(p->opts->why, p->opts->why_size, "this host has no %s", m->source);
@@ -191,10 +191,10 @@ static int prepare_path(struct preparation *p, const struct volume_spec *spec,
     int rc = spec->host.len > 0 ? 0 : open_slot(p);
     if (rc != 0 || spec->host.len > 0)
         return rc;
-    int fd = volume_open_data(p->slot_fd, p->opts->root, arena_str(p->mem, spec->at), p->opts->user,
-                              p->mem);
+    int fd = volume_open_data(p->slot_fd, p->opts->root, arena_str(p->mem, spec->target),
+                              p->opts->user, p->mem);
     return fd >= 0 ? mount_volume(p, fd, /* shared= */ false, spec->read_only, m)
-                   : fail_volume(p, spec->at);
+                   : fail_volume(p, spec->target);
 }
 
 static int prepare_host(struct preparation *p, const struct mount_spec *spec,
@@ -234,7 +234,7 @@ static int unpack_content(struct preparation *p, const struct mount_spec *spec, 
         return fail_mount(p, CHILD_HOST_ERROR, "cannot unpack", blob);
     if (tool_run_and_wait(argv, NULL, 0) != 0) {
         snprintf(p->opts->why, p->opts->why_size, "tar could not unpack the files for " BYTES_FMT,
-                 BYTES_ARG(spec->at));
+                 BYTES_ARG(spec->target));
         return CHILD_HOST_ERROR;
     }
     /* A power loss must not leave a kept directory with empty files. */
@@ -262,7 +262,7 @@ static int set_owner(const struct preparation *p, const struct mount_spec *spec,
     if (((spec->uid || spec->gid) && chown(path, spec->uid, spec->gid) != 0) ||
         (spec->mode && chmod(path, spec->mode & 0777) != 0))
         return fail_mount(p, CHILD_HOST_ERROR, "cannot set the owner of",
-                          arena_str(p->mem, spec->at));
+                          arena_str(p->mem, spec->target));
     return 0;
 }
 
@@ -294,7 +294,7 @@ static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
                                        spec->options.len > 0 ? "," : "", BYTES_ARG(spec->options));
     int rc = 0;
     *m = (struct container_mount){
-        .at = spec->at, .type = "bind", .options = bind_options(spec->read_only)};
+        .at = spec->target, .type = "bind", .options = bind_options(spec->read_only)};
     switch (spec->kind) {
     case MOUNT_KIND_VOLUME:
         rc = prepare_volume(p, spec, m);
@@ -311,11 +311,11 @@ static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
         rc = prepare_secret(p, spec, m);
         break;
     case MOUNT_KIND_TMPFS:
-        *m = (struct container_mount){spec->at, "tmpfs", "tmpfs",
+        *m = (struct container_mount){spec->target, "tmpfs", "tmpfs",
                                       arena_printf(p->mem, "noexec,nosuid,nodev,%s", options)};
         return 0;
     case MOUNT_KIND_DEVICE:
-        *m = (struct container_mount){spec->at, arena_str(p->mem, spec->type),
+        *m = (struct container_mount){spec->target, arena_str(p->mem, spec->type),
                                       arena_str(p->mem, spec->host), options};
         return 0;
     }

@@ -114,8 +114,8 @@ static int open_shared_namespace(const struct network_start *net, const char *da
 {
     struct run_state owner;
 
-    if (!rundir_read_state(arena_printf(mem, "%s/run/%s", data, ulid_text(&net->joined).s), &owner,
-                           mem))
+    if (!rundir_read_state(arena_printf(mem, "%s/run/%s", data, ulid_text(&net->netns_instance).s),
+                           &owner, mem))
         return ESRCH;
     *ret_fd = open(arena_printf(mem, "/proc/%u/ns/net", owner.pid), O_RDONLY | O_CLOEXEC);
     /* Checked afterwards, because the pid may belong to another process by now. */

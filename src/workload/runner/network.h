@@ -26,7 +26,7 @@ int network_open(struct container_network *ret, const struct run_intent *intent,
 /* Call once runc has joined the namespace, or has failed. Accepts a zeroed struct. */
 void network_close(struct container_network *n);
 
-/* Marks the sockets of a confined service (core/control/network/confining.h), before its program starts. A plain
+/* Marks the sockets of a confined service (core/control/network/spec_isolation.h), before its program starts. A plain
  * process gets a cgroup for that in *process; a container is given by its first process. 0, or as network_open(). */
 int network_confine(const struct run_intent *intent, struct confined *process, pid_t container,
                     char *why, size_t why_size);

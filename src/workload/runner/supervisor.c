@@ -113,8 +113,8 @@ static int write_state(struct run *r)
 static int write_exit(const struct run *r)
 {
     struct run_exit e = {
-        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .ran_out = r->oom_killed};
-    e.lapsed = r->lease.expired;
+        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .oom_killed = r->oom_killed};
+    e.lease_expired = r->lease.expired;
     struct buf out = {0};
     run_exit_encode(&out, &e);
     int rc = rundir_write(r->dir, "exit", buf_bytes(&out), /* sync= */ true);
@@ -407,7 +407,7 @@ int supervisor_run(const char *dir)
     setsid(); /* fails harmlessly when kithd has made the session already */
     int rc = start_instance(&r, why, sizeof why);
     /* `hears` means that kithd accepts the start report before the file `state` exists. */
-    bool reported = rc == 0 && r.intent.hears;
+    bool reported = rc == 0 && r.intent.notify_parent;
     r.started_ms = clock_wall_us() / KITH_MS;
     if (reported)
         report_started(&r);

@@ -58,9 +58,9 @@ static uint32_t concat_args(const struct bytes **ret, const struct bytes *a, uin
 uint32_t container_argv(const struct run_intent *intent, const struct image_config *image,
                         const struct bytes **ret, struct arena *mem)
 {
-    if (intent->argv_n && !intent->container.arguments)
+    if (intent->argv_n && !intent->container.use_entrypoint)
         return concat_args(ret, intent->argv, intent->argv_n, NULL, 0, mem);
-    if (intent->container.arguments)
+    if (intent->container.use_entrypoint)
         return concat_args(ret, image->entrypoint, image->entrypoint_n, intent->argv,
                            intent->argv_n, mem);
     return concat_args(ret, image->entrypoint, image->entrypoint_n, image->command,
@@ -273,7 +273,7 @@ void container_volume_order(const struct container_spec *spec,
     for (uint32_t i = 0; i < spec->volumes_n; i++) {
         uint32_t at = i;
 
-        for (; at > 0 && spec->volumes[ret[at - 1]].at.len > spec->volumes[i].at.len; at--)
+        for (; at > 0 && spec->volumes[ret[at - 1]].target.len > spec->volumes[i].target.len; at--)
             ret[at] = ret[at - 1];
         ret[at] = i;
     }

@@ -121,9 +121,9 @@ bool exec_plan_connect(const struct exec_plan *p, uint16_t port, char ***ret_arg
         !rundir_read_intent(arena_printf(mem, "%s/run/%s", p->data, ulid_text(&p->instance).s),
                             &intent, mem))
         return false;
-    for (uint32_t i = 0; i < intent.container.listens_n; i++) {
-        if (intent.container.listens[i].inside == port) {
-            port = intent.container.listens[i].port;
+    for (uint32_t i = 0; i < intent.container.port_maps_n; i++) {
+        if (intent.container.port_maps[i].container_port == port) {
+            port = intent.container.port_maps[i].port;
             break;
         }
     }

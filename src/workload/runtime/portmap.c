@@ -15,7 +15,7 @@
 #define FIELD(name)    ((int16_t)offsetof(struct bpf_sock_addr, name))
 #define INSNS_PER_PORT 3u
 #define INSNS_FIXED    64u
-#define INSTRUCTIONS   (INSNS_FIXED + INSNS_PER_PORT * CONTAINER_SPEC_LISTENS_MAX_ITEMS)
+#define INSTRUCTIONS   (INSNS_FIXED + INSNS_PER_PORT * CONTAINER_SPEC_PORT_MAPS_MAX_ITEMS)
 
 #define ALLOW          1
 #define ALLOW_LOW_PORT 3 /* allows a bind without CAP_NET_BIND_SERVICE */
@@ -120,8 +120,8 @@ static void write_program(struct program *p, const struct hook *hook, const stru
         emit_localhost_test(p, hook->v6, 1 + INSNS_PER_PORT * n);
     emit_load(p, PORT, FIELD(user_port));
     for (uint32_t i = 0; i < n; i++) {
-        emit_skip_unless(p, PORT, htons(hook->reverse ? maps[i].port : maps[i].inside), 2);
-        emit_mov(p, VALUE, htons(hook->reverse ? maps[i].inside : maps[i].port));
+        emit_skip_unless(p, PORT, htons(hook->reverse ? maps[i].port : maps[i].container_port), 2);
+        emit_mov(p, VALUE, htons(hook->reverse ? maps[i].container_port : maps[i].port));
         emit_insn(p, (struct bpf_insn){.code = BPF_STX | BPF_MEM | BPF_W,
                                        .dst_reg = CONTEXT,
                                        .src_reg = VALUE,

@@ -201,21 +201,22 @@ static bool is_unchanged(struct pool_set *s, const char *live)
 static void report_retained(struct pool_set *s, const char *live)
 {
     struct backup_entries all = backup_job_list(s->job, live);
-    struct ulid *ids = arena_array(&s->job->mem, POOL_RESULT_ASIDE_VOLUMES_MAX_ITEMS, sizeof(*ids));
+    struct ulid *ids =
+        arena_array(&s->job->mem, POOL_RESULT_RETAINED_VOLUMES_MAX_ITEMS, sizeof(*ids));
     uint32_t n = 0;
 
-    for (; n < s->result.aside_volumes_n; n++)
-        ids[n] = s->result.aside_volumes[n];
-    for (size_t i = 0; i < all.count && n < POOL_RESULT_ASIDE_VOLUMES_MAX_ITEMS; i++) {
+    for (; n < s->result.retained_volumes_n; n++)
+        ids[n] = s->result.retained_volumes[n];
+    for (size_t i = 0; i < all.count && n < POOL_RESULT_RETAINED_VOLUMES_MAX_ITEMS; i++) {
         bool is_new = ulid_parse(&ids[n], bytes_str(all.items[i].name)) == 0;
 
         for (uint32_t k = 0; is_new && k < n; k++)
             is_new = !ulid_equal(&ids[k], &ids[n]);
         n += is_new;
     }
-    s->result.aside++;
-    s->result.aside_volumes = ids;
-    s->result.aside_volumes_n = n;
+    s->result.retained++;
+    s->result.retained_volumes = ids;
+    s->result.retained_volumes_n = n;
 }
 
 bool pool_set_prune_generations(struct pool_set *s)

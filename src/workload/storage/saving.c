@@ -70,7 +70,7 @@ static bool is_same_data(const struct backup_order *order, const struct restic_s
 
 static bool run_before_hook(struct backup_job *job)
 {
-    const struct hook_spec *hook = &job->order.before;
+    const struct hook_spec *hook = &job->order.pre_hook;
     struct exec_plan plan = {.data = job->data,
                              .kith_run = job->kith_run,
                              .instance = job->order.instances[0],
@@ -196,7 +196,7 @@ static bool save_secrets(struct restic *r)
 static bool apply_retention(struct restic *r)
 {
     struct backup_job *job = r->job;
-    const struct backup_keep *keep = &job->order.keep;
+    const struct backup_retention *keep = &job->order.keep;
     struct arena *mem = &job->mem;
     const char *argv[] = {"forget",
                           "--quiet",

@@ -52,7 +52,7 @@ static void ask(const struct peer *p, const char *path, struct effects *ret)
                                       .move_data = {.number = number,
                                                     .pass = (enum data_pass)pass,
                                                     .cluster = cluster,
-                                                    .data = m->id,
+                                                    .lineage = m->id,
                                                     .service = bytes_str(service),
                                                     .slot = bytes_str(slot),
                                                     .user = bytes_str(user),

@@ -49,7 +49,7 @@ static void print_authority(struct buf *out, const struct mesh_authority *a)
     struct key32 seed = seed_of(&a->node);
     struct ulid cluster = {0};
     struct sign_pair identity;
-    struct mesh_authority_row row;
+    struct mesh_ca_row row;
     struct arena mem = {0};
 
     keys_make_sign_pair(&identity, &seed);
@@ -78,7 +78,7 @@ static struct mesh_peer peer_of(const struct ulid *id, struct arena *mem)
 
     keys_make_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, id, &seed);
-    mesh_authority_make_row(&ret.authority, &a, &cluster, &identity, mem);
+    mesh_authority_make_row(&ret.ca, &a, &cluster, &identity, mem);
     ret.identity = identity.public_key;
     return ret;
 }
@@ -101,7 +101,7 @@ static void take(struct mesh *m, const struct mesh_authority *self, const char *
         endpoints[i] = (struct lookup_endpoint){
             .instance = id, .node = id, .addr = addr, .port = 8080, .weight = LOOKUP_WEIGHT};
         if (ulid_equal(&id, &self->node))
-            trust.bind = trust.here = addr;
+            trust.bind = trust.local_addr = addr;
     }
     struct lookup_service api = {
         .name = bytes_str("api"), .endpoints = endpoints, .endpoints_n = instances};
@@ -113,7 +113,7 @@ static void take(struct mesh *m, const struct mesh_authority *self, const char *
     mesh_apply_trust(m, &trust);
     mesh_apply_lookup(m, &(struct effect_lookup){.services = &api,
                                                  .services_n = 1,
-                                                 .whole = true,
+                                                 .full_end = true,
                                                  .mesh_used = true,
                                                  .mesh = &mesh,
                                                  .mesh_n = 1});

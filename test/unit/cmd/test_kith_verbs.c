@@ -359,15 +359,16 @@ static void apply_submits_and_waits_until_healthy(void **state)
     struct stage s;
     struct arena mem = {0};
     struct apply asked;
-    struct rollout poor = {
-        .service = bytes_str("api"), .wanted = 2, .waits = bytes_str("redis is not healthy")};
-    struct rollout rich = {.settled = true, .wanted = 2, .changed = 2};
+    struct rollout poor = {.service = bytes_str("api"),
+                           .desired = 2,
+                           .waiting_for = bytes_str("redis is not healthy")};
+    struct rollout rich = {.settled = true, .desired = 2, .updated = 2};
 
     stage_init(&s);
     write_file(&s, "service: api\ncount: 2\nrun: {exec: [sleep, '9']}\n");
     stage_say(&s, WIRE_APPLY, WIRE_CHANGED, &changed);
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &poor);
-    poor.changed = 1;
+    poor.updated = 1;
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &poor);
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &rich);
     assert_int_equal(with_file(&s, "apply", "--wait --timeout 20s"), 0);
@@ -386,7 +387,7 @@ static void apply_says_what_is_missing(void **state)
 {
     (void)state;
     struct stage s;
-    struct rollout poor = {.wanted = 1};
+    struct rollout poor = {.desired = 1};
 
     stage_init(&s);
     write_file(&s, "service: api\nrun: {exec: [sleep, '9']}\n");
@@ -404,8 +405,8 @@ static void a_busy_host_leaves_the_tag_unresolved(void **state)
     struct stage s;
     struct arena mem = {0};
     struct apply request;
-    struct image_facts other = {.reference = bytes_str("app:1"),
-                                .digest = bytes_str("sha256:1234")};
+    struct image_metadata other = {.reference = bytes_str("app:1"),
+                                   .digest = bytes_str("sha256:1234")};
 
     stage_init(&s);
     write_file(&s, "service: api\nrun: {image: 'app:1'}\n");
@@ -427,9 +428,11 @@ static void apply_fails_as_soon_as_the_version_is_bad(void **state)
 {
     (void)state;
     struct stage s;
-    struct rollout tried = {.wanted = 2, .changed = 1};
-    struct rollout back = {
-        .settled = true, .wanted = 2, .changed = 2, .back = bytes_str("on h1: exit status 3")};
+    struct rollout tried = {.desired = 2, .updated = 1};
+    struct rollout back = {.settled = true,
+                           .desired = 2,
+                           .updated = 2,
+                           .rollback_reason = bytes_str("on h1: exit status 3")};
 
     stage_init(&s);
     write_file(&s, "service: api\nrun: {exec: [sleep, '9']}\n");
@@ -462,8 +465,8 @@ static void changes_wait_until_they_take_effect(void **state)
 {
     (void)state;
     struct stage s;
-    struct rollout runs = {.wanted = 1, .waits = bytes_str("slot 0 on h1")};
-    struct rollout settled = {.settled = true, .back = bytes_str("long ago")};
+    struct rollout runs = {.desired = 1, .waiting_for = bytes_str("slot 0 on h1")};
+    struct rollout settled = {.settled = true, .rollback_reason = bytes_str("long ago")};
     struct failed gone = {.code = FAIL_CODE_NOT_FOUND,
                           .text = bytes_str("there is no service api")};
 
@@ -488,7 +491,7 @@ static void read_only_commands_print_their_results(void **state)
     struct bytes line = bytes_str("placed on alpha: it had most room");
     struct edge_info edge = {.from = bytes_str("api"), .to = bytes_str("redis")};
     struct event_info event = {
-        .position = 9, .what = bytes_str("member-dead"), .text = bytes_str("beta is dead")};
+        .position = 9, .type = bytes_str("member-dead"), .text = bytes_str("beta is dead")};
     struct command_info command = {
         .id = {{1}}, .kind = COMMAND_KIND_SCALE, .author = bytes_str("ada")};
     struct endpoint_info endpoint = {
@@ -534,7 +537,7 @@ static void check_exit_status_reflects_the_result(void **state)
     struct check_result both[] = {{.instance = {{1}},
                                    .ok = true,
                                    .state = INSTANCE_STATE_RUNNING,
-                                   .took_us = 1500,
+                                   .duration_us = 1500,
                                    .output = bytes_str("GET / -> 200")},
                                   {.instance = {{2}}, .output = bytes_str("exit status 1")}};
 
@@ -544,7 +547,7 @@ static void check_exit_status_reflects_the_result(void **state)
     stage_expect(&s, "passing");
     stage_expect(&s, "GET / -> 200");
     stage_asked(&s, WIRE_CHECK_NOW, &asked, &mem);
-    assert_true(bytes_equal_str(asked.what, "api"));
+    assert_true(bytes_equal_str(asked.target, "api"));
     stage_say(&s, WIRE_CHECK_NOW, WIRE_CHECK_RESULTS, &(struct check_results){both, 2});
     assert_int_equal(stage_kith(&s, "-o json check api"), 1);
     stage_expect(&s, "\"ok\": false");

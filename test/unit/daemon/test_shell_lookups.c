@@ -61,7 +61,7 @@ static int end(void **state)
 static void heartbeats_do_not_wake_an_idle_writer(void **state)
 {
     struct bench *b = *state;
-    struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
+    struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.full_begin = true, .full_end = true}};
 
     shell_lookups_submit(&b->l, job_new(&all));
     wait_until_done(b);
@@ -79,7 +79,7 @@ static void heartbeats_do_not_wake_an_idle_writer(void **state)
 static void heartbeat_waits_for_pending_writes(void **state)
 {
     struct bench *b = *state;
-    struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.anew = true, .whole = true}};
+    struct effect all = {.kind = EFFECT_LOOKUP, .lookup = {.full_begin = true, .full_end = true}};
 
     shell_lookups_submit(&b->l, job_new(&all));
     wait_until_done(b);

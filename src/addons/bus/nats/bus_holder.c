@@ -12,20 +12,21 @@
 static struct get_bus_key make_key_request(const struct bus_holder *h, struct access_rule *last)
 {
     *last = h->granted;
-    last->on.name.data = h->name;
-    return (struct get_bus_key){.needs = last, .needs_n = last->may != ACCESS_RIGHT_DENY};
+    last->object.name.data = h->name;
+    return (struct get_bus_key){.required = last,
+                                .required_n = last->permission != ACCESS_PERMISSION_DENY};
 }
 
 const struct bus *bus_holder_request_key(struct connection *conn, const struct bus_purpose *purpose,
                                          int *ret_status)
 {
-    struct access_rule all = {ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)};
-    struct get_bus_key request = {.needs = &all, .needs_n = !purpose->limited};
+    struct access_rule all = {ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_ANY)};
+    struct get_bus_key request = {.required = &all, .required_n = !purpose->limited};
     struct bus_link b = {.conn = conn, .holder.has_token = true};
 
     *ret_status = KITH_DONE;
     /* A client that may not make its change requests it anyway, so that the audit log records what was refused. */
-    if (purpose->stream && !bus_is_allowed(&b, all.may, all.on))
+    if (purpose->stream && !bus_is_allowed(&b, all.permission, all.object))
         *ret_status = bus_audit_change(&b, purpose->change, purpose->stream);
     return *ret_status ? NULL
                        : connection_request(conn, WIRE_GET_BUS_KEY, &request, WIRE_BUS, ret_status);
@@ -65,19 +66,20 @@ static bool is_server_outdated(struct bus_link *b, struct bytes edition)
     return r == NATS_LOST && strstr(nats_why(b->nats), "Permissions Violation");
 }
 
-static bool was_granted(const struct bus_holder *h, enum access_right permission,
+static bool was_granted(const struct bus_holder *h, enum access_permission permission,
                         struct access_object on)
 {
-    return h->granted.may >= permission && h->granted.on.kind == on.kind &&
-           h->granted.on.prefix == on.prefix &&
-           bytes_equal(bytes_of(h->name, h->granted.on.name.len), on.name);
+    return h->granted.permission >= permission && h->granted.object.kind == on.kind &&
+           h->granted.object.prefix == on.prefix &&
+           bytes_equal(bytes_of(h->name, h->granted.object.name.len), on.name);
 }
 
-static int require_permission(struct bus_link *b, enum access_right permission,
+static int require_permission(struct bus_link *b, enum access_permission permission,
                               struct access_object on)
 {
     struct bus_holder *h = &b->holder;
-    struct get_bus_key request = {.needs = &(struct access_rule){permission, on}, .needs_n = 1};
+    struct get_bus_key request = {.required = &(struct access_rule){permission, on},
+                                  .required_n = 1};
     int status = KITH_DONE;
 
     if (!h->has_token || was_granted(h, permission, on))
@@ -88,9 +90,9 @@ static int require_permission(struct bus_link *b, enum access_right permission,
 
         if (!response)
             return status;
-        if (!response->edition.len || bytes_equal_str(response->edition, h->edition) ||
-            !is_server_outdated(b, response->edition)) {
-            snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(response->edition));
+        if (!response->revision.len || bytes_equal_str(response->revision, h->edition) ||
+            !is_server_outdated(b, response->revision)) {
+            snprintf(h->edition, sizeof(h->edition), BYTES_FMT, BYTES_ARG(response->revision));
             break;
         }
         if (clock_now_us() >= b->deadline_us)
@@ -98,7 +100,7 @@ static int require_permission(struct bus_link *b, enum access_right permission,
                                "see `kith why kith-nats`");
         connection_pause();
     }
-    h->granted = *request.needs;
+    h->granted = *request.required;
     if (on.name.len)
         memcpy(h->name, on.name.data, on.name.len);
     return KITH_DONE;
@@ -107,15 +109,15 @@ static int require_permission(struct bus_link *b, enum access_right permission,
 /* JetStream requests that need less than `run` on everything. */
 static const struct {
     const char *subject_prefix;
-    enum access_right permission;
+    enum access_permission permission;
 } requests[] = {
-    {"$JS.API.STREAM.NAMES", ACCESS_RIGHT_SEE},
-    {"$JS.API.STREAM.LIST", ACCESS_RIGHT_SEE},
-    {"$JS.API.STREAM.INFO.", ACCESS_RIGHT_SEE},
-    {"$JS.API.CONSUMER.INFO.", ACCESS_RIGHT_SEE},
-    {"$JS.API.STREAM.MSG.GET.", ACCESS_RIGHT_READ},
-    {"$JS.API.CONSUMER.MSG.NEXT.", ACCESS_RIGHT_READ},
-    {"$JS.ACK.", ACCESS_RIGHT_READ},
+    {"$JS.API.STREAM.NAMES", ACCESS_PERMISSION_SEE},
+    {"$JS.API.STREAM.LIST", ACCESS_PERMISSION_SEE},
+    {"$JS.API.STREAM.INFO.", ACCESS_PERMISSION_SEE},
+    {"$JS.API.CONSUMER.INFO.", ACCESS_PERMISSION_SEE},
+    {"$JS.API.STREAM.MSG.GET.", ACCESS_PERMISSION_READ},
+    {"$JS.API.CONSUMER.MSG.NEXT.", ACCESS_PERMISSION_READ},
+    {"$JS.ACK.", ACCESS_PERMISSION_READ},
 };
 
 static struct bytes strip_prefix(struct bytes text, const char *subject_prefix)
@@ -129,7 +131,7 @@ int bus_authorize_subject(struct bus_link *b, struct bytes subject)
 {
     if (!bytes_starts(subject, bytes_str("$")))
         return require_permission(
-            b, ACCESS_RIGHT_WRITE,
+            b, ACCESS_PERMISSION_WRITE,
             authority_object(OBJECT_KIND_TOPIC, strip_prefix(subject, "later.")));
     for (size_t i = 0; i < sizeof(requests) / sizeof(*requests); i++) {
         struct bytes name = strip_prefix(subject, requests[i].subject_prefix);
@@ -142,7 +144,7 @@ int bus_authorize_subject(struct bus_link *b, struct bytes subject)
             b, requests[i].permission,
             (struct access_object){OBJECT_KIND_STREAM, name, .prefix = !name.len});
     }
-    return require_permission(b, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY));
+    return require_permission(b, ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_ANY));
 }
 
 int bus_authorize_calls(struct bus_link *b, const json_t *request)
@@ -160,13 +162,14 @@ int bus_authorize_calls(struct bus_link *b, const json_t *request)
     return status;
 }
 
-bool bus_is_allowed(struct bus_link *b, enum access_right permission, struct access_object on)
+bool bus_is_allowed(struct bus_link *b, enum access_permission permission, struct access_object on)
 {
     if (!b->holder.has_token)
         return true;
     int status;
-    const struct may_told *response = connection_request(
-        b->conn, WIRE_ASK_MAY, &(struct ask_may){.need = {permission, on}}, WIRE_MAY_TOLD, &status);
+    const struct permission_response *response = connection_request(
+        b->conn, WIRE_CHECK_PERMISSION, &(struct check_permission){.required = {permission, on}},
+        WIRE_PERMISSION_RESPONSE, &status);
 
     return response && response->allowed;
 }

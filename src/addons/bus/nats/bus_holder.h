@@ -3,7 +3,7 @@
 /*
  * Authorizes message bus commands for the holder of an API token. Before a command acts, it requests the permission
  * from the daemon, which either refuses with the deciding rule, or makes the NATS servers allow it
- * (core/control/access/bus_holders.h). Without a token these functions do nothing.
+ * (core/control/access/bus_tokens.h). Without a token these functions do nothing.
  */
 #include "core/auth/authority.h"
 #include "core/wire/gen/audit.h"
@@ -20,7 +20,7 @@ struct bus_holder { /* Zeroed if the client has no token. */
     struct access_rule granted;
     uint8_t name[ACCESS_OBJECT_NAME_MAX];
     /* The version of the permissions that the server is known to have loaded. */
-    char edition[BUS_EDITION_MAX + 1];
+    char edition[BUS_REVISION_MAX + 1];
 };
 
 struct bus_purpose {             /* Zeroed: the client needs `run` on everything. */
@@ -44,6 +44,6 @@ int bus_authorize_subject(struct bus_link *b, struct bytes subject);
 /* Likewise for all functions in a request of `kith call many`. */
 int bus_authorize_calls(struct bus_link *b, const json_t *request);
 /* Tests a permission for an optional step. Reports an error only if the daemon cannot be queried. */
-bool bus_is_allowed(struct bus_link *b, enum access_right permission, struct access_object on);
+bool bus_is_allowed(struct bus_link *b, enum access_permission permission, struct access_object on);
 
 #endif

@@ -211,7 +211,7 @@ bool bus_is_unroutable(struct bus_link *b, struct nats_message m)
 {
     struct bus_refusal refusal;
 
-    if (!bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
+    if (!bus_is_allowed(b, ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
         return false;
     json_t *found = bus_api_try(
         b, "STREAM.NAMES", json_pack("{s:s%}", "subject", m.subject.data, m.subject.len), &refusal);
@@ -223,7 +223,7 @@ bool bus_is_unroutable(struct bus_link *b, struct nats_message m)
 
 struct bytes bus_read_grow_marker(struct bus_link *b)
 {
-    bool may = bus_is_allowed(b, ACCESS_RIGHT_READ,
+    bool may = bus_is_allowed(b, ACCESS_PERMISSION_READ,
                               authority_object(OBJECT_KIND_KEY, bytes_str(BUS_GROWING_KEY)));
 
     return may ? bus_growing_read(b->conn) : (struct bytes){0};
@@ -283,7 +283,7 @@ static int store_again(struct bus_link *b, struct nats_message m)
     if (!response && refusal.code && refusal.no_responders)
         bus_fail_unroutable(b, m.subject);
     else if (!response && refusal.code == BUS_UNAVAILABLE &&
-             !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
+             !bus_is_allowed(b, ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_STREAM)))
         /* It may not list streams to find the cause. */
         kith_failed(BYTES_FMT " was not accepted: no queue or stream matches it, or the message "
                               "bus is temporarily unavailable",

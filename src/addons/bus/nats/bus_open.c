@@ -39,7 +39,7 @@ static int read_credentials(struct bus *ret, const char *dir, struct arena *mem)
     int status = read_trimmed_file(&ret->key, dir, "messages.nk", mem);
 
     if (status == KITH_DONE)
-        status = read_trimmed_file(&ret->authority, dir, "messages-ca.pem", mem);
+        status = read_trimmed_file(&ret->ca_cert, dir, "messages-ca.pem", mem);
     if (status == KITH_DONE)
         status = read_trimmed_file(&text, dir, "messages-servers", mem);
     if (status)
@@ -88,7 +88,7 @@ static int credentials_from_daemon(struct bus *ret, struct connection *conn,
             return KITH_FAILED;
     } else {
         response = connection_find_bus(conn, /* service= */ NULL, &status);
-        if (response && response->holder)
+        if (response && response->token_holder)
             response = bus_holder_request_key(conn, purpose, &status);
     }
     if (!response)
@@ -114,10 +114,10 @@ static int connect_with_creds(struct bus_link *b, const struct bus *creds, struc
     b->nats = nats_open(&(struct nats_config){.servers = servers,
                                               .servers_n = creds->servers_n,
                                               .key = creds->key,
-                                              .ca_pem = creds->authority,
+                                              .ca_pem = creds->ca_cert,
                                               .tunnel = open_ssh_tunnel,
                                               .tunnel_user = b->conn,
-                                              .name = creds->holder
+                                              .name = creds->token_holder
                                                           ? creds->user
                                                           : bytes_str(name ? name : "$operator")},
                         b->deadline_us, why);
@@ -140,7 +140,8 @@ static int open_first(struct bus_link *ret, struct connection *conn, unsigned at
     int status =
         dir ? credentials_from_dir(&creds, dir) : credentials_from_daemon(&creds, conn, &purpose);
 
-    *ret = (struct bus_link){.conn = conn, .attempt = attempt, .holder.has_token = creds.holder};
+    *ret =
+        (struct bus_link){.conn = conn, .attempt = attempt, .holder.has_token = creds.token_holder};
     bus_reset_deadline(ret);
     if (status == KITH_DONE && connect_with_creds(ret, &creds, &why))
         status =
@@ -210,12 +211,12 @@ bool bus_open_quietly(struct bus_link *ret, struct connection *conn)
         res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS ? res.response : NULL;
 
     *ret = (struct bus_link){
-        .conn = conn, .roams = true, .holder.has_token = response && response->holder};
+        .conn = conn, .roams = true, .holder.has_token = response && response->token_holder};
     bus_reset_deadline(ret);
     if (response &&
-        response->holder) /* Retry, because servers need a moment to load a token's key. */
+        response->token_holder) /* Retry, because servers need a moment to load a token's key. */
         return response->servers_n &&
-               bus_is_allowed(ret, ACCESS_RIGHT_SEE, authority_wildcard(OBJECT_KIND_STREAM)) &&
+               bus_is_allowed(ret, ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_STREAM)) &&
                bus_reconnect(ret) == KITH_DONE;
     return try_servers(ret) == KITH_DONE && ret->nats;
 }

@@ -109,9 +109,9 @@ int bus_apply_own_service(struct connection *conn, struct service_spec *spec, st
     spec->require_n = 1;
     spec->files = files;
     spec->files_n = bytes_equal_str(spec->name, BUS_RULE_HELPER) ? 4 : 3;
-    spec->bus.uses = true;
+    spec->bus.enabled = true;
     spec->restart =
-        (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .per_ms = 600000};
+        (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3, .window_ms = 600000};
     if (!spec->stop.grace_ms)
         spec->stop.grace_ms = 10000;
     struct apply request = {.id = connection_new_id(), .specs = spec, .specs_n = 1};

@@ -153,7 +153,7 @@ static int check_not_copy(struct bus_link *b, const char *to)
     char what[160];
 
     if (!remote || !subject_is_stream(name) || name.len > NAME_BYTES ||
-        !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, name)))
+        !bus_is_allowed(b, ACCESS_PERMISSION_SEE, authority_object(OBJECT_KIND_STREAM, name)))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO." BYTES_FMT, BYTES_ARG(name));
     json_t *info = bus_api_try(b, what, NULL, &refusal);
@@ -175,8 +175,8 @@ static int find_subject(struct bus_link *b, const char *to, const char *priority
     buf_str(ret, to);
     if (!subject_is_stream(bytes_str(to)) || strlen(to) > NAME_BYTES)
         return KITH_DONE;
-    if (!priority &&
-        !bus_is_allowed(b, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_STREAM, bytes_str(to))))
+    if (!priority && !bus_is_allowed(b, ACCESS_PERMISSION_SEE,
+                                     authority_object(OBJECT_KIND_STREAM, bytes_str(to))))
         return KITH_DONE;
     snprintf(what, sizeof(what), "STREAM.INFO.%s", to);
     json_t *info = bus_api_try(b, what, NULL, &refusal);
@@ -231,7 +231,8 @@ static int add_delay(struct bus_link *b, struct destination *to, int64_t delay_m
         bus_is_unroutable(b, (struct nats_message){.subject = buf_bytes(&to->subject)});
     int status = unroutable ? bus_fail_unroutable(b, buf_bytes(&to->subject)) : KITH_DONE;
 
-    if (!unroutable && bus_is_allowed(b, ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)))
+    if (!unroutable &&
+        bus_is_allowed(b, ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_ANY)))
         status = bus_dead_prepare(b);
     buf_printf(&subject, "later." BYTES_FMT, BYTES_ARG(buf_bytes(&to->subject)));
     buf_deinit(&to->subject);

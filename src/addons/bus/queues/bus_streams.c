@@ -151,7 +151,7 @@ static int describe_queue(struct bus_link *b, json_t *queue, const json_t *info,
     if (!int_field(json_object_get(info, "state"), "consumer_count"))
         json_object_set_new(queue, "waiting", ref_field(queue, "messages"));
     if (status == KITH_DONE &&
-        bus_is_allowed(b, ACCESS_RIGHT_SEE,
+        bus_is_allowed(b, ACCESS_PERMISSION_SEE,
                        authority_object(OBJECT_KIND_STREAM, bytes_str(BUS_DEAD))))
         json_object_set_new(queue, "dead", json_integer((json_int_t)bus_dead_count(b, name)));
     return status;

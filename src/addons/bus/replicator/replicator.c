@@ -7,7 +7,7 @@
 #define PLAN_INTERVAL_US (1 * KITH_SEC)
 #define UNANSWERED_MAX   10u
 #define IDLE_US          (20 * KITH_SEC)
-#define LANES_MAX        (2 * PARCEL_PLAN_LANES_MAX_ITEMS)
+#define LANES_MAX        (2 * REPLICATION_PLAN_LANES_MAX_ITEMS)
 #define BACKOFF_US       (4 * KITH_SEC)
 
 /* ---- lanes ---- */
@@ -21,7 +21,7 @@ void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name)
     ret[len] = '\0';
 }
 
-struct lane *replicator_find_lane(struct replicator *r, enum parcel_lane kind, bool home,
+struct lane *replicator_find_lane(struct replicator *r, enum replication_lane kind, bool home,
                                   struct bytes bridge, struct bytes name, bool make)
 {
     struct lane *l = r->lanes;
@@ -36,12 +36,12 @@ struct lane *replicator_find_lane(struct replicator *r, enum parcel_lane kind, b
         .next = r->lanes, .kind = kind, .home = home, .received_us = replicator_now(r)};
     lane_set_name(l->bridge, bridge);
     lane_set_name(l->name, name);
-    if (home || kind == PARCEL_LANE_HANDOVER)
+    if (home || kind == REPLICATION_LANE_HANDOVER)
         lane_set_name(l->stream, bytes_str(l->name));
     else
         lane_set_name(l->stream,
                       bytes_str(arena_printf(&r->mem, "%s@%s%s", l->name, l->bridge,
-                                             kind == PARCEL_LANE_STANDBY ? BUS_STANDBY : "")));
+                                             kind == REPLICATION_LANE_STANDBY ? BUS_STANDBY : "")));
     r->lanes = l;
     return l;
 }
@@ -70,22 +70,22 @@ static void free_lanes(struct replicator *r, bool all)
 
 static bool is_sender(const struct lane *l)
 {
-    return l->home == (l->kind == PARCEL_LANE_STREAM || l->kind == PARCEL_LANE_STANDBY);
+    return l->home == (l->kind == REPLICATION_LANE_STREAM || l->kind == REPLICATION_LANE_STANDBY);
 }
 
 static void send_to_daemon(struct replicator *r, struct bytes bridge, const struct ulid *cluster,
-                           const struct bridge_parcel *batch)
+                           const struct bridge_batch *batch)
 {
     struct buf out = {0};
 
-    bridge_parcel_encode(&out, batch);
-    r->io.send_batch(
-        r->io.context,
-        &(struct carry_parcel){.bridge = bridge, .cluster = *cluster, .parcel = buf_bytes(&out)});
+    bridge_batch_encode(&out, batch);
+    r->io.send_batch(r->io.context, &(struct local_bridge_batch){.bridge = bridge,
+                                                                 .cluster = *cluster,
+                                                                 .batch = buf_bytes(&out)});
     buf_deinit(&out);
 }
 
-void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel batch)
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_batch batch)
 {
     batch.lane = l->kind;
     batch.name = bytes_str(l->name);
@@ -124,7 +124,7 @@ static void request_copy(struct replicator *r, struct lane *l)
     l->finished = status == LOOKUP_ABSENT && !l->planned &&
                   replicator_now(r) >= l->received_us + HEARTBEAT_US;
     if (status == 0)
-        replicator_post(r, l, (struct bridge_parcel){0});
+        replicator_post(r, l, (struct bridge_batch){0});
 }
 
 /* Returns the earliest deadline of any lane. */
@@ -141,7 +141,7 @@ static kith_time run_lanes(struct replicator *r)
             replicator_send(r, l);
         else if (!l->home)
             request_copy(r, l);
-        else if (l->kind == PARCEL_LANE_QUEUE)
+        else if (l->kind == REPLICATION_LANE_QUEUE)
             replicator_send_offer(r, l);
         else
             replicator_take_over(r, l);
@@ -172,16 +172,16 @@ static void list_streams(struct replicator *r)
 
 static void send_plan_request(struct replicator *r)
 {
-    struct bytes *list = arena_array(&r->mem, PLAN_PARCELS_NAMES_MAX_ITEMS, sizeof(*list));
-    struct plan_parcels request = {.names = list};
+    struct bytes *list = arena_array(&r->mem, GET_REPLICATION_PLAN_NAMES_MAX_ITEMS, sizeof(*list));
+    struct get_replication_plan request = {.names = list};
 
     list_streams(r);
     r->next_plan_us = replicator_now(r) + PLAN_INTERVAL_US;
     for (size_t i = 0; i < r->streams.n; i++) {
         struct bytes name = r->streams.names[i];
 
-        if (name.len <= PLAN_PARCELS_NAMES_MAX && wire_text_ok(name) &&
-            request.names_n < PLAN_PARCELS_NAMES_MAX_ITEMS)
+        if (name.len <= GET_REPLICATION_PLAN_NAMES_MAX && wire_text_ok(name) &&
+            request.names_n < GET_REPLICATION_PLAN_NAMES_MAX_ITEMS)
             list[request.names_n++] = name;
     }
     r->io.request_plan(r->io.context, &request);
@@ -189,7 +189,7 @@ static void send_plan_request(struct replicator *r)
     arena_reset(&r->mem);
 }
 
-static void follow_plan(struct replicator *r, const struct parcel_plan *plan)
+static void follow_plan(struct replicator *r, const struct replication_plan *plan)
 {
     for (struct lane *l = r->lanes; l; l = l->next)
         l->finished = l->finished || l->planned;
@@ -229,26 +229,26 @@ static void restart_cleanup(struct replicator *r, struct bytes encoded_plan)
     buf_deinit(&names);
 }
 
-void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan)
+void replicator_on_plan(struct replicator *r, const struct replication_plan *plan)
 {
     struct buf encoded = {0};
     struct wire_error err;
-    bool was_incomplete = r->plan.more;
+    bool was_incomplete = r->plan.truncated;
 
     r->unanswered = 0;
-    parcel_plan_encode(&encoded, plan);
+    replication_plan_encode(&encoded, plan);
     arena_reset(&r->plan_mem);
-    (void)parcel_plan_decode(&r->plan, arena_bytes(&r->plan_mem, buf_bytes(&encoded)), &r->plan_mem,
-                             &err);
-    if (r->plan.more && !was_incomplete)
+    (void)replication_plan_decode(&r->plan, arena_bytes(&r->plan_mem, buf_bytes(&encoded)),
+                                  &r->plan_mem, &err);
+    if (r->plan.truncated && !was_incomplete)
         replicator_log(
             r,
             "more than %d streams and queues are to be replicated over bridges: the rest are "
             "skipped",
-            PARCEL_PLAN_LANES_MAX_ITEMS);
+            REPLICATION_PLAN_LANES_MAX_ITEMS);
     follow_plan(r, &r->plan);
     restart_cleanup(r, buf_bytes(&encoded));
-    r->cleanup.done = r->streams.known && !r->plan.more && replicator_clean_up(r);
+    r->cleanup.done = r->streams.known && !r->plan.truncated && replicator_clean_up(r);
     buf_deinit(&encoded);
     arena_reset(&r->mem);
 }
@@ -257,49 +257,48 @@ void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan)
 
 /* Whether the batch refers to a local stream or queue that does not exist. The daemons know what is exported, but
  * not which streams exist. */
-static bool is_stream_missing(struct replicator *r, const struct bridge_parcel *batch)
+static bool is_stream_missing(struct replicator *r, const struct bridge_batch *batch)
 {
     struct stream_info info;
 
-    if (batch->home || batch->lane > PARCEL_LANE_QUEUE ||
-        (batch->lane == PARCEL_LANE_STREAM && batch->number))
+    if (batch->home || batch->lane > REPLICATION_LANE_QUEUE ||
+        (batch->lane == REPLICATION_LANE_STREAM && batch->number))
         return false;
     int status = replicator_get_info(r, arena_str(&r->mem, batch->name), &info);
 
     return status == LOOKUP_ABSENT ||
-           (status == 0 && info.queue != (batch->lane == PARCEL_LANE_QUEUE));
+           (status == 0 && info.queue != (batch->lane == REPLICATION_LANE_QUEUE));
 }
 
-static void dispatch_on_lane(struct replicator *r, struct lane *l,
-                             const struct bridge_parcel *batch)
+static void dispatch_on_lane(struct replicator *r, struct lane *l, const struct bridge_batch *batch)
 {
     l->received_us = replicator_now(r);
-    if (batch->ended) {
-        if (!l->home && l->kind != PARCEL_LANE_HANDOVER)
+    if (batch->not_found) {
+        if (!l->home && l->kind != REPLICATION_LANE_HANDOVER)
             (void)replicator_end_lane(r, l); /* on failure, the next query repeats it */
-    } else if (l->kind == PARCEL_LANE_QUEUE && !l->home && batch->shape) {
-        replicator_on_offer(r, l, batch->shape);
+    } else if (l->kind == REPLICATION_LANE_QUEUE && !l->home && batch->config) {
+        replicator_on_offer(r, l, batch->config);
     } else if (is_sender(l)) {
         replicator_on_receipt(r, l, batch);
     } else if (!l->home) {
         replicator_on_copy_batch(r, l, batch);
-    } else if (l->kind == PARCEL_LANE_QUEUE) {
+    } else if (l->kind == REPLICATION_LANE_QUEUE) {
         replicator_on_queue_batch(r, l, batch);
     } else {
         replicator_on_handover(r, l, batch);
     }
 }
 
-static void handle_batch(struct replicator *r, const struct carry_parcel *received)
+static void handle_batch(struct replicator *r, const struct local_bridge_batch *received)
 {
     struct bytes bridge = arena_bytes(&r->mem, received->bridge);
     struct ulid cluster = received->cluster;
-    struct bridge_parcel batch;
+    struct bridge_batch batch;
     struct wire_error err;
 
-    if (bridge_parcel_decode(&batch, arena_bytes(&r->mem, received->parcel), &r->mem, &err))
+    if (bridge_batch_decode(&batch, arena_bytes(&r->mem, received->batch), &r->mem, &err))
         return;
-    bool offers = batch.home && batch.shape && batch.lane <= PARCEL_LANE_QUEUE;
+    bool offers = batch.home && batch.config && batch.lane <= REPLICATION_LANE_QUEUE;
     struct lane *l = replicator_find_lane(r, batch.lane, !batch.home, bridge, batch.name,
                                           offers && count_lanes(r) < LANES_MAX);
     uint64_t timeouts = replicator_timeouts(r);
@@ -309,16 +308,17 @@ static void handle_batch(struct replicator *r, const struct carry_parcel *receiv
     if (l && offers)
         l->cluster = cluster;
     if (is_stream_missing(r, &batch))
-        send_to_daemon(r, bridge, &cluster,
-                       &(struct bridge_parcel){
-                           .lane = batch.lane, .name = batch.name, .home = true, .ended = true});
+        send_to_daemon(
+            r, bridge, &cluster,
+            &(struct bridge_batch){
+                .lane = batch.lane, .name = batch.name, .home = true, .not_found = true});
     else if (l && ulid_equal(&l->cluster, &cluster) && replicator_timeouts(r) == timeouts)
         dispatch_on_lane(r, l, &batch);
     if (l && replicator_timeouts(r) != timeouts)
         l->backoff_until_us = replicator_now(r) + BACKOFF_US;
 }
 
-void replicator_on_batch(struct replicator *r, const struct carry_parcel *carried)
+void replicator_on_batch(struct replicator *r, const struct local_bridge_batch *carried)
 {
     handle_batch(r, carried);
     arena_reset(&r->mem);

@@ -41,8 +41,8 @@ kith_time replicator_run(struct replicator *r);
 
 /* Handle the daemon's messages, which are copied before the first call of `io`. A batch that is invalid, or belongs
  * to no lane, is ignored. */
-void replicator_on_plan(struct replicator *r, const struct parcel_plan *plan);
-void replicator_on_batch(struct replicator *r, const struct carry_parcel *carried);
+void replicator_on_plan(struct replicator *r, const struct replication_plan *plan);
+void replicator_on_batch(struct replicator *r, const struct local_bridge_batch *carried);
 
 /* True once for every 20 s with nothing to replicate or to clean up: the service should remove itself. */
 bool replicator_poll_idle(struct replicator *r);

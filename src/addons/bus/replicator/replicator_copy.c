@@ -9,7 +9,7 @@
 #define HEADER_TIME     "Kith-Time"
 #define HEADER_LEFT_OUT "Kith-Left-Out"
 
-bool replicator_unwrap(struct parcel_letter *message, const char *stream)
+bool replicator_unwrap(struct replication_message *message, const char *stream)
 {
     struct bytes seq = nats_frame_header(message->headers, HEADER_SEQUENCE);
     size_t skip = bytes_str(stream).len + 1;
@@ -38,7 +38,7 @@ static void add_seq_pair(struct copying *cp, uint64_t source, uint64_t local)
 /* Reads the position from the copy's last replicated message, skipping any that other publishers appended. */
 static bool load_position(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct parcel_letter message;
+    struct replication_message message;
 
     for (uint64_t seq = info->last_seq; info->messages && seq >= info->first_seq && seq; seq--) {
         if (!replicator_read(r, l->stream, seq - 1, 1, &message))
@@ -53,7 +53,7 @@ static bool load_position(struct replicator *r, struct lane *l, const struct str
 
 static bool load_seq_pairs(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct parcel_letter found[REPLICATOR_BATCH_MAX];
+    struct replication_message found[REPLICATOR_BATCH_MAX];
     struct arena outer = r->mem; /* Use a scratch arena: the copy may not fit into memory. */
     uint64_t seq = 0, count = 0;
     uint32_t n = 1;
@@ -87,15 +87,15 @@ static bool load_copy(struct replicator *r, struct lane *l, const struct stream_
     cp->seq = 0;
     cp->pairs_n = 0;
     cp->last_seq = info->last_seq;
-    cp->loaded =
-        l->kind == PARCEL_LANE_STANDBY ? load_seq_pairs(r, l, info) : load_position(r, l, info);
+    cp->loaded = l->kind == REPLICATION_LANE_STANDBY ? load_seq_pairs(r, l, info)
+                                                     : load_position(r, l, info);
     return cp->loaded;
 }
 
 /* Ensures that a copy of exactly this source stream exists, and loads its position. Returns an error message, or
  * NULL. */
 static const char *ensure_copy(struct replicator *r, struct lane *l,
-                               const struct bridge_parcel *batch)
+                               const struct bridge_batch *batch)
 {
     const char *origin = arena_str(&r->mem, batch->origin);
     struct stream_info info;
@@ -107,15 +107,16 @@ static const char *ensure_copy(struct replicator *r, struct lane *l,
         return "another stream or queue already has the name of its copy";
     /* A source queue that ends before its copy has lost the tail of its store, and will reuse those sequence
      * numbers. */
-    bool ahead = l->kind == PARCEL_LANE_STANDBY && batch->shape && batch->seq < l->copying.seq;
+    bool ahead =
+        l->kind == REPLICATION_LANE_STANDBY && batch->config && batch->seq < l->copying.seq;
     bool same = status == 0 && bytes_equal_str(bytes_str(info.origin), origin) && !ahead;
 
-    if (!same && !batch->shape)
+    if (!same && !batch->config)
         return "its copy must be recreated";
-    if (batch->shape &&
+    if (batch->config &&
         ((status == 0 && !same && !replicator_delete_stream(r, l, l->stream)) ||
-         (l->kind == PARCEL_LANE_STANDBY && !replicator_save_config(r, l, batch->shape)) ||
-         !replicator_configure(r, l, same ? &info : NULL, batch->shape, origin)))
+         (l->kind == REPLICATION_LANE_STANDBY && !replicator_save_config(r, l, batch->config)) ||
+         !replicator_configure(r, l, same ? &info : NULL, batch->config, origin)))
         return "its copy cannot be set up";
     l->copying.loaded = l->copying.loaded && same;
     return (!same && replicator_get_info(r, l->stream, &info)) || !load_copy(r, l, &info)
@@ -137,7 +138,8 @@ static bool is_subject(struct bytes text)
 
 /* The first message is deduplicated by id, because an expected last sequence of 0 cannot be expressed. */
 static struct nats_message wrap_message(struct replicator *r, const struct lane *l,
-                                        const struct parcel_letter *message, uint64_t last_seq)
+                                        const struct replication_message *message,
+                                        uint64_t last_seq)
 {
     struct bytes subject = is_subject(message->subject) ? message->subject : bytes_str("_");
     struct nats_message ret = {
@@ -156,10 +158,10 @@ static struct nats_message wrap_message(struct replicator *r, const struct lane 
 
     bus_headers_copy(&headers, message->headers);
     ret.headers = buf_bytes(&headers);
-    if (message->left_out || !replicator_fits(r, ret, /* limit= */ 0)) {
+    if (message->omitted_bytes || !replicator_fits(r, ret, /* limit= */ 0)) {
         headers.len = added;
         buf_printf(&headers, HEADER_LEFT_OUT ": %llu\r\n",
-                   (unsigned long long)message->left_out + message->payload.len);
+                   (unsigned long long)message->omitted_bytes + message->payload.len);
         ret.payload = (struct bytes){0};
     }
     ret.headers = arena_bytes(&r->mem, buf_bytes(&headers));
@@ -168,7 +170,7 @@ static struct nats_message wrap_message(struct replicator *r, const struct lane 
 }
 
 static const char *append_batch(struct replicator *r, struct lane *l,
-                                const struct bridge_parcel *batch)
+                                const struct bridge_batch *batch)
 {
     struct nats_message messages[REPLICATOR_BATCH_MAX];
     enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
@@ -178,11 +180,11 @@ static const char *append_batch(struct replicator *r, struct lane *l,
 
     if (batch->seq > cp->seq) /* There is a gap. The receipt reports the position. */
         return NULL;
-    for (uint32_t i = 0; i < batch->letters_n; i++) {
-        if (batch->letters[i].seq <= (n ? seqs[n - 1] : cp->seq))
+    for (uint32_t i = 0; i < batch->messages_n; i++) {
+        if (batch->messages[i].seq <= (n ? seqs[n - 1] : cp->seq))
             continue;
-        seqs[n] = batch->letters[i].seq;
-        messages[n] = wrap_message(r, l, &batch->letters[i], cp->last_seq + n);
+        seqs[n] = batch->messages[i].seq;
+        messages[n] = wrap_message(r, l, &batch->messages[i], cp->last_seq + n);
         n++;
     }
     const char *why = n ? replicator_store(r, messages, n, outcomes) : NULL;
@@ -190,7 +192,7 @@ static const char *append_batch(struct replicator *r, struct lane *l,
     for (uint32_t i = 0; i < n && outcomes[i] == PUBLISH_STORED; i++) {
         cp->seq = seqs[i];
         cp->last_seq++;
-        if (l->kind == PARCEL_LANE_STANDBY)
+        if (l->kind == REPLICATION_LANE_STANDBY)
             add_seq_pair(cp, cp->seq, cp->last_seq);
     }
     cp->loaded = !why;
@@ -199,7 +201,7 @@ static const char *append_batch(struct replicator *r, struct lane *l,
 
 /* Removes the messages that were deleted from the source. batch->gone lists their sequence numbers as pairs of first
  * and last. */
-static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
+static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_batch *batch)
 {
     struct copying *cp = &l->copying;
     uint64_t *seqs = arena_array(&r->mem, cp->pairs_n, sizeof(*seqs));
@@ -207,9 +209,10 @@ static void remove_gone(struct replicator *r, struct lane *l, const struct bridg
     uint32_t run = 0;
 
     for (size_t i = 0; i < cp->pairs_n; i++) {
-        while (run + 1 < batch->gone_n && batch->gone[run + 1] < cp->pairs[i].source)
+        while (run + 1 < batch->deleted_ranges_n &&
+               batch->deleted_ranges[run + 1] < cp->pairs[i].source)
             run += 2;
-        if (run + 1 < batch->gone_n && batch->gone[run] <= cp->pairs[i].source)
+        if (run + 1 < batch->deleted_ranges_n && batch->deleted_ranges[run] <= cp->pairs[i].source)
             seqs[n++] = cp->pairs[i].local;
         else
             cp->pairs[left++] = cp->pairs[i];
@@ -219,7 +222,7 @@ static void remove_gone(struct replicator *r, struct lane *l, const struct bridg
 }
 
 void replicator_on_copy_batch(struct replicator *r, struct lane *l,
-                              const struct bridge_parcel *batch)
+                              const struct bridge_batch *batch)
 {
     const char *why = ensure_copy(r, l, batch);
 
@@ -228,14 +231,14 @@ void replicator_on_copy_batch(struct replicator *r, struct lane *l,
         return;
     }
     why = append_batch(r, l, batch);
-    if (batch->gone_n)
+    if (batch->deleted_ranges_n)
         remove_gone(r, l, batch);
     replicator_set_error(r, l, why);
     replicator_post(
         r, l,
-        (struct bridge_parcel){
+        (struct bridge_batch){
             .number = batch->number,
             .origin = batch->origin,
             .seq = l->copying.seq,
-            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_PARCEL_WHY_MAX)});
+            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_BATCH_WHY_MAX)});
 }

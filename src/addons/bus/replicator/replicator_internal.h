@@ -47,7 +47,7 @@ struct copying {
 struct delivering {
     bool loaded, dirty; /* The note was read; it has unwritten changes. */
     /* All messages up to `seq` have arrived, and those in `also`. */
-    uint64_t seq, also[PARCEL_NOTE_ALSO_MAX_ITEMS];
+    uint64_t seq, also[REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS];
     uint32_t also_n;
     struct stamp {
         char s[32];
@@ -56,7 +56,7 @@ struct delivering {
 
 struct lane {
     struct lane *next;
-    enum parcel_lane kind;
+    enum replication_lane kind;
     bool home;     /* this cluster is the home of the stream or queue */
     bool planned;  /* In the daemon's plan. Other lanes result from another cluster's offer. */
     bool finished; /* The lane is to be freed. */
@@ -98,9 +98,9 @@ struct replicator {
     uint64_t last_batch; /* Number of the last batch sent. */
     struct stream_list streams;
     struct arena plan_mem;
-    struct parcel_plan plan; /* in plan_mem */
-    kith_time next_plan_us;  /* When to request the next plan. */
-    unsigned unanswered;     /* Consecutive plan requests without a response. */
+    struct replication_plan plan; /* in plan_mem */
+    kith_time next_plan_us;       /* When to request the next plan. */
+    unsigned unanswered;          /* Consecutive plan requests without a response. */
     struct cleanup cleanup;
     kith_time last_busy_us; /* when there last was work */
 };
@@ -118,12 +118,12 @@ static inline uint64_t replicator_timeouts(const struct replicator *r)
 /* ---- lanes: replicator.c ---- */
 
 /* Finds a lane, or with `make` creates it. NULL: there is none. */
-struct lane *replicator_find_lane(struct replicator *r, enum parcel_lane kind, bool home,
+struct lane *replicator_find_lane(struct replicator *r, enum replication_lane kind, bool home,
                                   struct bytes bridge, struct bytes name, bool make);
 /* Sets one of the names of a lane. */
 void lane_set_name(char ret[LANE_NAME_SIZE], struct bytes name);
 /* Sends to the other end, and fills in lane, name and home. */
-void replicator_post(struct replicator *r, const struct lane *l, struct bridge_parcel batch);
+void replicator_post(struct replicator *r, const struct lane *l, struct bridge_batch batch);
 void replicator_log(struct replicator *r, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Logs an error, unless it is the lane's last one. NULL: the lane has recovered. */
@@ -133,7 +133,7 @@ void replicator_set_error(struct replicator *r, struct lane *l, const char *why)
 
 /* Reads the messages after `seq`, skipping none: at most `max`, and about one batch in size. More may remain. */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
-                         struct parcel_letter *ret);
+                         struct replication_message *ret);
 bool replicator_remove_messages(struct replicator *r, const char *stream, const uint64_t *seqs,
                                 size_t n);
 /* Publishes up to REPLICATOR_BATCH_MAX. Returns why the first failure occurred; NULL: all are stored. */
@@ -152,9 +152,10 @@ bool replicator_note_write(struct replicator *r, const char *key, struct bytes v
 int replicator_get_info(struct replicator *r, const char *stream, struct stream_info *ret);
 /* Creates the lane's own stream, or updates it to this configuration. `info` is NULL if it does not exist yet. */
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
-                          const struct parcel_shape *shape, const char *origin);
+                          const struct replication_config *shape, const char *origin);
 /* Creates a realm's queue and its consumers, where missing. */
-bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
+bool replicator_make_queue(struct replicator *r, struct lane *l,
+                           const struct replication_config *shape);
 /* A closed queue refuses publishers. */
 bool replicator_set_closed(struct replicator *r, struct lane *l, const char *stream, bool closed);
 bool replicator_delete_stream(struct replicator *r, struct lane *l, const char *stream);
@@ -163,36 +164,36 @@ bool replicator_delete_stream(struct replicator *r, struct lane *l, const char *
 
 void replicator_send(struct replicator *r, struct lane *l); /* Call when the lane is due. */
 void replicator_on_receipt(struct replicator *r, struct lane *l,
-                           const struct bridge_parcel *receipt);
+                           const struct bridge_batch *receipt);
 
 /* ---- the end that fills a copy: replicator_copy.c ---- */
 
 void replicator_on_copy_batch(struct replicator *r, struct lane *l,
-                              const struct bridge_parcel *batch);
+                              const struct bridge_batch *batch);
 /* Restores a message of a copy to its original form. Returns false if another publisher stored it. */
-bool replicator_unwrap(struct parcel_letter *message, const char *stream);
+bool replicator_unwrap(struct replication_message *message, const char *stream);
 
 /* ---- the end that fills a queue: replicator_queue.c ---- */
 
 void replicator_send_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
-void replicator_on_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape);
+void replicator_on_offer(struct replicator *r, struct lane *l,
+                         const struct replication_config *shape);
 void replicator_on_queue_batch(struct replicator *r, struct lane *l,
-                               const struct bridge_parcel *batch);
+                               const struct bridge_batch *batch);
 /* Stores the messages that the queue has not received yet, and advances l->delivering.seq. Returns NULL if all are
  * stored, or else the reason. */
 const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
-                               const struct parcel_letter *incoming, uint32_t n);
+                               const struct replication_message *incoming, uint32_t n);
 
 /* ---- queues of realms: replicator_realm.c ---- */
 
 const char *replicator_standby_name(struct replicator *r, const struct lane *l);
 bool replicator_save_config(struct replicator *r, const struct lane *l,
-                            const struct parcel_shape *shape);
+                            const struct replication_config *shape);
 /* Call in the active cluster when the lane is due: creates and opens the queue, and fills it from the copy if
  * necessary. */
 void replicator_take_over(struct replicator *r, struct lane *l);
-void replicator_on_handover(struct replicator *r, struct lane *l,
-                            const struct bridge_parcel *batch);
+void replicator_on_handover(struct replicator *r, struct lane *l, const struct bridge_batch *batch);
 /* Whether the queue belonged to the realm while this cluster was active. Another queue of its name is not touched. */
 bool replicator_is_in_realm(struct replicator *r, struct lane *l);
 bool replicator_set_in_realm(struct replicator *r, const char *queue, bool on);

@@ -14,15 +14,15 @@
 #include "lib/base/arena.h"
 #include "lib/base/time.h"
 
-#define REPLICATOR_BATCH_MAX   BRIDGE_PARCEL_LETTERS_MAX_ITEMS /* messages in one call */
-#define REPLICATOR_MESSAGE_MAX PARCEL_LETTER_PAYLOAD_MAX       /* bytes, with the headers */
+#define REPLICATOR_BATCH_MAX   BRIDGE_BATCH_MESSAGES_MAX_ITEMS /* messages in one call */
+#define REPLICATOR_MESSAGE_MAX REPLICATION_MESSAGE_PAYLOAD_MAX /* bytes, with the headers */
 
 /* Results of a lookup other than 0. */
 enum { LOOKUP_ABSENT = 1, LOOKUP_UNKNOWN = 2 };
 
 /* The lane that a stream was created for. It is stored with the stream. */
 struct stream_owner {
-    enum parcel_lane kind;
+    enum replication_lane kind;
     struct ulid cluster; /* the remote one */
     const char *origin;  /* Identifies the source stream. */
     const char *realm;
@@ -30,7 +30,7 @@ struct stream_owner {
 
 struct stream_info {
     /* The configuration, with the subjects of the open stream and without consumers. */
-    struct parcel_shape shape;
+    struct replication_config shape;
     bool queue;
     bool closed; /* it refuses publishers */
     bool parked; /* it is being saved while the bus grows */
@@ -39,7 +39,7 @@ struct stream_info {
     const char *origin;
     /* If the replicator created the stream, its stream_owner: */
     bool ours;
-    enum parcel_lane kind;
+    enum replication_lane kind;
     struct ulid cluster;
     const char *realm;
 };
@@ -58,9 +58,9 @@ struct stream_change {
     enum stream_change_kind kind;
     const char *stream;
     bool queue;
-    const struct parcel_shape *shape;
+    const struct replication_config *shape;
     const struct stream_owner *owner; /* NULL: none */
-    const struct parcel_workers *workers;
+    const struct replication_consumer *workers;
 };
 
 enum publish_outcome { PUBLISH_UNKNOWN, PUBLISH_STORED, PUBLISH_REFUSED };
@@ -74,8 +74,8 @@ struct replicator_io {
     void (*log)(void *context, const char *line);
 
     /* To the daemon. Either may be lost. */
-    void (*request_plan)(void *context, const struct plan_parcels *request);
-    void (*send_batch)(void *context, const struct carry_parcel *parcel);
+    void (*request_plan)(void *context, const struct get_replication_plan *request);
+    void (*send_batch)(void *context, const struct local_bridge_batch *parcel);
 
     /* How many requests to the bus have had no response so far. */
     uint64_t (*timeouts)(void *context);
@@ -91,7 +91,7 @@ struct replicator_io {
     size_t (*list_deleted)(void *context, const char *stream, const uint64_t **ret,
                            struct arena *mem);
     /* Sets shape->workers. False: the list is incomplete. */
-    bool (*list_workers)(void *context, const char *queue, struct parcel_shape *shape,
+    bool (*list_workers)(void *context, const char *queue, struct replication_config *shape,
                          struct arena *mem);
     /* On failure, returns false and sets *ret_refusal to a log message, or leaves it unchanged if there was no
      * response. */
@@ -104,7 +104,7 @@ struct replicator_io {
     /* Sets ret[i] to the first message whose sequence number is at least `first_seq` + i. The caller zeroes `ret`,
      * and an item stays zero if there is no such message or no response. Fields may exceed the wire format's limits. */
     void (*get_messages)(void *context, const char *stream, uint64_t first_seq, size_t n,
-                         struct parcel_letter *ret, struct arena *mem);
+                         struct replication_message *ret, struct arena *mem);
     /* The payload of the last message of a subject. 0, LOOKUP_ABSENT or LOOKUP_UNKNOWN. */
     int (*get_last)(void *context, const char *stream, const char *subject, struct bytes *ret,
                     struct arena *mem);

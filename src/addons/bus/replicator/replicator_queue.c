@@ -40,10 +40,11 @@ static void write_note(struct replicator *r, struct lane *l)
     struct delivering *d = &l->delivering;
     struct buf out = {0};
 
-    parcel_note_encode(&out, &(struct parcel_note){.seq = d->seq,
-                                                   .also = d->also,
-                                                   .also_n = d->also_n,
-                                                   .latest = bytes_str(d->latest.s)});
+    replication_checkpoint_encode(
+        &out, &(struct replication_checkpoint){.seq = d->seq,
+                                               .extra_seqs = d->also,
+                                               .extra_seqs_n = d->also_n,
+                                               .latest_time = bytes_str(d->latest.s)});
     d->dirty = d->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
     buf_deinit(&out);
 }
@@ -51,7 +52,7 @@ static void write_note(struct replicator *r, struct lane *l)
 static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
 {
     struct delivering *d = &l->delivering;
-    struct parcel_note note = {0};
+    struct replication_checkpoint note = {0};
     struct wire_error err;
     struct bytes value;
 
@@ -61,13 +62,13 @@ static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
     lane_set_name(l->origin, origin);
     *d = (struct delivering){0};
     if (!replicator_note_read(r, note_key(r, l), &value) ||
-        (value.len && parcel_note_decode(&note, value, &r->mem, &err)))
+        (value.len && replication_checkpoint_decode(&note, value, &r->mem, &err)))
         return false;
     d->loaded = true;
     d->seq = note.seq;
-    d->latest = pad_timestamp(note.latest);
-    for (; d->also_n < note.also_n; d->also_n++)
-        d->also[d->also_n] = note.also[d->also_n];
+    d->latest = pad_timestamp(note.latest_time);
+    for (; d->also_n < note.extra_seqs_n; d->also_n++)
+        d->also[d->also_n] = note.extra_seqs[d->also_n];
     return true;
 }
 
@@ -82,7 +83,8 @@ static bool has_received(const struct delivering *d, uint64_t seq)
 
 /* A server that lost the tail of its store reuses sequence numbers. Such a message is recognized by a timestamp
  * newer than all received so far. */
-static void forget_reused(struct delivering *d, const struct parcel_letter *incoming, uint32_t n)
+static void forget_reused(struct delivering *d, const struct replication_message *incoming,
+                          uint32_t n)
 {
     for (uint32_t i = 0; i < n; i++) {
         if (has_received(d, incoming[i].seq) &&
@@ -94,7 +96,7 @@ static void forget_reused(struct delivering *d, const struct parcel_letter *inco
     }
 }
 
-static void mark_received(struct delivering *d, const struct parcel_letter *message)
+static void mark_received(struct delivering *d, const struct replication_message *message)
 {
     struct stamp time = pad_timestamp(message->time);
 
@@ -105,7 +107,8 @@ static void mark_received(struct delivering *d, const struct parcel_letter *mess
 }
 
 /* A batch holds the sender's oldest messages, so everything before its first missing message has arrived. */
-static void advance_position(struct delivering *d, const struct parcel_letter *incoming, uint32_t n)
+static void advance_position(struct delivering *d, const struct replication_message *incoming,
+                             uint32_t n)
 {
     uint32_t left = 0;
 
@@ -120,7 +123,7 @@ static void advance_position(struct delivering *d, const struct parcel_letter *i
 
 /* ---- routing a message ---- */
 
-static bool accepts_subject(const struct parcel_shape *queue, struct bytes subject)
+static bool accepts_subject(const struct replication_config *queue, struct bytes subject)
 {
     uint32_t i = 0;
 
@@ -132,9 +135,9 @@ static bool accepts_subject(const struct parcel_shape *queue, struct bytes subje
 /* Returns the local subject, or an empty string if the queue does not accept it. In a queue lane, `subject` is the
  * part after NAME@HOME. */
 static struct bytes local_subject(struct replicator *r, const struct lane *l,
-                                  const struct parcel_shape *queue, struct bytes subject)
+                                  const struct replication_config *queue, struct bytes subject)
 {
-    if (l->kind == PARCEL_LANE_QUEUE) {
+    if (l->kind == REPLICATION_LANE_QUEUE) {
         struct bytes named =
             bytes_str(arena_printf(&r->mem, "%s" BYTES_FMT, l->name, BYTES_ARG(subject)));
 
@@ -149,8 +152,8 @@ static struct bytes local_subject(struct replicator *r, const struct lane *l,
 /* A message that the queue will never accept, because its configuration changed, becomes a dead letter so that it
  * does not block later ones. */
 static struct nats_message build_message(struct replicator *r, const struct lane *l,
-                                         const struct parcel_shape *queue,
-                                         const struct parcel_letter *message)
+                                         const struct replication_config *queue,
+                                         const struct replication_message *message)
 {
     struct buf headers = {0};
 
@@ -186,7 +189,7 @@ static struct nats_message build_message(struct replicator *r, const struct lane
 /* Messages with an unknown outcome are published again now, while the servers remember their ids. */
 static const char *store_with_retries(struct replicator *r, struct delivering *d,
                                       struct nats_message *messages,
-                                      const struct parcel_letter **sources, size_t n)
+                                      const struct replication_message **sources, size_t n)
 {
     enum publish_outcome outcomes[REPLICATOR_BATCH_MAX];
     kith_time until_us = replicator_now(r) + PUBLISH_RETRY_US;
@@ -213,10 +216,10 @@ static const char *store_with_retries(struct replicator *r, struct delivering *d
 }
 
 const char *replicator_deliver(struct replicator *r, struct lane *l, struct bytes origin,
-                               const struct parcel_letter *incoming, uint32_t n)
+                               const struct replication_message *incoming, uint32_t n)
 {
     struct nats_message messages[REPLICATOR_BATCH_MAX];
-    const struct parcel_letter *sources[REPLICATOR_BATCH_MAX];
+    const struct replication_message *sources[REPLICATOR_BATCH_MAX];
     struct delivering *d = &l->delivering;
     struct stream_info info;
     const char *why = NULL;
@@ -235,8 +238,8 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
         messages[count] = build_message(r, l, &info.shape, &incoming[i]);
         if ((info.shape.messages_max > 0 &&
              info.messages + count >= (uint64_t)info.shape.messages_max) ||
-            (count && d->also_n + count >= PARCEL_NOTE_ALSO_MAX_ITEMS - 1) ||
-            d->also_n == PARCEL_NOTE_ALSO_MAX_ITEMS)
+            (count && d->also_n + count >= REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS - 1) ||
+            d->also_n == REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS)
             why = "the queue is full";
         else if (!replicator_fits(r, messages[count], /* limit= */ 0))
             why = "a message exceeds the size limit of the remote message bus";
@@ -251,17 +254,17 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
 }
 
 void replicator_on_queue_batch(struct replicator *r, struct lane *l,
-                               const struct bridge_parcel *batch)
+                               const struct bridge_batch *batch)
 {
-    const char *why = replicator_deliver(r, l, batch->origin, batch->letters, batch->letters_n);
+    const char *why = replicator_deliver(r, l, batch->origin, batch->messages, batch->messages_n);
 
     replicator_post(
         r, l,
-        (struct bridge_parcel){
+        (struct bridge_batch){
             .number = batch->number,
             .origin = batch->origin,
             .seq = l->delivering.seq,
-            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_PARCEL_WHY_MAX)});
+            .why = wire_text_sanitize(&r->mem, bytes_str(why ? why : ""), BRIDGE_BATCH_WHY_MAX)});
 }
 
 /* ---- offers ---- */
@@ -275,10 +278,11 @@ void replicator_send_offer(struct replicator *r, struct lane *l)
                 (replicator_now(r) < l->received_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
     if (replicator_get_info(r, l->name, &info) == 0 && info.queue && !info.parked &&
         info.shape.subjects_n)
-        replicator_post(r, l, (struct bridge_parcel){.shape = &info.shape});
+        replicator_post(r, l, (struct bridge_batch){.config = &info.shape});
 }
 
-void replicator_on_offer(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
+void replicator_on_offer(struct replicator *r, struct lane *l,
+                         const struct replication_config *shape)
 {
     struct ulid fresh = r->io.fresh_id(r->io.context);
     struct stream_info info;

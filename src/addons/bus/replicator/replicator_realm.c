@@ -28,11 +28,11 @@ static bool set_note(struct replicator *r, const char *key, struct bytes value)
 }
 
 bool replicator_save_config(struct replicator *r, const struct lane *l,
-                            const struct parcel_shape *shape)
+                            const struct replication_config *shape)
 {
     struct buf out = {0};
 
-    parcel_shape_encode(&out, shape);
+    replication_config_encode(&out, shape);
     bool done = set_note(r, make_note_key(r, "shape", l->name), buf_bytes(&out));
 
     buf_deinit(&out);
@@ -63,18 +63,18 @@ bool replicator_is_in_realm(struct replicator *r, struct lane *l)
 /* Creates the queue with the configuration that it had in the active cluster. */
 static bool make_queue(struct replicator *r, struct lane *l)
 {
-    struct parcel_shape shape;
+    struct replication_config shape;
     struct wire_error err;
     struct bytes value;
 
     return replicator_note_read(r, make_note_key(r, "shape", l->name), &value) &&
-           !parcel_shape_decode(&shape, value, &r->mem, &err) &&
+           !replication_config_decode(&shape, value, &r->mem, &err) &&
            replicator_make_queue(r, l, &shape);
 }
 
 bool replicator_promote(struct replicator *r, struct lane *l)
 {
-    struct parcel_letter messages[REPLICATOR_BATCH_MAX];
+    struct replication_message messages[REPLICATOR_BATCH_MAX];
     uint64_t seqs[REPLICATOR_BATCH_MAX];
     const char *copy = replicator_standby_name(r, l);
     struct stream_info info;
@@ -121,12 +121,12 @@ void replicator_take_over(struct replicator *r, struct lane *l)
         (void)replicator_promote(r, l);
 }
 
-void replicator_on_handover(struct replicator *r, struct lane *l, const struct bridge_parcel *batch)
+void replicator_on_handover(struct replicator *r, struct lane *l, const struct bridge_batch *batch)
 {
     const char *copy = replicator_standby_name(r, l);
     struct stream_info info;
 
-    if (batch->shape && !replicator_make_queue(r, l, batch->shape))
+    if (batch->config && !replicator_make_queue(r, l, batch->config))
         return;
     int status = batch->drained ? replicator_get_info(r, copy, &info) : LOOKUP_ABSENT;
 

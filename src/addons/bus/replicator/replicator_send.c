@@ -13,7 +13,7 @@
 /* Whether the source removes the messages that the other end has stored. */
 static bool removes_after_send(const struct lane *l)
 {
-    return l->kind == PARCEL_LANE_QUEUE || l->kind == PARCEL_LANE_HANDOVER;
+    return l->kind == REPLICATION_LANE_QUEUE || l->kind == REPLICATION_LANE_HANDOVER;
 }
 
 static uint64_t count_removed(const struct stream_info *info)
@@ -21,13 +21,13 @@ static uint64_t count_removed(const struct stream_info *info)
     return info->last_seq - info->messages;
 }
 
-static void send_numbered(struct replicator *r, struct lane *l, struct bridge_parcel batch)
+static void send_numbered(struct replicator *r, struct lane *l, struct bridge_batch batch)
 {
     batch.number = ++r->last_batch;
     batch.origin = bytes_str(l->origin);
     l->sending.awaits_receipt = true;
-    l->sending.has_data = batch.letters_n > 0;
-    if (batch.letters_n)
+    l->sending.has_data = batch.messages_n > 0;
+    if (batch.messages_n)
         l->sending.oldest_batch = batch.number;
     l->due_us = replicator_now(r) + RETRY_US;
     replicator_post(r, l, batch);
@@ -38,9 +38,9 @@ static void send_numbered(struct replicator *r, struct lane *l, struct bridge_pa
 /* Lists the removed ranges: everything before the first message, and the holes after it. Ranges beyond the limit
  * stay in the copy for now. */
 static void list_removed_ranges(struct replicator *r, const struct lane *l,
-                                const struct stream_info *info, struct bridge_parcel *ret)
+                                const struct stream_info *info, struct bridge_batch *ret)
 {
-    uint64_t *runs = arena_array(&r->mem, BRIDGE_PARCEL_GONE_MAX_ITEMS, sizeof(*runs));
+    uint64_t *runs = arena_array(&r->mem, BRIDGE_BATCH_DELETED_RANGES_MAX_ITEMS, sizeof(*runs));
     uint64_t before = info->first_seq ? info->first_seq - 1 : 0,
              holes = count_removed(info) - before;
     const uint64_t *deleted = NULL;
@@ -53,25 +53,25 @@ static void list_removed_ranges(struct replicator *r, const struct lane *l,
     for (size_t i = 0; i < deleted_n; i++) {
         if (deleted[i] == runs[n - 1] + 1) {
             runs[n - 1] = deleted[i];
-        } else if (deleted[i] > runs[n - 1] && n < BRIDGE_PARCEL_GONE_MAX_ITEMS) {
+        } else if (deleted[i] > runs[n - 1] && n < BRIDGE_BATCH_DELETED_RANGES_MAX_ITEMS) {
             runs[n++] = deleted[i];
             runs[n++] = deleted[i];
         }
     }
-    ret->gone = runs;
-    ret->gone_n = n;
+    ret->deleted_ranges = runs;
+    ret->deleted_ranges_n = n;
 }
 
 static void query_position(struct replicator *r, struct lane *l, struct stream_info *info,
                            bool drained)
 {
-    struct bridge_parcel batch = {.shape = l->kind == PARCEL_LANE_QUEUE ? NULL : &info->shape,
-                                  .seq = info->last_seq,
-                                  .drained = drained};
+    struct bridge_batch batch = {.config = l->kind == REPLICATION_LANE_QUEUE ? NULL : &info->shape,
+                                 .seq = info->last_seq,
+                                 .drained = drained};
 
     if (l->realm[0] && !r->io.list_workers(r->io.context, l->stream, &info->shape, &r->mem))
         return;
-    if (l->kind == PARCEL_LANE_STANDBY)
+    if (l->kind == REPLICATION_LANE_STANDBY)
         list_removed_ranges(r, l, info, &batch);
     l->sending.reported_gone = count_removed(info);
     l->sending.queried_us = replicator_now(r);
@@ -97,10 +97,11 @@ static bool is_at_inflight_limit(const struct replicator *r)
 /* Returns false if there is nothing to send. */
 static bool send_messages(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
-    struct parcel_letter *messages = arena_array(&r->mem, REPLICATOR_BATCH_MAX, sizeof(*messages));
+    struct replication_message *messages =
+        arena_array(&r->mem, REPLICATOR_BATCH_MAX, sizeof(*messages));
     struct sending *s = &l->sending;
     uint64_t after = removes_after_send(l) ? 0 : s->seq;
-    size_t skip = l->kind == PARCEL_LANE_QUEUE ? bytes_str(l->stream).len : 0;
+    size_t skip = l->kind == REPLICATION_LANE_QUEUE ? bytes_str(l->stream).len : 0;
 
     if (!info->messages || after >= info->last_seq)
         return false;
@@ -108,9 +109,9 @@ static bool send_messages(struct replicator *r, struct lane *l, const struct str
                                  messages);
 
     for (s->sent_n = 0; s->sent_n < n; s->sent_n++) {
-        struct parcel_letter *message = &messages[s->sent_n];
+        struct replication_message *message = &messages[s->sent_n];
 
-        if (message->left_out && removes_after_send(l)) {
+        if (message->omitted_bytes && removes_after_send(l)) {
             replicator_set_error(
                 r, l,
                 "a message of more than 1 MiB cannot be replicated, and blocks later messages");
@@ -124,7 +125,7 @@ static bool send_messages(struct replicator *r, struct lane *l, const struct str
     if (s->sent_n)
         send_numbered(
             r, l,
-            (struct bridge_parcel){.seq = after, .letters = messages, .letters_n = s->sent_n});
+            (struct bridge_batch){.seq = after, .messages = messages, .messages_n = s->sent_n});
     return s->sent_n > 0;
 }
 
@@ -134,13 +135,13 @@ static bool send_messages(struct replicator *r, struct lane *l, const struct str
 static bool is_source(struct replicator *r, struct lane *l, const struct stream_info *info)
 {
     switch (l->kind) {
-    case PARCEL_LANE_STREAM:
+    case REPLICATION_LANE_STREAM:
         return !info->queue;
-    case PARCEL_LANE_QUEUE:
+    case REPLICATION_LANE_QUEUE:
         l->finished =
             !info->ours || info->kind != l->kind || !ulid_equal(&info->cluster, &l->cluster);
         return !l->finished && !info->closed;
-    case PARCEL_LANE_STANDBY:
+    case REPLICATION_LANE_STANDBY:
         if (!info->queue)
             replicator_set_error(r, l, "this is a stream, and a realm supports only queues");
         return info->queue;
@@ -164,7 +165,7 @@ static bool is_query_due(const struct replicator *r, const struct lane *l,
     const struct sending *s = &l->sending;
 
     return replicator_now(r) >= s->queried_us + HEARTBEAT_US ||
-           (l->kind == PARCEL_LANE_STANDBY && count_removed(info) != s->reported_gone &&
+           (l->kind == REPLICATION_LANE_STANDBY && count_removed(info) != s->reported_gone &&
             replicator_now(r) >= s->queried_us + REMOVAL_REPORT_US);
 }
 
@@ -210,13 +211,12 @@ void replicator_send(struct replicator *r, struct lane *l)
     bool drained = is_drained(r, l, &info);
 
     if (is_source(r, l, &info))
-        send_next(r, l, &info, drained && l->kind == PARCEL_LANE_HANDOVER);
-    else if (l->kind == PARCEL_LANE_QUEUE && !l->finished && drained)
+        send_next(r, l, &info, drained && l->kind == REPLICATION_LANE_HANDOVER);
+    else if (l->kind == REPLICATION_LANE_QUEUE && !l->finished && drained)
         l->finished = replicator_delete_stream(r, l, l->stream);
 }
 
-void replicator_on_receipt(struct replicator *r, struct lane *l,
-                           const struct bridge_parcel *receipt)
+void replicator_on_receipt(struct replicator *r, struct lane *l, const struct bridge_batch *receipt)
 {
     struct sending *s = &l->sending;
     uint32_t n = 0;

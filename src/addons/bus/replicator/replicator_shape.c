@@ -40,7 +40,7 @@ static struct bytes outbound_subject(struct replicator *r, const struct lane *l,
 /* The outbound queue gets the limits of the home queue, so that it refuses the same messages. Overlapping subjects
  * are merged, because they would store a message twice. */
 static void make_outbound_config(struct replicator *r, const struct lane *l,
-                                 struct parcel_shape *shape)
+                                 struct replication_config *shape)
 {
     struct bytes *list = arena_array(&r->mem, shape->subjects_n, sizeof(*list));
     uint32_t n = 0;
@@ -63,7 +63,8 @@ static void make_outbound_config(struct replicator *r, const struct lane *l,
         shape->message_bytes_max = REPLICATOR_MESSAGE_MAX;
 }
 
-static bool is_same_config(const struct parcel_shape *current, const struct parcel_shape *wanted)
+static bool is_same_config(const struct replication_config *current,
+                           const struct replication_config *wanted)
 {
     uint32_t i = 0;
 
@@ -80,15 +81,15 @@ static bool is_same_config(const struct parcel_shape *current, const struct parc
 }
 
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
-                          const struct parcel_shape *shape, const char *origin)
+                          const struct replication_config *shape, const char *origin)
 {
     struct bytes all = bytes_str(arena_printf(&r->mem, "%s.>", l->stream));
-    struct parcel_shape wanted = *shape;
+    struct replication_config wanted = *shape;
 
     /* No limits: messages are removed only with their originals. */
-    if (l->kind == PARCEL_LANE_STANDBY)
-        wanted = (struct parcel_shape){0};
-    if (l->kind == PARCEL_LANE_QUEUE) {
+    if (l->kind == REPLICATION_LANE_STANDBY)
+        wanted = (struct replication_config){0};
+    if (l->kind == REPLICATION_LANE_QUEUE) {
         make_outbound_config(r, l, &wanted);
     } else {
         wanted.subjects = &all;
@@ -103,12 +104,13 @@ bool replicator_configure(struct replicator *r, struct lane *l, const struct str
     return change_stream(r, l,
                          (struct stream_change){.kind = info ? STREAM_UPDATE : STREAM_CREATE,
                                                 .stream = l->stream,
-                                                .queue = l->kind != PARCEL_LANE_STREAM,
+                                                .queue = l->kind != REPLICATION_LANE_STREAM,
                                                 .shape = &wanted,
                                                 .owner = &owner});
 }
 
-bool replicator_make_queue(struct replicator *r, struct lane *l, const struct parcel_shape *shape)
+bool replicator_make_queue(struct replicator *r, struct lane *l,
+                           const struct replication_config *shape)
 {
     struct stream_change create = {
         .kind = STREAM_CREATE, .stream = l->name, .queue = true, .shape = shape};
@@ -116,16 +118,16 @@ bool replicator_make_queue(struct replicator *r, struct lane *l, const struct pa
     int status = replicator_get_info(r, l->name, &info);
 
     if (status == LOOKUP_UNKNOWN ||
-        (status == 0 && (!info.queue || info.consumers >= shape->workers_n)))
+        (status == 0 && (!info.queue || info.consumers >= shape->consumers_n)))
         return status == 0;
     if (status == LOOKUP_ABSENT && !change_stream(r, l, create))
         return false;
     /* The workers come last, because their presence shows that the queue is complete. */
     if (!r->io.prepare_dead_letters(r->io.context, /* with_service= */ true))
         return false;
-    for (uint32_t i = 0; i < shape->workers_n; i++) {
+    for (uint32_t i = 0; i < shape->consumers_n; i++) {
         struct stream_change add = {
-            .kind = STREAM_ADD_WORKERS, .stream = l->name, .workers = &shape->workers[i]};
+            .kind = STREAM_ADD_WORKERS, .stream = l->name, .workers = &shape->consumers[i]};
 
         if (subject_is_stream(add.workers->name) && !change_stream(r, l, add))
             return false;

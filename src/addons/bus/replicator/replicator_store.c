@@ -12,15 +12,16 @@
 /* ---- reading ---- */
 
 /* Clips a stored message to the limits of a batch. An oversized one keeps only its size. */
-static struct parcel_letter clip_message(const struct parcel_letter *m)
+static struct replication_message clip_message(const struct replication_message *m)
 {
     size_t size = m->headers.len + m->payload.len;
-    struct parcel_letter ret = {.seq = m->seq,
-                                .subject = wire_text_clip(m->subject, PARCEL_LETTER_SUBJECT_MAX),
-                                .time = wire_text_clip(m->time, PARCEL_LETTER_TIME_MAX)};
+    struct replication_message ret = {
+        .seq = m->seq,
+        .subject = wire_text_clip(m->subject, REPLICATION_MESSAGE_SUBJECT_MAX),
+        .time = wire_text_clip(m->time, REPLICATION_MESSAGE_TIME_MAX)};
 
     if (size > REPLICATOR_MESSAGE_MAX) {
-        ret.left_out = size;
+        ret.omitted_bytes = size;
     } else {
         ret.headers = m->headers;
         ret.payload = m->payload;
@@ -28,7 +29,7 @@ static struct parcel_letter clip_message(const struct parcel_letter *m)
     return ret;
 }
 
-static size_t size_of(const struct parcel_letter *message)
+static size_t size_of(const struct replication_message *message)
 {
     return message->subject.len + message->headers.len + message->payload.len + 64;
 }
@@ -39,9 +40,9 @@ static size_t size_of(const struct parcel_letter *message)
  * because all responses arrive together.
  */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
-                         struct parcel_letter *ret)
+                         struct replication_message *ret)
 {
-    struct parcel_letter found[REPLICATOR_BATCH_MAX];
+    struct replication_message found[REPLICATOR_BATCH_MAX];
     size_t bytes = 0, window = 1;
     uint32_t n = 0;
 
@@ -51,7 +52,7 @@ uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq,
         memset(found, 0, window * sizeof(*found));
         r->io.get_messages(r->io.context, stream, seq + 1, window, found, &r->mem);
         for (size_t i = 0; i < window; i++) {
-            struct parcel_letter message = clip_message(&found[i]);
+            struct replication_message message = clip_message(&found[i]);
 
             if (!message.seq || (n && bytes + size_of(&message) > BATCH_BYTES))
                 return n;
@@ -124,7 +125,7 @@ bool replicator_note_read(struct replicator *r, const char *key, struct bytes *r
 static void create_notes(struct replicator *r)
 {
     struct bytes subjects = bytes_str(NOTE_PREFIX ">");
-    struct parcel_shape shape = {.subjects = &subjects, .subjects_n = 1};
+    struct replication_config shape = {.subjects = &subjects, .subjects_n = 1};
     struct stream_change change = {
         .kind = STREAM_CREATE_NOTES, .stream = NOTES_STREAM, .shape = &shape};
     const char *refusal = NULL;

@@ -14,19 +14,21 @@ bool replicator_end_lane(struct replicator *r, struct lane *l)
 
     if (status || !info.ours || info.kind != l->kind || info.parked)
         return status != LOOKUP_UNKNOWN;
-    if (l->kind == PARCEL_LANE_QUEUE && info.closed)
+    if (l->kind == REPLICATION_LANE_QUEUE && info.closed)
         return true;
-    if (l->kind == PARCEL_LANE_QUEUE ? !replicator_set_closed(r, l, l->stream, /* closed= */ true)
-                                     : !replicator_delete_stream(r, l, l->stream))
+    if (l->kind == REPLICATION_LANE_QUEUE
+            ? !replicator_set_closed(r, l, l->stream, /* closed= */ true)
+            : !replicator_delete_stream(r, l, l->stream))
         return false;
     replicator_log(r, "%s is no longer replicated over the bridge: %s", l->stream,
-                   l->kind == PARCEL_LANE_QUEUE ? "it is closed, and keeps its pending messages"
-                                                : "the copy is removed");
+                   l->kind == REPLICATION_LANE_QUEUE
+                       ? "it is closed, and keeps its pending messages"
+                       : "the copy is removed");
     l->copying.loaded = false;
     return true;
 }
 
-static bool is_bridge_in_plan(const struct parcel_plan *plan, struct bytes bridge,
+static bool is_bridge_in_plan(const struct replication_plan *plan, struct bytes bridge,
                               const struct ulid *cluster)
 {
     uint32_t i = 0;
@@ -36,7 +38,7 @@ static bool is_bridge_in_plan(const struct parcel_plan *plan, struct bytes bridg
     return i < plan->bridges_n && ulid_equal(&plan->bridges[i].cluster, cluster);
 }
 
-static bool is_realm_queue(const struct parcel_plan *plan, struct bytes queue)
+static bool is_realm_queue(const struct replication_plan *plan, struct bytes queue)
 {
     uint32_t i = 0;
 
@@ -58,10 +60,10 @@ static bool clean_up_queue(struct replicator *r, const char *name, const struct 
 
 /* If the whole realm was removed, the copy is promoted, as copies of services and keys are. If only this queue left
  * the realm, the copy is deleted. */
-static bool clean_up_standby(struct replicator *r, const struct parcel_plan *plan,
+static bool clean_up_standby(struct replicator *r, const struct replication_plan *plan,
                              struct bytes bridge, struct bytes name, const struct stream_info *info)
 {
-    struct lane l = {.kind = PARCEL_LANE_HANDOVER, .due_us = KITH_NEVER};
+    struct lane l = {.kind = REPLICATION_LANE_HANDOVER, .due_us = KITH_NEVER};
 
     lane_set_name(l.bridge, bridge);
     lane_set_name(l.name, name);
@@ -80,15 +82,15 @@ static struct bytes text_before(struct bytes text, char separator)
 }
 
 /* `stream` is NAME@BRIDGE, optionally followed by BUS_STANDBY. */
-static bool clean_up_owned(struct replicator *r, const struct parcel_plan *plan, const char *stream,
-                           const struct stream_info *info)
+static bool clean_up_owned(struct replicator *r, const struct replication_plan *plan,
+                           const char *stream, const struct stream_info *info)
 {
     struct bytes name = text_before(bytes_str(stream), '@');
     struct bytes bridge = text_before(bytes_str(stream + name.len + 1), '_');
 
-    if (name.len > BRIDGE_PARCEL_NAME_MAX || bridge.len > CARRY_PARCEL_BRIDGE_MAX)
+    if (name.len > BRIDGE_BATCH_NAME_MAX || bridge.len > LOCAL_BRIDGE_BATCH_BRIDGE_MAX)
         return true;
-    if (info->kind == PARCEL_LANE_STANDBY)
+    if (info->kind == REPLICATION_LANE_STANDBY)
         return is_realm_queue(plan, name) || clean_up_standby(r, plan, bridge, name, info);
     struct lane *l =
         replicator_find_lane(r, info->kind, /* home= */ false, bridge, name, /* make= */ true);
@@ -97,7 +99,8 @@ static bool clean_up_owned(struct replicator *r, const struct parcel_plan *plan,
     return is_bridge_in_plan(plan, bridge, &info->cluster) || replicator_end_lane(r, l);
 }
 
-static bool clean_up_stream(struct replicator *r, const struct parcel_plan *plan, const char *name)
+static bool clean_up_stream(struct replicator *r, const struct replication_plan *plan,
+                            const char *name)
 {
     bool is_remote = memchr(name, '@', bytes_str(name).len) != NULL;
     struct stream_info info;

@@ -296,7 +296,7 @@ static void extend_custom_spec(struct service_spec *spec, struct arena *mem)
     }
     spec->files = files;
     spec->count = BUS_SERVERS;
-    spec->apart = true;
+    spec->distinct_hosts = true;
     if (!spec->liveness)
         spec->liveness = bus_service_grown_liveness();
 }

@@ -80,7 +80,7 @@ static int write_key(struct grow *g, struct bytes id)
                    &status);
 
     buf_deinit(&value);
-    if (!response || response->done)
+    if (!response || response->succeeded)
         return response ? KITH_DONE : status;
     struct bytes other = bus_growing_read(g->conn);
 

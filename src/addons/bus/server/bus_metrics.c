@@ -195,7 +195,7 @@ struct sample {
 };
 
 /* Adds a metric (a `figure`, in wire types). The history stores the value plus 1, and 0 for unknown. */
-static void add_series(struct sample *out, const char *series, enum figure_unit unit,
+static void add_series(struct sample *out, const char *series, enum metric_unit unit,
                        uint64_t value)
 {
     uint64_t *kept = arena_alloc(out->mem, sizeof(*kept));
@@ -206,7 +206,7 @@ static void add_series(struct sample *out, const char *series, enum figure_unit 
 }
 
 static void add_stream_series(struct sample *out, const struct stream *s, const char *metric,
-                              enum figure_unit unit, uint64_t value)
+                              enum metric_unit unit, uint64_t value)
 {
     add_series(out,
                arena_printf(out->mem, "%s/%s/%s", s->kind == STREAM_QUEUE ? "queue" : "stream",
@@ -234,9 +234,9 @@ static void add_queue_metrics(struct sample *out, const struct stream *s)
     }
     if (in_flight > messages) /* The two counts are not read atomically. */
         in_flight = messages;
-    add_stream_series(out, s, "waiting", FIGURE_UNIT_COUNT,
+    add_stream_series(out, s, "waiting", METRIC_UNIT_COUNT,
                       known ? messages - in_flight : METRIC_UNKNOWN);
-    add_stream_series(out, s, "taken", FIGURE_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
+    add_stream_series(out, s, "taken", METRIC_UNIT_COUNT, known ? in_flight : METRIC_UNKNOWN);
 }
 
 /* Unknown for a new or recreated stream. */
@@ -257,13 +257,13 @@ static void add_stream_metrics(struct sample *out, const struct bus_metrics *m,
     if (s->kind == STREAM_QUEUE)
         add_queue_metrics(out, s);
     else
-        add_stream_series(out, s, "messages", FIGURE_UNIT_COUNT,
+        add_stream_series(out, s, "messages", METRIC_UNIT_COUNT,
                           scaled_count(s->state, "messages"));
     if (s->kind != STREAM_DEAD)
-        add_stream_series(out, s, "dead", FIGURE_UNIT_COUNT,
+        add_stream_series(out, s, "dead", METRIC_UNIT_COUNT,
                           m->dead ? scaled_count(m->dead, s->name) : METRIC_UNKNOWN);
-    add_stream_series(out, s, "bytes", FIGURE_UNIT_BYTES, (uint64_t)int_field(s->state, "bytes"));
-    add_stream_series(out, s, "in", FIGURE_UNIT_PER_SECOND, inbound_rate(m, s, now_us));
+    add_stream_series(out, s, "bytes", METRIC_UNIT_BYTES, (uint64_t)int_field(s->state, "bytes"));
+    add_stream_series(out, s, "in", METRIC_UNIT_PER_SECOND, inbound_rate(m, s, now_us));
 }
 
 static void add_server_metrics(struct sample *out, const json_t *jsz, const json_t *varz,
@@ -272,12 +272,12 @@ static void add_server_metrics(struct sample *out, const json_t *jsz, const json
     uint64_t used = (uint64_t)int_field(jsz, "storage");
     uint64_t limit = (uint64_t)int_field(json_object_get(jsz, "config"), "max_storage");
 
-    add_series(out, "connections", FIGURE_UNIT_COUNT,
+    add_series(out, "connections", METRIC_UNIT_COUNT,
                varz ? scaled_count(varz, "connections") : METRIC_UNKNOWN);
-    add_series(out, "store", FIGURE_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
-    add_series(out, "store_used", FIGURE_UNIT_PERCENT,
+    add_series(out, "store", METRIC_UNIT_BYTES, jsz ? used : METRIC_UNKNOWN);
+    add_series(out, "store_used", METRIC_UNIT_PERCENT,
                limit ? used * 100 * COUNT_SCALE / limit : METRIC_UNKNOWN);
-    add_series(out, "left_out", FIGURE_UNIT_COUNT, jsz ? COUNT_SCALE * omitted : METRIC_UNKNOWN);
+    add_series(out, "left_out", METRIC_UNIT_COUNT, jsz ? COUNT_SCALE * omitted : METRIC_UNKNOWN);
 }
 
 struct history_values bus_metrics_sample(struct bus_metrics *m, const json_t *jsz,

@@ -90,7 +90,7 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics)
             .stop = {.grace_ms = 2000}, /* Short, because a failover waits for it. */
             .env = env,
             .env_n = 2,
-            .bus = {.uses = true,
+            .bus = {.enabled = true,
                     .publish = subjects,
                     .publish_n = n,
                     .subscribe = subjects,
@@ -168,7 +168,8 @@ static bool on_daemon_frame(struct connection *conn, struct bus_link *b,
         *taken += d->messages_n;
         if (nats_flush(b->nats, clock_now_us() + FLUSH_US))
             return false;
-        connection_send(conn, WIRE_TAKEN, &(struct taken){.subscription = 1, .count = *taken});
+        connection_send(conn, WIRE_DELIVERY_ACK,
+                        &(struct delivery_ack){.subscription = 1, .count = *taken});
     }
     /* This responds to the server's PINGs. */
     return nats_next(b->nats, &f, /* until_us= */ 0) != NATS_LOST;

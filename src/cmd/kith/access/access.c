@@ -76,8 +76,8 @@ static int read_request(struct kith *k, struct put_token *ret)
     const char *path = k->args.text[FLAG_OUT];
 
     token->name = bytes_str(kith_word(k, 0));
-    ret->lasts_ms = args_has(&k->args, FLAG_EXPIRES) ? (uint64_t)k->args.number[FLAG_EXPIRES]
-                                                     : ROLEBOOK_TOKEN_MS;
+    ret->ttl_ms = args_has(&k->args, FLAG_EXPIRES) ? (uint64_t)k->args.number[FLAG_EXPIRES]
+                                                   : ROLEBOOK_TOKEN_MS;
     if (!token->name.len)
         return kith_usage(k, "NAME is required: the user or program that the token is for");
     if (!args_split_list(&k->args, FLAG_ROLE, TOKEN_ROW_ROLES_MAX, TOKEN_ROW_ROLES_MAX_ITEMS,
@@ -168,17 +168,17 @@ int kith_token_revoke(struct kith *k)
 
 /* ---- identity and permission checks ---- */
 
-int kith_show_identity(struct kith *k, const struct identity_told *who)
+int kith_show_identity(struct kith *k, const struct identity_response *who)
 {
-    view_response(&k->out, WIRE_IDENTITY_TOLD, who, kith_style(k, VIEW_ONE));
+    view_response(&k->out, WIRE_IDENTITY_RESPONSE, who, kith_style(k, VIEW_ONE));
     return kith_print(k);
 }
 
 int kith_whoami(struct kith *k)
 {
     int status;
-    const struct identity_told *who =
-        cli_request(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+    const struct identity_response *who = cli_request(
+        k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_RESPONSE, &status);
 
     return who ? kith_show_identity(k, who) : status;
 }
@@ -186,22 +186,23 @@ int kith_whoami(struct kith *k)
 int kith_can(struct kith *k)
 {
     int first = kith_word(k, 2) ? 1 : 0, status;
-    struct ask_may request = {.who = bytes_str(first ? kith_word(k, 0) : "")};
-    const char *why = access_read_object(&request.need.on, bytes_str(kith_word(k, first + 1)));
+    struct check_permission request = {.principal = bytes_str(first ? kith_word(k, 0) : "")};
+    const char *why =
+        access_read_object(&request.required.object, bytes_str(kith_word(k, first + 1)));
 
-    if (!access_read_permission(&request.need.may, bytes_str(kith_word(k, first))))
+    if (!access_read_permission(&request.required.permission, bytes_str(kith_word(k, first))))
         return kith_usage(k, "'%s' is not a permission: use see, read, write, run or grant",
                           kith_word(k, first));
     if (why)
         return kith_usage(k, "'%s': %s", kith_word(k, first + 1), why);
-    const struct may_told *response =
-        cli_request(k, WIRE_ASK_MAY, &request, WIRE_MAY_TOLD, &status);
+    const struct permission_response *response =
+        cli_request(k, WIRE_CHECK_PERMISSION, &request, WIRE_PERMISSION_RESPONSE, &status);
 
     if (!response)
         return status;
     if (!object_is_requested(k))
         buf_str(&k->out, response->allowed ? "yes: " : "no: ");
-    view_response(&k->out, WIRE_MAY_TOLD, response, kith_style(k, VIEW_ONE));
+    view_response(&k->out, WIRE_PERMISSION_RESPONSE, response, kith_style(k, VIEW_ONE));
     status = kith_print(k);
     return status == KITH_DONE && !response->allowed ? KITH_FAILED : status;
 }

@@ -5,7 +5,7 @@
 #include "client/admin/audit_verify.h"
 #include "formats/spec/units.h"
 #include "formats/view/audit_fields.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
 #include "lib/base/mem.h"
 
@@ -22,7 +22,7 @@ static int read_filters(const struct kith *k, struct get_audit *ret)
     int64_t now_ms = clock_wall_us() / KITH_MS, ago_ms = k->args.number[FLAG_SINCE];
     struct wire_error err;
 
-    ret->who = bytes_str(who ? who : "");
+    ret->caller = bytes_str(who ? who : "");
     ret->object = bytes_str(object ? object : "");
     if (args_has(&k->args, FLAG_SINCE))
         ret->since_ms = ago_ms < now_ms ? now_ms - ago_ms : 1;
@@ -60,7 +60,7 @@ int kith_audit_heads(struct kith *k)
         buf_reset(&notes);
         if (hosts.items[i].chosen)
             unresponsive += audit_logs_read_heads(&notes, &k->conn, &hosts, i);
-        safe_lines(&k->out, buf_bytes(&notes));
+        term_escape_lines(&k->out, buf_bytes(&notes));
         arena_reset(&k->mem);
         status = kith_print(k);
     }
@@ -108,7 +108,7 @@ int kith_audit(struct kith *k)
     int status = audit_logs_list_hosts(&hosts, &k->conn, kith_word(k, 0));
 
     if (status == KITH_DONE)
-        status = read_logs(k, &hosts, (struct get_audit){.newest = (uint32_t)limit + 1},
+        status = read_logs(k, &hosts, (struct get_audit){.tail_lines = (uint32_t)limit + 1},
                            audit_newest_add, &n, &missing);
     if (status == KITH_DONE)
         status = print_newest(k, &n, hosts.enabled);
@@ -191,7 +191,7 @@ static int show_verdicts(struct kith *k, const struct audit_verifier *v)
     int status = kith_print(k);
 
     for (uint32_t i = 0; status == KITH_DONE && i < v->verdicts_n; i++)
-        status = v->verdicts[i].good ? KITH_DONE : KITH_FAILED;
+        status = v->verdicts[i].valid ? KITH_DONE : KITH_FAILED;
     for (uint32_t i = 0; i < v->verdicts_n && !args_has(&k->args, FLAG_SINCE); i++) {
         if (v->verdicts[i].bad_line) {
             kith_progress("lines after a bad line are not checked: use --since to start later");
@@ -233,7 +233,7 @@ static int put_settings(struct kith *k, struct put_audit_settings request)
 
 int kith_audit_on(struct kith *k)
 {
-    struct put_audit_settings request = {.on = true,
+    struct put_audit_settings request = {.enabled = true,
                                          .all = args_has(&k->args, FLAG_ALL),
                                          .age_ms = (uint64_t)k->args.number[FLAG_AGE]};
     const char *size = k->args.text[FLAG_SIZE];
@@ -248,7 +248,7 @@ int kith_audit_on(struct kith *k)
 
 int kith_audit_off(struct kith *k)
 {
-    return put_settings(k, (struct put_audit_settings){.on = false});
+    return put_settings(k, (struct put_audit_settings){.enabled = false});
 }
 
 int kith_audit_status(struct kith *k)

@@ -61,8 +61,8 @@ static int verify_and_save(struct kith *k, struct buf *token)
     int status;
 
     k->conn.options.token = buf_cstr(token);
-    const struct identity_told *who =
-        cli_request(k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_TOLD, &status);
+    const struct identity_response *who = cli_request(
+        k, WIRE_GET_IDENTITY, &(struct get_identity){0}, WIRE_IDENTITY_RESPONSE, &status);
 
     k->conn.options.token = NULL;
     if (!who)

@@ -57,8 +57,8 @@ static bool has_dependency(const struct service_graph *graph, const char *from, 
 {
     for (uint32_t i = 0; graph && i < graph->edges_n; i++) {
         if (bytes_equal_str(graph->edges[i].from, from) &&
-            bytes_equal_str(graph->edges[i].to, to) && !graph->edges[i].wants &&
-            !graph->edges[i].held)
+            bytes_equal_str(graph->edges[i].to, to) && !graph->edges[i].optional &&
+            !graph->edges[i].cyclic)
             return true;
     }
     return false;
@@ -190,9 +190,9 @@ int kith_rollback(struct kith *k)
         cli_request(k, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str(kith_word(k, 0))},
                     WIRE_ROLLOUT, &status);
 
-    if (rollout && request.with_data && !rollout->with_data)
+    if (rollout && request.with_data && !rollout->supports_with_data)
         return kith_failed("this host runs a release without snapshots: upgrade it");
-    if (rollout && !rollout->by_version)
+    if (rollout && !rollout->supports_version)
         return kith_failed(
             "this host runs a release that can only roll back one version: upgrade it");
     return rollout ? change_service(k, request) : status;
@@ -234,7 +234,7 @@ int kith_data(struct kith *k)
         return cli_request_show(k, WIRE_GET_DATA, &request, WIRE_DATA_LIST, VIEW_LIST);
     if (!service)
         return kith_usage(k, "name the service: `kith data SERVICE --remove LINEAGE`");
-    if (ulid_parse(&drop.data, bytes_str(lineage)))
+    if (ulid_parse(&drop.lineage, bytes_str(lineage)))
         return kith_usage(k,
                           "'%s' is not a lineage: a lineage has 26 characters, as `kith data %s` "
                           "prints them",

@@ -7,7 +7,7 @@
 #include "formats/spec/flag_file.h"
 #include "formats/spec/flag_text.h"
 #include "formats/view/flag_fields.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "formats/view/view_yaml.h"
 
 #include <string.h>
@@ -75,7 +75,7 @@ static int print_choice(struct kith *k, struct flag_words words, const struct fl
     json_t *json = flag_choice_to_json(bytes_str(kith_word(k, 0)), &choice, bytes_str(text));
 
     if (is_table_format(k))
-        safe_lines(&k->out, bytes_str(text));
+        term_escape_lines(&k->out, bytes_str(text));
     else if (k->args.format == VIEW_JSON)
         view_json_write(&k->out, json, JSON_INDENT(2));
     else
@@ -144,9 +144,9 @@ static int load_flag(struct kith *k, struct flag_spec *ret, bool *ret_new)
             continue;
         *ret = info->spec;
         /* A completed rollout's value becomes the base value for the next change. */
-        if (info->progress.phase == FLAG_PHASE_COMPLETE && ret->trial.values_n) {
-            ret->value = ret->trial.values[0];
-            ret->trial = (struct flag_trial){0};
+        if (info->progress.phase == FLAG_PHASE_COMPLETE && ret->rollout.values_n) {
+            ret->value = ret->rollout.values[0];
+            ret->rollout = (struct flag_rollout){0};
         }
         return KITH_DONE;
     }
@@ -158,7 +158,7 @@ static int load_flag(struct kith *k, struct flag_spec *ret, bool *ret_new)
 /* `restart` restarts the flag's rollout or experiment. */
 static int store_flag(struct kith *k, const struct flag_spec *spec, bool restart)
 {
-    struct put_flags request = {.flags = spec, .flags_n = 1, .anew = restart};
+    struct put_flags request = {.flags = spec, .flags_n = 1, .restart = restart};
     struct wire_error err;
     int status;
 
@@ -226,7 +226,7 @@ static const char *read_setting(const char *word, struct flag_spec *spec, struct
         return flag_text_parse_kind(bytes_str(text), &spec->kind);
     if (!(text = match_key(word, "about")))
         return "expected users=, services=, hosts=, share=, from=, until=, type= or about=";
-    spec->about = bytes_str(text);
+    spec->description = bytes_str(text);
     return NULL;
 }
 
@@ -288,7 +288,7 @@ int kith_flag_set(struct kith *k)
         return status;
     if (!flag_rule_has_condition(&rule)) {
         spec.value = rule.value;
-        spec.trial = (struct flag_trial){0};
+        spec.rollout = (struct flag_rollout){0};
     } else if (is_new) {
         return kith_failed(
             "there is no flag %s: set its default value first, with `kith flag set %s VALUE`",
@@ -307,33 +307,33 @@ int kith_flag_reset(struct kith *k)
     if (status == KITH_DONE && kith_word(k, 1))
         status = read_value(k, kith_word(k, 1), spec.kind, &spec.value);
     spec.rules_n = 0;
-    spec.trial = (struct flag_trial){0};
+    spec.rollout = (struct flag_rollout){0};
     return status ? status : store_flag(k, &spec, /* restart= */ false);
 }
 
 int kith_flag_rollout(struct kith *k)
 {
-    uint32_t steps[FLAG_TRIAL_STEPS_MAX_ITEMS];
+    uint32_t steps[FLAG_ROLLOUT_STEPS_MAX_ITEMS];
     struct flag_spec spec = {0};
     struct flag_value value;
     int status = load_flag(k, &spec, /* ret_new= */ NULL);
 
     if (status || (status = read_value(k, kith_word(k, 1), spec.kind, &value)) != KITH_DONE)
         return status;
-    spec.trial = flag_text_default_rollout(&value);
-    for (uint32_t n = 0; kith_word(k, (int)n + 2); spec.trial.steps_n = ++n) {
+    spec.rollout = flag_text_default_rollout(&value);
+    for (uint32_t n = 0; kith_word(k, (int)n + 2); spec.rollout.steps_n = ++n) {
         const char *error = flag_text_parse_percent(bytes_str(kith_word(k, (int)n + 2)), &steps[n]);
 
         if (error)
             return kith_usage(k, "%s: %s", kith_word(k, (int)n + 2), error);
-        spec.trial.steps = steps;
+        spec.rollout.steps = steps;
     }
     if (k->args.number[FLAG_FOR] > STEP_MAX_MS)
         return kith_usage(k, "--for: a step lasts at most 30d");
     if (args_has(&k->args, FLAG_FOR))
-        spec.trial.every_ms = (uint32_t)k->args.number[FLAG_FOR];
+        spec.rollout.min_step_ms = (uint32_t)k->args.number[FLAG_FOR];
     if (args_has(&k->args, FLAG_FORCE))
-        spec.trial.reports = 0;
+        spec.rollout.min_reports = 0;
     return store_flag(k, &spec, /* restart= */ true);
 }
 
@@ -357,7 +357,8 @@ int kith_flag_experiment(struct kith *k)
         return status;
     if (n < 2 || n > FLAG_ARMS)
         return kith_usage(k, "an experiment has two to four values");
-    spec.trial = (struct flag_trial){.values = values, .values_n = n, .steps = &ppm, .steps_n = 1};
+    spec.rollout =
+        (struct flag_rollout){.values = values, .values_n = n, .steps = &ppm, .steps_n = 1};
     return store_flag(k, &spec, /* restart= */ true);
 }
 

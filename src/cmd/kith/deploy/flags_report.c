@@ -38,7 +38,7 @@ static const char *read_word(const char *word, struct flag_report *r, struct are
         return read_score(word + 6, r);
     else if (strncmp(word, "took=", 5) == 0 &&
              units_parse_duration_us(bytes_str(word + 5), &took_us) == 0)
-        r->took_us = (uint64_t)took_us;
+        r->duration_us = (uint64_t)took_us;
     else if (strcmp(word, "failed") == 0)
         r->failed = true;
     else if (strcmp(word, "ok") != 0)

@@ -5,18 +5,18 @@
 #include "formats/compose/unseal.h"
 #include "formats/spec/service_file.h"
 #include "formats/spec/service_write.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "workload/image/image_inspect.h"
 
 #define NOT_IMPORTED "this cannot be imported"
 /* The import works without the images, so it does not wait long for a registry. */
 #define INSPECT_TIMEOUT_S 5
 
-static struct image_facts *inspect_images(const struct compose_project *project, uint32_t *ret_n,
-                                          struct arena *mem)
+static struct image_metadata *inspect_images(const struct compose_project *project, uint32_t *ret_n,
+                                             struct arena *mem)
 {
     const struct tree *services = tree_get(project->model, "services"), *service;
-    struct image_facts *images = arena_array(mem, services->count, sizeof(*images));
+    struct image_metadata *images = arena_array(mem, services->count, sizeof(*images));
     struct buf why = {0};
 
     *ret_n = 0;
@@ -39,7 +39,7 @@ static struct image_facts *inspect_images(const struct compose_project *project,
 static void write_note(struct kith *k, const char *note)
 {
     buf_str(&k->out, "# ");
-    safe_line(&k->out, bytes_str(note));
+    term_escape_line(&k->out, bytes_str(note));
     buf_byte(&k->out, '\n');
     kith_progress("%s", note);
 }
@@ -110,7 +110,7 @@ static int import_flat(struct kith *k, const struct compose_options *options)
     uint32_t images_n;
 
     if (compose_load(&project, &c, options)) {
-        const struct image_facts *images = inspect_images(&project, &images_n, &k->mem);
+        const struct image_metadata *images = inspect_images(&project, &images_n, &k->mem);
 
         (void)compose_flatten(&services, &c, &project, images, images_n);
     }

@@ -25,12 +25,12 @@ int kith_bridges(struct kith *k)
 static int read_flags(struct kith *k, const struct bytes **exports, uint32_t *exports_n,
                       const struct bytes **gateways, uint32_t *gateways_n)
 {
-    if (!args_split_list(&k->args, FLAG_EXPORT, INVITE_BRIDGE_EXPORTS_MAX, BRIDGE_ROW_OWN_MAX_ITEMS,
-                         exports, exports_n, &k->mem))
-        return kith_usage(k, "--export: at most %d services", BRIDGE_ROW_OWN_MAX_ITEMS);
+    if (!args_split_list(&k->args, FLAG_EXPORT, INVITE_BRIDGE_EXPORTS_MAX,
+                         BRIDGE_ROW_LOCAL_GATEWAYS_MAX_ITEMS, exports, exports_n, &k->mem))
+        return kith_usage(k, "--export: at most %d services", BRIDGE_ROW_LOCAL_GATEWAYS_MAX_ITEMS);
     if (!args_split_list(&k->args, FLAG_GATEWAY, INVITE_BRIDGE_GATEWAYS_MAX,
-                         BRIDGE_ROW_OWN_MAX_ITEMS, gateways, gateways_n, &k->mem))
-        return kith_usage(k, "--gateway: up to %d addresses", BRIDGE_ROW_OWN_MAX_ITEMS);
+                         BRIDGE_ROW_LOCAL_GATEWAYS_MAX_ITEMS, gateways, gateways_n, &k->mem))
+        return kith_usage(k, "--gateway: up to %d addresses", BRIDGE_ROW_LOCAL_GATEWAYS_MAX_ITEMS);
     return KITH_DONE;
 }
 
@@ -87,7 +87,7 @@ static void print_gateways(const struct bridge_invited *response)
         kith_progress("gateway " BYTES_FMT, BYTES_ARG(response->gateways[i]));
     if (response->gateways_n == 0)
         kith_progress("no host has a usable gateway address: give one with --gateway HOST:PORT");
-    else if (response->hidden)
+    else if (response->private_only)
         kith_progress(
             "these are private addresses: for a cluster in another network, give a reachable one "
             "with --gateway HOST:PORT");
@@ -196,11 +196,11 @@ int kith_bridge_export(struct kith *k)
 
 int kith_bridge_rm(struct kith *k)
 {
-    struct end_bridge request = {.name = bytes_str(kith_word(k, 0))};
+    struct remove_bridge request = {.name = bytes_str(kith_word(k, 0))};
 
-    if (request.name.len > END_BRIDGE_NAME_MAX)
+    if (request.name.len > REMOVE_BRIDGE_NAME_MAX)
         return kith_usage(k, "NAME must be a cluster that `kith bridges` shows");
-    return cli_request_show(k, WIRE_END_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
+    return cli_request_show(k, WIRE_REMOVE_BRIDGE, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_bridge_probe(struct kith *k)
@@ -217,8 +217,8 @@ int kith_bridge_probe(struct kith *k)
     if (!response)
         return status;
     /* Each of `ways` is the result for one route to the other cluster. */
-    for (uint32_t i = 0; i < response->ways_n; i++)
-        all_reached = all_reached && response->ways[i].reached;
+    for (uint32_t i = 0; i < response->paths_n; i++)
+        all_reached = all_reached && response->paths[i].reached;
     view_response(&k->out, WIRE_BRIDGE_PROBED, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
     return status != KITH_DONE ? status : all_reached ? KITH_DONE : KITH_FAILED;

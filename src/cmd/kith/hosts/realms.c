@@ -49,15 +49,15 @@ int kith_standby_new(struct kith *k)
                          &request.roles, &request.roles_n, &k->mem))
         return kith_usage(k, "--roles: up to %d names", PUT_REALM_ROLES_MAX_ITEMS);
     /* `third` is the third cluster that automatic failover needs as a witness. */
-    request.third = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
-    if (request.third.len > PUT_REALM_THIRD_MAX)
+    request.arbiter = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
+    if (request.arbiter.len > PUT_REALM_ARBITER_MAX)
         return kith_usage(k, "--auto: CLUSTER must be one that `kith bridges` shows");
     return cli_request_show(k, WIRE_PUT_REALM, &request, WIRE_DONE, VIEW_LIST);
 }
 
 int kith_standby_accept(struct kith *k)
 {
-    struct put_realm request = {.stands_by = true};
+    struct put_realm request = {.standby = true};
 
     if (!read_name_args(k, &request.name, &request.bridge))
         return kith_usage(k, "expected NAME CLUSTER: the realm's name in that cluster, and a "
@@ -77,12 +77,12 @@ int kith_standby_rm(struct kith *k)
 int kith_takeover(struct kith *k)
 {
     bool drill = args_has(&k->args, FLAG_DRILL);
-    struct take_realm request = {.lost = args_has(&k->args, FLAG_LOST),
-                                 .drill_ms = drill ? k->args.number[FLAG_DRILL] : 0};
+    struct take_realm request = {.remote_lost = args_has(&k->args, FLAG_LOST),
+                                 .test_duration_ms = drill ? k->args.number[FLAG_DRILL] : 0};
 
     if (!read_name_args(k, &request.name, /* bridge= */ NULL))
         return report_bad_name(k);
-    if (drill && request.drill_ms <= 0)
+    if (drill && request.test_duration_ms <= 0)
         return kith_usage(k, "--drill: expected a duration such as 10m");
     return cli_request_show(k, WIRE_TAKE_REALM, &request, drill ? WIRE_CHANGED : WIRE_DONE,
                             VIEW_LIST);
@@ -103,5 +103,5 @@ int kith_verify(struct kith *k)
         return response ? KITH_FAILED : status;
     view_response(&k->out, WIRE_REALM_LIST, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    return status != KITH_DONE ? status : response->realms[0].equal ? KITH_DONE : KITH_FAILED;
+    return status != KITH_DONE ? status : response->realms[0].in_sync ? KITH_DONE : KITH_FAILED;
 }

@@ -24,8 +24,8 @@ static int show_residency(struct kith *k)
         return status;
     view_response(&k->out, WIRE_RESIDENCY, response, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    if (response->place.len)
-        kith_progress("this cluster is in " BYTES_FMT, BYTES_ARG(response->place));
+    if (response->location.len)
+        kith_progress("this cluster is in " BYTES_FMT, BYTES_ARG(response->location));
     else
         kith_progress("this cluster has no location: set one with `kith cluster place EU/DE`");
     return status;
@@ -49,22 +49,22 @@ int kith_residency(struct kith *k)
 
 int kith_cluster_place(struct kith *k)
 {
-    struct place_body statement = {.place = bytes_str(kith_word(k, 0))};
+    struct location_body statement = {.location = bytes_str(kith_word(k, 0))};
     uint8_t signature[KEYS_SIGNATURE_BYTES];
     struct cluster_keys keys;
     struct sign_pair issuer;
     struct buf body = {0};
 
-    if (statement.place.len == 0 || statement.place.len > PLACE_BODY_PLACE_MAX ||
-        !wire_text_ok(statement.place))
+    if (statement.location.len == 0 || statement.location.len > LOCATION_BODY_LOCATION_MAX ||
+        !wire_text_ok(statement.location))
         return kith_usage(k, "PLACE must be a location such as EU or EU/DE, up to %d bytes",
-                          PLACE_BODY_PLACE_MAX);
+                          LOCATION_BODY_LOCATION_MAX);
     int status = operator_dir_read_cluster(&k->conn, &keys);
 
     if (status)
         return status;
     statement.cluster = keys.cluster;
-    place_body_encode(&body, &statement);
+    location_body_encode(&body, &statement);
     keys_make_sign_pair(&issuer, &keys.issuer_seed);
     keys_sign(signature, SIGNATURE_CONTEXT, buf_bytes(&body), &issuer);
     keys_wipe(&issuer, sizeof(issuer));
@@ -72,7 +72,7 @@ int kith_cluster_place(struct kith *k)
     struct signed_part part = {.body = buf_bytes(&body),
                                .signature = bytes_of(signature, sizeof(signature))};
 
-    status = cli_request_show(k, WIRE_PUT_RESIDENCY, &(struct put_residency){.place = &part},
+    status = cli_request_show(k, WIRE_PUT_RESIDENCY, &(struct put_residency){.location = &part},
                               WIRE_DONE, VIEW_LIST);
     buf_deinit(&body);
     return status;

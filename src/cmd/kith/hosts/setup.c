@@ -9,7 +9,7 @@
 #include "client/remote/ssh_tunnel.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
-#include "formats/view/safe.h"
+#include "formats/view/term_escape.h"
 #include "lib/base/ipaddr.h"
 
 #include <errno.h>
@@ -104,9 +104,9 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
         json_array_append_new(hosts, json_pack("{s:s, s:s, s:s, s:s, s:s}", "ssh", h->ssh.address,
                                                "name", m->name, "address", m->address, "version",
                                                m->version, "action", actions[h->action]));
-        safe_lines(&k->out,
-                   bytes_str(arena_printf(&k->mem, "%s: %s; member %s at %s, Kith %s\n", h->name,
-                                          actions[h->action], m->name, m->address, m->version)));
+        term_escape_lines(
+            &k->out, bytes_str(arena_printf(&k->mem, "%s: %s; member %s at %s, Kith %s\n", h->name,
+                                            actions[h->action], m->name, m->address, m->version)));
     }
     buf_printf(&k->out, "Context %s is ready after %.1f s, of which apt took %.1f s.\n",
                k->context.name, seconds, apt_seconds);

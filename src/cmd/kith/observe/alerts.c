@@ -125,7 +125,7 @@ int kith_alerts_silence(struct kith *k)
 
 int kith_alerts_unsilence(struct kith *k)
 {
-    return send_mark_alert(k, &(struct mark_alert){.end = bytes_str(kith_word(k, 0))});
+    return send_mark_alert(k, &(struct mark_alert){.remove_silence = bytes_str(kith_word(k, 0))});
 }
 
 int kith_alerts_silences(struct kith *k)
@@ -150,7 +150,7 @@ static int show_rules_as_file(struct kith *k)
 {
     int status;
     const struct alert_rule_list *list =
-        cli_request(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.put = true},
+        cli_request(k, WIRE_GET_ALERT_RULES, &(struct get_alert_rules){.configured_only = true},
                     WIRE_ALERT_RULE_LIST, &status);
 
     if (!list)

@@ -39,7 +39,7 @@ static int show_result(struct kith *k, const struct backtest *b)
         return kith_failed(
             "there is no load history of " BYTES_FMT
             " by %s in that period: see docs/guides/deploy/autoscaling.md for the metrics used",
-            BYTES_ARG(b->spec->name), scale_by_name(b->scale.by));
+            BYTES_ARG(b->spec->name), scale_by_name(b->scale.metric));
     if (object_is_requested(k))
         object_show(k, backtest_json(b, &result));
     else

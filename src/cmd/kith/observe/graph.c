@@ -80,7 +80,7 @@ int kith_health(struct kith *k)
 {
     int status;
     const struct health_report *response =
-        cli_request(k, WIRE_GET_HEALTH, &(struct get_health){.of = arg_or_empty(k, 0)},
+        cli_request(k, WIRE_GET_HEALTH, &(struct get_health){.subject = arg_or_empty(k, 0)},
                     WIRE_HEALTH_REPORT, &status);
 
     if (!response)
@@ -115,7 +115,7 @@ static uint32_t count_passed(const struct check_results *response)
 
 int kith_check(struct kith *k)
 {
-    struct check_now request = {.what = bytes_str(kith_word(k, 0))};
+    struct check_now request = {.target = bytes_str(kith_word(k, 0))};
     int status;
     const struct check_results *response = cli_request_long(
         k, WIRE_CHECK_NOW, &request, WIRE_CHECK_RESULTS, CHECK_TIMEOUT_MS, &status);

@@ -17,7 +17,7 @@ int kith_heal(struct kith *k)
     if (list->heals_n || !is_table)
         view_response(&k->out, WIRE_HEAL_LIST, list, kith_style(k, VIEW_LIST));
     status = kith_print(k);
-    if (is_table && !list->on)
+    if (is_table && !list->enabled)
         kith_progress("auto-remediation is off: `kith heal on` turns it on");
     else if (is_table && !list->heals_n)
         kith_progress("nothing needs remediation%s",
@@ -33,12 +33,13 @@ static int send_workflows(struct kith *k, const struct put_heal_flows *request)
 /* With `only_on`, the request changes only the on/off switch, and keeps the workflows. */
 int kith_heal_on(struct kith *k)
 {
-    return send_workflows(k, &(struct put_heal_flows){.only_on = true, .flows = {.on = true}});
+    return send_workflows(
+        k, &(struct put_heal_flows){.toggle_only = true, .flows = {.enabled = true}});
 }
 
 int kith_heal_off(struct kith *k)
 {
-    return send_workflows(k, &(struct put_heal_flows){.only_on = true});
+    return send_workflows(k, &(struct put_heal_flows){.toggle_only = true});
 }
 
 static int read_flows(void *ret, struct bytes text, struct arena *mem, struct spec_errors *errors)

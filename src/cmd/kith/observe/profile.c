@@ -50,7 +50,7 @@ static uint32_t poll_targets(struct kith *k, struct profile_targets *targets, ui
         if (t->done)
             continue;
         t->request.wait_ms = wait_ms;
-        t->request.end = interrupted != 0;
+        t->request.cancel = interrupted != 0;
         arena_reset(&k->mem);
         struct conn_result reply =
             cli_request_once(k, WIRE_EXEC, &t->request, (int)wait_ms + RESPONSE_TIMEOUT_MS);

@@ -53,7 +53,7 @@ static void fill_report(struct kith *k, struct sla_report *r, const struct servi
     for (uint32_t i = 0; i < services->services_n; i++) {
         struct bytes name = services->services[i].name;
         const struct service_spec *spec =
-            services->services[i].promises ? fetch_spec(k, name) : NULL;
+            services->services[i].has_slo ? fetch_spec(k, name) : NULL;
 
         if (spec)
             rows[r->services_n++] = slo_evaluate(&input, name, spec, &k->mem);

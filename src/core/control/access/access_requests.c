@@ -1,7 +1,7 @@
 #include "core/control/access/access_requests.h"
 
 #include "core/auth/access_text.h"
-#include "core/control/access/bus_holders.h"
+#include "core/control/access/bus_tokens.h"
 #include "core/control/common/reply.h"
 #include "core/control/federation/bridge_permissions.h"
 #include "core/control/secrets/sealing.h"
@@ -16,7 +16,7 @@ void access_respond(struct access_call *a, const struct ack *ack, enum wire_kind
 {
     struct confirm_rows rows = {0};
 
-    if (ack->kind != ACK_KIND_HERE)
+    if (ack->kind != ACK_KIND_LOCAL)
         confirm_add_local_writes(&rows, a->turn);
     confirm_respond(a->context, a->turn, a->in, ack, &rows, kind, buf_bytes(payload));
     confirm_rows_deinit(&rows);
@@ -68,11 +68,11 @@ static void handle_get_identity(struct access_call *a, const void *request)
 {
     const struct authority_subject *who = a->in->permissions;
     struct role_row *roles = arena_array(&a->mem, who->roles_n, sizeof(*roles));
-    struct identity_told response = {.name = who->name,
-                                     .by = bytes_str(auth_method_name(a->in)),
-                                     .roles = roles,
-                                     .roles_n = who->roles_n,
-                                     .limits = who->limits};
+    struct identity_response response = {.name = who->name,
+                                         .auth_method = bytes_str(auth_method_name(a->in)),
+                                         .roles = roles,
+                                         .roles_n = who->roles_n,
+                                         .limits = who->limits};
 
     (void)request;
     for (uint32_t i = 0; i < who->roles_n; i++)
@@ -81,7 +81,7 @@ static void handle_get_identity(struct access_call *a, const void *request)
         response.accessor = who->token->accessor;
         response.expires_ms = who->token->expires_ms;
     }
-    send_response(a, WIRE_IDENTITY_TOLD, &response);
+    send_response(a, WIRE_IDENTITY_RESPONSE, &response);
 }
 
 /* Finds a token by accessor, or else the newest valid token with that name. */
@@ -95,7 +95,7 @@ static const struct rolebook_entry *find_token(const struct access_call *a, stru
     for (const struct rolebook_entry *e = rolebook_first(r, TABLE_ID_TOKEN); e;
          e = rolebook_next(e)) {
         if (bytes_equal(e->token.name, who) && !rolebook_token_state(&e->token, a->turn->wall_us) &&
-            (!found || e->token.made_ms > found->token.made_ms))
+            (!found || e->token.created_ms > found->token.created_ms))
             found = e;
     }
     return found;
@@ -131,11 +131,11 @@ static bool find_subject(struct access_call *a, struct bytes name, struct author
 }
 
 /* Sends an error response and returns false if the query cannot be evaluated. */
-static bool evaluate_bridge_query(struct access_call *a, const struct ask_may *r,
+static bool evaluate_bridge_query(struct access_call *a, const struct check_permission *r,
                                   struct authority_verdict *ret, struct buf *text)
 {
     size_t skip = sizeof(ROLEBOOK_BRIDGE) - 1;
-    struct bytes name = bytes_of(r->who.data + skip, r->who.len - skip);
+    struct bytes name = bytes_of(r->principal.data + skip, r->principal.len - skip);
     struct bridge bridge;
 
     if (!bridge_rows_find(a->turn, name, &bridge, &a->mem)) {
@@ -143,31 +143,31 @@ static bool evaluate_bridge_query(struct access_call *a, const struct ask_may *r
                   "there is no bridge " BYTES_FMT ": `kith bridges` lists them", BYTES_ARG(name));
         return false;
     }
-    if (r->need.on.prefix && r->need.on.kind != OBJECT_KIND_CLUSTER &&
-        r->need.on.kind != OBJECT_KIND_ACCESS) {
+    if (r->required.object.prefix && r->required.object.kind != OBJECT_KIND_CLUSTER &&
+        r->required.object.kind != OBJECT_KIND_ACCESS) {
         turn_fail(a->turn, a->in, FAIL_CODE_REJECTED,
                   "for another cluster, give a single name without a *");
         return false;
     }
-    bridge_permissions_explain(a->context, a->turn, &bridge, &r->need, ret, text);
+    bridge_permissions_explain(a->context, a->turn, &bridge, &r->required, ret, text);
     return true;
 }
 
 /* Sends an error response and returns false if the query cannot be evaluated. */
-static bool evaluate_query(struct access_call *a, const struct ask_may *r,
+static bool evaluate_query(struct access_call *a, const struct check_permission *r,
                            struct authority_verdict *ret, struct buf *text)
 {
     const struct authority_subject *who = a->in->permissions;
     struct authority_subject other;
 
-    if (bytes_starts(r->who, bytes_str(ROLEBOOK_BRIDGE)) && !find_token(a, r->who))
+    if (bytes_starts(r->principal, bytes_str(ROLEBOOK_BRIDGE)) && !find_token(a, r->principal))
         return evaluate_bridge_query(a, r, ret, text);
-    if (r->who.len && !find_subject(a, r->who, &other))
+    if (r->principal.len && !find_subject(a, r->principal, &other))
         return false;
-    if (r->who.len)
+    if (r->principal.len)
         who = &other;
-    authority_allows(who, r->need.may, r->need.on, ret);
-    access_explain(text, who, &r->need, ret);
+    authority_allows(who, r->required.permission, r->required.object, ret);
+    access_explain(text, who, &r->required, ret);
     return true;
 }
 
@@ -181,12 +181,13 @@ static void handle_permission_query(struct access_call *a, const void *request)
         return;
     if (verdict.role.len)
         access_print_rule(&rule, &verdict.rule);
-    send_response(a, WIRE_MAY_TOLD,
-                  &(struct may_told){
-                      .allowed = verdict.allowed,
-                      .role = verdict.role,
-                      .rule = wire_text_sanitize(&a->mem, buf_bytes(&rule), MAY_TOLD_RULE_MAX),
-                      .text = wire_text_sanitize(&a->mem, buf_bytes(&text), MAY_TOLD_TEXT_MAX)});
+    send_response(
+        a, WIRE_PERMISSION_RESPONSE,
+        &(struct permission_response){
+            .allowed = verdict.allowed,
+            .role = verdict.role,
+            .rule = wire_text_sanitize(&a->mem, buf_bytes(&rule), PERMISSION_RESPONSE_RULE_MAX),
+            .text = wire_text_sanitize(&a->mem, buf_bytes(&text), PERMISSION_RESPONSE_TEXT_MAX)});
     buf_deinit(&text);
     buf_deinit(&rule);
 }
@@ -206,7 +207,7 @@ static struct bytes find_unknown_role(const struct rolebook *rolebook,
     return (struct bytes){0};
 }
 
-static void put_login(struct access_call *a, const void *request)
+static void handle_put_login(struct access_call *a, const void *request)
 {
     const struct put_login *r = request;
     const struct rolebook *rolebook = &a->context->rolebook;
@@ -287,20 +288,20 @@ static void handle_get_client_secret(struct access_call *a, const void *request)
 /* A request with `needs_cluster` is refused until this host has joined a cluster whose members all support roles. */
 static const struct {
     enum wire_kind kind;
-    bool writes;
+    bool needs_cluster;
     void (*handle)(struct access_call *a, const void *request);
 } requests[] = {
     {WIRE_GET_IDENTITY, false, handle_get_identity},
-    {WIRE_ASK_MAY, false, handle_permission_query},
+    {WIRE_CHECK_PERMISSION, false, handle_permission_query},
     {WIRE_GET_ROLES, false, roles_get},
     {WIRE_PUT_ROLES, true, roles_put},
     {WIRE_DROP_ROLE, true, roles_drop},
     {WIRE_GET_TOKENS, false, tokens_get},
     {WIRE_PUT_TOKEN, true, tokens_put},
     {WIRE_REVOKE_TOKEN, false, tokens_revoke},
-    {WIRE_GET_BUS_KEY, true, bus_holders_get_key},
+    {WIRE_GET_BUS_KEY, true, bus_tokens_get_key},
     {WIRE_GET_LOGINS, false, handle_get_logins},
-    {WIRE_PUT_LOGIN, true, put_login},
+    {WIRE_PUT_LOGIN, true, handle_put_login},
     {WIRE_GET_CLIENT_SECRET, false, handle_get_client_secret},
 };
 
@@ -319,9 +320,9 @@ bool access_receive(struct context *c, struct turn *t, const struct incoming *in
 
     if (wire_decode(request, type, in->payload, &a.mem, &err))
         reply_malformed(t, in, &err);
-    else if (requests[i].writes && ulid_is_zero(&t->post->cluster))
+    else if (requests[i].needs_cluster && ulid_is_zero(&t->post->cluster))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");
-    else if (requests[i].writes && members_feature_level(c->catalog.members) < FEATURE_ROLES)
+    else if (requests[i].needs_cluster && members_feature_level(c->catalog.members) < FEATURE_ROLES)
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             "some hosts run a version without roles: upgrade them first (`kith members -o wide` shows the versions)");

@@ -16,17 +16,17 @@ struct admission {
     struct control *control;
     struct turn *turn;
     struct incoming *in;
-    struct authority_subject *who;
-    bool by_roles;     /* permissions come only from the caller's roles, not from its kind of key */
-    bool by_http;      /* the HTTP server does the rate limiting and response filtering itself */
-    struct key32 hash; /* hash of the caller's token */
+    struct authority_subject *caller;
+    bool uses_roles; /* permissions come only from the caller's roles, not from its kind of key */
+    bool via_http;   /* the HTTP server does the rate limiting and response filtering itself */
+    struct key32 token_hash; /* hash of the caller's token */
 };
 
 void authorizer_deinit(struct authorizer *auth)
 {
-    mem_free(auth->who);
+    mem_free(auth->caller);
     subscriptions_deinit(&auth->subscriptions);
-    recording_deinit(&auth->recording);
+    audit_recorder_deinit(&auth->recorder);
 }
 
 void authorizer_start(struct control *c, const struct turn *t)
@@ -45,9 +45,9 @@ void authorizer_start(struct control *c, const struct turn *t)
 void authorizer_on_row(struct control *c, const struct turn *t, const struct row *row)
 {
     rolebook_apply_row(&c->context.rolebook, row->table, row->key, row->value);
-    keyfeed_mark_changed(&c->store.keyfeed, row->table, row->key);
+    keyfeed_mark_changed(&c->kv.keyfeed, row->table, row->key);
     subscriptions_recheck(&c->authorizer.subscriptions);
-    bus_holders_on_row(&c->authorizer.bus, &c->context, t, row);
+    bus_tokens_on_row(&c->authorizer.bus_tokens, &c->context, t, row);
 }
 
 /* ---- recording decisions ---- */
@@ -56,18 +56,18 @@ static void log_bad_token(struct authorizer *auth, struct turn *t,
                           const struct access_decision *decision)
 {
     /* `more` counts further refusals that this decision stands for. */
-    auth->unlogged += decision->more;
+    auth->unlogged_count += decision->suppressed;
     if (t->now_us < auth->next_log_us) {
-        auth->unlogged++;
+        auth->unlogged_count++;
         return;
     }
     effect_log(t->out, LOG_WARN_,
                "refused a request from " BYTES_FMT ": " BYTES_FMT
                " (%llu more since the last such line; the next one comes in a minute or later)",
                BYTES_ARG(decision->from.len ? decision->from : bytes_str("this host")),
-               BYTES_ARG(decision->why), (unsigned long long)auth->unlogged);
+               BYTES_ARG(decision->why), (unsigned long long)auth->unlogged_count);
     auth->next_log_us = t->now_us + AUTHORIZER_LOG_INTERVAL;
-    auth->unlogged = 0;
+    auth->unlogged_count = 0;
 }
 
 /* Every change and every refusal passes through here. `in` is the request or, for a refusal by the HTTP server, the
@@ -75,10 +75,10 @@ static void log_bad_token(struct authorizer *auth, struct turn *t,
 static void record_decision(struct control *c, struct turn *t, const struct incoming *in,
                             const struct access_decision *decision)
 {
-    recording_add_decision(&c->authorizer.recording, c->context.audit, t, in, decision);
+    audit_recorder_add(&c->authorizer.recorder, c->context.audit, t, in, decision);
     if (decision->allowed)
         return;
-    c->context.counts.access_refused += 1 + decision->more;
+    c->context.counters.access_refused += 1 + decision->suppressed;
     if (decision->bad_token)
         log_bad_token(&c->authorizer, t, decision);
 }
@@ -87,10 +87,10 @@ static struct access_decision make_decision(const struct incoming *in,
                                             const struct authority_subject *who)
 {
     return (struct access_decision){
-        .who = who ? who->name : in->who.name,
+        .caller = who ? who->name : in->who.name,
         .accessor = who && who->token ? who->token->accessor : (struct bytes){0},
         .from = wire_text_clip(in->from, ACCESS_DECISION_FROM_MAX),
-        .verb = bytes_str(frame_kind_name(in->envelope->kind)),
+        .operation = bytes_str(frame_kind_name(in->envelope->kind)),
     };
 }
 
@@ -98,7 +98,7 @@ static struct access_decision make_decision(const struct incoming *in,
 static bool refuse_request(const struct admission *adm, enum fail_code code, const char *why,
                            bool bad_token)
 {
-    struct access_decision decision = make_decision(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->caller);
 
     decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
     decision.bad_token = bad_token;
@@ -110,11 +110,11 @@ static bool refuse_request(const struct admission *adm, enum fail_code code, con
 /* Refuses a permitted request that would exceed a quota. Always returns false. */
 static bool refuse_over_quota(const struct admission *adm, const struct needs *n, const char *why)
 {
-    struct access_decision decision = make_decision(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->caller);
 
     decision.why = wire_text_clip(bytes_str(why), ACCESS_DECISION_WHY_MAX);
-    decision.needs = n->items;
-    decision.needs_n = n->count < AUDIT_LINE_OBJECTS ? n->count : AUDIT_LINE_OBJECTS;
+    decision.required = n->items;
+    decision.required_n = n->count < AUDIT_LINE_OBJECTS ? n->count : AUDIT_LINE_OBJECTS;
     record_decision(adm->control, adm->turn, adm->in, &decision);
     turn_fail(adm->turn, adm->in, FAIL_CODE_REJECTED, "%s", why);
     return false;
@@ -123,11 +123,11 @@ static bool refuse_over_quota(const struct admission *adm, const struct needs *n
 static void record_verdict(const struct admission *adm, const struct access_rule *needs, uint32_t n,
                            const struct authority_verdict *verdict)
 {
-    struct access_decision decision = make_decision(adm->in, adm->who);
+    struct access_decision decision = make_decision(adm->in, adm->caller);
 
     decision.allowed = verdict->allowed;
-    decision.needs = needs;
-    decision.needs_n = n;
+    decision.required = needs;
+    decision.required_n = n;
     decision.role = verdict->role;
     decision.rule = verdict->rule;
     record_decision(adm->control, adm->turn, adm->in, &decision);
@@ -139,18 +139,18 @@ static bool refuse_permission(const struct admission *adm, const struct access_r
                               const struct need_cause *cause,
                               const struct authority_verdict *verdict)
 {
-    bool hidden =
-        cause->is_owner && !authority_allows(adm->who, ACCESS_RIGHT_SEE, need->on, /* why= */ NULL);
+    bool hidden = cause->is_owner && !authority_allows(adm->caller, ACCESS_PERMISSION_SEE,
+                                                       need->object, /* why= */ NULL);
     struct access_rule redacted = *need;
     struct buf text = {0};
 
     record_verdict(adm, need, 1, verdict);
     if (hidden)
-        redacted.on.name = bytes_str("<owner>");
-    access_explain(&text, adm->who, &redacted, verdict);
-    if (cause->what)
+        redacted.object.name = bytes_str("<owner>");
+    access_explain(&text, adm->caller, &redacted, verdict);
+    if (cause->reason)
         buf_printf(&text, "; " BYTES_FMT " needs that for %s", BYTES_ARG(cause->service),
-                   cause->what);
+                   cause->reason);
     if (hidden)
         buf_str(&text, "; you may not see the owner, so ask an administrator");
     turn_fail(adm->turn, adm->in, FAIL_CODE_NOT_ALLOWED, "Permission denied: %s", buf_cstr(&text));
@@ -161,7 +161,7 @@ static bool refuse_permission(const struct admission *adm, const struct access_r
 void control_record_refusal(struct control *c, struct turn *t, const struct incoming *in)
 {
     if (in->envelope->lane != WIRE_LANE_CLIENT || in->who.kind == PRINCIPAL_KIND_NODE ||
-        in->who.kind == PRINCIPAL_KIND_NOBODY)
+        in->who.kind == PRINCIPAL_KIND_UNAUTHENTICATED)
         return;
     struct access_decision decision = make_decision(in, /* who= */ NULL);
 
@@ -187,30 +187,31 @@ static void authenticate_key(const struct admission *adm)
     struct bytes role =
         bytes_str(adm->in->who.kind == PRINCIPAL_KIND_CLIENT ? ROLEBOOK_CLIENT : ROLEBOOK_ADMIN);
 
-    rolebook_make_subject(&adm->control->context.rolebook, adm->in->who.name, &role, 1, adm->who);
+    rolebook_make_subject(&adm->control->context.rolebook, adm->in->who.name, &role, 1,
+                          adm->caller);
 }
 
-static enum bearer_problem authenticate_token(struct admission *adm, const struct bearing *b)
+static enum bearer_problem authenticate_token(struct admission *adm, const struct bearer_request *b)
 {
     struct rolebook *rolebook = &adm->control->context.rolebook;
     enum bearer_problem problem = BEARER_GOOD;
 
-    if (adm->by_http && b->anonymous) {
+    if (adm->via_http && b->anonymous) {
         struct bytes viewer = bytes_str("viewer");
 
         if (rolebook->has_anonymous)
-            rolebook_anon_subject(rolebook, adm->who);
+            rolebook_anon_subject(rolebook, adm->caller);
         else /* see http_auth_wrap() */
-            rolebook_make_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, adm->who);
+            rolebook_make_subject(rolebook, bytes_str(ROLEBOOK_ANONYMOUS), &viewer, 1, adm->caller);
         return BEARER_GOOD;
     }
-    if (adm->by_http)
-        adm->hash = b->holder;
+    if (adm->via_http)
+        adm->token_hash = b->token_hash;
     else
-        problem = bearer_hash_text(&adm->hash, b->token, &adm->turn->post->cluster);
+        problem = bearer_hash_text(&adm->token_hash, b->token, &adm->turn->post->cluster);
     if (!problem)
-        return rolebook_token_subject(rolebook, &adm->hash, adm->turn->wall_us, adm->who);
-    rolebook_make_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, adm->who);
+        return rolebook_token_subject(rolebook, &adm->token_hash, adm->turn->wall_us, adm->caller);
+    rolebook_make_subject(rolebook, (struct bytes){0}, /* roles= */ NULL, 0, adm->caller);
     return problem;
 }
 
@@ -222,9 +223,9 @@ static bool unwrap_request(struct admission *adm)
     struct authorizer *auth = &adm->control->authorizer;
     bool local = in->who.kind == PRINCIPAL_KIND_LOCAL;
     struct wire_error err;
-    struct bearing b;
+    struct bearer_request b;
 
-    if (bearing_decode(&b, in->payload, /* mem= */ NULL, &err)) {
+    if (bearer_request_decode(&b, in->payload, /* mem= */ NULL, &err)) {
         reply_malformed(adm->turn, in, &err);
         return false;
     }
@@ -234,17 +235,17 @@ static bool unwrap_request(struct admission *adm)
     in->payload = b.payload;
     if (local && b.from.len)
         in->from = b.from;
-    adm->by_http = local && (b.anonymous || !key32_is_zero(&b.holder));
-    adm->by_roles = !local || adm->by_http || b.token.len > 0;
-    if (!adm->by_roles) {
+    adm->via_http = local && (b.anonymous || !key32_is_zero(&b.token_hash));
+    adm->uses_roles = !local || adm->via_http || b.token.len > 0;
+    if (!adm->uses_roles) {
         authenticate_key(adm);
         return true;
     }
     enum bearer_problem problem = authenticate_token(adm, &b);
 
-    in->who = (struct principal){PRINCIPAL_KIND_OPERATOR, in->who.id, adm->who->name};
-    if (!in->who.name.len && adm->who->token)
-        in->who.name = adm->who->token->accessor;
+    in->who = (struct principal){PRINCIPAL_KIND_OPERATOR, in->who.id, adm->caller->name};
+    if (!in->who.name.len && adm->caller->token)
+        in->who.name = adm->caller->token->accessor;
     return !problem || refuse_request(adm, FAIL_CODE_NOT_ALLOWED, bearer_problem_text(problem),
                                       /* bad_token= */ true);
 }
@@ -274,7 +275,8 @@ static bool is_write_request(const struct needs *n, const struct incoming *in)
     bool bus = in->envelope->kind == WIRE_GET_BUS_KEY;
     uint32_t i = 0;
 
-    while (i < n->count && n->items[i].may < (bus ? ACCESS_RIGHT_RUN : ACCESS_RIGHT_WRITE))
+    while (i < n->count &&
+           n->items[i].permission < (bus ? ACCESS_PERMISSION_RUN : ACCESS_PERMISSION_WRITE))
         i++;
     return i < n->count || (!bus && authority_verb_of(in->envelope->kind) != AUTHORITY_KEYS);
 }
@@ -284,36 +286,36 @@ static bool is_blocked_by_audit(const struct admission *adm)
     const struct audit *a = adm->control->context.audit;
     uint16_t kind = adm->in->envelope->kind;
 
-    return audit_is_full(a) && recording_is_audited(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
+    return audit_is_full(a) && audit_recorder_covers(a, kind) && kind != WIRE_PUT_AUDIT_SETTINGS;
 }
 
 /* Checks the required permissions and the quotas, and records the decision for a change. Returns false after sending
  * an error response. */
-static bool check_permissions(const struct admission *adm, struct needs *n, bool changes)
+static bool check_permissions(const struct admission *adm, struct needs *n, bool is_mutating)
 {
     struct authority_verdict first = {.allowed = true}, verdict;
     struct wire_error err;
     enum needs_result found = needs_collect(n, adm->in, &err);
 
-    if (found == NEEDS_UNREADABLE) {
-        if (adm->by_roles)
+    if (found == NEEDS_MALFORMED) {
+        if (adm->uses_roles)
             reply_malformed(adm->turn, adm->in, &err);
-        return !adm->by_roles; /* the request's handler reports the same error */
+        return !adm->uses_roles; /* the request's handler reports the same error */
     }
     if (found == NEEDS_UNDECLARED && adm->in->who.kind == PRINCIPAL_KIND_CLIENT)
         return true; /* a client key may do whatever the protocol check lets it send */
     for (uint32_t i = 0; i < n->count; i++) {
-        if (!authority_allows(adm->who, n->items[i].may, n->items[i].on, &verdict))
+        if (!authority_allows(adm->caller, n->items[i].permission, n->items[i].object, &verdict))
             return refuse_permission(adm, &n->items[i], &n->causes[i], &verdict);
         if (i == 0)
             first = verdict;
     }
-    const char *excess =
-        quotas_check(&adm->control->context, adm->turn, adm->in, adm->who, &n->mem);
+    const char *quota_error =
+        quotas_check(&adm->control->context, adm->turn, adm->in, adm->caller, &n->mem);
 
-    if (excess)
-        return refuse_over_quota(adm, n, excess);
-    if (!changes || !is_write_request(n, adm->in))
+    if (quota_error)
+        return refuse_over_quota(adm, n, quota_error);
+    if (!is_mutating || !is_write_request(n, adm->in))
         return true;
     if (is_blocked_by_audit(adm))
         return refuse_request(
@@ -328,9 +330,10 @@ static bool check_permissions(const struct admission *adm, struct needs *n, bool
 static bool check_rate_limit(const struct admission *adm)
 {
     uint16_t kind = adm->in->envelope->kind;
-    bool has_response = kind != WIRE_TAKEN && kind != WIRE_UNSUBSCRIBE;
+    bool has_response = kind != WIRE_DELIVERY_ACK && kind != WIRE_UNSUBSCRIBE;
 
-    return adm->by_http || !has_response || authority_count_request(adm->who, adm->turn->now_us) ||
+    return adm->via_http || !has_response ||
+           authority_count_request(adm->caller, adm->turn->now_us) ||
            refuse_request(adm, FAIL_CODE_BUSY,
                           "this token exceeds the request rate limit of its roles: slow down",
                           /* bad_token= */ false);
@@ -346,17 +349,17 @@ static bool close_exec_session(const struct admission *adm)
     struct wire_error err;
     struct exec request;
 
-    if (end.envelope->kind == WIRE_EXEC && adm->who->token &&
+    if (end.envelope->kind == WIRE_EXEC && adm->caller->token &&
         exec_decode(&request, end.payload, &mem, &err) == 0 && !request.argv_n &&
         !request.profile_ms) {
         exec_encode(&payload, &(struct exec){.instance = request.instance,
                                              .session = request.session,
-                                             .end = true,
+                                             .cancel = true,
                                              .daemon = request.daemon,
                                              .node = request.node});
         end.payload = buf_bytes(&payload);
         end.route = 0; /* discard any pending output */
-        exec_on_request(&adm->control->reads, &adm->control->context, adm->turn, &end,
+        exec_on_request(&adm->control->pending_reads, &adm->control->context, adm->turn, &end,
                         /* forwarded= */ false);
     }
     buf_deinit(&payload);
@@ -367,25 +370,25 @@ static bool close_exec_session(const struct admission *adm)
 static bool authorize_request(struct admission *adm)
 {
     struct incoming *in = adm->in;
-    bool changes = is_mutating_verb(authority_verb_of(in->envelope->kind)) ||
-                   in->envelope->kind == WIRE_GET_BUS_KEY;
-    bool admin = authority_is_admin(adm->who);
-    struct needs n = {.control = adm->control, .turn = adm->turn, .who = adm->who};
+    bool is_mutating = is_mutating_verb(authority_verb_of(in->envelope->kind)) ||
+                       in->envelope->kind == WIRE_GET_BUS_KEY;
+    bool admin = authority_is_admin(adm->caller);
+    struct needs n = {.control = adm->control, .turn = adm->turn, .caller = adm->caller};
 
-    in->permissions = adm->who;
-    if (adm->by_roles && !check_rate_limit(adm))
+    in->permissions = adm->caller;
+    if (adm->uses_roles && !check_rate_limit(adm))
         return false;
-    if (adm->by_roles && !adm->by_http && !admin)
+    if (adm->uses_roles && !adm->via_http && !admin)
         in->filter = response_filter_apply;
     /* An admin's change is examined only for its audit line and for role quotas. */
     bool must_examine =
-        changes &&
-        (adm->by_roles || recording_is_audited(adm->control->context.audit, in->envelope->kind));
-    bool allowed = (admin && !must_examine) || check_permissions(adm, &n, changes);
+        is_mutating &&
+        (adm->uses_roles || audit_recorder_covers(adm->control->context.audit, in->envelope->kind));
+    bool allowed = (admin && !must_examine) || check_permissions(adm, &n, is_mutating);
 
     arena_deinit(&n.mem);
-    if (allowed && adm->by_roles && !adm->by_http && in->envelope->kind == WIRE_SUBSCRIBE &&
-        !subscriptions_track(&adm->control->authorizer.subscriptions, in, &adm->hash,
+    if (allowed && adm->uses_roles && !adm->via_http && in->envelope->kind == WIRE_SUBSCRIBE &&
+        !subscriptions_track(&adm->control->authorizer.subscriptions, in, &adm->token_hash,
                              adm->turn->now_us))
         return refuse_request(adm, FAIL_CODE_BUSY, "this host has too many subscriptions",
                               /* bad_token= */ false);
@@ -397,17 +400,17 @@ bool control_authorize(struct control *c, struct turn *t, struct incoming *in)
     uint16_t kind = in->envelope->kind;
 
     if (in->envelope->lane != WIRE_LANE_CLIENT ||
-        (in->who.kind == PRINCIPAL_KIND_NODE && kind != WIRE_BEARING))
+        (in->who.kind == PRINCIPAL_KIND_NODE && kind != WIRE_BEARER_REQUEST))
         return true;
     if (kind == WIRE_ACCESS_DECISION) {
         record_http_refusal(c, t, in);
         return false;
     }
-    if (!c->authorizer.who)
-        c->authorizer.who = mem_alloc(sizeof(*c->authorizer.who));
-    struct admission adm = {.control = c, .turn = t, .in = in, .who = c->authorizer.who};
+    if (!c->authorizer.caller)
+        c->authorizer.caller = mem_alloc(sizeof(*c->authorizer.caller));
+    struct admission adm = {.control = c, .turn = t, .in = in, .caller = c->authorizer.caller};
 
-    if (kind != WIRE_BEARING)
+    if (kind != WIRE_BEARER_REQUEST)
         authenticate_key(&adm);
     else if (!unwrap_request(&adm))
         return close_exec_session(&adm);

@@ -10,10 +10,10 @@
  * operator with the token's name.
  *
  * record_decision() is called for every permitted change, before it is made and in the same step, and for every
- * refusal, including those of the HTTP server. It writes to the audit log (recording.h).
+ * refusal, including those of the HTTP server. It writes to the audit log (audit_recorder.h).
  */
-#include "core/control/access/bus_holders.h"
-#include "core/control/access/recording.h"
+#include "core/control/access/audit_recorder.h"
+#include "core/control/access/bus_tokens.h"
 #include "core/control/access/subscriptions.h"
 #include "core/state/turn.h"
 
@@ -24,14 +24,14 @@ struct row;
 
 struct authorizer { /* zero-initialize before use */
     /* Caller of the current request; owned, allocated on first use. */
-    struct authority_subject *who;
+    struct authority_subject *caller;
     struct envelope envelope; /* of the request unwrapped from a `bearing` */
     struct subscriptions subscriptions;
-    struct bus_holders bus;
-    bool has_suspended; /* some instance tokens are suspended (lost_tokens.h) */
-    struct recording recording;
-    kith_time next_log_us; /* invalid tokens are not logged before this time */
-    uint64_t unlogged;     /* invalid tokens since the last log line */
+    struct bus_tokens bus_tokens;
+    bool has_suspended_tokens; /* some instance tokens are suspended (orphan_tokens.h) */
+    struct audit_recorder recorder;
+    kith_time next_log_us;   /* invalid tokens are not logged before this time */
+    uint64_t unlogged_count; /* invalid tokens since the last log line */
 };
 
 void authorizer_deinit(struct authorizer *auth);

@@ -14,9 +14,10 @@ static void require_for_check(struct needs *n, const struct check_plan *plan)
     struct checktarget target;
     const char *why;
 
-    if (plan && plan->kind == RUN_KIND_SCRIPT)
-        needs_add_this_host(n, ACCESS_RIGHT_RUN, OBJECT_KIND_NODE);
-    else if (plan && plan->kind != RUN_KIND_ALIAS && checktarget_parse(&target, plan, &why) == 0)
+    if (plan && plan->kind == CHECK_PLAN_KIND_SCRIPT)
+        needs_add_this_host(n, ACCESS_PERMISSION_RUN, OBJECT_KIND_NODE);
+    else if (plan && plan->kind != CHECK_PLAN_KIND_ALIAS &&
+             checktarget_parse(&target, plan, &why) == 0)
         needs_add_endpoint_addr(n, target.host);
 }
 
@@ -27,11 +28,11 @@ static void require_for_row(struct needs *n, const struct registration_row *row)
     struct bytes host = registration_meta(row, LOOKUP_META_HOST);
 
     if (row->service.len)
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_SERVICE, row->service));
+        needs_add(n, ACCESS_PERMISSION_WRITE, authority_object(OBJECT_KIND_SERVICE, row->service));
     if (host.len)
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_object(OBJECT_KIND_NODE, host));
+        needs_add(n, ACCESS_PERMISSION_WRITE, authority_object(OBJECT_KIND_NODE, host));
     if (!row->service.len && !host.len)
-        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_PERMISSION_WRITE, OBJECT_KIND_NODE);
 }
 
 /* A missing registration needs no permission: the handler reports that it does not exist. */
@@ -43,7 +44,7 @@ static void require_for_existing(struct needs *n, const struct registration *exi
 
 static const struct registration *find_registration(const struct needs *n, struct bytes name)
 {
-    struct ulid id = registrar_id(name);
+    struct ulid id = registrar_id_of_name(name);
 
     return registrations_find(&n->control->endpoints, &n->control->context, &id);
 }
@@ -63,7 +64,7 @@ void needs_register(struct needs *n, const void *request)
     needs_add_endpoint_addr(n, r->addr);
     for (uint32_t i = 0; i < r->checks_n; i++)
         require_for_check(n, r->checks[i].plan);
-    if (!authority_is_admin(n->who)) /* an admin may replace anything, so skip the lookup */
+    if (!authority_is_admin(n->caller)) /* an admin may replace anything, so skip the lookup */
         require_for_existing(
             n, find_registration(n, r->name.len ? r->name : registrar_default_name(&row, &n->mem)));
 }
@@ -75,8 +76,8 @@ void needs_register_all(struct needs *n, const void *request)
     struct register_endpoint endpoint;
     struct wire_error err;
 
-    if (count > ACCESS_DECISION_NEEDS_MAX_ITEMS && authority_is_admin(n->who)) {
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_wildcard(OBJECT_KIND_SERVICE));
+    if (count > ACCESS_DECISION_REQUIRED_MAX_ITEMS && authority_is_admin(n->caller)) {
+        needs_add(n, ACCESS_PERMISSION_WRITE, authority_wildcard(OBJECT_KIND_SERVICE));
         return;
     }
     /* If one endpoint cannot be decoded, the handler accepts none. */
@@ -105,7 +106,7 @@ void needs_check(struct needs *n, const void *request)
     const struct check_endpoint *r = request;
 
     if (!r->name.len && (r->ttl_ms || r->plan))
-        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_PERMISSION_WRITE, OBJECT_KIND_NODE);
     else
         require_for_existing(
             n, registrar_resolve(&n->control->endpoints, &n->control->context, r->name, r->check));
@@ -114,10 +115,10 @@ void needs_check(struct needs *n, const void *request)
 
 void needs_maintain(struct needs *n, const void *request)
 {
-    const struct maintain *r = request;
+    const struct set_maintenance *r = request;
 
     if (!r->name.len) {
-        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_NODE);
+        needs_add_this_host(n, ACCESS_PERMISSION_WRITE, OBJECT_KIND_NODE);
         return;
     }
     const struct registration *existing = find_registration(n, r->name);
@@ -126,13 +127,13 @@ void needs_maintain(struct needs *n, const void *request)
     if (existing)
         require_for_existing(n, existing);
     else
-        needs_add(n, ACCESS_RIGHT_WRITE,
+        needs_add(n, ACCESS_PERMISSION_WRITE,
                   authority_object(OBJECT_KIND_SERVICE, i ? i->service->row.name : r->name));
 }
 
 static void require_for_query(struct needs *n, const struct ulid *id)
 {
-    needs_add(n, ACCESS_RIGHT_WRITE,
+    needs_add(n, ACCESS_PERMISSION_WRITE,
               authority_object(OBJECT_KIND_QUERY, queries_name_of(n->turn, id, &n->mem)));
 }
 
@@ -140,10 +141,10 @@ void needs_put_query(struct needs *n, const void *request)
 {
     const struct prepared_query *q = &((const struct put_query *)request)->query;
 
-    needs_add(n, ACCESS_RIGHT_WRITE,
+    needs_add(n, ACCESS_PERMISSION_WRITE,
               (struct access_object){OBJECT_KIND_QUERY, q->name, .prefix = q->template});
     if (!q->template)
-        needs_add(n, ACCESS_RIGHT_SEE, authority_object(OBJECT_KIND_SERVICE, q->service));
+        needs_add(n, ACCESS_PERMISSION_SEE, authority_object(OBJECT_KIND_SERVICE, q->service));
     if (!ulid_is_zero(&q->id))
         require_for_query(n, &q->id);
 }

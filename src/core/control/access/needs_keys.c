@@ -30,7 +30,7 @@ static void require_for_key_op(struct needs *n, const struct key_op *op)
         NEED(WRITE, KEY, op->key);
         return;
     case KEY_OP_KIND_DELETE_TREE:
-        needs_add(n, ACCESS_RIGHT_WRITE,
+        needs_add(n, ACCESS_PERMISSION_WRITE,
                   (struct access_object){OBJECT_KIND_KEY, op->key, .prefix = true});
         return;
     default: /* internal operations between peers */
@@ -51,9 +51,9 @@ void needs_keys(struct needs *n, const void *request)
 /* A read_abroad request reads KV keys of another cluster. */
 void needs_remote_keys(struct needs *n, const void *request)
 {
-    const struct read_abroad *r = request;
+    const struct read_remote_keys *r = request;
 
-    if (!r->tree) /* the response for a tree is filtered instead */
+    if (!r->recurse) /* the response for a tree is filtered instead */
         NEED(READ, KEY, r->key);
 }
 
@@ -63,10 +63,10 @@ static void require_for_session(struct needs *n, const struct ulid *id)
     struct session_row row;
     struct ulid node;
 
-    if (sessions_read(&n->control->store, c, n->turn, id, &node, &row, &n->mem))
+    if (sessions_read(&n->control->kv, c, n->turn, id, &node, &row, &n->mem))
         NEED(WRITE, SESSION, node_name(&c->catalog, &node));
     else
-        needs_add_this_host(n, ACCESS_RIGHT_WRITE, OBJECT_KIND_SESSION);
+        needs_add_this_host(n, ACCESS_PERMISSION_WRITE, OBJECT_KIND_SESSION);
 }
 
 void needs_renew_session(struct needs *n, const void *request)
@@ -103,6 +103,6 @@ void needs_subscribe(struct needs *n, const void *request)
         uint32_t count = authority_subscribed_topics(r->patterns[i], topics);
 
         for (uint32_t k = 0; k < count; k++)
-            needs_add(n, ACCESS_RIGHT_READ, topics[k]);
+            needs_add(n, ACCESS_PERMISSION_READ, topics[k]);
     }
 }

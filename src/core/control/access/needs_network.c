@@ -45,7 +45,7 @@ void needs_add_network_name(struct needs *n, struct bytes stack, const struct ne
     if (owner.len && !bytes_equal(owner, stack))
         needs_add_owner(n, OBJECT_KIND_STACK, owner);
     else if (!owner.len && stack.len && bytes_starts(use->name, bytes_str(stack_prefix)))
-        needs_add_longer_stacks(n, stack, use->name, '_');
+        needs_add_prefix_stacks(n, stack, use->name, '_');
     else if (!owner.len && (stack.len || use->external))
         NEED_ALL(RUN, SERVICE); /* any service may use it, and any stack may declare it */
 }
@@ -60,16 +60,16 @@ static void require_for_join(struct needs *n, struct bytes stack, const struct n
 
     SERVICES_FOREACH(s, c)
     {
-        if (!s->networked || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
             continue;
-        struct network_attachment theirs = attachment_of(service_spec(c, s), &n->mem);
-        const struct network_use *same = find_network(&theirs, use->name);
+        struct network_attachment other = attachment_of(service_spec(c, s), &n->mem);
+        const struct network_use *other_use = find_network(&other, use->name);
 
-        if (!same || !attachment_is_on(&theirs, stack, use))
+        if (!other_use || !attachment_is_on(&other, stack, use))
             continue;
-        shared = shared || same->external;
-        owned = owned || !same->external;
-        if (!same->external && (!stack.len || !bytes_equal(stack, theirs.stack)))
+        shared = shared || other_use->external;
+        owned = owned || !other_use->external;
+        if (!other_use->external && (!stack.len || !bytes_equal(stack, other.stack)))
             needs_add_owner(n, OBJECT_KIND_SERVICE, s->row.name);
     }
     if (shared && !owned)
@@ -84,15 +84,15 @@ void needs_add_networks(struct needs *n, const struct service_spec *spec)
         return;
     const struct service *s = catalog_find_current(c, spec->name);
     const struct service_spec *before = s ? service_spec(c, s) : NULL;
-    struct network_attachment wanted = attachment_of(spec, &n->mem), current = {0};
+    struct network_attachment requested = attachment_of(spec, &n->mem), current = {0};
 
     if (spec_is_private(before) && bytes_equal(before->stack.name, spec->stack.name))
         current = attachment_of(before, &n->mem);
-    for (uint32_t k = 0; k < wanted.networks_n; k++) {
-        const struct network_use *granted = find_network(&current, wanted.networks[k].name);
+    for (uint32_t k = 0; k < requested.networks_n; k++) {
+        const struct network_use *granted = find_network(&current, requested.networks[k].name);
 
-        if (!granted || granted->external != wanted.networks[k].external)
-            require_for_join(n, wanted.stack, &wanted.networks[k]);
+        if (!granted || granted->external != requested.networks[k].external)
+            require_for_join(n, requested.stack, &requested.networks[k]);
     }
 }
 
@@ -105,7 +105,7 @@ static unsigned find_reserved_port(struct needs *n, const struct published_port 
     struct ingress_settings ingress = ingress_effective_settings(n->turn->state, &n->mem);
     bool off = ingress.hosts_n == 1 && bytes_equal_str(ingress.hosts[0], INGRESS_NONE);
     const struct published_port reserved[] = {
-        {.port = PORT_MESH, .more = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
+        {.port = PORT_MESH, .extra_ports = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
         {.port = ingress.http_port},
         {.port = ingress.https_port}};
     const struct published_port *found =
@@ -117,38 +117,41 @@ static unsigned find_reserved_port(struct needs *n, const struct published_port 
 void needs_add_ports(struct needs *n, const struct service *s, const struct service_spec *spec)
 {
     const struct catalog *c = &n->control->context.catalog;
-    struct port_claims wanted = port_claims_from_spec(spec, &n->mem);
+    struct port_claims requested = port_claims_from_spec(spec, &n->mem);
     struct port_claims current = port_claims_list_all(c, n->turn->state, s, &n->mem);
     const struct service *other;
 
-    for (uint32_t k = 0; k < wanted.count; k++) {
-        const struct published_port *p = &wanted.items[k];
+    for (uint32_t k = 0; k < requested.count; k++) {
+        const struct published_port *p = &requested.items[k];
         unsigned port = port_claims_find_exact(current, p) ? 0 : find_reserved_port(n, p);
 
         if (!port)
             continue;
-        n->cause.what =
+        n->cause.reason =
             arena_printf(&n->mem, "port %u, which is reserved for Kith or its ingress", port);
         NEED_ALL(RUN, NODE);
     }
-    if (!wanted.count || authority_allows(n->who, ACCESS_RIGHT_RUN,
-                                          authority_wildcard(OBJECT_KIND_SERVICE), /* why= */ NULL))
+    if (!requested.count ||
+        authority_allows(n->caller, ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_SERVICE),
+                         /* why= */ NULL))
         return;
     SERVICES_FOREACH(other, c)
     {
-        struct port_claims theirs =
+        struct port_claims other_ports =
             port_claims_list_all(c, n->turn->state, other == s ? NULL : other, &n->mem);
 
-        for (uint32_t k = 0; k < wanted.count && theirs.count; k++) {
-            const struct published_port *p = &wanted.items[k], *rival = port_claims_find(theirs, p);
-            const struct published_port *mine = rival ? port_claims_find_exact(current, p) : NULL;
+        for (uint32_t k = 0; k < requested.count && other_ports.count; k++) {
+            const struct published_port *p = &requested.items[k],
+                                        *conflict = port_claims_find(other_ports, p);
+            const struct published_port *own_port =
+                conflict ? port_claims_find_exact(current, p) : NULL;
 
             /* Fixed ports of two services can be in use on different hosts, so neither loses its port. */
-            if (!rival ||
-                (mine && (!spec_is_private(spec) || port_claim_is_older(mine, s, rival, other))))
+            if (!conflict || (own_port && (!spec_is_private(spec) ||
+                                           port_claim_is_older(own_port, s, conflict, other))))
                 continue;
-            n->cause.what = arena_printf(&n->mem, "port %u/%s", port_overlap(rival, p),
-                                         port_protocol_name(p->protocol));
+            n->cause.reason = arena_printf(&n->mem, "port %u/%s", port_overlap(conflict, p),
+                                           port_protocol_name(p->protocol));
             needs_add_owner(n, OBJECT_KIND_SERVICE, other->row.name);
             break;
         }
@@ -165,13 +168,14 @@ void needs_add_ingress(struct needs *n, const struct service *s, const struct se
 
     if (ingress_claims_find_own(c, s, route))
         return;
-    n->cause.what = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
+    n->cause.reason = arena_printf(&n->mem, "the ingress name " BYTES_FMT, BYTES_ARG(route.name));
     if (owner)
         needs_add_owner(n, OBJECT_KIND_SERVICE, owner->service->row.name);
     /* A wildcard's certificate is valid for the names that it covers, and it would receive their requests once their
      * owners release them. */
     while ((covered = ingress_claims_next_covered(c, route.name, covered)) != NULL) {
-        if (!validate_is_allowed(n->who, ACCESS_RIGHT_RUN, covered->service->row.name)) {
+        if (!validate_has_permission(n->caller, ACCESS_PERMISSION_RUN,
+                                     covered->service->row.name)) {
             needs_add_owner(n, OBJECT_KIND_SERVICE, covered->service->row.name);
             return;
         }
@@ -222,7 +226,8 @@ static bool is_own_container(struct needs *n, struct bytes address)
 
     SERVICES_FOREACH(s, c)
     {
-        if (!service_exists(c, s) || !validate_is_allowed(n->who, ACCESS_RIGHT_WRITE, s->row.name))
+        if (!service_exists(c, s) ||
+            !validate_has_permission(n->caller, ACCESS_PERMISSION_WRITE, s->row.name))
             continue;
         INSTANCES_FOREACH (i, service_instances(s)) {
             if (instance_is_running(c, i) &&
@@ -250,11 +255,11 @@ static bool is_protected_address(struct needs *n, struct bytes host)
 
 void needs_add_endpoint_addr(struct needs *n, struct bytes host)
 {
-    if (authority_is_admin(n->who) || !is_protected_address(n, host))
+    if (authority_is_admin(n->caller) || !is_protected_address(n, host))
         return;
-    n->cause =
-        (struct need_cause){.service = bytes_str("the registration"),
-                            .what = "an address that is link-local, or private to another service"};
+    n->cause = (struct need_cause){
+        .service = bytes_str("the registration"),
+        .reason = "an address that is link-local, or private to another service"};
     NEED_ALL(RUN, NODE);
     n->cause = (struct need_cause){0};
 }
@@ -321,11 +326,11 @@ void needs_add_port_forward(struct needs *n, struct bytes instance, uint16_t por
     for (uint32_t k = 0; k < row->ports_n; k++)
         owns_port = owns_port || row->ports[k].port == port;
     for (uint32_t k = 0; spec && spec->container.image.len && k < spec->ports_n; k++)
-        owns_port = owns_port || spec->ports[k].inside == port;
+        owns_port = owns_port || spec->ports[k].container_port == port;
     if (owns_port)
         return;
     n->cause = (struct need_cause){
         .service = instance,
-        .what = arena_printf(&n->mem, "port %u, which it does not list under `ports`", port)};
+        .reason = arena_printf(&n->mem, "port %u, which it does not list under `ports`", port)};
     NEED_ALL(RUN, NODE);
 }

@@ -8,10 +8,10 @@
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/spec_fields.h"
-#include "core/control/commands/revise.h"
-#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/new_version.h"
+#include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
-#include "core/control/services/own_users.h"
+#include "core/control/services/dedicated_uid.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/image_reference.h"
 #include "lib/base/capabilities.h"
@@ -22,7 +22,7 @@
 #define KIND(name) (1u << WIRE_NEEDS_##name)
 #define BUS_KINDS  (KIND(PUBLISH) | KIND(SUBSCRIBE) | KIND(STREAM) | KIND(FUNCTION))
 /* These kinds depend on more than the field's value, and do their own comparison with the current version. */
-#define CLAIM_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
+#define NETWORKING_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
 
 struct spec_check {
     struct needs *needs;
@@ -30,13 +30,13 @@ struct spec_check {
     const struct service_spec *spec;
     const struct service *service; /* NULL if the service is new */
     /* Mask of the kinds that need no permission if the service already has the value. */
-    unsigned exempt;
-    bool ports_done;
+    unsigned exempt_kinds;
+    bool ports_checked;
 };
 
 /* ---- names that stacks own ---- */
 
-void needs_add_longer_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator)
+void needs_add_prefix_stacks(struct needs *n, struct bytes stack, struct bytes name, char separator)
 {
     for (size_t len = stack.len + 1; len < name.len; len++) {
         struct stack_row row;
@@ -62,7 +62,7 @@ void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack
         needs_add_owner(n, OBJECT_KIND_SERVICE, v->service);
     } else if (!v && own_stack.len && bytes_starts(name, prefix)) {
         NEED(RUN, STACK, own_stack);
-        needs_add_longer_stacks(n, own_stack, name, '_');
+        needs_add_prefix_stacks(n, own_stack, name, '_');
     } else {
         NEED_ALL(RUN, SERVICE);
     }
@@ -86,15 +86,15 @@ static void require_for_service(struct needs *n, const struct service_spec *spec
 
     if (spec->stack.name.len) {
         NEED(RUN, STACK, spec->stack.name);
-        (void)authority_allows(n->who, ACCESS_RIGHT_RUN, service, &verdict);
+        (void)authority_allows(n->caller, ACCESS_PERMISSION_RUN, service, &verdict);
     }
     /* A stack rule does not cover the name of a service that does not exist yet, but a `deny` on the name still
      * applies. */
-    bool denied = verdict.role.len && verdict.rule.may == ACCESS_RIGHT_DENY &&
-                  verdict.rule.on.kind == OBJECT_KIND_SERVICE && verdict.rule.on.name.len;
+    bool denied = verdict.role.len && verdict.rule.permission == ACCESS_PERMISSION_DENY &&
+                  verdict.rule.object.kind == OBJECT_KIND_SERVICE && verdict.rule.object.name.len;
 
     if (!spec->stack.name.len || denied || catalog_find(&n->control->context.catalog, spec->name))
-        needs_add(n, ACCESS_RIGHT_RUN, service);
+        needs_add(n, ACCESS_PERMISSION_RUN, service);
     if (bytes_starts(spec->name, bytes_str(SYSTEM_SERVICE_PREFIX)))
         NEED_ALL(RUN, ANY);
 }
@@ -106,7 +106,7 @@ static bool gives_host_access(const struct service_spec *spec, const struct spec
 {
     switch (value->field->rule.needs) {
     case WIRE_NEEDS_HOST_USER:
-        return !spec->container.image.len && !own_users_is_auto(spec);
+        return !spec->container.image.len && !dedicated_uid_is_auto(spec);
     case WIRE_NEEDS_HOST_IMAGE:
         return image_reference_is_layout(text);
     case WIRE_NEEDS_HOST_CAPABILITY:
@@ -124,18 +124,18 @@ static bool gives_host_access(const struct service_spec *spec, const struct spec
 
 /* Adds the permission only if the caller lacks it: the audit log lists the objects that a request changes, not those
  * that it refers to. */
-static void require_for_reference(const struct spec_check *check, enum access_right permission,
+static void require_for_reference(const struct spec_check *check, enum access_permission permission,
                                   struct bytes name)
 {
     struct needs *n = check->needs;
     const struct service *s = catalog_find(&n->control->context.catalog, name);
     struct bytes current = s ? s->row.name : name, stack = check->spec->stack.name;
 
-    if (validate_is_allowed(n->who, permission, current) ||
-        spec_claims_find_spec(check->request, name))
+    if (validate_has_permission(n->caller, permission, current) ||
+        spec_ownership_find_spec(check->request, name))
         return;
     /* No rule covers a service of the same stack that is not deployed yet. */
-    if (permission == ACCESS_RIGHT_SEE && !s && stack.len &&
+    if (permission == ACCESS_PERMISSION_SEE && !s && stack.len &&
         bytes_starts(name, bytes_of(check->spec->name.data, stack.len < check->spec->name.len
                                                                 ? stack.len + 1
                                                                 : check->spec->name.len)))
@@ -144,16 +144,16 @@ static void require_for_reference(const struct spec_check *check, enum access_ri
     needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, current));
 }
 
-static void require_for_claim(struct spec_check *check, const struct spec_value *value)
+static void require_for_networking(struct spec_check *check, const struct spec_value *value)
 {
     struct needs *n = check->needs;
 
     if (value->field->rule.needs == WIRE_NEEDS_INGRESS) {
         needs_add_ingress(n, check->service, check->spec, *value->text);
     } else if (value->field->rule.needs == WIRE_NEEDS_PORT) {
-        if (!check->ports_done)
+        if (!check->ports_checked)
             needs_add_ports(n, check->service, check->spec);
-        check->ports_done = true;
+        check->ports_checked = true;
     } else if (value->text) {
         needs_add_network_name(n, check->spec->stack.name, value->owner);
     } else {
@@ -194,10 +194,10 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
         break;
     case WIRE_NEEDS_PUBLISH:
     case WIRE_NEEDS_FUNCTION:
-        needs_add(n, ACCESS_RIGHT_WRITE, authority_topic_object(text));
+        needs_add(n, ACCESS_PERMISSION_WRITE, authority_topic_object(text));
         break;
     case WIRE_NEEDS_SUBSCRIBE:
-        needs_add(n, ACCESS_RIGHT_READ, authority_topic_object(text));
+        needs_add(n, ACCESS_PERMISSION_READ, authority_topic_object(text));
         break;
     case WIRE_NEEDS_STREAM:
         NEED(READ, STREAM, text);
@@ -208,18 +208,18 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
         break;
     case WIRE_NEEDS_STACK: /* require_for_service() has added the stack itself */
         if (!check->service)
-            needs_add_longer_stacks(n, text, check->spec->name, '-');
+            needs_add_prefix_stacks(n, text, check->spec->name, '-');
         break;
     case WIRE_NEEDS_SEE:
-        require_for_reference(check, ACCESS_RIGHT_SEE, text);
+        require_for_reference(check, ACCESS_PERMISSION_SEE, text);
         break;
-    /* A name that is not a service is a tag, and remains one (commands/spec_claims.h). */
+    /* A name that is not a service is a tag, and remains one (commands/spec_ownership.h). */
     case WIRE_NEEDS_SHARE:
         if (catalog_find(&n->control->context.catalog, text))
-            require_for_reference(check, ACCESS_RIGHT_RUN, text);
+            require_for_reference(check, ACCESS_PERMISSION_RUN, text);
         break;
     case WIRE_NEEDS_SERVICE:
-        require_for_reference(check, ACCESS_RIGHT_RUN, text);
+        require_for_reference(check, ACCESS_PERMISSION_RUN, text);
         break;
     case WIRE_NEEDS_ALL_SERVICES:
         NEED_ALL(RUN, SERVICE);
@@ -227,7 +227,7 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
     case WIRE_NEEDS_NETWORK:
     case WIRE_NEEDS_INGRESS:
     case WIRE_NEEDS_PORT:
-        require_for_claim(check, value);
+        require_for_networking(check, value);
         break;
     }
 }
@@ -250,7 +250,7 @@ static bool is_already_granted(const struct spec_check *check, struct spec_value
     const struct catalog *c = &check->needs->control->context.catalog;
     const struct service_spec *current = check->service ? service_spec(c, check->service) : NULL;
 
-    return current && (check->exempt >> value.field->rule.needs & 1) &&
+    return current && (check->exempt_kinds >> value.field->rule.needs & 1) &&
            gives_host_access(current, &value, text) &&
            !spec_walk(current, is_different_value, &value);
 }
@@ -298,7 +298,7 @@ static bool visit_value(void *arg, const struct spec_value *value)
     if (value->field->rule.needs == WIRE_NEEDS_NONE)
         return true;
     n->cause = (struct need_cause){.service = check->spec->name,
-                                   .what = describe_cause(value, text, &n->mem)};
+                                   .reason = describe_cause(value, text, &n->mem)};
     require_for_value(check, value, text);
     if (n->count > before && is_already_granted(check, *value, text))
         n->count = before;
@@ -311,9 +311,10 @@ static void require_for_spec(struct needs *n, const struct apply *request,
 {
     const struct service *s = catalog_find_current(&n->control->context.catalog, spec->name);
 
-    spec_walk(spec, visit_value,
-              &(struct spec_check){
-                  .needs = n, .request = request, .spec = spec, .service = s, .exempt = exempt});
+    spec_walk(
+        spec, visit_value,
+        &(struct spec_check){
+            .needs = n, .request = request, .spec = spec, .service = s, .exempt_kinds = exempt});
 }
 
 /* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
@@ -335,8 +336,8 @@ static bool is_unconfined(const struct service_spec *spec)
 static bool removes_isolation(const struct service_spec *current, const struct service_spec *kept,
                               const struct service_spec *previous)
 {
-    return (own_users_is_shared(previous) && !own_users_is_shared(current) &&
-            !(kept && kept->own_user)) ||
+    return (dedicated_uid_uses_shared(previous) && !dedicated_uid_uses_shared(current) &&
+            !(kept && kept->dedicated_uid)) ||
            (is_unconfined(previous) && !is_unconfined(current) &&
             !(kept && kept->network.confined));
 }
@@ -349,25 +350,25 @@ void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid
     const struct service *s = catalog_find_current(c, service);
     const struct service_spec *current = s ? service_spec(c, s) : NULL;
 
-    if (!current || (!n->in_batch && revise_only_confirms(s, version)))
+    if (!current || (!n->in_batch && new_version_is_rolled_back(s, version)))
         return;
-    struct draft draft = {.control = n->control, .turn = n->turn};
-    const struct service_spec *previous = revise_find_previous(&draft, s, version);
+    struct cmd_txn draft = {.control = n->control, .turn = n->turn};
+    const struct service_spec *previous = new_version_rollback_spec(&draft, s, version);
 
     if (previous) {
         struct service_spec *spec = arena_alloc(&n->mem, sizeof(*spec));
 
         wire_copy(&n->mem, &service_spec_struct, spec, previous);
         spec->name = service;
-        require_for_spec(n, &(struct apply){0}, spec, ~CLAIM_KINDS);
+        require_for_spec(n, &(struct apply){0}, spec, ~NETWORKING_KINDS);
         n->cause = (struct need_cause){
             .service = service,
-            .what = "a version that was not isolated from other teams: apply its file instead"};
+            .reason = "a version that was not isolated from other teams: apply its file instead"};
         if (removes_isolation(current, n->in_batch ? NULL : current, spec))
             NEED_ALL(RUN, NODE);
         n->cause = (struct need_cause){0};
     }
-    draft_deinit(&draft);
+    cmd_txn_deinit(&draft);
 }
 
 static bool visit_bus(void *arg, const struct spec_value *value)

@@ -65,9 +65,10 @@ static uint32_t list_writable_scopes(const struct authority_subject *who,
         for (uint32_t k = 0; role && k < role->rules_n; k++) {
             const struct access_rule *rule = &role->rules[k];
 
-            if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_KEY)
-                (*ret)[n++] = rule->on;
-            else if (rule->may >= ACCESS_RIGHT_WRITE && rule->on.kind == OBJECT_KIND_ANY)
+            if (rule->permission >= ACCESS_PERMISSION_WRITE && rule->object.kind == OBJECT_KIND_KEY)
+                (*ret)[n++] = rule->object;
+            else if (rule->permission >= ACCESS_PERMISSION_WRITE &&
+                     rule->object.kind == OBJECT_KIND_ANY)
                 (*ret)[n++] = authority_wildcard(OBJECT_KIND_KEY);
         }
     }
@@ -96,7 +97,7 @@ static struct usage measure_usage(const struct turn *t, const struct authority_s
 
             while (!has_key(&scopes[first], row->key))
                 first++;
-            if (first < i || !authority_allows(who, ACCESS_RIGHT_WRITE,
+            if (first < i || !authority_allows(who, ACCESS_PERMISSION_WRITE,
                                                authority_object(OBJECT_KIND_KEY, row->key),
                                                /* why= */ NULL))
                 continue;
@@ -178,7 +179,7 @@ static const char *check_service_quota(const struct catalog *catalog, const stru
     SERVICES_FOREACH(s, catalog)
     {
         used += service_exists(catalog, s) &&
-                authority_allows(who, ACCESS_RIGHT_RUN,
+                authority_allows(who, ACCESS_PERMISSION_RUN,
                                  authority_object(OBJECT_KIND_SERVICE, s->row.name),
                                  /* why= */ NULL);
     }

@@ -25,7 +25,8 @@
 
 #include <string.h>
 
-static void append_need(struct needs *n, enum access_right permission, struct access_object object)
+static void append_need(struct needs *n, enum access_permission permission,
+                        struct access_object object)
 {
     if (n->count == n->capacity) {
         struct access_rule *previous = n->items;
@@ -46,10 +47,10 @@ static void append_need(struct needs *n, enum access_right permission, struct ac
 /* For `read` and `run`, also requires the permission on the service's current name, so that a previous name or an id
  * cannot bypass its rules. `write` is exempt, because instances keep reporting under the name that they were started
  * with. */
-void needs_add(struct needs *n, enum access_right permission, struct access_object object)
+void needs_add(struct needs *n, enum access_permission permission, struct access_object object)
 {
     bool guarded = object.kind == OBJECT_KIND_SERVICE && !object.prefix &&
-                   (permission == ACCESS_RIGHT_READ || permission == ACCESS_RIGHT_RUN);
+                   (permission == ACCESS_PERMISSION_READ || permission == ACCESS_PERMISSION_RUN);
     const struct service *s =
         guarded ? catalog_resolve(&n->control->context.catalog, object.name) : NULL;
 
@@ -61,11 +62,11 @@ void needs_add(struct needs *n, enum access_right permission, struct access_obje
 void needs_add_owner(struct needs *n, enum object_kind kind, struct bytes name)
 {
     n->cause.is_owner = true;
-    needs_add(n, ACCESS_RIGHT_RUN, authority_object(kind, name));
+    needs_add(n, ACCESS_PERMISSION_RUN, authority_object(kind, name));
     n->cause.is_owner = false;
 }
 
-void needs_add_this_host(struct needs *n, enum access_right permission, enum object_kind kind)
+void needs_add_this_host(struct needs *n, enum access_permission permission, enum object_kind kind)
 {
     const struct context *c = &n->control->context;
 
@@ -192,7 +193,7 @@ static void require_for_late_rollback(struct needs *n, struct bytes service)
 {
     n->cause = (struct need_cause){
         .service = service,
-        .what = "a rollback under a name that it gets only later: roll back after the batch"};
+        .reason = "a rollback under a name that it gets only later: roll back after the batch"};
     NEED_ALL(RUN, ANY);
     n->cause = (struct need_cause){0};
 }
@@ -227,7 +228,7 @@ static void commands(struct needs *n, const void *request)
     if (command_read(n->turn->state, &r->id, &row, &n->mem) && row.kind == COMMAND_KIND_MOVE &&
         row.services_n == 1)
         s = catalog_get(&n->control->context.catalog, &row.services[0]);
-    if (s && s->known && validate_is_allowed(n->who, ACCESS_RIGHT_RUN, s->row.name))
+    if (s && s->has_row && validate_has_permission(n->caller, ACCESS_PERMISSION_RUN, s->row.name))
         NEED(RUN, SERVICE, s->row.name);
     else
         NEED_ALL(SEE, CLUSTER);
@@ -256,7 +257,7 @@ static void stored_logs(struct needs *n, const void *request)
     struct bytes slot;
     struct ulid instance;
     struct bytes service = log_list_parse_target(
-        &n->control->context, ((const struct list_logs *)request)->of, &slot, &instance);
+        &n->control->context, ((const struct list_logs *)request)->target, &slot, &instance);
 
     if (service.len)
         NEED(READ, SERVICE, service);
@@ -278,7 +279,7 @@ static void exec(struct needs *n, const void *request)
 
 static void check_now(struct needs *n, const void *request)
 {
-    NEED(WRITE, SERVICE, resolve_service_name(n, ((const struct check_now *)request)->what));
+    NEED(WRITE, SERVICE, resolve_service_name(n, ((const struct check_now *)request)->target));
 }
 
 /* The full list is filtered instead. A request for one service gets an explicit refusal. */
@@ -293,14 +294,14 @@ static void services(struct needs *n, const void *request)
 
 static void why(struct needs *n, const void *request)
 {
-    NEED(SEE, SERVICE, resolve_service_name(n, ((const struct get_why *)request)->what));
+    NEED(SEE, SERVICE, resolve_service_name(n, ((const struct get_why *)request)->target));
 }
 
 /* The health score of a host or of the cluster reveals information about all services. */
 static void health(struct needs *n, const void *request)
 {
     const struct catalog *catalog = &n->control->context.catalog;
-    struct bytes subject = ((const struct get_health *)request)->of;
+    struct bytes subject = ((const struct get_health *)request)->subject;
 
     if (!subject.len ||
         (!catalog_find(catalog, subject) && members_find(catalog->members, subject)))
@@ -321,7 +322,7 @@ static void history(struct needs *n, const void *request)
         enum object_kind object_kind = bus ? OBJECT_KIND_STREAM : OBJECT_KIND_SERVICE;
 
         if (bus || bytes_equal_str(kind, "service") || bytes_equal_str(kind, "instance"))
-            needs_add(n, ACCESS_RIGHT_SEE,
+            needs_add(n, ACCESS_PERMISSION_SEE,
                       is_exact ? authority_object(object_kind, name)
                                : authority_wildcard(object_kind));
         else
@@ -345,7 +346,7 @@ static void bus(struct needs *n, const void *request)
 
     if (spec)
         needs_add_bus_key(n, spec);
-    else if (r->service.len || !n->who->token)
+    else if (r->service.len || !n->caller->token)
         NEED_ALL(RUN, ANY);
 }
 
@@ -353,8 +354,8 @@ static void bus_key(struct needs *n, const void *request)
 {
     const struct get_bus_key *r = request;
 
-    for (uint32_t i = 0; i < r->needs_n; i++)
-        needs_add(n, r->needs[i].may, r->needs[i].on);
+    for (uint32_t i = 0; i < r->required_n; i++)
+        needs_add(n, r->required[i].permission, r->required[i].object);
 }
 
 static void change_volume(struct needs *n, const void *request)
@@ -400,7 +401,7 @@ static void get_backups(struct needs *n, const void *request)
 
 /* A previous name resolves to the service's current name. `from` is checked as given, because the repository uses
  * that name. */
-static void require_for_backup_source(struct needs *n, enum access_right permission,
+static void require_for_backup_source(struct needs *n, enum access_permission permission,
                                       struct bytes service, struct bytes from)
 {
     const struct catalog *c = &n->control->context.catalog;
@@ -419,7 +420,7 @@ static void get_snapshots(struct needs *n, const void *request)
 {
     const struct get_snapshots *r = request;
 
-    require_for_backup_source(n, ACCESS_RIGHT_READ, r->service, r->from);
+    require_for_backup_source(n, ACCESS_PERMISSION_READ, r->service, r->from);
 }
 
 /* Other services that mount the same volumes are paused or stopped. */
@@ -441,7 +442,7 @@ static void start_backup(struct needs *n, const void *request)
 {
     const struct start_backup *r = request;
 
-    require_for_backup_source(n, ACCESS_RIGHT_RUN, r->service, (struct bytes){0});
+    require_for_backup_source(n, ACCESS_PERMISSION_RUN, r->service, (struct bytes){0});
     require_for_backup_volumes(n, r->service);
 }
 
@@ -449,7 +450,7 @@ static void restore_backup(struct needs *n, const void *request)
 {
     const struct restore_backup *r = request;
 
-    require_for_backup_source(n, ACCESS_RIGHT_RUN, r->service, r->from);
+    require_for_backup_source(n, ACCESS_PERMISSION_RUN, r->service, r->from);
     require_for_backup_volumes(n, r->service);
 }
 
@@ -526,9 +527,9 @@ static void put_flags(struct needs *n, const void *request)
  * addresses may be secret. */
 static void alert_rules(struct needs *n, const void *request)
 {
-    bool put = ((const struct get_alert_rules *)request)->put;
+    bool put = ((const struct get_alert_rules *)request)->configured_only;
 
-    needs_add(n, put ? ACCESS_RIGHT_READ : ACCESS_RIGHT_SEE,
+    needs_add(n, put ? ACCESS_PERMISSION_READ : ACCESS_PERMISSION_SEE,
               authority_wildcard(OBJECT_KIND_CLUSTER));
 }
 
@@ -546,7 +547,7 @@ static void conflicts(struct needs *n, const void *request)
 /* Any caller may query its own permissions, and revoke its own token. */
 static void ask_may(struct needs *n, const void *request)
 {
-    if (((const struct ask_may *)request)->who.len)
+    if (((const struct check_permission *)request)->principal.len)
         NEED_ALL(READ, ACCESS);
 }
 
@@ -562,7 +563,7 @@ static void revoke_token(struct needs *n, const void *request)
 struct request_permission {
     enum wire_kind kind;
     enum { SCOPE_NONE, SCOPE_ALL, SCOPE_HOST, SCOPE_NAMED, SCOPE_FUNCTION } scope;
-    enum access_right right;
+    enum access_permission right;
     enum object_kind object;
     size_t name_at; /* SCOPE_NAMED: the offset of the field that names the object */
     void (*find)(struct needs *n, const void *request); /* SCOPE_FUNCTION */
@@ -577,7 +578,7 @@ static enum needs_result read_request(struct needs *n, const struct request_perm
     uint8_t *request = arena_alloc(&n->mem, type->size);
 
     if (wire_decode(request, type, in->payload, &n->mem, err) != 0)
-        return NEEDS_UNREADABLE;
+        return NEEDS_MALFORMED;
     if (p->scope == SCOPE_FUNCTION)
         p->find(n, request);
     else

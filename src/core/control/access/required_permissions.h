@@ -18,7 +18,7 @@ struct service;
 
 /* Why a permission is needed. All zeros if the request itself needs it. */
 struct need_cause {
-    const char *what; /* such as "artifact.url" */
+    const char *reason; /* such as "artifact.url" */
     struct bytes service;
     /* The request did not name the object, so only a caller that may see it learns its name. */
     bool is_owner;
@@ -28,7 +28,7 @@ struct need_cause {
 struct needs {
     struct control *control;
     struct turn *turn;
-    const struct authority_subject *who;
+    const struct authority_subject *caller;
     struct access_rule *items; /* in `mem`; their names are in `mem` or borrowed from the request */
     struct need_cause *causes; /* one per item */
     struct need_cause cause;   /* the cause given to the items that are added next */
@@ -37,9 +37,9 @@ struct needs {
     struct arena mem;
 };
 
-enum needs_result { NEEDS_FOUND, NEEDS_UNDECLARED, NEEDS_UNREADABLE };
+enum needs_result { NEEDS_FOUND, NEEDS_UNDECLARED, NEEDS_MALFORMED };
 
-/* Adds the permissions for the request `in` to `n`. Sets *err for NEEDS_UNREADABLE. */
+/* Adds the permissions for the request `in` to `n`. Sets *err for NEEDS_MALFORMED. */
 enum needs_result needs_collect(struct needs *n, const struct incoming *in, struct wire_error *err);
 
 /* -- shared with the needs_*.c files; each function adds required permissions to `n` -- */
@@ -49,15 +49,15 @@ enum needs_result needs_collect(struct needs *n, const struct incoming *in, stru
 
 /* Require a permission on one named object, or on all objects of a kind. Both expect a `struct needs *n` in scope. */
 #define NEED(right, kind, name)                                                                    \
-    needs_add(n, ACCESS_RIGHT_##right, authority_object(OBJECT_KIND_##kind, name))
+    needs_add(n, ACCESS_PERMISSION_##right, authority_object(OBJECT_KIND_##kind, name))
 #define NEED_ALL(right, kind)                                                                      \
-    needs_add(n, ACCESS_RIGHT_##right, authority_wildcard(OBJECT_KIND_##kind))
+    needs_add(n, ACCESS_PERMISSION_##right, authority_wildcard(OBJECT_KIND_##kind))
 
-void needs_add(struct needs *n, enum access_right permission, struct access_object object);
+void needs_add(struct needs *n, enum access_permission permission, struct access_object object);
 /* Requires `run` on the service or stack that owns an object named in the request. */
 void needs_add_owner(struct needs *n, enum object_kind kind, struct bytes name);
 /* Requires a permission on this host, as an object of kind node, agent or session. */
-void needs_add_this_host(struct needs *n, enum access_right permission, enum object_kind kind);
+void needs_add_this_host(struct needs *n, enum access_permission permission, enum object_kind kind);
 
 /* needs_spec.c: the permissions for the fields of specifications, from `needs` in proto/service.toml. */
 void needs_add_apply(struct needs *n, const struct apply *request);
@@ -69,7 +69,7 @@ void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack
 /* Stack names may be prefixes of each other: "shop-eu-web" could belong to the stack "shop" or "shop-eu". For a
  * `name` that starts with `stack` and the separator, requires `run` on each such existing stack with a longer name
  * than `stack`. */
-void needs_add_longer_stacks(struct needs *n, struct bytes stack, struct bytes name,
+void needs_add_prefix_stacks(struct needs *n, struct bytes stack, struct bytes name,
                              char separator);
 
 /* needs_network.c: for joining a specification's networks, and for using the name of one network. */

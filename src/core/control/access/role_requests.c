@@ -96,7 +96,7 @@ static const char *validate_role(struct access_call *a, const struct name_index 
     if (!why && name_index_find(requested, role->name) != role)
         why = "it is defined twice";
     for (uint32_t i = 0; !why && i < role->rules_n; i++) {
-        if (role->rules[i].on.kind == OBJECT_KIND_STACK &&
+        if (role->rules[i].object.kind == OBJECT_KIND_STACK &&
             members_feature_level(a->context->catalog.members) < FEATURE_STACKS)
             why = "hosts with an earlier version of Kith do not support stacks: upgrade them first";
     }
@@ -116,7 +116,7 @@ static struct bytes encode_role(struct access_call *a, struct role_row role)
     struct buf value = {0};
 
     role.changed_ms = a->turn->wall_us / KITH_MS;
-    role.made_ms = existing ? existing->role.made_ms : role.changed_ms;
+    role.created_ms = existing ? existing->role.created_ms : role.changed_ms;
     role_row_encode(&value, &role);
     struct bytes encoded = arena_bytes(&a->mem, buf_bytes(&value));
 

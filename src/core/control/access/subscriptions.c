@@ -58,7 +58,7 @@ bool subscriptions_track(struct subscriptions *s, const struct incoming *in,
 
 void subscriptions_recheck(struct subscriptions *s)
 {
-    s->unchecked = s->count;
+    s->unchecked_n = s->count;
 }
 
 static bool is_allowed(const struct subscription *sub, struct rolebook *rolebook, kith_time wall_us)
@@ -79,8 +79,8 @@ static bool is_allowed(const struct subscription *sub, struct rolebook *rolebook
 bool subscriptions_pop_revoked(struct subscriptions *s, struct rolebook *rolebook,
                                const struct turn *t, struct incoming *ret)
 {
-    while (s->unchecked > 0) {
-        struct subscription *sub = &s->items[--s->unchecked];
+    while (s->unchecked_n > 0) {
+        struct subscription *sub = &s->items[--s->unchecked_n];
 
         if (t->now_us < sub->expires_us && is_allowed(sub, rolebook, t->wall_us))
             continue;

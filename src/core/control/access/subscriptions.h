@@ -18,7 +18,7 @@ struct subscription;
 struct subscriptions { /* zero-initialize before use */
     struct subscription *items;
     uint32_t count, capacity;
-    uint32_t unchecked;       /* this many leading items must be authorized again */
+    uint32_t unchecked_n;     /* this many leading items must be authorized again */
     struct envelope envelope; /* of the last generated `unsubscribe` */
     struct buf payload;
 };

@@ -77,11 +77,11 @@ static const char *build_new_token(struct access_call *a, const struct put_token
     int64_t now_ms = a->turn->wall_us / KITH_MS;
 
     *ret = r->token;
-    ret->made_ms = ret->changed_ms = now_ms;
-    ret->made_by = wire_text_clip(a->in->who.name, TOKEN_ROW_MADE_BY_MAX);
+    ret->created_ms = ret->changed_ms = now_ms;
+    ret->created_by = wire_text_clip(a->in->who.name, TOKEN_ROW_CREATED_BY_MAX);
     ret->revoked_ms = 0;
-    if (r->lasts_ms)
-        ret->expires_ms = now_ms + (int64_t)r->lasts_ms;
+    if (r->ttl_ms)
+        ret->expires_ms = now_ms + (int64_t)r->ttl_ms;
     if (!ret->accessor.len)
         ret->accessor = arena_bytes(&a->mem, bytes_str(bearer_uuid(hash).s));
     else if (ret->accessor.len != UUID_LEN ||
@@ -126,7 +126,7 @@ void tokens_put(struct access_call *a, const void *request)
 
     if (!why)
         why =
-            r->change ? build_changed_token(a, r, existing, &token) : build_new_token(a, r, &token);
+            r->update ? build_changed_token(a, r, existing, &token) : build_new_token(a, r, &token);
     if (!why && write_token(a->turn, hash, &token) != 0)
         why = "this change cannot be stored";
     if (why) {
@@ -187,7 +187,7 @@ bool token_can_grant(const struct token_row *token, const struct rolebook *roles
     if (rolebook_token_state(token, wall_us) != BEARER_GOOD)
         return false;
     rolebook_make_subject(roles, token->name, token->roles, token->roles_n, &who);
-    return authority_allows(&who, ACCESS_RIGHT_GRANT, authority_wildcard(OBJECT_KIND_ACCESS),
+    return authority_allows(&who, ACCESS_PERMISSION_GRANT, authority_wildcard(OBJECT_KIND_ACCESS),
                             /* why= */ NULL);
 }
 
@@ -242,8 +242,8 @@ static int compare_by_creation(const void *a, const void *b)
 {
     const struct token_row *x = a, *y = b;
 
-    if (x->made_ms != y->made_ms)
-        return x->made_ms < y->made_ms ? -1 : 1;
+    if (x->created_ms != y->created_ms)
+        return x->created_ms < y->created_ms ? -1 : 1;
     return bytes_compare(x->accessor, y->accessor);
 }
 

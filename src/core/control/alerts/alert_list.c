@@ -22,7 +22,7 @@ const struct silence_info *alert_list_silences(const struct turn *t, struct aren
             silence.until_ms <= t->wall_us / KITH_MS)
             continue;
         list[n++] = (struct silence_info){.id = arena_bytes(mem, id),
-                                          .what = silence.what,
+                                          .matcher = silence.matcher,
                                           .until_ms = silence.until_ms,
                                           .by = silence.by,
                                           .why = silence.why};
@@ -58,7 +58,7 @@ struct alert_info alert_list_describe(const struct turn *t, const struct alert *
         .subject = row->subject,
         .severity = row->severity,
         .since_ms = row->since_ms,
-        .over_ms = row->over_ms,
+        .resolved_ms = row->resolved_ms,
         .text = row->text,
         .advice = row->advice,
         .series = row->series,
@@ -69,8 +69,9 @@ struct alert_info alert_list_describe(const struct turn *t, const struct alert *
         ack.at_ms >= row->since_ms)
         ret.acked_by = is_user_name(ack.by) ? ack.by : bytes_str("somebody");
     for (uint32_t i = 0; i < silences_n; i++) {
-        if (silences[i].until_ms > ret.silenced_ms && silence_matches(silences[i].what, row, mem))
-            ret.silenced_ms = silences[i].until_ms;
+        if (silences[i].until_ms > ret.silenced_until_ms &&
+            silence_matches(silences[i].matcher, row, mem))
+            ret.silenced_until_ms = silences[i].until_ms;
     }
     return ret;
 }

@@ -1,9 +1,9 @@
 #include "core/control/alerts/alert_requests.h"
 
 #include "core/control/alerts/alert_list.h"
-#include "core/control/alerts/misnamed.h"
-#include "core/control/alerts/receivers.h"
-#include "core/control/alerts/rules.h"
+#include "core/control/alerts/alert_typos.h"
+#include "core/control/alerts/notifier.h"
+#include "core/control/alerts/rule_set.h"
 #include "core/control/common/context.h"
 #include "core/wire/text.h"
 #include "lib/base/duration.h"
@@ -20,8 +20,8 @@ static int compare_by_severity(const void *a, const void *b)
 {
     const struct alert_info *x = a, *y = b;
 
-    if (!x->over_ms != !y->over_ms)
-        return x->over_ms ? 1 : -1;
+    if (!x->resolved_ms != !y->resolved_ms)
+        return x->resolved_ms ? 1 : -1;
     if (x->severity != y->severity)
         return x->severity > y->severity ? -1 : 1;
     if (x->since_ms != y->since_ms)
@@ -30,14 +30,15 @@ static int compare_by_severity(const void *a, const void *b)
 }
 
 /* Returns one summary entry for the alerts over the limit, which are only counted. */
-static struct alert_info summarize_overflow(const struct turn *t, uint32_t more, struct arena *mem)
+static struct alert_info summarize_overflow(const struct turn *t, uint32_t overflow_count,
+                                            struct arena *mem)
 {
     return (struct alert_info){
         .id = bytes_str("more"),
         .rule = bytes_str("more"),
         .since_ms = t->wall_us / KITH_MS,
-        .text =
-            bytes_str(arena_printf(mem, "%u more alerts are firing, and are only counted", more)),
+        .text = bytes_str(
+            arena_printf(mem, "%u more alerts are firing, and are only counted", overflow_count)),
         .advice = bytes_str("Resolve these first: the others appear as the list gets shorter."),
     };
 }
@@ -50,18 +51,18 @@ static void fill_list(struct alert_list *ret, const struct turn *t, bool all, st
     struct alert_info *infos = arena_array(mem, n + 1, sizeof(*infos));
 
     for (uint32_t i = 0; i < n && ret->alerts_n + 1 < ALERT_LIST_ALERTS_MAX_ITEMS; i++) {
-        if (all || !rows[i].row.over_ms)
+        if (all || !rows[i].row.resolved_ms)
             infos[ret->alerts_n++] = alert_list_describe(t, &rows[i], silences, silences_n, mem);
     }
     if (ret->alerts_n)
         qsort(infos, ret->alerts_n, sizeof(*infos), compare_by_severity);
     ret->alerts = infos;
-    ret->more = alert_rows_count_overflow(t->state, mem);
-    if (ret->more)
-        infos[ret->alerts_n++] = summarize_overflow(t, ret->more, mem);
+    ret->omitted = alert_rows_count_overflow(t->state, mem);
+    if (ret->omitted)
+        infos[ret->alerts_n++] = summarize_overflow(t, ret->omitted, mem);
 }
 
-void alert_answer(struct turn *t, const struct incoming *in)
+void handle_get_alerts(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct get_alerts request;
@@ -80,7 +81,7 @@ void alert_answer(struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-void alert_answer_silences(struct turn *t, const struct incoming *in)
+void handle_get_silences(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct silence_list list = {0};
@@ -112,7 +113,7 @@ static struct bytes redact_url(struct bytes url)
     return bytes_of(url.data + from, len - from);
 }
 
-void alert_answer_rules(struct turn *t, const struct incoming *in)
+void handle_get_alert_rules(struct turn *t, const struct incoming *in)
 {
     struct alert_receiver receivers[ALERT_RULES_RECEIVERS_MAX_ITEMS];
     struct rule_set set = {0};
@@ -124,22 +125,23 @@ void alert_answer_rules(struct turn *t, const struct incoming *in)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return;
     }
-    rules_load(&set, t->state);
+    rule_set_load(&set, t->state);
     for (uint32_t i = 0; i < set.receivers_n; i++) {
         receivers[i] = set.receivers[i];
         receivers[i].webhook = redact_url(receivers[i].webhook);
         receivers[i].alertmanager = redact_url(receivers[i].alertmanager);
-        receivers[i].problem = receivers_last_error(t, receivers[i].name, &set.mem);
+        receivers[i].problem = notifier_last_error(t, receivers[i].name, &set.mem);
     }
     alert_rule_list_encode(
-        &out, &(struct alert_rule_list){.rules = set.rules,
-                                        .rules_n = request.put ? set.applied_n : set.rules_n,
-                                        .receivers = receivers,
-                                        .receivers_n = set.receivers_n,
-                                        .no_defaults = set.no_defaults});
+        &out,
+        &(struct alert_rule_list){.rules = set.rules,
+                                  .rules_n = request.configured_only ? set.applied_n : set.rules_n,
+                                  .receivers = receivers,
+                                  .receivers_n = set.receivers_n,
+                                  .no_defaults = set.no_defaults});
     turn_reply(t, in, WIRE_ALERT_RULE_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
-    rules_deinit(&set);
+    rule_set_deinit(&set);
 }
 
 /* ---- changes ---- */
@@ -187,7 +189,7 @@ static const struct alert *find_by_id_prefix(const struct turn *t, struct bytes 
     const struct alert *rows = alert_rows_load(t->state, mem, &n), *found = NULL;
     uint64_t prefix;
 
-    if (!alert_id_read(id_prefix, &prefix))
+    if (!alert_id_parse(id_prefix, &prefix))
         return NULL;
     unsigned shift = 64 - 4 * (unsigned)id_prefix.len;
 
@@ -246,7 +248,7 @@ static void add_silence(const struct context *c, struct turn *t, const struct in
 {
     kith_time duration_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
     struct ulid id = turn_ulid(t);
-    struct alert_silence_row row = {.what = request->silence,
+    struct alert_silence_row row = {.matcher = request->silence,
                                     .until_ms = (t->wall_us + duration_us) / KITH_MS,
                                     .by = caller_name(in, request->by, mem),
                                     .why = request->why};
@@ -262,9 +264,9 @@ static void add_silence(const struct context *c, struct turn *t, const struct in
     reply_when_stored(t, in,
                       alert_row_put(t, silence_key(bytes_str(ulid_text(&id).s), mem),
                                     &alert_silence_row_struct, &row, duration_us),
-                      misnamed_check_silence(c, t->state, row.what, mem),
+                      alert_typos_check_silence(c, t->state, row.matcher, mem),
                       BYTES_FMT " is silenced for %s; `kith alerts unsilence %s` ends the silence",
-                      BYTES_ARG(row.what), buf_cstr(&duration), ulid_text(&id).s);
+                      BYTES_ARG(row.matcher), buf_cstr(&duration), ulid_text(&id).s);
     buf_deinit(&duration);
 }
 
@@ -294,8 +296,8 @@ void alert_mark(struct context *c, struct turn *t, const struct incoming *in)
         acknowledge_alert(t, in, &request, &mem);
     else if (request.silence.len)
         add_silence(c, t, in, &request, &mem);
-    else if (request.end.len)
-        end_silence(t, in, request.end, &mem);
+    else if (request.remove_silence.len)
+        end_silence(t, in, request.remove_silence, &mem);
     else
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "specify the action: ack, silence or end");
     arena_deinit(&mem);
@@ -341,9 +343,9 @@ static struct bytes fill_kept_receivers(const struct turn *t, struct alert_rules
     struct rule_set set = {0};
     struct bytes missing = {0};
 
-    rules_load(&set, t->state);
+    rule_set_load(&set, t->state);
     for (uint32_t i = 0; i < rules->receivers_n; i++) {
-        bool found = !rules->receivers[i].kept;
+        bool found = !rules->receivers[i].keep_address;
 
         all[i] = rules->receivers[i];
         for (uint32_t k = 0; k < set.receivers_n && !found; k++) {
@@ -354,13 +356,13 @@ static struct bytes fill_kept_receivers(const struct turn *t, struct alert_rules
                 all[i].alertmanager = arena_bytes(mem, set.receivers[k].alertmanager);
             }
         }
-        all[i].kept = false;
+        all[i].keep_address = false;
         all[i].problem = (struct bytes){0};
         if (!found)
             missing = all[i].name;
     }
     rules->receivers = all;
-    rules_deinit(&set);
+    rule_set_deinit(&set);
     return missing;
 }
 
@@ -385,7 +387,7 @@ void alert_put_rules(struct context *c, struct turn *t, const struct incoming *i
                           alert_row_put(t, bytes_str(ALERT_KEY_RULES), &alert_rules_struct,
                                         &request.rules,
                                         /* keep_us= */ 0),
-                          misnamed_check_rules(c, &request.rules, &mem),
+                          alert_typos_check_rules(c, &request.rules, &mem),
                           "%u rules and %u receivers, on all hosts", request.rules.rules_n,
                           request.rules.receivers_n);
     arena_deinit(&mem);

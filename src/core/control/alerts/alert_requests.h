@@ -12,9 +12,9 @@ struct context;
 struct rule_set;
 
 /* Handlers for get_alerts, get_silences and get_alert_rules. */
-void alert_answer(struct turn *t, const struct incoming *in);
-void alert_answer_silences(struct turn *t, const struct incoming *in);
-void alert_answer_rules(struct turn *t, const struct incoming *in);
+void handle_get_alerts(struct turn *t, const struct incoming *in);
+void handle_get_silences(struct turn *t, const struct incoming *in);
+void handle_get_alert_rules(struct turn *t, const struct incoming *in);
 /* Handlers for mark_alert, which acknowledges an alert or starts or ends a silence, and for put_alert_rules. */
 void alert_mark(struct context *c, struct turn *t, const struct incoming *in);
 void alert_put_rules(struct context *c, struct turn *t, const struct incoming *in);

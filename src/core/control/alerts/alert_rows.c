@@ -7,7 +7,7 @@
 
 #define ID_HEX_DIGITS 16u
 
-bool alert_id_read(struct bytes text, uint64_t *ret)
+bool alert_id_parse(struct bytes text, uint64_t *ret)
 {
     uint64_t id = 0;
 
@@ -36,7 +36,7 @@ static bool decode_alert(const struct row *row, struct alert *ret, struct arena 
 
     ret->expires_ms = row->expires_ms;
     return row->key.len == skip + ID_HEX_DIGITS &&
-           alert_id_read(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
+           alert_id_parse(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
            alert_row_decode(&ret->row, row->value, mem, &err) == 0;
 }
 
@@ -90,13 +90,13 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
 uint32_t alert_rows_count_overflow(const struct state *state, struct arena *mem)
 {
     const struct bytes prefix = bytes_str(ALERT_PREFIX_OVERFLOW);
-    struct alert_more_row more;
+    struct alert_overflow_row more;
     struct wire_error err;
     uint32_t total = 0;
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix)) {
-        if (alert_more_row_decode(&more, row->value, mem, &err) == 0)
+        if (alert_overflow_row_decode(&more, row->value, mem, &err) == 0)
             total += more.count;
     }
     return total;

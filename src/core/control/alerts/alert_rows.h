@@ -38,7 +38,7 @@ struct alert *alert_rows_load(const struct state *state, struct arena *mem, uint
 
 struct bytes alert_key(const char *prefix, uint64_t id, struct arena *mem);
 /* Parses 1 to 16 hexadecimal digits. Returns false on any other text. */
-bool alert_id_read(struct bytes text, uint64_t *ret);
+bool alert_id_parse(struct bytes text, uint64_t *ret);
 
 /* Decodes the row with this key into `mem`. Returns false if it is missing or malformed. */
 bool alert_row_get(const struct state *state, struct bytes key, const struct wire_struct *type,

@@ -1,7 +1,7 @@
 #include "core/control/alerts/alerts.h"
 
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/alerts/wording.h"
+#include "core/control/alerts/alert_text.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/state/journal.h"
@@ -14,58 +14,58 @@
 void alerts_deinit(struct alerts *a)
 {
     evaluator_deinit(&a->evaluator);
-    facts_deinit(&a->facts);
-    rules_deinit(&a->rules);
-    receivers_deinit(&a->receivers);
+    alert_inputs_deinit(&a->inputs);
+    rule_set_deinit(&a->rules);
+    notifier_deinit(&a->notifier);
 }
 
 /* One evaluation pass over all rules and alerts. In an alert's row, `over_ms` is the time of resolution, or 0 while
  * the alert is active. */
-struct pass {
-    struct alerts *a;
-    struct context *c;
-    struct turn *t;
+struct eval_pass {
+    struct alerts *alerts;
+    struct context *context;
+    struct turn *turn;
     struct arena mem;
-    const struct finding *findings;
-    uint32_t findings_n;
+    const struct alert_match *matches;
+    uint32_t matches_n;
     struct alert *rows;
     bool *evaluated_here; /* per row: this host evaluates it */
-    uint32_t rows_n, active;
+    uint32_t rows_n, active_n;
 };
 
-static int compare_id_to_finding(const void *a, const void *b)
+static int compare_id_to_match(const void *a, const void *b)
 {
-    uint64_t x = *(const uint64_t *)a, y = ((const struct finding *)b)->id;
+    uint64_t x = *(const uint64_t *)a, y = ((const struct alert_match *)b)->id;
 
     return x < y ? -1 : x > y;
 }
 
-static const struct finding *lookup_finding(const struct pass *pass, uint64_t id)
+static const struct alert_match *find_match(const struct eval_pass *pass, uint64_t id)
 {
-    return pass->findings_n ? bsearch(&id, pass->findings, pass->findings_n,
-                                      sizeof(*pass->findings), compare_id_to_finding)
-                            : NULL;
+    return pass->matches_n ? bsearch(&id, pass->matches, pass->matches_n, sizeof(*pass->matches),
+                                     compare_id_to_match)
+                           : NULL;
 }
 
-static void write_row(const struct pass *pass, const struct alert *alert, kith_time keep_us)
+static void write_row(const struct eval_pass *pass, const struct alert *alert, kith_time keep_us)
 {
     struct arena mem = {0};
 
-    (void)alert_row_put(pass->t, alert_key(ALERT_PREFIX, alert->id, &mem), &alert_row_struct,
+    (void)alert_row_put(pass->turn, alert_key(ALERT_PREFIX, alert->id, &mem), &alert_row_struct,
                         &alert->row, keep_us);
     arena_deinit(&mem);
 }
 
-static void drop_row(const struct pass *pass, const struct alert *alert)
+static void drop_row(const struct eval_pass *pass, const struct alert *alert)
 {
     struct arena mem = {0};
 
-    (void)state_delete(pass->t->state, TABLE_ID_ALERT, alert_key(ALERT_PREFIX, alert->id, &mem),
+    (void)state_delete(pass->turn->state, TABLE_ID_ALERT, alert_key(ALERT_PREFIX, alert->id, &mem),
                        /* major= */ 0);
     arena_deinit(&mem);
 }
 
-static bool is_evaluated_here(const struct pass *pass, const struct alert *alert)
+static bool is_evaluated_here(const struct eval_pass *pass, const struct alert *alert)
 {
     return pass->evaluated_here[alert - pass->rows];
 }
@@ -75,59 +75,59 @@ static bool is_evaluated_here(const struct pass *pass, const struct alert *alert
 /* Returns whether an alert whose condition is false here is resolved. After a takeover, that normally takes
  * EVALUATOR_GRACE. But a healed partition brings the other side's outdated alerts, which must be resolved before
  * they are sent. */
-static bool is_resolved(const struct pass *pass, const struct alert *alert)
+static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
 {
     struct bytes series = alert->row.series;
     struct arena mem = {0};
-    bool was_sent = state_get(pass->t->state, TABLE_ID_ALERT,
+    bool was_sent = state_get(pass->turn->state, TABLE_ID_ALERT,
                               alert_key(ALERT_PREFIX_NOTIFIED, alert->id, &mem));
-    bool of_member = bytes_starts(series, bytes_str("member/"));
-    bool of_workload =
+    bool is_member_alert = bytes_starts(series, bytes_str("member/"));
+    bool is_workload_alert =
         bytes_starts(series, bytes_str("service/")) || bytes_starts(series, bytes_str("volume/"));
 
     arena_deinit(&mem);
-    if (of_workload && alert->row.since_ms < pass->a->minority_since_ms)
+    if (is_workload_alert && alert->row.since_ms < pass->alerts->minority_since_ms)
         return false;
-    if ((of_member || (of_workload && !was_sent)) &&
-        pass->t->now_us - pass->a->running_since_us >= EVALUATOR_GRACE)
+    if ((is_member_alert || (is_workload_alert && !was_sent)) &&
+        pass->turn->now_us - pass->alerts->running_since_us >= EVALUATOR_GRACE)
         return true;
-    return evaluator_can_resolve(&pass->a->evaluator, alert->id, pass->t->now_us);
+    return evaluator_can_resolve(&pass->alerts->evaluator, alert->id, pass->turn->now_us);
 }
 
-static void update_active_alert(const struct pass *pass, struct alert *alert)
+static void update_active_alert(const struct eval_pass *pass, struct alert *alert)
 {
-    int64_t now_ms = pass->t->wall_us / KITH_MS;
+    int64_t now_ms = pass->turn->wall_us / KITH_MS;
 
-    if (!lookup_finding(pass, alert->id)) {
+    if (!find_match(pass, alert->id)) {
         if (!is_resolved(pass, alert))
             return;
-        alert->row.over_ms = now_ms;
+        alert->row.resolved_ms = now_ms;
         write_row(pass, alert, ALERTS_RESOLVED_TTL);
     } else if (alert->expires_ms - now_ms < ALERT_ROW_TTL / KITH_MS / 2) {
         write_row(pass, alert, ALERT_ROW_TTL);
     }
 }
 
-static void update_rows(struct pass *pass)
+static void update_rows(struct eval_pass *pass)
 {
-    int64_t now_ms = pass->t->wall_us / KITH_MS;
-    bool many = pass->rows_n > ALERTS_HIGH_WATER;
+    int64_t now_ms = pass->turn->wall_us / KITH_MS;
+    bool above_high_water = pass->rows_n > ALERTS_HIGH_WATER;
 
     for (uint32_t i = 0; i < pass->rows_n; i++) {
         struct alert *alert = &pass->rows[i];
 
-        if (!alert->row.over_ms && is_evaluated_here(pass, alert))
+        if (!alert->row.resolved_ms && is_evaluated_here(pass, alert))
             update_active_alert(pass, alert);
-        else if (many && alert->row.over_ms &&
-                 alert->row.over_ms + ALERTS_SHORT_TTL / KITH_MS < now_ms &&
+        else if (above_high_water && alert->row.resolved_ms &&
+                 alert->row.resolved_ms + ALERTS_SHORT_TTL / KITH_MS < now_ms &&
                  is_evaluated_here(pass, alert))
             drop_row(pass, alert);
-        pass->active += !alert->row.over_ms;
+        pass->active_n += !alert->row.resolved_ms;
     }
 }
 
 /* Adopts the active alerts that this host now evaluates, including those raised by another host or before a restart. */
-static void adopt_alerts(struct pass *pass)
+static void adopt_alerts(struct eval_pass *pass)
 {
     uint64_t *active = arena_array(&pass->mem, pass->rows_n, sizeof(*active));
     uint32_t n = 0;
@@ -136,12 +136,12 @@ static void adopt_alerts(struct pass *pass)
     for (uint32_t i = 0; i < pass->rows_n; i++) {
         const struct alert_row *row = &pass->rows[i].row;
 
-        pass->evaluated_here[i] =
-            facts_is_evaluated_here(&pass->a->facts, pass->c, pass->t, row->series, &row->node);
-        if (!row->over_ms && pass->evaluated_here[i])
+        pass->evaluated_here[i] = alert_inputs_can_evaluate(&pass->alerts->inputs, pass->context,
+                                                            pass->turn, row->series, &row->node);
+        if (!row->resolved_ms && pass->evaluated_here[i])
             active[n++] = pass->rows[i].id;
     }
-    evaluator_adopt(&pass->a->evaluator, active, n, pass->t->now_us);
+    evaluator_adopt(&pass->alerts->evaluator, active, n, pass->turn->now_us);
 }
 
 /* ---- alerts over the limit ---- */
@@ -156,14 +156,14 @@ static int compare_by_severity(const void *a, const void *b)
 }
 
 /* Deletes this host's alerts beyond ALERTS_MAX. The order is deterministic, so all hosts agree on which those are. */
-static void drop_excess(const struct pass *pass)
+static void drop_excess(const struct eval_pass *pass)
 {
     struct arena mem = {0};
-    const struct alert **order = arena_array(&mem, pass->active, sizeof(*order));
+    const struct alert **order = arena_array(&mem, pass->active_n, sizeof(*order));
     uint32_t n = 0;
 
     for (uint32_t i = 0; i < pass->rows_n; i++) {
-        if (!pass->rows[i].row.over_ms)
+        if (!pass->rows[i].row.resolved_ms)
             order[n++] = &pass->rows[i];
     }
     qsort(order, n, sizeof(*order), compare_by_severity);
@@ -176,7 +176,7 @@ static void drop_excess(const struct pass *pass)
 
 /* ---- new alerts ---- */
 
-static const struct alert *find_alert(const struct pass *pass, uint64_t id)
+static const struct alert *find_alert(const struct eval_pass *pass, uint64_t id)
 {
     uint32_t low = 0, high = pass->rows_n;
 
@@ -191,23 +191,23 @@ static const struct alert *find_alert(const struct pass *pass, uint64_t id)
     return low < pass->rows_n && pass->rows[low].id == id ? &pass->rows[low] : NULL;
 }
 
-static void raise_alert(const struct pass *pass, const struct finding *f)
+static void raise_alert(const struct eval_pass *pass, const struct alert_match *f)
 {
-    struct alert alert = {.id = f->id, .row = {.since_ms = pass->t->wall_us / KITH_MS}};
+    struct alert alert = {.id = f->id, .row = {.since_ms = pass->turn->wall_us / KITH_MS}};
     struct arena mem = {0};
 
     if (evaluator_is_per_host(f->metric->series))
-        alert.row.node = pass->c->self;
-    wording_fill(&alert.row, f, node_name(&pass->c->catalog, &pass->c->self), &mem);
+        alert.row.node = pass->context->self;
+    alert_text_fill(&alert.row, f, node_name(&pass->context->catalog, &pass->context->self), &mem);
     write_row(pass, &alert, ALERT_ROW_TTL);
     arena_deinit(&mem);
 }
 
 /* Returns how many new alerts this host may write, so that the limit is barely exceeded if all hosts write
  * concurrently. */
-static uint32_t new_alert_quota(const struct pass *pass)
+static uint32_t new_alert_quota(const struct eval_pass *pass)
 {
-    const struct members *members = pass->c->catalog.members;
+    const struct members *members = pass->context->catalog.members;
     size_t hosts = members_alive_count(members) + members_dead_count(members);
 
     if (pass->rows_n >= ALERTS_MAX || !hosts)
@@ -218,19 +218,20 @@ static uint32_t new_alert_quota(const struct pass *pass)
 }
 
 /* Raises the newly firing alerts of one severity while the quota lasts. Returns how many did not fit. */
-static uint32_t raise_alerts(const struct pass *pass, enum alert_severity severity, uint32_t *left)
+static uint32_t raise_alerts(const struct eval_pass *pass, enum alert_severity severity,
+                             uint32_t *quota_left)
 {
     uint32_t overflow = 0;
 
-    for (uint32_t i = 0; i < pass->findings_n; i++) {
-        const struct finding *f = &pass->findings[i];
+    for (uint32_t i = 0; i < pass->matches_n; i++) {
+        const struct alert_match *f = &pass->matches[i];
         const struct alert *existing =
             f->firing && f->rule->severity == severity ? find_alert(pass, f->id) : NULL;
 
-        if (!f->firing || f->rule->severity != severity || (existing && !existing->row.over_ms))
+        if (!f->firing || f->rule->severity != severity || (existing && !existing->row.resolved_ms))
             continue;
-        if (*left) {
-            (*left)--;
+        if (*quota_left) {
+            (*quota_left)--;
             raise_alert(pass, f);
         } else {
             overflow++;
@@ -239,16 +240,16 @@ static uint32_t raise_alerts(const struct pass *pass, enum alert_severity severi
     return overflow;
 }
 
-static void publish_overflow(const struct pass *pass, uint32_t overflow)
+static void publish_overflow(const struct eval_pass *pass, uint32_t overflow)
 {
-    struct alert_more_row row = {.count = overflow};
+    struct alert_overflow_row row = {.count = overflow};
     struct arena mem = {0};
-    struct bytes key =
-        bytes_str(arena_printf(&mem, "%s%s", ALERT_PREFIX_OVERFLOW, ulid_text(&pass->c->self).s));
+    struct bytes key = bytes_str(
+        arena_printf(&mem, "%s%s", ALERT_PREFIX_OVERFLOW, ulid_text(&pass->context->self).s));
 
-    if (overflow != pass->a->overflow &&
-        alert_row_put(pass->t, key, &alert_more_row_struct, &row, ALERTS_RESOLVED_TTL) == 0)
-        pass->a->overflow = overflow;
+    if (overflow != pass->alerts->overflow_count &&
+        alert_row_put(pass->turn, key, &alert_overflow_row_struct, &row, ALERTS_RESOLVED_TTL) == 0)
+        pass->alerts->overflow_count = overflow;
     arena_deinit(&mem);
 }
 
@@ -256,27 +257,28 @@ static void publish_overflow(const struct pass *pass, uint32_t overflow)
 
 static void run_pass(struct alerts *a, struct context *c, struct turn *t)
 {
-    struct pass pass = {.a = a, .c = c, .t = t};
-    uint32_t metrics_n, left;
-    const struct metric_value *metrics = facts_collect(&a->facts, c, t, &pass.mem, &metrics_n);
+    struct eval_pass pass = {.alerts = a, .context = c, .turn = t};
+    uint32_t metrics_n, quota_left;
+    const struct metric_value *metrics =
+        alert_inputs_collect(&a->inputs, c, t, &pass.mem, &metrics_n);
 
-    if (!facts_is_minority(&c->catalog))
+    if (!alert_inputs_in_minority(&c->catalog))
         a->minority_since_ms = 0;
     else if (!a->minority_since_ms)
         a->minority_since_ms = t->wall_us / KITH_MS;
     pass.rows = alert_rows_load(t->state, &pass.mem, &pass.rows_n);
     adopt_alerts(&pass);
-    pass.findings = evaluator_step(&a->evaluator, a->rules.rules, a->rules.rules_n, metrics,
-                                   metrics_n, &c->self, t->now_us, &pass.mem, &pass.findings_n);
+    pass.matches = evaluator_step(&a->evaluator, a->rules.rules, a->rules.rules_n, metrics,
+                                  metrics_n, &c->self, t->now_us, &pass.mem, &pass.matches_n);
     update_rows(&pass);
-    if (pass.active > ALERTS_MAX)
+    if (pass.active_n > ALERTS_MAX)
         drop_excess(&pass);
-    left = new_alert_quota(&pass);
-    uint32_t overflow = raise_alerts(&pass, ALERT_SEVERITY_CRITICAL, &left);
+    quota_left = new_alert_quota(&pass);
+    uint32_t overflow = raise_alerts(&pass, ALERT_SEVERITY_CRITICAL, &quota_left);
 
-    overflow += raise_alerts(&pass, ALERT_SEVERITY_WARNING, &left);
+    overflow += raise_alerts(&pass, ALERT_SEVERITY_WARNING, &quota_left);
     publish_overflow(&pass, overflow);
-    receivers_step(&a->receivers, &a->rules, c, t);
+    notifier_step(&a->notifier, &a->rules, c, t);
     arena_deinit(&pass.mem);
 }
 
@@ -292,7 +294,7 @@ void alerts_tick(struct alerts *a, struct context *c, struct turn *t)
     if (c->leaving || c->halting || members_feature_level(c->catalog.members) < FEATURE_ALERTS)
         return;
     if (!a->rules_loaded)
-        rules_load(&a->rules, t->state);
+        rule_set_load(&a->rules, t->state);
     a->rules_loaded = true;
     run_pass(a, c, t);
 }
@@ -307,10 +309,10 @@ static void add_journal_event(struct turn *t, const struct row *row)
     struct wire_error err;
 
     if (alert_row_decode(&alert, row->value, &mem, &err) == 0) {
-        if (alert.over_ms && now_ms - alert.over_ms < EVENT_MAX_AGE_MS)
+        if (alert.resolved_ms && now_ms - alert.resolved_ms < EVENT_MAX_AGE_MS)
             journal_add(t->journal, now_ms, "alert-over", alert.subject, BYTES_FMT,
                         BYTES_ARG(alert.rule));
-        else if (!alert.over_ms && now_ms - alert.since_ms < EVENT_MAX_AGE_MS)
+        else if (!alert.resolved_ms && now_ms - alert.since_ms < EVENT_MAX_AGE_MS)
             journal_add(t->journal, now_ms, "alert", alert.subject, BYTES_FMT ": " BYTES_FMT,
                         BYTES_ARG(alert.rule), BYTES_ARG(alert.text));
     }

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_ALERTS_H
 #define KITH_CONTROL_ALERTS_H
 /*
- * Alert evaluation. Every ALERTS_INTERVAL, each host evaluates the rules (rules.h) against its own metrics and the
- * cluster state that it coordinates (facts.h), and writes new and resolved alerts as rows (alert_rows.h). receivers.h
+ * Alert evaluation. Every ALERTS_INTERVAL, each host evaluates the rules (rule_set.h) against its own metrics and the
+ * cluster state that it coordinates (alert_inputs.h), and writes new and resolved alerts as rows (alert_rows.h). notifier.h
  * sends the notifications.
  *
  * A host without a majority does not resolve an alert about a service or volume that began before it lost the majority,
@@ -11,10 +11,10 @@
  * At most ALERTS_MAX are kept. When many fire together, each host writes its share of the free places, the most severe
  * first, and counts the rest. If the limit is exceeded after a partition heals, the writers withdraw the excess.
  */
+#include "core/control/alerts/alert_inputs.h"
 #include "core/control/alerts/evaluator.h"
-#include "core/control/alerts/facts.h"
-#include "core/control/alerts/receivers.h"
-#include "core/control/alerts/rules.h"
+#include "core/control/alerts/notifier.h"
+#include "core/control/alerts/rule_set.h"
 
 #define ALERTS_MAX      1000u
 #define ALERTS_INTERVAL (5 * KITH_SEC)
@@ -26,11 +26,11 @@
 
 struct alerts { /* zero-initialize before use */
     struct evaluator evaluator;
-    struct facts facts;
+    struct alert_inputs inputs;
     struct rule_set rules;
     bool rules_loaded;
-    struct receivers receivers;
-    uint32_t overflow; /* the last published count of alerts over the limit */
+    struct notifier notifier;
+    uint32_t overflow_count; /* the last published count of alerts over the limit */
     kith_time next_pass_us;
     kith_time running_since_us; /* start of this host's uninterrupted evaluation */
     int64_t

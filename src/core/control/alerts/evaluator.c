@@ -8,7 +8,7 @@
 
 void evaluator_deinit(struct evaluator *e)
 {
-    mem_free(e->items);
+    mem_free(e->conditions);
     mem_free(e->adopted);
     *e = (struct evaluator){0};
 }
@@ -34,9 +34,9 @@ static int compare_timer_ids(const void *a, const void *b)
     return x->id < y->id ? -1 : x->id > y->id;
 }
 
-static int compare_finding_ids(const void *a, const void *b)
+static int compare_match_ids(const void *a, const void *b)
 {
-    const struct finding *x = a, *y = b;
+    const struct alert_match *x = a, *y = b;
 
     return x->id < y->id ? -1 : x->id > y->id;
 }
@@ -51,7 +51,7 @@ static const struct evaluator_timer *find_timer(const struct evaluator_timer *it
 
 static const struct evaluator_timer *find_true_condition(const struct evaluator *e, uint64_t id)
 {
-    return find_timer(e->items, e->count, id);
+    return find_timer(e->conditions, e->conditions_n, id);
 }
 
 void evaluator_adopt(struct evaluator *e, const uint64_t *active, uint32_t n, kith_time now_us)
@@ -84,42 +84,42 @@ static bool is_condition_true(const struct evaluator *e, const struct alert_rule
 {
     if (metric->value == METRIC_UNKNOWN)
         return find_true_condition(e, id) || find_timer(e->adopted, e->adopted_n, id);
-    return rule->below ? metric->value < rule->value : metric->value > rule->value;
+    return rule->below ? metric->value < rule->threshold : metric->value > rule->threshold;
 }
 
-struct findings {
-    struct finding *items;
+struct match_list {
+    struct alert_match *items;
     uint32_t count, capacity;
 };
 
-static void add_finding(struct findings *f, const struct finding *finding)
+static void add_match(struct match_list *f, const struct alert_match *match)
 {
     if (f->count == f->capacity) {
         f->capacity = f->capacity * 2 + 16;
         f->items = mem_grow(f->items, f->capacity, sizeof(*f->items));
     }
-    f->items[f->count++] = *finding;
+    f->items[f->count++] = *match;
 }
 
 /* Replaces the tracked conditions with `found`, keeping their start times, and sets `firing`. */
-static void track_durations(struct evaluator *e, struct findings *found, kith_time now_us)
+static void track_durations(struct evaluator *e, struct match_list *found, kith_time now_us)
 {
     struct evaluator_timer *items = found->count ? mem_alloc(found->count * sizeof(*items)) : NULL;
 
     for (uint32_t i = 0; i < found->count; i++) {
-        struct finding *f = &found->items[i];
+        struct alert_match *f = &found->items[i];
         const struct evaluator_timer *before = find_true_condition(e, f->id);
 
         items[i] = (struct evaluator_timer){f->id, before ? before->since_us : now_us};
         f->firing = now_us - items[i].since_us >= f->rule->for_ms * KITH_MS;
     }
-    mem_free(e->items);
-    e->items = items;
-    e->count = found->count;
+    mem_free(e->conditions);
+    e->conditions = items;
+    e->conditions_n = found->count;
 }
 
 /* Keeps one match per id. Duplicates occur only if a faulty application reports a series twice. */
-static void drop_duplicates(struct findings *f)
+static void drop_duplicates(struct match_list *f)
 {
     uint32_t kept = 0;
 
@@ -130,29 +130,29 @@ static void drop_duplicates(struct findings *f)
     f->count = kept;
 }
 
-const struct finding *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
-                                     uint32_t rules_n, const struct metric_value *metrics,
-                                     uint32_t metrics_n, const struct ulid *node, kith_time now_us,
-                                     struct arena *mem, uint32_t *ret_n)
+const struct alert_match *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
+                                         uint32_t rules_n, const struct metric_value *metrics,
+                                         uint32_t metrics_n, const struct ulid *node,
+                                         kith_time now_us, struct arena *mem, uint32_t *ret_n)
 {
-    struct findings found = {0};
+    struct match_list found = {0};
 
     for (uint32_t r = 0; r < rules_n; r++) {
-        for (uint32_t i = 0; i < metrics_n && !rules[r].off; i++) {
+        for (uint32_t i = 0; i < metrics_n && !rules[r].disabled; i++) {
             if (!metric_matches(rules[r].series, metrics[i].series))
                 continue;
             uint64_t id = evaluator_alert_id(rules[r].name, metrics[i].series, node);
 
             if (is_condition_true(e, &rules[r], &metrics[i], id))
-                add_finding(&found,
-                            &(struct finding){.id = id, .rule = &rules[r], .metric = &metrics[i]});
+                add_match(&found, &(struct alert_match){
+                                      .id = id, .rule = &rules[r], .metric = &metrics[i]});
         }
     }
     if (found.count)
-        qsort(found.items, found.count, sizeof(*found.items), compare_finding_ids);
+        qsort(found.items, found.count, sizeof(*found.items), compare_match_ids);
     drop_duplicates(&found);
     track_durations(e, &found, now_us);
-    struct finding *ret = arena_array(mem, found.count, sizeof(*ret));
+    struct alert_match *ret = arena_array(mem, found.count, sizeof(*ret));
 
     if (found.count)
         memcpy(ret, found.items, found.count * sizeof(*ret));

@@ -23,16 +23,16 @@ struct evaluator_timer { /* the time since which an alert has been in its curren
 
 #define EVALUATOR_GRACE (30 * KITH_SEC)
 
-struct evaluator {                 /* zero-initialize before use */
-    struct evaluator_timer *items; /* the conditions that are true, sorted by id */
-    uint32_t count;
+struct evaluator {                      /* zero-initialize before use */
+    struct evaluator_timer *conditions; /* the conditions that are true, sorted by id */
+    uint32_t conditions_n;
     /* Adopted alerts whose condition this host has not yet seen true, sorted by id. */
     struct evaluator_timer *adopted;
     uint32_t adopted_n;
 };
 
-struct finding { /* a rule whose condition is true for a series */
-    uint64_t id; /* the alert's id */
+struct alert_match { /* a rule whose condition is true for a series */
+    uint64_t id;     /* the alert's id */
     const struct alert_rule *rule;
     const struct metric_value *metric;
     bool firing; /* true for the rule's whole duration; otherwise the alert is pending */
@@ -47,10 +47,10 @@ bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now
 
 /* Returns the current matches, sorted by id, in `mem`. They point into `rules` and `metrics`. `node` is the host
  * that the per-host metrics belong to. */
-const struct finding *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
-                                     uint32_t rules_n, const struct metric_value *metrics,
-                                     uint32_t metrics_n, const struct ulid *node, kith_time now_us,
-                                     struct arena *mem, uint32_t *ret_n);
+const struct alert_match *evaluator_step(struct evaluator *e, const struct alert_rule *rules,
+                                         uint32_t rules_n, const struct metric_value *metrics,
+                                         uint32_t metrics_n, const struct ulid *node,
+                                         kith_time now_us, struct arena *mem, uint32_t *ret_n);
 
 /* Returns true if each host has this series and evaluates it itself. Other series are cluster-wide, and one host
  * evaluates them. */

@@ -14,7 +14,7 @@ static bool decode_heal(const struct row *row, struct heal *ret, struct arena *m
     struct wire_error err;
 
     return row->key.len == skip + ID_HEX_DIGITS &&
-           alert_id_read(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
+           alert_id_parse(bytes_of(row->key.data + skip, ID_HEX_DIGITS), &ret->id) &&
            heal_row_decode(&ret->row, arena_bytes(mem, row->value), mem, &err) == 0;
 }
 

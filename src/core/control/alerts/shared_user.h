@@ -7,17 +7,17 @@
 #include "core/auth/rolebook.h"
 #include "core/control/catalog/catalog.h"
 
-struct teams {
-    const struct rolebook *book;
+struct team_roles {
+    const struct rolebook *rolebook;
     struct bytes *roles; /* role names, borrowed from `rolebook` */
     uint32_t roles_n;
 };
 
 /* Returns the teams, in `mem`. There are none while some hosts are too old to give a service its own user id. */
-struct teams shared_user_find_teams(const struct catalog *c, const struct rolebook *book,
-                                    struct arena *mem);
+struct team_roles shared_user_find_teams(const struct catalog *c, const struct rolebook *book,
+                                         struct arena *mem);
 /* Returns whether the service runs as the shared user, and one of the teams may run it. */
-bool shared_user_is_exposed(const struct teams *teams, const struct catalog *c,
+bool shared_user_is_exposed(const struct team_roles *teams, const struct catalog *c,
                             const struct service *s);
 
 #endif

@@ -5,8 +5,8 @@
 
 #include <stdlib.h>
 
-#define LOCAL_LINE    "audit/line/" /* followed by the line number */
-#define LOCAL_FLUSHED "audit/filed" /* the last line that was flushed to the files */
+#define LINE_ROW_PREFIX  "audit/line/" /* followed by the line number */
+#define LAST_FLUSHED_ROW "audit/filed" /* the last line that was flushed to the files */
 
 struct audit *audit_new(const struct members *members)
 {
@@ -19,9 +19,9 @@ struct audit *audit_new(const struct members *members)
 void audit_free(struct audit *a)
 {
     buf_deinit(&a->unflushed);
-    buf_deinit(&a->why);
-    outflow_deinit(&a->outflow);
-    witness_deinit(&a->witness);
+    buf_deinit(&a->flush_error);
+    transfer_log_deinit(&a->transfers);
+    peer_heads_deinit(&a->peer_heads);
     keys_wipe(&a->sign_keys, sizeof(a->sign_keys));
     mem_free(a);
 }
@@ -32,7 +32,7 @@ static void put_line(struct turn *t, uint64_t number, struct bytes line)
 {
     struct buf name = {0};
 
-    buf_printf(&name, LOCAL_LINE "%llu", (unsigned long long)number);
+    buf_printf(&name, LINE_ROW_PREFIX "%llu", (unsigned long long)number);
     state_put_local(t->state, buf_bytes(&name), line);
     buf_deinit(&name);
 }
@@ -62,7 +62,7 @@ static void write_daemon_line(struct audit *a, struct turn *t, const char *verb,
 
 bool audit_is_full(const struct audit *a)
 {
-    return a->unflushed.len >= AUDIT_BACKLOG;
+    return a->unflushed.len >= AUDIT_BACKLOG_MAX;
 }
 
 /* ---- settings ---- */
@@ -73,12 +73,12 @@ struct audit_settings audit_load_settings(const struct state *state)
     struct wire_error err;
     struct row row;
 
-    if (state_get_into(state, TABLE_ID_AUDIT, bytes_str(AUDIT_SETTINGS), &row))
+    if (state_get_into(state, TABLE_ID_AUDIT, bytes_str(AUDIT_SETTINGS_KEY), &row))
         (void)audit_settings_decode(&ret, row.value, /* mem= */ NULL, &err);
     if (ret.size_bytes < AUDIT_SIZE_MIN)
-        ret.size_bytes = AUDIT_SIZE;
+        ret.size_bytes = AUDIT_SIZE_DEFAULT;
     if (ret.age_ms < AUDIT_AGE_MIN / KITH_MS)
-        ret.age_ms = AUDIT_AGE / KITH_MS;
+        ret.age_ms = AUDIT_AGE_DEFAULT / KITH_MS;
     return ret;
 }
 
@@ -115,11 +115,11 @@ static void write_settings(struct audit *a, struct turn *t, const struct audit_s
     struct buf detail = {0};
 
     buf_append(&detail, settings->changed_by.data, settings->changed_by.len);
-    if (settings->on) {
+    if (settings->enabled) {
         buf_str(&detail, ": ");
         audit_print_settings(&detail, settings->size_bytes, settings->age_ms, settings->all);
     }
-    write_daemon_line(a, t, settings->on ? "audit_on" : "audit_off",
+    write_daemon_line(a, t, settings->enabled ? "audit_on" : "audit_off",
                       (struct audit_entry){.detail = buf_bytes(&detail)});
     buf_deinit(&detail);
 }
@@ -132,7 +132,7 @@ static void apply_settings(struct audit *a, struct turn *t, const struct row *ro
     bool options_changed = settings.size_bytes != a->settings.size_bytes ||
                            settings.age_ms != a->settings.age_ms || settings.all != a->settings.all;
 
-    if ((settings.on != a->settings.on || (settings.on && options_changed)) &&
+    if ((settings.enabled != a->settings.enabled || (settings.enabled && options_changed)) &&
         !ulid_equal(&row->origin, &a->self))
         write_settings(a, t, &settings);
     a->settings = settings;
@@ -142,8 +142,8 @@ static void apply_settings(struct audit *a, struct turn *t, const struct row *ro
 /* ---- breaks: logs that have lost lines ---- */
 
 /* Other hosts learn of the break from the head that follows this line. */
-static void report_break(struct audit *a, struct turn *t, const struct ulid *node, uint64_t line,
-                         const char *what)
+static void report_broken_log(struct audit *a, struct turn *t, const struct ulid *node,
+                              uint64_t line, const char *what)
 {
     const struct member *m = members_get(a->members, node);
     struct ulid_text id = ulid_text(node);
@@ -152,7 +152,8 @@ static void report_break(struct audit *a, struct turn *t, const struct ulid *nod
     struct bytes object = bytes_str(arena_printf(&mem, "node:" BYTES_FMT, BYTES_ARG(host)));
     const char *text = arena_printf(&mem, "line %llu %s", (unsigned long long)line, what);
 
-    breaks_add(&a->breaks, &(struct audit_break){*node, t->wall_us / KITH_MS}, 1, t->wall_us);
+    broken_logs_add(&a->broken_logs, &(struct audit_break){*node, t->wall_us / KITH_MS}, 1,
+                    t->wall_us);
     effect_log(t->out, LOG_ERROR_,
                "the audit log of " BYTES_FMT " is broken: %s; see `kith audit verify " BYTES_FMT
                "`",
@@ -172,19 +173,20 @@ static void apply_head_row(struct audit *a, struct turn *t, const struct row *ro
     struct audit_head head;
     struct arena mem = {0};
     struct wire_error err;
-    uint64_t lost = 0;
+    uint64_t lost_line = 0;
 
     if (row->value.len && audit_head_row_decode(&decoded, row->value, &mem, &err) == 0 &&
-        audit_head_read(&head, decoded.note) && bytes_equal(ulid_bytes(&head.node), row->key)) {
-        breaks_add(&a->breaks, decoded.breaks, decoded.breaks_n, t->wall_us);
+        audit_head_read(&head, decoded.signed_head) &&
+        bytes_equal(ulid_bytes(&head.node), row->key)) {
+        broken_logs_add(&a->broken_logs, decoded.breaks, decoded.breaks_n, t->wall_us);
         if (!ulid_equal(&head.node, &a->self))
-            lost = witness_record(&a->witness, t, &decoded, &head, from_ms);
+            lost_line = peer_heads_record(&a->peer_heads, t, &decoded, &head, from_ms);
         else if (head.chain.number > a->chain.number)
-            lost = head.chain.number;
+            lost_line = head.chain.number;
     }
-    if (lost)
-        report_break(a, t, &head.node, lost,
-                     "was signed, and the log continues from an earlier line");
+    if (lost_line)
+        report_broken_log(a, t, &head.node, lost_line,
+                          "was signed, and the log continues from an earlier line");
     arena_deinit(&mem);
 }
 
@@ -209,22 +211,22 @@ static int compare_line_numbers(const void *a, const void *b)
  * it was lost. Otherwise anyone who can append to the files could get a line signed. */
 static void load_lines(struct audit *a, const struct event_start *start)
 {
-    struct audit_line *lines = mem_alloc((start->locals_n + 1) * sizeof(*lines)), last;
+    struct audit_line *lines = mem_alloc((start->local_rows_n + 1) * sizeof(*lines)), last;
     struct bytes flushed = start->audit_last;
     size_t n = 0;
 
-    for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, LOCAL_FLUSHED))
-            flushed = start->locals[i].value;
-        else if (bytes_starts(start->locals[i].name, bytes_str(LOCAL_LINE)))
-            n += audit_line_read(&lines[n], start->locals[i].value);
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        if (bytes_equal_str(start->local_rows[i].name, LAST_FLUSHED_ROW))
+            flushed = start->local_rows[i].value;
+        else if (bytes_starts(start->local_rows[i].name, bytes_str(LINE_ROW_PREFIX)))
+            n += audit_line_read(&lines[n], start->local_rows[i].value);
     }
     qsort(lines, n, sizeof(*lines), compare_line_numbers);
     for (size_t i = 0; i < n; i++)
         buf_append(&a->unflushed, lines[i].text.data, lines[i].text.len);
     if (audit_line_read(&last, n ? lines[n - 1].text : flushed)) {
         a->chain = audit_line_chain(&last);
-        a->signed_to = bytes_equal_str(last.verb, AUDIT_VERB_HEAD) ? last.number : 0;
+        a->last_head_line = bytes_equal_str(last.verb, AUDIT_VERB_HEAD) ? last.number : 0;
     }
     mem_free(lines);
 }
@@ -238,7 +240,7 @@ static void load_heads(struct audit *a, const struct turn *t)
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_AUDIT_HEAD, &row);) {
         if (audit_head_row_decode(&head, row.value, &mem, &err) != 0)
             continue;
-        breaks_add(&a->breaks, head.breaks, head.breaks_n, t->wall_us);
+        broken_logs_add(&a->broken_logs, head.breaks, head.breaks_n, t->wall_us);
         if (bytes_equal(row.key, ulid_bytes(&a->self)))
             a->signed_ms = head.at_ms;
     }
@@ -256,12 +258,12 @@ void audit_start(struct audit *a, struct turn *t, const struct event_start *star
     load_heads(a, t);
     load_lines(a, start);
     a->line_at_start = a->chain.number;
-    witness_start(&a->witness, start);
+    peer_heads_start(&a->peer_heads, start);
 }
 
 /* ---- heads ---- */
 
-void audit_sign(struct audit *a, const struct turn *t, struct buf *out)
+void audit_sign_head(struct audit *a, const struct turn *t, struct buf *out)
 {
     if (t->wall_us / KITH_MS > a->signed_ms)
         a->signed_ms = t->wall_us / KITH_MS;
@@ -272,17 +274,17 @@ static void publish_head(struct audit *a, struct turn *t)
 {
     struct buf note = {0}, value = {0};
 
-    audit_sign(a, t, &note);
+    audit_sign_head(a, t, &note);
     write_daemon_line(a, t, AUDIT_VERB_HEAD, (struct audit_entry){.note = buf_bytes(&note)});
-    audit_head_row_encode(&value, &(struct audit_head_row){.note = buf_bytes(&note),
+    audit_head_row_encode(&value, &(struct audit_head_row){.signed_head = buf_bytes(&note),
                                                            .at_ms = a->signed_ms,
                                                            .boot = t->post->boot,
-                                                           .resumed = a->line_at_start,
-                                                           .breaks = a->breaks.items,
-                                                           .breaks_n = a->breaks.count});
+                                                           .resumed_line = a->line_at_start,
+                                                           .breaks = a->broken_logs.items,
+                                                           .breaks_n = a->broken_logs.count});
     (void)state_put(t->state, TABLE_ID_AUDIT_HEAD, ulid_bytes(&a->self), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
-    a->signed_to = a->chain.number;
+    a->last_head_line = a->chain.number;
     a->next_sign_us = t->now_us + AUDIT_SIGN_INTERVAL;
     buf_deinit(&note);
     buf_deinit(&value);
@@ -302,27 +304,27 @@ static void flush_lines(struct audit *a, struct turn *t, uint64_t request, struc
 {
     struct buf head = {0};
 
-    audit_sign(a, t, &head);
+    audit_sign_head(a, t, &head);
     request_file_io(
         t, &(struct effect_audit){.lines = buf_bytes(&a->unflushed),
                                   .head = buf_bytes(&head),
-                                  .kept_from = a->kept_from,
-                                  .size_bytes = a->settings.on ? a->settings.size_bytes : 0,
-                                  .age_ms = a->settings.on ? a->settings.age_ms : 0,
+                                  .retain_from = a->first_kept_line,
+                                  .size_bytes = a->settings.enabled ? a->settings.size_bytes : 0,
+                                  .age_ms = a->settings.enabled ? a->settings.age_ms : 0,
                                   .request = request,
-                                  .question = query});
-    a->flushes++;
+                                  .query = query});
+    a->flushes_in_flight++;
     a->flushed_us = t->now_us;
     buf_deinit(&head);
 }
 
 void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes query)
 {
-    if (a->unflushed.len && !a->failing)
+    if (a->unflushed.len && !a->flush_failed)
         flush_lines(a, t, request, query);
     else /* flushes in flight complete before the read */
         effects_add(t->out, &(struct effect){.kind = EFFECT_AUDIT,
-                                             .audit = {.request = request, .question = query}});
+                                             .audit = {.request = request, .query = query}});
 }
 
 static void drop_flushed_lines(struct audit *a, struct turn *t, uint64_t flushed)
@@ -339,36 +341,38 @@ static void drop_flushed_lines(struct audit *a, struct turn *t, uint64_t flushed
     }
     if (!last.len)
         return;
-    state_put_local(t->state, bytes_str(LOCAL_FLUSHED), last);
+    state_put_local(t->state, bytes_str(LAST_FLUSHED_ROW), last);
     buf_append(&unflushed, kept.data, kept.len);
     buf_deinit(&a->unflushed);
     a->unflushed = unflushed;
 }
 
-/* In the event, `filing` marks the result of a flush, `filed` is the last line in the files, and `astray` is a line
+/* In the event, `is_write` marks the result of a flush, `filed` is the last line in the files, and `astray` is a line
  * that did not follow the last one there, or 0. */
 void audit_on_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
 {
-    if (!e->filing)
+    if (!e->is_write)
         return;
-    a->flushes--;
-    if (e->why.len && !a->failing)
+    a->flushes_in_flight--;
+    if (e->why.len && !a->flush_failed)
         effect_log(t->out, LOG_ERROR_,
                    "cannot write the files of the audit log: " BYTES_FMT
                    "; its lines wait in the registry, and changes are refused when %u MiB do",
-                   BYTES_ARG(e->why), AUDIT_BACKLOG >> 20);
-    else if (!e->why.len && a->failing)
+                   BYTES_ARG(e->why), AUDIT_BACKLOG_MAX >> 20);
+    else if (!e->why.len && a->flush_failed)
         effect_log(t->out, LOG_INFO_, "the files of the audit log are written again");
-    a->failing = e->why.len > 0;
-    buf_reset(&a->why);
-    buf_append(&a->why, e->why.data, e->why.len);
-    drop_flushed_lines(a, t, e->filed);
-    if (e->astray)
-        report_break(a, t, &a->self, e->astray, "does not follow the last one in its files");
-    if (e->kept_from <= a->kept_from)
+    a->flush_failed = e->why.len > 0;
+    buf_reset(&a->flush_error);
+    buf_append(&a->flush_error, e->why.data, e->why.len);
+    drop_flushed_lines(a, t, e->written_to);
+    if (e->out_of_sequence)
+        report_broken_log(a, t, &a->self, e->out_of_sequence,
+                          "does not follow the last one in its files");
+    if (e->retain_from <= a->first_kept_line)
         return;
-    a->kept_from = e->kept_from;
-    write_daemon_line(a, t, AUDIT_VERB_ROTATE, (struct audit_entry){.kept_from = a->kept_from});
+    a->first_kept_line = e->retain_from;
+    write_daemon_line(a, t, AUDIT_VERB_ROTATE,
+                      (struct audit_entry){.kept_from = a->first_kept_line});
 }
 
 /* ---- timers ---- */
@@ -378,30 +382,30 @@ static kith_time flush_deadline(const struct audit *a)
     kith_time expiry_interval_us =
         kith_time_min(KITH_HOUR, (kith_time)a->settings.age_ms * KITH_MS / 8);
 
-    if (a->flushes || (!a->unflushed.len && !(a->settings.on && a->chain.number)))
+    if (a->flushes_in_flight || (!a->unflushed.len && !(a->settings.enabled && a->chain.number)))
         return KITH_NEVER;
     if (!a->unflushed.len)
         return a->flushed_us + expiry_interval_us; /* files must expire even without new lines */
-    return a->unflushed.len >= AUDIT_BATCH_BYTES && !a->failing
+    return a->unflushed.len >= AUDIT_BATCH_BYTES && !a->flush_failed
                ? 0
                : a->flushed_us + AUDIT_FLUSH_INTERVAL;
 }
 
 static kith_time sign_deadline(const struct audit *a)
 {
-    return a->signed_to < a->chain.number ? a->next_sign_us : KITH_NEVER;
+    return a->last_head_line < a->chain.number ? a->next_sign_us : KITH_NEVER;
 }
 
 kith_time audit_deadline(const struct audit *a)
 {
-    if (!a->chain.number && !a->settings.on)
+    if (!a->chain.number && !a->settings.enabled)
         return KITH_NEVER;
     return kith_time_min(
         kith_time_min(flush_deadline(a), sign_deadline(a)),
-        kith_time_min(audit_refusals_deadline(&a->refusals), outflow_deadline(&a->outflow)));
+        kith_time_min(audit_refusals_deadline(&a->refusals), transfer_log_deadline(&a->transfers)));
 }
 
-static void write_omitted(struct audit *a, struct turn *t)
+static void write_omitted_refusals(struct audit *a, struct turn *t)
 {
     uint64_t count = audit_refusals_take_omitted(&a->refusals, t->now_us);
 
@@ -413,11 +417,11 @@ static void write_omitted(struct audit *a, struct turn *t)
                                          .count = count});
 }
 
-void audit_write_outflow(struct audit *a, struct turn *t)
+void audit_write_transfers(struct audit *a, struct turn *t)
 {
     struct audit_entry entry;
 
-    while (outflow_pop(&a->outflow, &entry)) {
+    while (transfer_log_pop(&a->transfers, &entry)) {
         if (!audit_is_full(a))
             audit_write(a, t, entry);
     }
@@ -428,16 +432,16 @@ bool audit_reconcile(struct audit *a, struct turn *t)
     if (t->now_us < audit_deadline(a))
         return false;
     if (t->now_us >= audit_refusals_deadline(&a->refusals))
-        write_omitted(a, t);
-    if (t->now_us >= outflow_deadline(&a->outflow))
-        audit_write_outflow(a, t);
+        write_omitted_refusals(a, t);
+    if (t->now_us >= transfer_log_deadline(&a->transfers))
+        audit_write_transfers(a, t);
     bool signs = t->now_us >= sign_deadline(a);
 
     if (signs)
         publish_head(a, t);
     if (t->now_us >= flush_deadline(a)) {
         flush_lines(a, t, /* request= */ 0, (struct bytes){0});
-        witness_forget(&a->witness, t, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms);
+        peer_heads_expire(&a->peer_heads, t, t->wall_us / KITH_MS - (int64_t)a->settings.age_ms);
     }
     return signs;
 }
@@ -447,7 +451,7 @@ void audit_stop(struct audit *a, struct turn *t)
 {
     if (a->unflushed.len)
         flush_lines(a, t, /* request= */ 0, (struct bytes){0});
-    write_omitted(a, t);
-    audit_write_outflow(a, t);
+    write_omitted_refusals(a, t);
+    audit_write_transfers(a, t);
     a->next_sign_us = 0;
 }

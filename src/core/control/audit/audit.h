@@ -7,29 +7,29 @@
  * is, without an extra sync. Soon afterwards it is flushed from the state to the files (daemon/store/audit_files.h). In
  * each minute with new lines, the host signs a head: the number and hash of the last line (core/audit/audit_head.h).
  * The head is logged as a line, and published as this host's row of table audit_head, of which other hosts keep some
- * versions (witness.h).
+ * versions (peer_heads.h).
  *
- * See core/control/access/recording.h for the content of a line, audit_refusals.h for the rate limit on refusals, and
- * outflow.h for data that is sent to other clusters.
+ * See core/control/access/audit_recorder.h for the content of a line, audit_refusals.h for the rate limit on refusals, and
+ * transfer_log.h for data that is sent to other clusters.
  */
 #include "core/audit/audit_head.h"
 #include "core/control/audit/audit_refusals.h"
-#include "core/control/audit/outflow.h"
-#include "core/control/audit/witness.h"
+#include "core/control/audit/peer_heads.h"
+#include "core/control/audit/transfer_log.h"
 #include "core/state/members.h"
 
-#define AUDIT_SETTINGS "settings"
+#define AUDIT_SETTINGS_KEY "settings"
 
-#define AUDIT_SIZE     (UINT64_C(1) << 30) /* default retention per host, in bytes */
-#define AUDIT_SIZE_MIN (UINT64_C(64) << 10)
-#define AUDIT_AGE      (KITH_HOUR * 24 * 90)
-#define AUDIT_AGE_MIN  KITH_MIN
+#define AUDIT_SIZE_DEFAULT (UINT64_C(1) << 30) /* default retention per host, in bytes */
+#define AUDIT_SIZE_MIN     (UINT64_C(64) << 10)
+#define AUDIT_AGE_DEFAULT  (KITH_HOUR * 24 * 90)
+#define AUDIT_AGE_MIN      KITH_MIN
 
 #define AUDIT_SIGN_INTERVAL  KITH_MIN   /* minimum time between heads */
 #define AUDIT_FLUSH_INTERVAL KITH_SEC   /* time between flushes */
 #define AUDIT_BATCH_BYTES    (1u << 20) /* this many pending bytes are flushed early */
 /* With this many unflushed bytes, changes are refused, because no change may happen without its line. */
-#define AUDIT_BACKLOG (32u << 20)
+#define AUDIT_BACKLOG_MAX (32u << 20)
 
 struct audit {
     struct audit_settings settings; /* without `changed_by` */
@@ -39,18 +39,18 @@ struct audit {
     struct audit_chain chain;
     uint64_t line_at_start; /* number of the last line when this daemon started */
     struct buf unflushed;   /* the lines that so far exist only as local rows */
-    uint32_t flushes;
-    bool failing;           /* the last flush failed */
-    struct buf why;         /* the error of the last flush */
-    kith_time flushed_us;   /* start of the last flush */
-    uint64_t kept_from;     /* first retained line, as in the last `rotate` line */
-    uint64_t signed_to;     /* number of the line that holds the last head */
-    kith_time next_sign_us; /* earliest time for the next head */
-    int64_t signed_ms;      /* time of the latest head; never decreases */
+    uint32_t flushes_in_flight;
+    bool flush_failed;        /* the last flush failed */
+    struct buf flush_error;   /* the error of the last flush */
+    kith_time flushed_us;     /* start of the last flush */
+    uint64_t first_kept_line; /* first retained line, as in the last `rotate` line */
+    uint64_t last_head_line;  /* number of the line that holds the last head */
+    kith_time next_sign_us;   /* earliest time for the next head */
+    int64_t signed_ms;        /* time of the latest head; never decreases */
     struct audit_refusals refusals;
-    struct outflow outflow;
-    struct witness witness;
-    struct breaks breaks;
+    struct transfer_log transfers;
+    struct peer_heads peer_heads;
+    struct broken_logs broken_logs;
 };
 
 struct audit *audit_new(const struct members *members);
@@ -69,11 +69,11 @@ void audit_print_settings(struct buf *out, uint64_t size_bytes, uint64_t age_ms,
 /* Adds a line, even if auditing is off. Fills in the time and the host. */
 void audit_write(struct audit *a, struct turn *t, struct audit_entry entry);
 /* Writes the lines for the transfers to other clusters that have been aggregated so far. */
-void audit_write_outflow(struct audit *a, struct turn *t);
-/* Returns whether the backlog has reached AUDIT_BACKLOG, so that changes must be refused. */
+void audit_write_transfers(struct audit *a, struct turn *t);
+/* Returns whether the backlog has reached AUDIT_BACKLOG_MAX, so that changes must be refused. */
 bool audit_is_full(const struct audit *a);
 /* Appends a signed head of the current log. Effects that disclose it must wait for state_unstored_token(). */
-void audit_sign(struct audit *a, const struct turn *t, struct buf *out);
+void audit_sign_head(struct audit *a, const struct turn *t, struct buf *out);
 
 /* Requests a read of the files, after flushing pending lines if possible. `query` is an encoded get_audit. */
 void audit_read(struct audit *a, struct turn *t, uint64_t request, struct bytes query);

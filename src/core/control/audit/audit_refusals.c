@@ -4,9 +4,9 @@
 
 void audit_refusals_omit(struct audit_refusals *r, kith_time now_us, uint64_t count)
 {
-    if (!r->omitted)
+    if (!r->omitted_count)
         r->report_us = now_us + AUDIT_REFUSALS_INTERVAL;
-    r->omitted += count;
+    r->omitted_count += count;
 }
 
 bool audit_refusals_admit(struct audit_refusals *r, kith_time now_us, bool known)
@@ -33,15 +33,15 @@ static bool admit_invalid(struct audit_refusals *r, kith_time now_us, uint64_t h
     uint32_t free_at = AUDIT_REFUSALS_TOKENS;
 
     for (uint32_t i = 0; i < AUDIT_REFUSALS_TOKENS; i++) {
-        if (now_us >= r->invalid[i].until_us)
+        if (now_us >= r->invalid_tokens[i].until_us)
             free_at = i;
-        else if (r->invalid[i].hash == hash)
+        else if (r->invalid_tokens[i].hash == hash)
             return false;
     }
     if (free_at == AUDIT_REFUSALS_TOKENS)
         return false;
-    r->invalid[free_at].hash = hash;
-    r->invalid[free_at].until_us = now_us + AUDIT_REFUSALS_INTERVAL;
+    r->invalid_tokens[free_at].hash = hash;
+    r->invalid_tokens[free_at].until_us = now_us + AUDIT_REFUSALS_INTERVAL;
     return true;
 }
 
@@ -56,16 +56,16 @@ bool audit_refusals_admit_token(struct audit_refusals *r, kith_time now_us, stru
 
 kith_time audit_refusals_deadline(const struct audit_refusals *r)
 {
-    return r->omitted ? r->report_us : KITH_NEVER;
+    return r->omitted_count ? r->report_us : KITH_NEVER;
 }
 
 uint64_t audit_refusals_take_omitted(struct audit_refusals *r, kith_time now_us)
 {
-    uint64_t count = r->omitted;
+    uint64_t count = r->omitted_count;
 
     if (r->omitted_unknown)
         r->next_unknown_us = now_us + AUDIT_REFUSALS_INTERVAL;
-    r->omitted = 0;
+    r->omitted_count = 0;
     r->omitted_unknown = false;
     return count;
 }

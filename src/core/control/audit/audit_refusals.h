@@ -23,8 +23,8 @@ struct audit_refusals { /* zero-initialize before use */
     struct {
         uint64_t hash; /* of the token's accessor */
         kith_time until_us;
-    } invalid[AUDIT_REFUSALS_TOKENS];
-    uint64_t omitted;
+    } invalid_tokens[AUDIT_REFUSALS_TOKENS];
+    uint64_t omitted_count;
     bool omitted_unknown; /* some omitted refusals had an unknown token */
     kith_time report_us;  /* when to log the omitted count */
 };

@@ -74,7 +74,7 @@ static bool is_bus_user(const struct context *c, struct bytes service)
     const struct service *s = catalog_find(&c->catalog, service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
-    return spec && spec->bus.uses;
+    return spec && spec->bus.enabled;
 }
 
 static bool has_token(const struct incoming *in)
@@ -98,18 +98,18 @@ void bus_send_details(const struct context *c, struct turn *t, const struct inco
                            .websocket_n =
                                list_servers(c, s, BUS_WEBSOCKET, "wss://", websocket, &mem),
                            .user = user,
-                           .holder = has_token(in),
-                           .edition = revision};
+                           .token_holder = has_token(in),
+                           .revision = revision};
 
-    if (user.len && !key32_is_zero(&c->bus)) {
-        bus_keys_print_seed(&key, &c->bus, user);
-        bus_keys_print_password(&password, &c->bus, user);
-        bus_keys_print_ca(&ca, &c->bus);
+    if (user.len && !key32_is_zero(&c->bus_key)) {
+        bus_keys_print_seed(&key, &c->bus_key, user);
+        bus_keys_print_password(&password, &c->bus_key, user);
+        bus_keys_print_ca(&ca, &c->bus_key);
     }
     response.problem = describe_problem(c, s, response.servers_n);
     response.key = buf_bytes(&key);
     response.password = buf_bytes(&password);
-    response.authority = buf_bytes(&ca);
+    response.ca_cert = buf_bytes(&ca);
     bus_encode(&out, &response);
     reply_send(t, in, WIRE_BUS, &out);
     keys_wipe(key.data, key.len);
@@ -121,7 +121,7 @@ void bus_send_details(const struct context *c, struct turn *t, const struct inco
     arena_deinit(&mem);
 }
 
-void bus_answer(const struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_bus(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_bus request;
     struct arena mem = {0};

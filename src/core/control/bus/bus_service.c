@@ -17,7 +17,7 @@
 #define CLUSTERED_DIR "together"
 
 /* The text of nats.conf. Kith expands the ${...} variables for each instance. */
-#define CONF(folder)                                                                               \
+#define SERVER_CONF(folder)                                                                        \
     "server_name: \"kith-nats-${slot}\"\n"                                                         \
     "host: \"${addr}\"\n"                                                                          \
     "port: ${port.client}\n"                                                                       \
@@ -32,7 +32,7 @@
     "authorization {timeout: 10}\n"                                                                \
     "include \"accounts.conf\"\n"
 
-#define CLUSTER                                                                                    \
+#define CLUSTER_CONF                                                                               \
     "cluster {\n"                                                                                  \
     "  name: \"kith\"\n"                                                                           \
     "  host: \"${addr}\"\n"                                                                        \
@@ -44,7 +44,7 @@
     "}\n"
 
 /* An optional listener, included only if a host requests it. */
-#define LISTENER(name)                                                                             \
+#define LISTENER_CONF(name)                                                                        \
     name                                                                                           \
         " {\n"                                                                                     \
         "  host: \"${addr}\"\n"                                                                    \
@@ -62,19 +62,19 @@ static const struct bytes argv[] = {
     TEXT("kith-bus"), TEXT("messages"),    TEXT("watch"), TEXT("${addr}:${port.http}"),
     TEXT("--"),       TEXT("nats-server"), TEXT("-c"),    TEXT("nats.conf")};
 /* The command line that runs the maintenance script of bus_store.h. */
-#define STORE(verb, folder)                                                                        \
+#define STORE_ARGV(verb, folder)                                                                   \
     {                                                                                              \
         TEXT("sh"), TEXT(BUS_STORE_FILE), TEXT(verb), TEXT("${data}/" folder)                      \
     }
 #define STORE_ARGC 4
-static const struct bytes prepare_single[] = STORE("prepare", SINGLE_DIR),
-                          prepare_clustered[] = STORE("prepare", CLUSTERED_DIR),
-                          keep_single[] = STORE("keep", SINGLE_DIR),
-                          keep_clustered[] = STORE("keep", CLUSTERED_DIR);
+static const struct bytes prepare_single[] = STORE_ARGV("prepare", SINGLE_DIR),
+                          prepare_clustered[] = STORE_ARGV("prepare", CLUSTERED_DIR),
+                          keep_single[] = STORE_ARGV("keep", SINGLE_DIR),
+                          keep_clustered[] = STORE_ARGV("keep", CLUSTERED_DIR);
 #define STORE_CHECK(words)                                                                         \
     {                                                                                              \
-        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_ARGC, .every_ms = 2000,          \
-        .timeout_ms = 20000, .fail = 2, .pass = 1                                                  \
+        .kind = CHECK_KIND_EXEC, .argv = (words), .argv_n = STORE_ARGC, .interval_ms = 2000,       \
+        .timeout_ms = 20000, .failure_threshold = 2, .success_threshold = 1                        \
     }
 static const struct check_spec liveness_single = STORE_CHECK(keep_single),
                                liveness_clustered = STORE_CHECK(keep_clustered);
@@ -108,7 +108,7 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
 
 #define MONITOR_PATH "/${messages.password}"
 #define HEALTH_PAGE  "/healthz?js-enabled-only=true"
-#define MONITOR      "include \"" BUS_MONITOR_FILE "\"\n"
+#define MONITOR_CONF "include \"" BUS_MONITOR_FILE "\"\n"
 
 /* The last file is omitted with BUS_OPEN_MONITOR. */
 #define FILES_N 7
@@ -122,14 +122,15 @@ static const uint32_t backoff_ms[] = {1000, 2000, 5000};
     }
 /* Expands to one file list for each combination of listeners. The resulting tables are indexed by variant. */
 #define BY_LISTENERS(conf)                                                                         \
-    FILES(conf), FILES(conf LISTENER(BUS_MQTT)), FILES(conf LISTENER(BUS_WEBSOCKET)),              \
-        FILES(conf LISTENER(BUS_MQTT) LISTENER(BUS_WEBSOCKET))
+    FILES(conf), FILES(conf LISTENER_CONF(BUS_MQTT)), FILES(conf LISTENER_CONF(BUS_WEBSOCKET)),    \
+        FILES(conf LISTENER_CONF(BUS_MQTT) LISTENER_CONF(BUS_WEBSOCKET))
 #define VARIANTS(conf)                                                                             \
     {                                                                                              \
-        BY_LISTENERS(MONITOR conf), BY_LISTENERS(conf)                                             \
+        BY_LISTENERS(MONITOR_CONF conf), BY_LISTENERS(conf)                                        \
     }
-static const struct file_spec single_files[][FILES_N] = VARIANTS(CONF(SINGLE_DIR)),
-                              clustered_files[][FILES_N] = VARIANTS(CONF(CLUSTERED_DIR) CLUSTER);
+static const struct file_spec single_files[][FILES_N] = VARIANTS(SERVER_CONF(SINGLE_DIR)),
+                              clustered_files[][FILES_N] =
+                                  VARIANTS(SERVER_CONF(CLUSTERED_DIR) CLUSTER_CONF);
 
 #define COUNT(items) (sizeof(items) / sizeof(*(items)))
 
@@ -173,25 +174,25 @@ void bus_service_fill(struct service_spec *ret, uint32_t servers, unsigned varia
         .check = {.kind = CHECK_KIND_HTTP,
                   .path = bytes_str(open_monitor ? HEALTH_PAGE : MONITOR_PATH HEALTH_PAGE),
                   .port = bytes_str("http"),
-                  .every_ms = 1000,
+                  .interval_ms = 1000,
                   .timeout_ms = 500,
-                  .fail = 10,
-                  .pass = 1},
+                  .failure_threshold = 10,
+                  .success_threshold = 1},
         .restart = {.backoff_ms = backoff_ms,
                     .backoff_ms_n = COUNT(backoff_ms),
-                    .per_ms = 600000,
+                    .window_ms = 600000,
                     .unhealthy_ms = UNHEALTHY_MS},
         .stop = {.grace_ms = 60000},
         .before_start = {.argv = servers > 1 ? prepare_clustered : prepare_single,
                          .argv_n = STORE_ARGC},
         .liveness = servers > 1 ? &liveness_clustered : NULL,
-        .data = DATA_KIND_STATE,
+        .data = DATA_KIND_PERSISTENT,
         .files = servers > 1 ? clustered_files[variant] : single_files[variant],
         .files_n = open_monitor ? FILES_N - 1 : FILES_N,
-        .bus = {.uses = true, .streams = metered_streams, .streams_n = COUNT(metered_streams)},
+        .bus = {.enabled = true, .streams = metered_streams, .streams_n = COUNT(metered_streams)},
         .require = required_tags,
         .require_n = COUNT(required_tags),
-        .apart = true,
+        .distinct_hosts = true,
     };
     set_ports(ret, variant & BUS_LISTENERS);
 }
@@ -219,7 +220,9 @@ void bus_service_fill_bridge(struct service_spec *ret)
         .wants_n = COUNT(wants),
         .require = required_tags,
         .require_n = COUNT(required_tags),
-        .restart = {.backoff_ms = backoff_ms, .backoff_ms_n = COUNT(backoff_ms), .per_ms = 600000},
+        .restart = {.backoff_ms = backoff_ms,
+                    .backoff_ms_n = COUNT(backoff_ms),
+                    .window_ms = 600000},
         .stop = {.grace_ms = 2000},
     };
 }

@@ -92,8 +92,8 @@ void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t)
 
     if (c->bridges.links && !ctx->leaving && !ctx->halting)
         start_bridge(b, c, t);
-    if (hosts != b->hosts || variant != b->variant) {
-        b->hosts = hosts;
+    if (hosts != b->eligible_hosts || variant != b->variant) {
+        b->eligible_hosts = hosts;
         b->variant = variant;
         b->stable_since_us = t->now_us;
     }

@@ -16,7 +16,7 @@
 struct control;
 
 struct bus_start { /* zero-initialize before use */
-    uint32_t hosts;
+    uint32_t eligible_hosts;
     /* The requested listeners and monitor setting: a mask within BUS_VARIANTS. */
     unsigned variant;
     kith_time stable_since_us;

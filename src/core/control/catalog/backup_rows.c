@@ -15,12 +15,12 @@ bool backup_has_directory(const struct service_spec *spec)
     bool mounted = false;
 
     if (!container->image.len)
-        return spec->data == DATA_KIND_STATE || spec_uses_variable(spec, "data");
+        return spec->data == DATA_KIND_PERSISTENT || spec_uses_variable(spec, "data");
     for (uint32_t k = 0; k < container->volumes_n; k++)
         mounted = mounted || !container->volumes[k].host.len;
     for (uint32_t k = 0; k < container->mounts_n; k++)
         mounted = mounted || container->mounts[k].kind == MOUNT_KIND_SLOT;
-    return mounted && spec->data == DATA_KIND_STATE;
+    return mounted && spec->data == DATA_KIND_PERSISTENT;
 }
 
 uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
@@ -80,8 +80,8 @@ struct backup_status_row backup_status_of(const struct state *state, const struc
 {
     struct backup_status_row row;
 
-    if (read_row(&row, &backup_status_row_struct, state, backup_key(BACKUP_STATUS, service, slot),
-                 mem))
+    if (read_row(&row, &backup_status_row_struct, state,
+                 backup_key(BACKUP_KEY_STATUS, service, slot), mem))
         return row;
     return (struct backup_status_row){0};
 }
@@ -91,14 +91,15 @@ bool backup_find_request(struct backup_request_row *ret, const struct turn *t,
                          const struct backup_status_row *status, struct arena *mem)
 {
     return read_row(ret, &backup_request_row_struct, t->state,
-                    backup_key(BACKUP_REQUEST, service, slot), mem) &&
+                    backup_key(BACKUP_KEY_REQUEST, service, slot), mem) &&
            !ulid_equal(&ret->id, &status->request) && t->wall_us / KITH_MS < ret->until_ms;
 }
 
 struct backup_source backup_source_of(const struct backup_spec *backup, struct bytes service,
                                       struct arena *mem)
 {
-    return (struct backup_source){.repository = backup_target_repository(backup->to, service, mem),
+    return (struct backup_source){.repository =
+                                      backup_target_repository(backup->destination, service, mem),
                                   .password = backup->password,
                                   .credentials = backup->credentials};
 }
@@ -108,14 +109,14 @@ static int64_t retry_ms(const struct backup_spec *backup, uint32_t failures)
     int64_t wait_ms = RETRY_FIRST_MS
                       << (failures > RETRY_DOUBLINGS ? RETRY_DOUBLINGS : failures - 1);
 
-    return wait_ms < backup->every_ms ? wait_ms : backup->every_ms;
+    return wait_ms < backup->interval_ms ? wait_ms : backup->interval_ms;
 }
 
 bool backup_is_new_repository(const struct service *s, const struct backup_spec *backup,
                               const struct backup_status_row *status)
 {
     struct arena mem = {0};
-    uint64_t hash = hash64(backup_target_repository(backup->to, s->row.name, &mem));
+    uint64_t hash = hash64(backup_target_repository(backup->destination, s->row.name, &mem));
 
     arena_deinit(&mem);
     return status->repository != hash;
@@ -132,7 +133,7 @@ int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup
         return ulid_equal(&status->failed_version, &s->row.spec)
                    ? last_ms + retry_ms(backup, status->failures)
                    : now_ms;
-    return backup_is_new_repository(s, backup, status) ? now_ms : last_ms + backup->every_ms;
+    return backup_is_new_repository(s, backup, status) ? now_ms : last_ms + backup->interval_ms;
 }
 
 uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *status,
@@ -145,5 +146,5 @@ uint64_t backup_age_ms(const struct service *s, const struct backup_status_row *
 
 bool backup_is_overdue(const struct backup_spec *backup, uint64_t age_ms)
 {
-    return age_ms > 2 * (uint64_t)backup->every_ms + BACKUP_GRACE_MS;
+    return age_ms > 2 * (uint64_t)backup->interval_ms + BACKUP_GRACE_MS;
 }

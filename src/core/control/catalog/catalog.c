@@ -1,9 +1,9 @@
 #include "core/control/catalog/catalog.h"
 
-#include "core/control/catalog/mentions.h"
-#include "core/control/catalog/names.h"
+#include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/realm_rows.h"
-#include "core/control/catalog/specs.h"
+#include "core/control/catalog/service_names.h"
+#include "core/control/catalog/spec_cache.h"
 #include "core/control/catalog/versions.h"
 #include "core/state/content.h"
 #include "core/state/state.h"
@@ -19,10 +19,10 @@
  * treated as stopped. */
 struct service_rows {
     struct row service, spec, count;
-    struct service_row decoded;
-    struct count_row counts;
+    struct service_row decoded_service;
+    struct count_row decoded_count;
     const struct service_spec *decoded_spec; /* in the caller's arena */
-    struct ulid in_effect;
+    struct ulid effective_version;
     bool has_service, undecodable, has_count, has_verdict;
 };
 
@@ -34,26 +34,27 @@ static void service_rows_read(const struct state *state, const struct ulid *id, 
     *ret = (struct service_rows){0};
     bool exists = state_get_into(state, TABLE_ID_SERVICE, ulid_bytes(id), &ret->service);
 
-    ret->has_service = exists && !service_row_decode(&ret->decoded, ret->service.value, mem, &err);
+    ret->has_service =
+        exists && !service_row_decode(&ret->decoded_service, ret->service.value, mem, &err);
     ret->undecodable = exists && !ret->has_service;
     ret->has_count = state_get_into(state, TABLE_ID_COUNT, ulid_bytes(id), &ret->count) &&
-                     !count_row_decode(&ret->counts, ret->count.value, mem, &err);
+                     !count_row_decode(&ret->decoded_count, ret->count.value, mem, &err);
     if (!ret->has_service) {
-        ret->decoded = (struct service_row){0};
+        ret->decoded_service = (struct service_row){0};
         return;
     }
     struct version_row verdict;
     struct realm realm;
 
-    if (ret->decoded.desired == DESIRED_RUNNING &&
-        realm_is_standby_service(state, ret->decoded.name, &realm, mem))
-        ret->decoded.desired = DESIRED_STOPPED;
-    ret->in_effect = version_in_effect(state, id, &ret->decoded.spec);
-    ret->has_verdict = version_read_verdict(state, id, &ret->in_effect, &verdict, mem);
-    struct ulid key[2] = {*id, ret->in_effect};
+    if (ret->decoded_service.desired == DESIRED_RUNNING &&
+        realm_is_standby_service(state, ret->decoded_service.name, &realm, mem))
+        ret->decoded_service.desired = DESIRED_STOPPED;
+    ret->effective_version = version_in_effect(state, id, &ret->decoded_service.spec);
+    ret->has_verdict = version_read_verdict(state, id, &ret->effective_version, &verdict, mem);
+    struct ulid key[2] = {*id, ret->effective_version};
 
     if (state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &ret->spec))
-        ret->decoded_spec = specs_decode(content_of(&ret->spec), mem);
+        ret->decoded_spec = spec_cache_decode(content_of(&ret->spec), mem);
 }
 
 /* ---- instance counts ---- */
@@ -80,34 +81,34 @@ static void update_instance_counts(const struct instance *i, bool present)
 {
     struct service *s = i->service;
     struct slot slot = instance_slot(i);
-    uint32_t proven = (i->state == INSTANCE_STATE_RUNNING && !i->young) || i->succeeded;
-    uint32_t spare = i->state == INSTANCE_STATE_RUNNING && has_running_sibling(i);
+    uint32_t stable = (i->state == INSTANCE_STATE_RUNNING && !i->warming_up) || i->succeeded;
+    uint32_t surplus = i->state == INSTANCE_STATE_RUNNING && has_running_sibling(i);
 
-    s->proven = present ? s->proven + proven : s->proven - proven;
-    s->spare = present ? s->spare + spare : s->spare - spare;
-    slots_due_on_instance(s->due, &slot);
+    s->stable_count = present ? s->stable_count + stable : s->stable_count - stable;
+    s->surplus_count = present ? s->surplus_count + surplus : s->surplus_count - surplus;
+    slots_due_on_instance(s->due_slots, &slot);
 }
 
 /* ---- the catalog ---- */
 
-void catalog_init(struct catalog *c, const struct members *members, const struct lost *lost,
+void catalog_init(struct catalog *c, const struct members *members, const struct lost_hosts *lost,
                   struct lookup_changes *lookups)
 {
     *c = (struct catalog){.members = members,
-                          .lost = lost,
+                          .lost_hosts = lost,
                           .graph = graph_new(),
-                          .specs = specs_new(),
-                          .lookups = lookups};
+                          .spec_cache = spec_cache_new(),
+                          .lookup_changes = lookups};
 }
 
 void catalog_trim_cache(struct catalog *c)
 {
-    specs_trim(c->specs);
+    spec_cache_trim(c->spec_cache);
 }
 
 const struct service_spec *service_spec(const struct catalog *c, const struct service *s)
 {
-    return s->contents[1] ? specs_get(c->specs, s->contents[1]) : NULL;
+    return s->contents[1] ? spec_cache_get(c->spec_cache, s->contents[1]) : NULL;
 }
 
 /* ---- services that changed ---- */
@@ -121,62 +122,65 @@ static int compare_ids(const void *element, const void *key)
 
 static const struct sorted_list_ops by_id = {.compare = compare_ids};
 
-void catalog_touch(struct catalog *c, struct service *s)
+void catalog_mark_dirty(struct catalog *c, struct service *s)
 {
-    if (s->touched)
+    if (s->dirty)
         return;
-    s->touched = true;
-    sorted_list_insert(&c->touched, &by_id, sorted_list_seek(&c->touched, &by_id, &s->id), s);
+    s->dirty = true;
+    sorted_list_insert(&c->dirty_services, &by_id,
+                       sorted_list_seek(&c->dirty_services, &by_id, &s->id), s);
 }
 
-/* Like catalog_touch(), and marks all slots as due. */
-static void touch_all(struct catalog *c, struct service *s)
+/* Like catalog_mark_dirty(), and marks all slots as due. */
+static void mark_all_slots_dirty(struct catalog *c, struct service *s)
 {
-    slots_due_mark_all(s->due, /* immediately= */ true);
-    catalog_touch(c, s);
+    slots_due_mark_all(s->due_slots, /* immediately= */ true);
+    catalog_mark_dirty(c, s);
 }
 
-static void clear_touched(struct catalog *c, struct service *s)
+static void clear_dirty(struct catalog *c, struct service *s)
 {
-    s->touched = false;
-    sorted_list_remove(&c->touched, &by_id, sorted_list_seek(&c->touched, &by_id, &s->id));
+    s->dirty = false;
+    sorted_list_remove(&c->dirty_services, &by_id,
+                       sorted_list_seek(&c->dirty_services, &by_id, &s->id));
 }
 
-struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after)
+struct service *catalog_pop_dirty(struct catalog *c, const struct ulid *after)
 {
-    struct sorted_list_pos pos = sorted_list_seek(&c->touched, &by_id, after);
-    struct service *s = sorted_list_at(&c->touched, pos);
+    struct sorted_list_pos pos = sorted_list_seek(&c->dirty_services, &by_id, after);
+    struct service *s = sorted_list_at(&c->dirty_services, pos);
 
     if (s && ulid_equal(&s->id, after))
-        s = sorted_list_at(&c->touched, sorted_list_next(&c->touched, pos));
+        s = sorted_list_at(&c->dirty_services, sorted_list_next(&c->dirty_services, pos));
     if (s)
-        clear_touched(c, s);
+        clear_dirty(c, s);
     return s;
 }
 
 /* ---- creation, lookup and updates ---- */
 
 /* Returns whether the slot is on this host or is moving to it. */
-static bool is_here(const struct catalog *c, const struct placement *p)
+static bool is_local_placement(const struct catalog *c, const struct placement *p)
 {
-    return ulid_equal(&p->row.node, &c->self) || ulid_equal(&p->row.to, &c->self);
+    return ulid_equal(&p->row.node, &c->self) || ulid_equal(&p->row.move_to, &c->self);
 }
 
 /* Returns whether the instance is on this host, or its slot is placed on or moving to this host. */
-static bool is_slot_here(const struct catalog *c, const struct instance *i)
+static bool is_local_slot(const struct catalog *c, const struct instance *i)
 {
     struct placement key = {.service = i->service->id, .slot = instance_slot(i)};
 
     return ulid_equal(instance_node(i), &c->self) ||
-           TREE_FIND(here_tree, (struct here_tree *)(uintptr_t)&c->here, &key);
+           TREE_FIND(own_placement_tree,
+                     (struct own_placement_tree *)(uintptr_t)&c->local_placements, &key);
 }
 
 /* Removes the placement from the catalog and frees it. */
 static void placement_drop(struct catalog *c, struct service *s, struct placement *p)
 {
     TREE_REMOVE(placement_tree, &s->placements, p);
-    if (is_here(c, p))
-        TREE_REMOVE(here_tree, &c->here, p);
+    if (is_local_placement(c, p))
+        TREE_REMOVE(own_placement_tree, &c->local_placements, p);
     placement_free(p);
 }
 
@@ -205,22 +209,22 @@ static void service_free(struct catalog *c, struct service *s)
     sorted_list_deinit(&s->instances);
     sorted_list_remove(&c->services, &by_id, sorted_list_seek(&c->services, &by_id, &s->id));
     ulid_index_remove(&c->by_id, &s->id);
-    assert(!s->known || c->known_n > 0);
+    assert(!s->has_row || c->with_row_n > 0);
     assert(!s->autoscaled || c->autoscaled_n > 0);
-    assert(!s->backed_up || c->backed_up_n > 0);
+    assert(!s->has_backup || c->with_backup_n > 0);
     assert(!s->has_copies || c->with_copies_n > 0);
-    c->known_n -= s->known;
+    c->with_row_n -= s->has_row;
     c->autoscaled_n -= s->autoscaled;
-    c->backed_up_n -= s->backed_up;
+    c->with_backup_n -= s->has_backup;
     c->with_copies_n -= s->has_copies;
-    if (s->touched)
-        clear_touched(c, s);
-    mentions_clear(c, s);
-    specs_forget(c->specs, s->contents[1]);
+    if (s->dirty)
+        clear_dirty(c, s);
+    name_refs_clear(c, s);
+    spec_cache_evict(c->spec_cache, s->contents[1]);
     content_release(s->contents[0]);
     content_release(s->contents[1]);
-    slots_due_free(s->due);
-    mem_free(s->mentions);
+    slots_due_free(s->due_slots);
+    mem_free(s->name_refs);
     mem_free(s);
 }
 
@@ -233,14 +237,14 @@ void catalog_deinit(struct catalog *c)
     ingress_claims_free(c->ingress);
     sorted_list_deinit(&c->services);
     ulid_index_deinit(&c->by_id);
-    names_deinit(&c->names);
-    names_deinit(&c->renamed);
-    sorted_list_deinit(&c->touched);
+    service_names_deinit(&c->names);
+    service_names_deinit(&c->renamed);
+    sorted_list_deinit(&c->dirty_services);
     sorted_list_deinit(&c->instances);
     leases_deinit(&c->leases);
     arena_deinit(&c->bus_users.mem);
     arena_deinit(&c->scratch);
-    specs_free(c->specs);
+    spec_cache_free(c->spec_cache);
     graph_free(c->graph);
 }
 
@@ -292,40 +296,40 @@ static struct service *find_or_add_service(struct catalog *c, const struct ulid 
 
 static void drop_if_empty(struct catalog *c, struct service *s)
 {
-    if (!s->known && TREE_EMPTY(&s->placements) && s->instances.count == 0)
+    if (!s->has_row && TREE_EMPTY(&s->placements) && s->instances.count == 0)
         service_free(c, s);
 }
 
 /* Queues the service's current and previous names for a lookup update. */
 static void queue_lookup_update(const struct catalog *c, struct service *s)
 {
-    uint64_t round = c->lookups ? c->lookups->round + 1 : 0;
+    uint64_t round = c->lookup_changes ? c->lookup_changes->round + 1 : 0;
 
-    if (!s->known || (s->queued_round && s->queued_round == round))
+    if (!s->has_row || (s->lookup_round && s->lookup_round == round))
         return;
     struct bytes previous = {0};
 
-    lookup_changes_add_name(c->lookups, s->row.name);
-    while (names_next_of_renamed(c, &s->id, &previous))
-        lookup_changes_add_name(c->lookups, previous);
-    s->queued_round = round;
+    lookup_changes_add_name(c->lookup_changes, s->row.name);
+    while (service_names_next(c, &s->id, &previous))
+        lookup_changes_add_name(c->lookup_changes, previous);
+    s->lookup_round = round;
 }
 
 /* Call when a name refers to a different service, or to none. */
 static void on_name_owner_changed(struct catalog *c, struct bytes name)
 {
-    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
-        mentions_update_edges(c, m->service);
-        ingress_claims_touch(c, m->service);
-        touch_all(c, m->service);
+    for (const struct name_ref *m = name_refs_first(c, name); m; m = name_refs_next(m)) {
+        name_refs_update_edges(c, m->service);
+        ingress_claims_republish(c, m->service);
+        mark_all_slots_dirty(c, m->service);
     }
 }
 
 static void apply_name_row(struct catalog *c, const struct row *row)
 {
     c->placement_version++;
-    names_apply_row(c, row);
-    lookup_changes_add_name(c->lookups, row->key);
+    service_names_apply_row(c, row);
+    lookup_changes_add_name(c->lookup_changes, row->key);
     on_name_owner_changed(c, row->key);
 }
 
@@ -344,30 +348,30 @@ static void apply_service_rows(struct catalog *c, struct service *s,
     const struct service_spec *spec = rows->decoded_spec;
 
     s->has_count = rows->has_count;
-    s->count = (struct service_count){rows->counts.count, rows->counts.every_host};
-    c->known_n += (uint32_t)rows->has_service - (uint32_t)s->known;
-    s->known = rows->has_service;
+    s->count = (struct service_count){rows->decoded_count.count, rows->decoded_count.every_host};
+    c->with_row_n += (uint32_t)rows->has_service - (uint32_t)s->has_row;
+    s->has_row = rows->has_service;
     s->undecodable = rows->undecodable;
-    s->row = rows->decoded;
-    s->row.spec = rows->in_effect;
+    s->row = rows->decoded_service;
+    s->row.spec = rows->effective_version;
     s->has_verdict = rows->has_verdict;
-    s->job = spec && spec->job.kind != JOB_KIND_NONE;
+    s->is_job = spec && spec->job.kind != JOB_KIND_NONE;
     c->autoscaled_n += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->autoscaled;
     s->autoscaled = spec && spec->scale.max;
-    c->backed_up_n += (uint32_t)(spec && spec->backup) - (uint32_t)s->backed_up;
-    s->backed_up = spec && spec->backup;
+    c->with_backup_n += (uint32_t)(spec && spec->backup) - (uint32_t)s->has_backup;
+    s->has_backup = spec && spec->backup;
     c->with_copies_n += (uint32_t)(spec && spec->copies) - (uint32_t)s->has_copies;
     s->has_copies = spec && spec->copies;
     if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
-        s->networked = c->networked = true;
-    s->queued_round = 0; /* its name may have changed */
+        s->uses_network = c->uses_networks = true;
+    s->lookup_round = 0; /* its name may have changed */
     s->spec_count =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
-    specs_forget(c->specs, s->contents[1]);
-    replace_content_ref(&s->contents[0], s->known ? content_of(&rows->service) : NULL);
+    spec_cache_evict(c->spec_cache, s->contents[1]);
+    replace_content_ref(&s->contents[0], s->has_row ? content_of(&rows->service) : NULL);
     replace_content_ref(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
-    if (s->known)
-        mentions_build(s, spec);
+    if (s->has_row)
+        name_refs_build(s, spec);
     ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
 }
 
@@ -379,13 +383,13 @@ static void reload_service(struct catalog *c, const struct state *state, const s
 
     c->placement_version++;
     queue_lookup_update(c, s);
-    mentions_clear(c, s);
+    name_refs_clear(c, s);
     arena_reset(&c->scratch);
     service_rows_read(state, id, &c->scratch, &rows);
     apply_service_rows(c, s, &rows);
-    mentions_index(c, s);
-    mentions_update_edges(c, s);
-    touch_all(c, s);
+    name_refs_index(c, s);
+    name_refs_update_edges(c, s);
+    mark_all_slots_dirty(c, s);
     queue_lookup_update(c, s);
     drop_if_empty(c, s);
 }
@@ -405,17 +409,17 @@ static void apply_placement_row(struct catalog *c, const struct row *row)
         return;
     if (!(row->flags & ROW_TOMBSTONE))
         p = placement_new(row);
-    c->last_row_local = (old && is_here(c, old)) || (p && is_here(c, p));
+    c->last_row_local = (old && is_local_placement(c, old)) || (p && is_local_placement(c, p));
     c->placement_version += !old || !p || !ulid_equal(&old->row.node, &p->row.node);
     if (old)
         placement_drop(c, s, old);
     if (p) {
         TREE_INSERT(placement_tree, &s->placements, p);
-        if (is_here(c, p))
-            TREE_INSERT(here_tree, &c->here, p);
+        if (is_local_placement(c, p))
+            TREE_INSERT(own_placement_tree, &c->local_placements, p);
     }
-    slots_due_on_placement(s->due, &slot);
-    catalog_touch(c, s);
+    slots_due_on_placement(s->due_slots, &slot);
+    catalog_mark_dirty(c, s);
     queue_lookup_update(c, s);
     drop_if_empty(c, s);
 }
@@ -454,7 +458,7 @@ static void apply_instance_row(struct catalog *c, const struct row *row, kith_ti
     if (!instance_key_parse(row->key, &node, &id))
         return;
     old = catalog_instance(c, &node, &id);
-    c->previous_state = old ? (int)old->state : CATALOG_UNKNOWN;
+    c->previous_state = old ? (int)old->state : CATALOG_NO_STATE;
     if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
     if (!(row->flags & ROW_TOMBSTONE))
@@ -464,23 +468,23 @@ static void apply_instance_row(struct catalog *c, const struct row *row, kith_ti
 
     if (i) {
         bool was_healthy = old && old->state == INSTANCE_STATE_RUNNING;
-        bool same = was_healthy == (i->state == INSTANCE_STATE_RUNNING);
+        bool same_health = was_healthy == (i->state == INSTANCE_STATE_RUNNING);
 
-        changed_us = same ? current->healthy_changed_us : now_us;
+        changed_us = same_health ? current->healthy_changed_us : now_us;
         i->service = current;
     }
-    c->last_row_local = (old && is_slot_here(c, old)) || (i && is_slot_here(c, i));
+    c->last_row_local = (old && is_local_slot(c, old)) || (i && is_local_slot(c, i));
     if (old)
         remove_instance(c, old, now_us);
     if (i)
         insert_instance(c, i, changed_us);
     if (previous && previous != current) {
-        catalog_touch(c, previous);
+        catalog_mark_dirty(c, previous);
         queue_lookup_update(c, previous);
         drop_if_empty(c, previous);
     }
     if (current) {
-        catalog_touch(c, current);
+        catalog_mark_dirty(c, current);
         queue_lookup_update(c, current);
     }
 }
@@ -531,22 +535,23 @@ void catalog_set_unconfirmed(struct catalog *c, const struct state *state, const
         const struct placement *p = i ? catalog_placement(i->service, &slot) : NULL;
         /* `answers` is the host's incarnation during whose outage the instance kept responding. If that was the
          * outage that just ended, the instance stayed in use. */
-        bool used = p && host && p->row.answers && p->row.answers + 1 >= host->incarnation &&
-                    ulid_equal(&p->row.instance, instance_id(i));
+        bool stayed_in_use = p && host && p->row.serving_incarnation &&
+                             p->row.serving_incarnation + 1 >= host->incarnation &&
+                             ulid_equal(&p->row.instance, instance_id(i));
 
         if (i)
-            i->unconfirmed = on && !used;
+            i->unconfirmed = on && !stayed_in_use;
     }
 }
 
-void catalog_set_lingering(struct catalog *c, const struct ulid *node, const struct ulid *id,
-                           bool on)
+void catalog_set_draining(struct catalog *c, const struct ulid *node, const struct ulid *id,
+                          bool on)
 {
     struct instance *i = catalog_instance(c, node, id);
 
-    if (!i || i->lingering == on)
+    if (!i || i->draining == on)
         return;
-    i->lingering = on;
+    i->draining = on;
     queue_lookup_update(c, i->service);
 }
 
@@ -556,9 +561,9 @@ void catalog_reset_coordinators(struct catalog *c)
 
     SERVICES_FOREACH(s, c)
     {
-        s->coordinates = 0;
-        slots_due_mark_all(s->due, /* immediately= */ false);
-        catalog_touch(c, s);
+        s->coordinator_cache = 0;
+        slots_due_mark_all(s->due_slots, /* immediately= */ false);
+        catalog_mark_dirty(c, s);
     }
 }
 

@@ -17,7 +17,7 @@
 #include "core/control/catalog/leases.h"
 #include "core/control/catalog/lookup_changes.h"
 #include "core/control/catalog/slots_due.h"
-#include "core/control/catalog/specs.h"
+#include "core/control/catalog/spec_cache.h"
 #include "core/control/catalog/stalled_nodes.h"
 #include "core/control/catalog/volumes.h"
 #include "core/control/catalog/voters.h"
@@ -32,11 +32,11 @@
  * schedules it by writing its placements. Lookups are the service discovery data that this host publishes to its
  * applications.
  */
-struct lost;
+struct lost_hosts;
 
 /* A service's use of a name: as its own name, as a dependency, or in an affinity rule (affinity.h). */
-struct mention {
-    TREE_ENTRY(mention) by_name;
+struct name_ref {
+    TREE_ENTRY(name_ref) by_name;
     struct bytes name; /* borrowed from a row that the service holds */
     struct service *service;
 };
@@ -54,44 +54,45 @@ struct service {
     struct service_count count;      /* from its count row */
     struct service_count spec_count; /* from its specification */
     /* `name_refs_n` items for its name and dependencies, then `affinity_refs_n` for its affinity rules. */
-    struct mention *mentions;
-    uint16_t mentions_n, rules_n;
+    struct name_ref *name_refs;
+    uint16_t name_refs_n, affinity_refs_n;
     /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances.
      * `stable_count` counts the instances that are running and not `warming_up`, or exited successfully.
      * `surplus_count` counts the running instances beyond one per slot. */
-    uint32_t proven, spare;
-    bool known : 1;        /* has a service row; otherwise only other rows refer to it */
+    uint32_t stable_count, surplus_count;
+    bool has_row : 1;      /* has a service row; otherwise only other rows refer to it */
     bool undecodable : 1;  /* its row is from a newer release, so the service is left untouched */
     bool has_count : 1;    /* has a count row */
     bool has_verdict : 1;  /* the version in effect has been marked good or bad (version_check.h) */
-    bool job : 1;          /* is a job (runs.h) */
+    bool is_job : 1;       /* is a job (job_runs.h) */
     bool autoscaled : 1;   /* has `scale:` */
-    bool backed_up : 1;    /* has `backup:` */
+    bool has_backup : 1;   /* has `backup:` */
     bool has_copies : 1;   /* has `data: {copies: N}` */
-    bool networked : 1;    /* has or had a private network; control/network clears the flag */
-    bool touched : 1;      /* changed since the scheduler last examined it */
-    uint8_t coordinates;   /* caches whether this peer is its coordinator (place.h); 0 if unknown */
-    uint64_t queued_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
+    bool uses_network : 1; /* has or had a private network; control/network clears the flag */
+    bool dirty : 1;        /* changed since the scheduler last examined it */
+    uint8_t
+        coordinator_cache; /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
+    uint64_t lookup_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
     struct content *contents[2]; /* references to its service row and spec row, or NULL */
     struct placement_tree placements;
     struct sorted_list instances; /* sorted by slot; see INSTANCES_FOREACH */
-    struct slots_due *due;        /* NULL unless this peer coordinates it */
+    struct slots_due *due_slots;  /* NULL unless this peer coordinates it */
     kith_time healthy_changed_us; /* when the set of healthy instances last changed, as seen here */
 };
 
 _Static_assert(sizeof(struct service) <= 200, "there are tens of thousands");
 
-static inline int mention_compare(const struct mention *a, const struct mention *b)
+static inline int name_ref_compare(const struct name_ref *a, const struct name_ref *b)
 {
     int order = bytes_compare(a->name, b->name);
 
     return order ? order : ulid_compare(&a->service->id, &b->service->id);
 }
 
-TREE_HEAD(mention_tree, mention);
-TREE_FUNCTIONS(mention_tree, mention, by_name, mention_compare)
+TREE_HEAD(name_ref_tree, name_ref);
+TREE_FUNCTIONS(name_ref_tree, name_ref, by_name, name_ref_compare)
 
-/* The token holders that are users of the message bus (access/bus_holders.h). */
+/* The token holders that are users of the message bus (access/bus_tokens.h). */
 struct bus_users { /* zero-initialize before use */
     struct arena mem;
     struct bus_user {
@@ -102,40 +103,41 @@ struct bus_users { /* zero-initialize before use */
 
 struct catalog {
     const struct members *members;
-    const struct lost *lost; /* borrowed */
+    const struct lost_hosts *lost_hosts; /* borrowed */
     struct ulid self;
-    struct stalled_nodes stalled;
+    struct stalled_nodes stalled_nodes;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
     struct ulid_index by_id;
-    uint32_t known_n, autoscaled_n, backed_up_n,
+    uint32_t with_row_n, autoscaled_n, with_backup_n,
         /* Numbers of services with `has_row`, `autoscaled`, `has_backup` and `has_copies`. */
         with_copies_n;
-    bool networked;             /* some service may have the `uses_network` flag */
-    struct sorted_list touched; /* the scheduler's work queue, sorted by id */
+    bool uses_networks;                /* some service may have the `uses_network` flag */
+    struct sorted_list dirty_services; /* the scheduler's work queue, sorted by id */
     struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* the names of services that were renamed */
-    struct mention_tree mentions, rules;
+    struct name_ref_tree name_refs, affinity_refs;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
-    struct here_tree here;        /* placements on this host, and of slots that move to it */
+    struct own_placement_tree
+        local_placements; /* placements on this host, and of slots that move to it */
     struct leases leases;
     struct ingress_claims *ingress; /* NULL until a service has an ingress name */
-    /* Incremented by each change that may affect what is placed on hosts; see tally_revalidate(). */
+    /* Incremented by each change that may affect what is placed on hosts; see ranking_revalidate(). */
     uint64_t placement_version;
     struct voters voters;
     struct volumes volumes;
     struct bus_users bus_users;
     struct graph *graph;
-    struct specs *specs;            /* cache of decoded specifications */
-    struct lookup_changes *lookups; /* receives the names of changed services */
+    struct spec_cache *spec_cache;         /* cache of decoded specifications */
+    struct lookup_changes *lookup_changes; /* receives the names of changed services */
     struct arena scratch; /* scratch space for one call; reused to avoid heap fragmentation */
     /* If the last applied row added or updated an instance: that instance, and its previous state or
-     * CATALOG_UNKNOWN. */
+     * CATALOG_NO_STATE. */
     const struct instance *last_instance;
     int previous_state;
     bool last_row_local; /* the last row concerned a slot that this host has, had or will have */
     bool last_row_irrelevant; /* the last row affects no decision; see leases_on_row() */
 };
-#define CATALOG_UNKNOWN (-1)
+#define CATALOG_NO_STATE (-1)
 
 /* Iterates over all names in order, including previous ones. `n` is the caller's content variable, whose key is the
  * name. */
@@ -163,15 +165,15 @@ static inline struct placement *service_first_placement(const struct service *s)
     return TREE_FIRST(placement_tree, (struct placement_tree *)(uintptr_t)&s->placements);
 }
 
-void catalog_init(struct catalog *c, const struct members *members, const struct lost *lost,
+void catalog_init(struct catalog *c, const struct members *members, const struct lost_hosts *lost,
                   struct lookup_changes *lookups);
 void catalog_deinit(struct catalog *c);
 
 /* Queues the service, so that the scheduler examines its due slots (slots_due.h). */
-void catalog_touch(struct catalog *c, struct service *s);
+void catalog_mark_dirty(struct catalog *c, struct service *s);
 /* Dequeues the dirty service with the lowest id above `after`, which is zero to start. Returns NULL if there is
  * none. */
-struct service *catalog_pop_touched(struct catalog *c, const struct ulid *after);
+struct service *catalog_pop_dirty(struct catalog *c, const struct ulid *after);
 
 /* Applies a changed or initially loaded row, as the state holds it. Rows of unrelated tables are ignored. */
 void catalog_apply_row(struct catalog *c, const struct state *state, const struct row *row,
@@ -182,8 +184,8 @@ void catalog_set_unconfirmed(struct catalog *c, const struct state *state, const
                              bool on);
 /* Marks a local instance that was removed from lookups and is waiting for `stop.after`. The next change of its row
  * also clears the mark. */
-void catalog_set_lingering(struct catalog *c, const struct ulid *node, const struct ulid *id,
-                           bool on);
+void catalog_set_draining(struct catalog *c, const struct ulid *node, const struct ulid *id,
+                          bool on);
 /* Call when the coordinators of services may have changed. */
 void catalog_reset_coordinators(struct catalog *c);
 /* Call when a member's state has changed, which determines whether its instances count. */

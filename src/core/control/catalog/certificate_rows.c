@@ -86,7 +86,7 @@ static void read_row(struct site_certificate *cert, const struct state *state,
     row->failures = 0;
     row->outcome = ACME_OUTCOME_DONE;
     row->error = row->problem = (struct bytes){0};
-    row->next_ms = row->unreachable_ms = row->unchecked_ms = 0;
+    row->next_ms = row->unreachable_ms = row->skip_check_from_ms = 0;
 }
 
 /* ---- certificate sources ---- */
@@ -235,7 +235,7 @@ bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms)
 {
     const struct certificate_row *row = &cert->row;
 
-    if (ulid_is_zero(&row->stored))
+    if (ulid_is_zero(&row->secret_id))
         return false;
     if (row->imported) /* the previous owner of a name knows the imported key */
         return cert->source != CERTIFICATE_NONE && ulid_equal(&row->name_claim, &cert->name_claim);

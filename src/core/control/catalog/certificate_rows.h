@@ -2,7 +2,7 @@
 #define KITH_CONTROL_CERTIFICATE_ROWS_H
 /*
  * The source of each ingress name's certificate, and its row in table certificate. Every host computes the same result
- * from the cluster state. https/ordering.h writes the rows.
+ * from the cluster state. https/acme_orders.h writes the rows.
  *
  * The table has a row for each name, one for the account key, and one for each host that lacks the ACME client lego.
  */

@@ -86,18 +86,18 @@ struct copy_row copy_row_clamped(const struct state *state, const struct ulid *n
 uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,
                               const struct ulid *volume, struct arena *mem)
 {
-    struct ulid *hosts = arena_array(mem, VOLUME_INFO_ASIDE_MAX_ITEMS, sizeof(*hosts));
+    struct ulid *hosts = arena_array(mem, VOLUME_INFO_RETAINED_ON_MAX_ITEMS, sizeof(*hosts));
     struct row row = {0};
     uint32_t n = 0;
 
-    while (n < VOLUME_INFO_ASIDE_MAX_ITEMS && state_walk(state, TABLE_ID_COPY, &row)) {
+    while (n < VOLUME_INFO_RETAINED_ON_MAX_ITEMS && state_walk(state, TABLE_ID_COPY, &row)) {
         struct arena scratch = {0};
         struct copy_row copy;
         struct wire_error err;
 
         memcpy(hosts[n].b, row.key.data, sizeof(hosts[n].b));
         n += copy_row_decode(&copy, row.value, &scratch, &err) == 0 &&
-             contains_id(copy.aside_volumes, copy.aside_volumes_n, volume) &&
+             contains_id(copy.retained_volumes, copy.retained_volumes_n, volume) &&
              !contains_id(hosts, n, &hosts[n]);
         arena_deinit(&scratch);
     }
@@ -113,7 +113,7 @@ uint64_t copy_age_ms(const struct copy_snapshot *snapshot, int64_t now_ms)
 bool copy_is_behind(const struct copies_spec *policy, uint64_t age_ms)
 {
     return age_ms > policy->max_loss_ms ||
-           age_ms > 2 * (uint64_t)policy->every_ms + COPIES_GRACE_MS;
+           age_ms > 2 * (uint64_t)policy->interval_ms + COPIES_GRACE_MS;
 }
 
 struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_group *group)
@@ -127,8 +127,8 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
             all.snapshots = own->snapshots;
         if (!own || !own->count)
             continue;
-        if (!all.count || own->every_ms < all.every_ms)
-            all.every_ms = own->every_ms;
+        if (!all.count || own->interval_ms < all.interval_ms)
+            all.interval_ms = own->interval_ms;
         if (!all.count || own->max_loss_ms < all.max_loss_ms)
             all.max_loss_ms = own->max_loss_ms;
         if (own->count > all.count)

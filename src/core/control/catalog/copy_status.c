@@ -8,15 +8,15 @@ bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const 
 {
     struct arena mem = {0};
     struct copy_row row = copy_row_of(t->state, node, &v->pool.set, &mem);
-    bool can = copy_is_standby(v, node) && node_is_alive(c, node) &&
-               copy_is_complete(&c->volumes, v, &row.snapshot);
+    bool can_serve = copy_is_standby(v, node) && node_is_alive(c, node) &&
+                     copy_is_complete(&c->volumes, v, &row.snapshot);
 
     /* A host that is listed as a leftover is about to delete its link to the volume. */
     for (uint32_t k = 0; k < c->volumes.count; k++)
-        can &= !copy_set_has(v, &c->volumes.items[k]) ||
-               !volume_has_leftover_on(&c->volumes.items[k], node);
+        can_serve &= !copy_set_has(v, &c->volumes.items[k]) ||
+                     !volume_has_leftover_on(&c->volumes.items[k], node);
     arena_deinit(&mem);
-    return can;
+    return can_serve;
 }
 
 /* The standbys' clocks may have changed `time_ms`, so copies of one generation are ordered by id. */
@@ -96,7 +96,7 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
     return NULL;
 }
 
-static bool is_needed(const struct catalog *c, const struct volume *v, struct arena *mem)
+static bool has_active_service(const struct catalog *c, const struct volume *v, struct arena *mem)
 {
     struct volume_group group = volumes_group(c, v->name, mem);
     bool needed = false;
@@ -106,8 +106,8 @@ static bool is_needed(const struct catalog *c, const struct volume *v, struct ar
     return needed;
 }
 
-const char *copy_status_find_obstacle(const struct catalog *c, const struct turn *t,
-                                      const struct volume *v, struct ulid *ret, struct arena *mem)
+const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
+                                        const struct volume *v, struct ulid *ret, struct arena *mem)
 {
     const char *defect = find_copy_defect(c, t, v, ret, mem);
 
@@ -122,8 +122,9 @@ const char *copy_status_find_obstacle(const struct catalog *c, const struct turn
         return "it needs three voters";
     if (defect || v->pool.fencing != VOLUME_FENCING_ON)
         return defect ? defect : "its failover is manual";
-    return is_needed(c, v, mem) ? NULL
-                                : "no running service needs it, and its host may have newer data";
+    return has_active_service(c, v, mem)
+               ? NULL
+               : "no running service needs it, and its host may have newer data";
 }
 
 /* ---- status output ---- */
@@ -137,14 +138,14 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
         struct copy_row row = copy_row_clamped(t->state, node, v, mem);
-        bool has = copy_has_volume(&row.snapshot, &v->id);
+        bool has_copy = copy_has_volume(&row.snapshot, &v->id);
 
-        copies[info->copies_n++] =
-            (struct copy_info){.host = node_name(c, node),
-                               .up = node_is_alive(c, node),
-                               .time_ms = has ? row.snapshot.time_ms : 0,
-                               .age_ms = has ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
-                               .error = row.error};
+        copies[info->copies_n++] = (struct copy_info){
+            .host = node_name(c, node),
+            .up = node_is_alive(c, node),
+            .time_ms = has_copy ? row.snapshot.time_ms : 0,
+            .age_ms = has_copy ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
+            .error = row.error};
     }
 }
 
@@ -174,8 +175,8 @@ static void describe_retained(struct volume_info *info, const struct catalog *c,
 
     for (uint32_t k = 0; k < n; k++)
         names[k] = node_display_name(c, &hosts[k]);
-    info->aside = names;
-    info->aside_n = n;
+    info->retained_on = names;
+    info->retained_on_n = n;
 }
 
 static const char *find_standby_problem(const struct volume_info *info, const struct volume *v,
@@ -212,7 +213,7 @@ static const char *find_problem(const struct volume_info *info, const struct cat
     struct ulid best;
 
     if (!node_is_alive(c, &v->home)) {
-        why = copy_status_find_obstacle(c, t, v, &best, mem);
+        why = copy_status_why_no_failover(c, t, v, &best, mem);
         if (!why && !quorum_has_majority(quorum_of(c)))
             why = "there is no majority of the voters";
         if (!why)

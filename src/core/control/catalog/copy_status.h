@@ -14,8 +14,9 @@ bool copy_status_find_best(const struct catalog *c, const struct turn *t, const 
                            struct ulid *ret);
 /* Returns why no standby would take over automatically if the home were down now, in `mem`. Returns NULL if *ret
  * would take over. */
-const char *copy_status_find_obstacle(const struct catalog *c, const struct turn *t,
-                                      const struct volume *v, struct ulid *ret, struct arena *mem);
+const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
+                                        const struct volume *v, struct ulid *ret,
+                                        struct arena *mem);
 
 /* Fills in the copy-related fields of `info`, in `mem`. `wanted` is the number of copies that the group's services
  * request. */

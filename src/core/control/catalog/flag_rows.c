@@ -50,7 +50,7 @@ bool flag_rows_get(const struct state *state, struct bytes name, struct flag_sta
     return true;
 }
 
-void flag_rows_touch(struct lookup_changes *l, struct bytes name)
+void flag_rows_mark_changed(struct lookup_changes *l, struct bytes name)
 {
     struct buf prefixed = {0};
 
@@ -60,12 +60,12 @@ void flag_rows_touch(struct lookup_changes *l, struct bytes name)
     buf_deinit(&prefixed);
 }
 
-void flag_rows_touch_all(struct lookup_changes *l, const struct state *state)
+void flag_rows_mark_all_changed(struct lookup_changes *l, const struct state *state)
 {
     struct row row = {0};
 
     while (state_walk(state, TABLE_ID_FLAG, &row))
-        flag_rows_touch(l, flag_rows_name(row.key));
+        flag_rows_mark_changed(l, flag_rows_name(row.key));
 }
 
 bool flag_rows_is_flag(struct bytes name)
@@ -78,7 +78,7 @@ void flag_rows_fill_lookup(const struct state *state, struct bytes host, struct 
 {
     struct flag_state flag;
 
-    ret->space = bytes_str(FLAG_SPACE);
+    ret->name_space = bytes_str(FLAG_SPACE);
     ret->name = bytes_of(ret->name.data + 1, ret->name.len - 1);
     ret->gone = !flag_rows_get(state, ret->name, &flag, mem);
     if (ret->gone)

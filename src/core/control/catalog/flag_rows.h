@@ -36,11 +36,11 @@ struct bytes flag_rows_name(struct bytes key);
 bool flag_rows_get(const struct state *state, struct bytes name, struct flag_state *ret,
                    struct arena *mem);
 
-/* Queue flags for endpoints/lookups.h. A flag is published as a service in the namespace FLAG_SPACE, whose only meta
+/* Queue flags for endpoints/discovery.h. A flag is published as a service in the namespace FLAG_SPACE, whose only meta
  * value is the packed flag. */
 
-void flag_rows_touch(struct lookup_changes *l, struct bytes name);
-void flag_rows_touch_all(struct lookup_changes *l, const struct state *state);
+void flag_rows_mark_changed(struct lookup_changes *l, struct bytes name);
+void flag_rows_mark_all_changed(struct lookup_changes *l, const struct state *state);
 /* Returns whether a name queued in lookup_changes.h denotes a flag. */
 bool flag_rows_is_flag(struct bytes name);
 /* Builds the lookup entry of the flag whose queued name is in ret->name. `host` is this host's name. */

@@ -23,7 +23,7 @@ static int compare_routes(const struct ingress_claim *a, const struct ingress_cl
     order = order ? order : ulid_compare(&a->name_claim, &b->name_claim);
     order = order ? order : bytes_compare(a->route.path, b->route.path);
     order = order ? order : ulid_compare(&a->path_claim, &b->path_claim);
-    return order ? order : bytes_compare(a->rank, b->rank);
+    return order ? order : bytes_compare(a->tie_breaker, b->tie_breaker);
 }
 
 static int compare_services(const struct ingress_claim *a, const struct ingress_claim *b)
@@ -39,7 +39,7 @@ TREE_DEFINE(claimant_tree, ingress_claim, by_service, compare_services)
 struct ingress_claims {
     struct route_tree routes;
     struct claimant_tree claimants;
-    uint32_t certificates; /* number of claims that name a certificate */
+    uint32_t certificates_n; /* number of claims that name a certificate */
 };
 
 struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t index,
@@ -129,26 +129,26 @@ const struct ingress_claim *ingress_claims_next_covered(const struct catalog *c,
                : NULL;
 }
 
-static void touch_services(const struct catalog *c, struct bytes name)
+static void republish_services(const struct catalog *c, struct bytes name)
 {
     for (struct ingress_claim *at = first_claim_on(c, name); at; at = next_claim(c, at))
-        lookup_changes_add_name(c->lookups, at->service->row.name);
+        lookup_changes_add_name(c->lookup_changes, at->service->row.name);
 }
 
-static void touch_name(const struct catalog *c, struct bytes name)
+static void republish_name(const struct catalog *c, struct bytes name)
 {
-    touch_services(c, name);
+    republish_services(c, name);
     for (const struct ingress_claim *at = NULL;
          (at = ingress_claims_next_covered(c, name, at)) != NULL;)
-        touch_services(c, at->route.name);
+        republish_services(c, at->route.name);
 }
 
-void ingress_claims_touch(const struct catalog *c, const struct service *s)
+void ingress_claims_republish(const struct catalog *c, const struct service *s)
 {
     const struct ingress_claim *own;
 
     for (uint32_t i = 0; (own = claim_of(c, s, i)) != NULL; i++)
-        touch_name(c, own->route.name);
+        republish_name(c, own->route.name);
 }
 
 static struct bytes copy_to(uint8_t **at, struct bytes text)
@@ -185,7 +185,7 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
                                         .path_claim = name.path_claim};
         claim->route.name = copy_to(&texts, route.name);
         claim->route.path = copy_to(&texts, route.path);
-        claim->rank = copy_to(&texts, rank);
+        claim->tie_breaker = copy_to(&texts, rank);
         claim->author = copy_to(&texts, name.author);
         claim->certificate = copy_to(&texts, spec->mesh.certificate);
     }
@@ -205,9 +205,9 @@ static void replace_claim(struct catalog *c, struct ingress_claim *old, struct i
     if (old) {
         TREE_REMOVE(route_tree, &c->ingress->routes, old);
         TREE_REMOVE(claimant_tree, &c->ingress->claimants, old);
-        assert(!old->certificate.len || c->ingress->certificates > 0);
-        c->ingress->certificates -= old->certificate.len > 0;
-        touch_name(c, old->route.name);
+        assert(!old->certificate.len || c->ingress->certificates_n > 0);
+        c->ingress->certificates_n -= old->certificate.len > 0;
+        republish_name(c, old->route.name);
         mem_free(old);
     }
     if (!claim)
@@ -216,8 +216,8 @@ static void replace_claim(struct catalog *c, struct ingress_claim *old, struct i
         c->ingress = mem_alloc(sizeof(*c->ingress));
     TREE_INSERT(route_tree, &c->ingress->routes, claim);
     TREE_INSERT(claimant_tree, &c->ingress->claimants, claim);
-    c->ingress->certificates += claim->certificate.len > 0;
-    touch_name(c, claim->route.name);
+    c->ingress->certificates_n += claim->certificate.len > 0;
+    republish_name(c, claim->route.name);
 }
 
 void ingress_claims_set(struct catalog *c, const struct service *s, const struct service_spec *spec)
@@ -233,7 +233,7 @@ void ingress_claims_set(struct catalog *c, const struct service *s, const struct
 
 bool ingress_claims_have_certificates(const struct catalog *c)
 {
-    return c->ingress && c->ingress->certificates;
+    return c->ingress && c->ingress->certificates_n;
 }
 
 void ingress_claims_free(struct ingress_claims *all)

@@ -5,7 +5,7 @@
  * is one service's request for one such route. Every host computes the same result from the specifications alone,
  * whatever order they arrived in.
  *
- * A claim carries two time-ordered ids (commands/spec_claims.h). The oldest `name_claim` owns the name with all of its
+ * A claim carries two time-ordered ids (commands/spec_ownership.h). The oldest `name_claim` owns the name with all of its
  * paths, and services that share a name by paths have the same `name_claim`. Among those services, the oldest
  * `path_claim` gets a path. Earlier releases wrote neither id: their claims count as the oldest, and are ordered as
  * HAProxy's rules were.
@@ -37,7 +37,7 @@ struct ingress_claim {
     struct ulid name_claim, path_claim;
     uint32_t index;                   /* among the names of the service */
     struct bytes author, certificate; /* as in mesh_spec */
-    struct bytes rank;                /* orders otherwise equal claims */
+    struct bytes tie_breaker;         /* orders otherwise equal claims */
     TREE_ENTRY(ingress_claim) by_route, by_service;
 };
 
@@ -51,7 +51,7 @@ bool ingress_route_equal(struct ingress_route a, struct ingress_route b);
 void ingress_claims_set(struct catalog *c, const struct service *s,
                         const struct service_spec *spec);
 /* Queues lookup updates for all services on the ingress names of `s`, because the winner may have changed. */
-void ingress_claims_touch(const struct catalog *c, const struct service *s);
+void ingress_claims_republish(const struct catalog *c, const struct service *s);
 void ingress_claims_free(struct ingress_claims *all);
 
 /* The following functions return NULL if there is no such claim. Results are valid until a row of a service changes. */

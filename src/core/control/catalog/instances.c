@@ -273,10 +273,10 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
             i->slot_len = slot.len;
             i->ports_n = (uint8_t)value.ports_n;
             i->state = (uint8_t)value.state;
-            i->given_up = value.given_up;
-            i->yields = value.yields;
-            i->young = value.young;
-            i->renews = value.renews;
+            i->abandoned = value.relinquished;
+            i->superseded = value.yielding;
+            i->warming_up = value.below_min_up;
+            i->being_replaced = value.being_replaced;
             i->done = value.done;
             i->succeeded = value.done && value.exit_status == 0;
             *ret_service = value.service;

@@ -61,11 +61,11 @@ struct instance {
      * `warming_up`: it has no health check, and has not been up for min_up yet.
      * `being_replaced`: an updated instance of the slot is replacing it.
      */
-    bool given_up : 1, yields : 1, young : 1, renews : 1;
+    bool abandoned : 1, superseded : 1, warming_up : 1, being_replaced : 1;
     /* `done`: exited on its own and is not restarted. `succeeded`: done, with exit status 0. */
     bool done : 1, succeeded : 1;
     uint8_t unconfirmed : 1; /* local state; see catalog_set_unconfirmed() */
-    uint8_t lingering : 1;   /* local state; see catalog_set_lingering() */
+    uint8_t draining : 1;    /* local state; see catalog_set_draining() */
 };
 
 _Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands");
@@ -73,7 +73,7 @@ _Static_assert(sizeof(struct instance) <= 24, "there are hundreds of thousands")
 /* Returns whether the slot is being moved to another host. */
 static inline bool placement_is_moving(const struct placement *p)
 {
-    return !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &p->row.node);
+    return !ulid_is_zero(&p->row.move_to) && !ulid_equal(&p->row.move_to, &p->row.node);
 }
 
 static inline int placement_compare_slot(const struct placement *a, const struct placement *b)
@@ -81,18 +81,18 @@ static inline int placement_compare_slot(const struct placement *a, const struct
     return slot_compare(&a->slot, &b->slot);
 }
 
-static inline int placement_compare_here(const struct placement *a, const struct placement *b)
+static inline int placement_compare_local(const struct placement *a, const struct placement *b)
 {
     int order = ulid_compare(&a->service, &b->service);
 
     return order ? order : slot_compare(&a->slot, &b->slot);
 }
 
-/* A placement_tree holds the placements of one service, and a here_tree those on this host. */
+/* A placement_tree holds the placements of one service, and an own_placement_tree those on this host. */
 TREE_HEAD(placement_tree, placement);
-TREE_HEAD(here_tree, placement);
+TREE_HEAD(own_placement_tree, placement);
 TREE_FUNCTIONS(placement_tree, placement, by_slot, placement_compare_slot)
-TREE_FUNCTIONS(here_tree, placement, by_service, placement_compare_here)
+TREE_FUNCTIONS(own_placement_tree, placement, by_service, placement_compare_local)
 
 /* Parse and build the keys of the two tables. Parsing returns false for a malformed key. */
 bool placement_key_parse(struct bytes key, struct ulid *ret_service, struct slot *ret_slot);

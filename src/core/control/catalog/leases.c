@@ -85,8 +85,8 @@ bool leases_is_name_id(const struct ulid *id)
 
 void leases_expect_expiry(struct leases *l, kith_time at_us)
 {
-    if (at_us && (!l->expiry_us || at_us < l->expiry_us))
-        l->expiry_us = at_us;
+    if (at_us && (!l->next_expiry_us || at_us < l->next_expiry_us))
+        l->next_expiry_us = at_us;
 }
 
 const struct observed_lease *leases_find(const struct leases *l, const struct ulid *service,
@@ -99,7 +99,7 @@ const struct observed_lease *leases_find(const struct leases *l, const struct ul
 
 kith_time lease_expiry_us(const struct observed_lease *lease)
 {
-    kith_time term_us = lease && !lease->row.ended ? lease->row.lasts_ms * KITH_MS : 0;
+    kith_time term_us = lease && !lease->row.ended ? lease->row.ttl_ms * KITH_MS : 0;
 
     return term_us ? lease->first_seen_us + term_us + term_us / LEASE_DRIFT : 0;
 }

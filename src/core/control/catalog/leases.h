@@ -35,7 +35,7 @@ TREE_FUNCTIONS(lease_tree, observed_lease, by_slot, observed_lease_compare)
 
 struct leases { /* zero-initialize before use */
     struct lease_tree tree;
-    kith_time expiry_us; /* lower bound of the next expiry; 0 if there is none */
+    kith_time next_expiry_us; /* lower bound of the next expiry; 0 if there is none */
 };
 
 void leases_deinit(struct leases *l);

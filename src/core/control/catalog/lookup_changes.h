@@ -3,7 +3,7 @@
 /*
  * The queue of pending service discovery updates. Each host publishes discovery data (lookups) to its local
  * applications. Code that changes a service or a member queues its name or id here, and
- * core/control/endpoints/lookups.h publishes the queued entries. The queue owns its entries.
+ * core/control/endpoints/discovery.h publishes the queued entries. The queue owns its entries.
  */
 #include "lib/base/tree.h"
 #include "lib/base/ulid.h"

@@ -34,7 +34,7 @@ bool realm_is_drill_service(const struct realm_row *r, struct bytes service)
 {
     const size_t prefix = sizeof(REALM_DRILL_SERVICES) - 1;
 
-    return r->drill_until_ms && bytes_starts(service, bytes_str(REALM_DRILL_SERVICES)) &&
+    return r->test_until_ms && bytes_starts(service, bytes_str(REALM_DRILL_SERVICES)) &&
            patterns_match(r->services, r->services_n,
                           bytes_of(service.data + prefix, service.len - prefix));
 }
@@ -56,7 +56,7 @@ bool realm_has_role(const struct realm_row *r, struct bytes role)
  * cluster's last writes (`waits`), or has no majority of the votes (`lapsed`). */
 bool realm_is_active_here(const struct realm_row *r)
 {
-    return r->active && !r->yields && !r->waits && !r->lapsed;
+    return r->active && !r->handing_over && !r->catching_up && !r->quorum_lost;
 }
 
 static bool find_standby(const struct state *state,

@@ -84,7 +84,8 @@ static void set_network(struct service_spec *spec, const struct service_spec *so
         return;
     for (uint32_t k = 0; k < source->ports_n; k++) {
         ports[k] = source->ports[k];
-        ports[k].port = ports[k].port && ports[k].inside ? ports[k].inside : ports[k].port;
+        ports[k].port =
+            ports[k].port && ports[k].container_port ? ports[k].container_port : ports[k].port;
     }
     own->name =
         bytes_str(arena_printf(mem, "%snetwork", arena_str(mem, restore_drill_prefix(spec, mem))));

@@ -1,6 +1,6 @@
 #include "core/control/catalog/service_status.h"
 
-#include "core/control/catalog/lost.h"
+#include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/tags.h"
 
 bool node_is_alive(const struct catalog *c, const struct ulid *node)
@@ -16,7 +16,7 @@ bool node_is_restarting(const struct catalog *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->members, node);
 
-    return m && m->restarting && !lost_is_silent(c->lost, node);
+    return m && m->restarting && !lost_hosts_is_unreachable(c->lost_hosts, node);
 }
 
 struct bytes node_name(const struct catalog *c, const struct ulid *node)
@@ -81,15 +81,15 @@ bool placement_is_responding(const struct catalog *c, const struct placement *p)
 {
     const struct member *host = members_get(c->members, &p->row.node);
 
-    return p->row.answers && host && host->state == MEMBER_STATE_DEAD &&
-           host->incarnation == p->row.answers;
+    return p->row.serving_incarnation && host && host->state == MEMBER_STATE_DEAD &&
+           host->incarnation == p->row.serving_incarnation;
 }
 
 bool instance_is_healthy(const struct catalog *c, const struct instance *i)
 {
     const struct placement *p;
 
-    if (i->state != INSTANCE_STATE_RUNNING || i->yields || i->unconfirmed)
+    if (i->state != INSTANCE_STATE_RUNNING || i->superseded || i->unconfirmed)
         return false;
     return node_is_alive(c, instance_node(i)) ||
            ((p = placement_of(i)) != NULL &&
@@ -98,8 +98,8 @@ bool instance_is_healthy(const struct catalog *c, const struct instance *i)
 
 bool instance_is_being_probed(const struct catalog *c, const struct instance *i)
 {
-    return i->state == INSTANCE_STATE_RUNNING && !i->yields &&
-           lost_is_fresh(c->lost, instance_node(i)) && placement_of(i) != NULL;
+    return i->state == INSTANCE_STATE_RUNNING && !i->superseded &&
+           lost_hosts_is_recent(c->lost_hosts, instance_node(i)) && placement_of(i) != NULL;
 }
 
 /* ---- several instances of one slot ---- */
@@ -117,14 +117,14 @@ static bool ranks_before(const struct instance *a, const struct instance *b)
 {
     bool healthy_a = a->state == INSTANCE_STATE_RUNNING;
 
-    if (a->given_up != b->given_up)
-        return b->given_up;
+    if (a->abandoned != b->abandoned)
+        return b->abandoned;
     if (healthy_a != (b->state == INSTANCE_STATE_RUNNING))
         return healthy_a;
     int64_t ms_a = instance_started_ms(a), ms_b = instance_started_ms(b);
 
     /* Both are being replaced by a newer version, so keep the more recent instance, which is serving. */
-    if (a->renews && b->renews && ms_a != ms_b)
+    if (a->being_replaced && b->being_replaced && ms_a != ms_b)
         return ms_a > ms_b;
     return ms_a != ms_b ? ms_a < ms_b : ulid_compare(instance_id(a), instance_id(b)) < 0;
 }
@@ -135,17 +135,17 @@ find_best_matching(const struct catalog *c, const struct service *s, const struc
                    bool (*matches)(const struct catalog *, const struct instance *))
 {
     struct sorted_list_pos at = instances_seek_slot(service_instances(s), slot);
-    const struct instance *i, *first = NULL;
+    const struct instance *i, *best = NULL;
 
     for (; (i = sorted_list_at(service_instances(s), at)) != NULL && instance_is_in_slot(i, slot);
          at = sorted_list_next(service_instances(s), at)) {
-        if (matches(c, i) && (!first || ranks_before(i, first)))
-            first = i;
+        if (matches(c, i) && (!best || ranks_before(i, best)))
+            best = i;
     }
-    return first;
+    return best;
 }
 
-static bool is_staying(const struct catalog *c, const struct instance *i)
+static bool is_running_not_stopping(const struct catalog *c, const struct instance *i)
 {
     return i->state != INSTANCE_STATE_STOPPING && instance_is_running(c, i);
 }
@@ -153,12 +153,12 @@ static bool is_staying(const struct catalog *c, const struct instance *i)
 const struct instance *slot_best_instance(const struct catalog *c, const struct service *s,
                                           const struct slot *slot)
 {
-    return find_best_matching(c, s, slot, is_staying);
+    return find_best_matching(c, s, slot, is_running_not_stopping);
 }
 
-static bool is_proven(const struct catalog *c, const struct instance *i)
+static bool is_stable(const struct catalog *c, const struct instance *i)
 {
-    return !i->young && instance_is_healthy(c, i);
+    return !i->warming_up && instance_is_healthy(c, i);
 }
 
 bool instance_is_serving(const struct catalog *c, const struct instance *i)
@@ -168,19 +168,19 @@ bool instance_is_serving(const struct catalog *c, const struct instance *i)
 
     if (!instance_is_healthy(c, i) || !p || ulid_is_zero(&p->row.node))
         return false;
-    const struct instance *placed = catalog_placed_instance(c, p), *proven = NULL;
+    const struct instance *placed = catalog_placed_instance(c, p), *stable = NULL;
 
     if (placed && instance_is_healthy(c, placed)) {
-        if (placed->young)
-            proven = find_best_matching(c, i->service, &slot, is_proven);
-        return i == (proven ? proven : placed);
+        if (placed->warming_up)
+            stable = find_best_matching(c, i->service, &slot, is_stable);
+        return i == (stable ? stable : placed);
     }
     return find_best_matching(c, i->service, &slot, instance_is_healthy) == i;
 }
 
 bool service_exists(const struct catalog *c, const struct service *s)
 {
-    return s->known && service_has_spec(s) && s->row.desired != DESIRED_REMOVED &&
+    return s->has_row && service_has_spec(s) && s->row.desired != DESIRED_REMOVED &&
            !service_is_alias(c, s);
 }
 
@@ -192,7 +192,7 @@ bool service_is_active(const struct catalog *c, const struct service *s)
 bool service_blocks_stop(const struct catalog *c, const struct service *user,
                          const struct service *s)
 {
-    const struct service_spec *spec = service_needs(c, user, s) ? service_spec(c, user) : NULL;
+    const struct service_spec *spec = service_depends_on(c, user, s) ? service_spec(c, user) : NULL;
 
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         if (!(spec->foreign_needs >> k & 1) && catalog_find(c, spec->needs[k]) == s)
@@ -218,28 +218,28 @@ bool service_is_per_host(const struct service *s)
     return s->has_count ? s->count.every_host : s->spec_count.every_host;
 }
 
-uint32_t service_wanted_count(const struct catalog *c, const struct service *s)
+uint32_t service_desired_count(const struct catalog *c, const struct service *s)
 {
     uint32_t alive = 0;
 
-    if (!service_is_active(c, s) || s->job)
+    if (!service_is_active(c, s) || s->is_job)
         return 0;
     if (!service_is_per_host(s))
         return s->has_count ? s->count.count : s->spec_count.count;
     const struct service_spec *spec = service_spec(c, s);
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
-        alive += node_is_alive(c, &m->id) && tags_allow(m, spec);
+        alive += node_is_alive(c, &m->id) && tags_allow_service(m, spec);
     return alive;
 }
 
 bool service_wants_slot(const struct catalog *c, const struct service *s, const struct slot *slot)
 {
-    if (!service_is_active(c, s) || s->job)
+    if (!service_is_active(c, s) || s->is_job)
         return false;
     if (service_is_per_host(s))
         return slot->len == SLOT_NODE_LEN;
-    return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_wanted_count(c, s);
+    return slot->len == SLOT_ORDINAL_LEN && slot_number(slot) < service_desired_count(c, s);
 }
 
 static uint32_t count_matching(const struct catalog *c, const struct service *s,
@@ -279,9 +279,9 @@ bool service_is_one_shot(const struct catalog *c, const struct service *s)
 
 bool service_must_keep_serving(const struct catalog *c, const struct service *s)
 {
-    bool scaled_to_zero = s->autoscaled && service_is_active(c, s) && !service_wanted_count(c, s);
+    bool scaled_to_zero = s->autoscaled && service_is_active(c, s) && !service_desired_count(c, s);
 
-    return !s->job && !scaled_to_zero && !service_is_one_shot(c, s) &&
+    return !s->is_job && !scaled_to_zero && !service_is_one_shot(c, s) &&
            !service_count_done(s, /* succeeded= */ true);
 }
 
@@ -298,7 +298,7 @@ bool service_has_succeeded(const struct service *s)
 bool service_is_ready(const struct catalog *c, const struct service *s, kith_time now_us,
                       kith_time *ret_at_us)
 {
-    if (s->job)
+    if (s->is_job)
         return service_has_succeeded(s);
     uint32_t serving = service_count_done(s, /* succeeded= */ true) +
                        (service_is_one_shot(c, s) ? 0 : service_count_serving(c, s));
@@ -306,14 +306,15 @@ bool service_is_ready(const struct catalog *c, const struct service *s, kith_tim
 
     if (!serving)
         return false;
-    if (serving >= service_wanted_count(c, s) || now_us >= at_us)
+    if (serving >= service_desired_count(c, s) || now_us >= at_us)
         return true;
     if (ret_at_us)
         *ret_at_us = kith_time_min(*ret_at_us, at_us);
     return false;
 }
 
-bool service_needs(const struct catalog *c, const struct service *from, const struct service *to)
+bool service_depends_on(const struct catalog *c, const struct service *from,
+                        const struct service *to)
 {
     return graph_edge_state(c->graph, &from->id, &to->id) == 0;
 }

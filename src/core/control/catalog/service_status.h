@@ -65,7 +65,7 @@ bool service_blocks_stop(const struct catalog *c, const struct service *user,
 bool service_is_placed_on(const struct service *s, const struct ulid *node);
 bool service_is_per_host(const struct service *s);
 /* Returns the desired number of instances; 0 for a job or an inactive service. */
-uint32_t service_wanted_count(const struct catalog *c, const struct service *s);
+uint32_t service_desired_count(const struct catalog *c, const struct service *s);
 bool service_wants_slot(const struct catalog *c, const struct service *s, const struct slot *slot);
 uint32_t service_count_healthy(const struct catalog *c, const struct service *s);
 uint32_t service_count_serving(const struct catalog *c, const struct service *s);
@@ -80,7 +80,8 @@ bool service_is_ready(const struct catalog *c, const struct service *s, kith_tim
 bool service_must_keep_serving(const struct catalog *c, const struct service *s);
 
 /* Returns whether `from` depends on `to`, and the edge was not excluded to break a cycle. */
-bool service_needs(const struct catalog *c, const struct service *from, const struct service *to);
+bool service_depends_on(const struct catalog *c, const struct service *from,
+                        const struct service *to);
 
 /* Returns the last applied version. That is the version in effect, unless it is marked bad. */
 struct ulid service_applied_version(const struct service *s);

@@ -15,7 +15,7 @@ struct slots_due *slots_due_new(void)
 {
     struct slots_due *d = mem_alloc(sizeof(*d));
 
-    d->all = d->out_of_range = true;
+    d->all_due = d->out_of_range = true;
     return d;
 }
 
@@ -37,14 +37,14 @@ void slots_due_on_instance(struct slots_due *d, const struct slot *slot)
 {
     uint32_t number = slot_number(slot); /* UINT32_MAX for a host slot */
 
-    if (d && number < d->n)
+    if (d && number < d->slots_n)
         set_bit(d->changed, number);
 }
 
 void slots_due_on_placement(struct slots_due *d, const struct slot *slot)
 {
     slots_due_on_instance(d, slot);
-    if (d && slot_number(slot) >= d->n)
+    if (d && slot_number(slot) >= d->slots_n)
         d->out_of_range = true;
 }
 
@@ -52,14 +52,14 @@ void slots_due_mark_all(struct slots_due *d, bool immediately)
 {
     if (!d)
         return;
-    d->all = d->out_of_range = true;
+    d->all_due = d->out_of_range = true;
     if (immediately)
         d->examined_us = 0;
 }
 
 void slots_due_resize(struct slots_due *d, uint32_t n)
 {
-    if (!d->all && d->n == n)
+    if (!d->all_due && d->slots_n == n)
         return;
     mem_free(d->changed);
     mem_free(d->waiting);
@@ -67,13 +67,13 @@ void slots_due_resize(struct slots_due *d, uint32_t n)
     d->waiting = mem_alloc((word_count(n) + 1) * sizeof(*d->waiting));
     memset(d->waiting, 0xff, n / WORD_BITS * sizeof(*d->waiting));
     d->waiting[n / WORD_BITS] = (UINT64_C(1) << n % WORD_BITS) - 1;
-    d->n = n;
-    d->all = false;
+    d->slots_n = n;
+    d->all_due = false;
 }
 
 bool slots_due_pop(struct slots_due *d, uint32_t from, bool waiting_too, uint32_t *ret)
 {
-    for (size_t k = from / WORD_BITS; k < word_count(d->n); k++) {
+    for (size_t k = from / WORD_BITS; k < word_count(d->slots_n); k++) {
         uint64_t bits = d->changed[k] | (waiting_too ? d->waiting[k] : 0);
 
         if (k == from / WORD_BITS)
@@ -97,7 +97,7 @@ void slots_due_mark_waiting(struct slots_due *d, uint32_t slot)
 
 bool slots_due_has_waiting(const struct slots_due *d)
 {
-    for (size_t k = 0; k < word_count(d->n); k++) {
+    for (size_t k = 0; k < word_count(d->slots_n); k++) {
         if (d->waiting[k])
             return true;
     }

@@ -14,8 +14,8 @@ struct slots_due {
     kith_time examined_us; /* when the waiting slots were last examined; 0 to examine them now */
     /* Since when the service has waited for a service that it has affinity with to be placed. */
     kith_time affinity_wait_us;
-    uint32_t n;        /* number of slots */
-    bool all;          /* a change affects every slot */
+    uint32_t slots_n;  /* number of slots */
+    bool all_due;      /* a change affects every slot */
     bool out_of_range; /* a placement outside slots 0 to slots_n - 1 changed */
     uint64_t *changed; /* bitmaps with one bit per slot */
     uint64_t *waiting;

@@ -154,9 +154,9 @@ static const char *check_capacity(const struct state *state, const struct volume
                         BYTES_ARG(v->name));
 }
 
-const char *snapshot_find_obstacle(const struct catalog *c, const struct state *state,
-                                   const struct volume *v, const struct ulid *source,
-                                   struct arena *mem)
+const char *snapshot_why_blocked(const struct catalog *c, const struct state *state,
+                                 const struct volume *v, const struct ulid *source,
+                                 struct arena *mem)
 {
     if (!volume_is_pooled(v))
         return arena_printf(mem,
@@ -169,12 +169,12 @@ const char *snapshot_find_obstacle(const struct catalog *c, const struct state *
     const char *why = source ? check_source(c, state, v, source, mem) : NULL;
 
     for (uint32_t k = 0; !why && k < c->volumes.count; k++) {
-        const struct volume *tied = &c->volumes.items[k];
+        const struct volume *other = &c->volumes.items[k];
 
-        if (copy_set_has(v, tied) && (tied->state != VOLUME_STATE_READY || tied->incoming.len))
-            why =
-                arena_printf(mem, BYTES_FMT " is %s: wait until it is ready", BYTES_ARG(tied->name),
-                             tied->incoming.len ? "being synced" : volume_state_name(tied->state));
+        if (copy_set_has(v, other) && (other->state != VOLUME_STATE_READY || other->incoming.len))
+            why = arena_printf(
+                mem, BYTES_FMT " is %s: wait until it is ready", BYTES_ARG(other->name),
+                other->incoming.len ? "being synced" : volume_state_name(other->state));
     }
     return why ? why : check_capacity(state, v, mem);
 }
@@ -216,17 +216,17 @@ const char *snapshot_wait_reason(const struct state *state, const struct volume 
     if (!volume_is_pooled(v) || !snapshot_row_of(&row, state, &v->home, &v->pool.set, mem))
         return NULL;
     const struct volume_snapshot *creating = snapshot_find_creating(&row);
-    const struct data_version *own = snapshot_version_of(&row, &s->id);
+    const struct data_version *allowed = snapshot_version_of(&row, &s->id);
 
     if (!ulid_equal(&row.generation, &v->pool.generation))
         return ", whose snapshots are being read";
     if (creating && creating->reason == SNAPSHOT_REASON_RESTORE)
         return ", which is being restored";
-    if (own ? ulid_equal(&own->version, &s->row.spec)
-            : row.versions_n == SNAPSHOT_ROW_VERSIONS_MAX_ITEMS)
+    if (allowed ? ulid_equal(&allowed->version, &s->row.spec)
+                : row.versions_n == SNAPSHOT_ROW_VERSIONS_MAX_ITEMS)
         return NULL;
-    if (own && own->obstacle.len)
+    if (allowed && allowed->restore_error.len)
         return arena_printf(mem, ", whose data cannot be rolled back: " BYTES_FMT,
-                            BYTES_ARG(own->obstacle));
+                            BYTES_ARG(allowed->restore_error));
     return ": a snapshot is taken before a new version starts";
 }

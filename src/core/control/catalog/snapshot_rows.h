@@ -39,9 +39,9 @@ uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct 
 const char *snapshot_why_unavailable(const struct catalog *c, const struct volume *v,
                                      const struct snapshot_location *loc, struct arena *mem);
 /* Why the volume's home cannot take a snapshot on request now, or restore `source`, which may be NULL. */
-const char *snapshot_find_obstacle(const struct catalog *c, const struct state *state,
-                                   const struct volume *v, const struct ulid *source,
-                                   struct arena *mem);
+const char *snapshot_why_blocked(const struct catalog *c, const struct state *state,
+                                 const struct volume *v, const struct ulid *source,
+                                 struct arena *mem);
 
 /* Returns the specification's first volume that is in a copy set, or NULL. */
 const struct volume *snapshot_volume_of(const struct catalog *c, const struct service_spec *spec);

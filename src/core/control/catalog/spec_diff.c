@@ -1,6 +1,6 @@
 #include "core/control/catalog/spec_diff.h"
 
-#include "core/control/catalog/stopping.h"
+#include "core/control/catalog/graceful_stop.h"
 #include "core/control/catalog/versions.h"
 
 /* Whether they agree in every field that declares change = "restart". */
@@ -25,11 +25,11 @@ bool spec_same_process(const struct service_spec *a, const struct service_spec *
 {
     struct service_spec one = *a, other = *b;
 
-    one.stop = stopping_policy(a); /* an explicit default is not a change */
-    other.stop = stopping_policy(b);
+    one.stop = graceful_stop_policy(a); /* an explicit default is not a change */
+    other.stop = graceful_stop_policy(b);
     /* The bus key is derived from the name. */
     return restart_fields_equal(&service_spec_struct, &one, &other) &&
-           (!a->bus.uses || bytes_equal(a->name, b->name)) &&
+           (!a->bus.enabled || bytes_equal(a->name, b->name)) &&
            (a->partition == PARTITION_QUORUM) == (b->partition == PARTITION_QUORUM);
 }
 

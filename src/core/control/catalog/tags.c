@@ -5,7 +5,8 @@
 
 bool tags_are_specified(const struct service_spec *spec)
 {
-    return spec->require_n || spec->prefer_n || spec->over.len || spec->container.architectures_n;
+    return spec->require_n || spec->prefer_n || spec->spread_tag.len ||
+           spec->container.architectures_n;
 }
 
 struct bytes tags_value(const struct member *host, struct bytes name)
@@ -36,7 +37,7 @@ bool tags_allow_image(const struct member *host, const struct service_spec *spec
     return runs;
 }
 
-bool tags_allow(const struct member *host, const struct service_spec *spec)
+bool tags_allow_service(const struct member *host, const struct service_spec *spec)
 {
     uint32_t k = 0;
 

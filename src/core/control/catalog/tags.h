@@ -7,7 +7,7 @@
 
 bool tags_are_specified(const struct service_spec *spec);
 /* Returns whether the host has all required tags and can run the image. */
-bool tags_allow(const struct member *host, const struct service_spec *spec);
+bool tags_allow_service(const struct member *host, const struct service_spec *spec);
 /* Returns whether the host can execute one of the image's architectures. True if either is unknown. */
 bool tags_allow_image(const struct member *host, const struct service_spec *spec);
 /* Counts the preferred tags that the host has. */

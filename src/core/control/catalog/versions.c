@@ -58,14 +58,14 @@ bool version_find_previous(const struct state *state, const struct ulid *service
                            const struct ulid *spec, struct ulid *ret)
 {
     struct ulid key[2] = {*service, *spec}, id;
-    struct bytes all = ulid_bytes(service);
+    struct bytes key_prefix = ulid_bytes(service);
     uint64_t newest = 0;
     struct row start;
 
     if (!state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &start))
         return false;
-    for (const struct row *row = state_first(state, TABLE_ID_SPEC, all); row;
-         row = state_next(state, row, all)) {
+    for (const struct row *row = state_first(state, TABLE_ID_SPEC, key_prefix); row;
+         row = state_next(state, row, key_prefix)) {
         if (row->version.minor >= start.version.minor || row->version.minor <= newest)
             continue;
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
@@ -112,11 +112,11 @@ struct ulid version_command(const struct state *state, const struct ulid *servic
     struct spec_row decoded;
     struct wire_error err;
     struct row row;
-    bool known = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+    bool found = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
                  !spec_row_decode(&decoded, row.value, &mem, &err);
 
     arena_deinit(&mem);
-    return known ? decoded.command : (struct ulid){0};
+    return found ? decoded.command : (struct ulid){0};
 }
 
 struct ulid version_snapshot(const struct state *state, const struct ulid *service,
@@ -127,16 +127,16 @@ struct ulid version_snapshot(const struct state *state, const struct ulid *servi
     struct spec_row decoded;
     struct wire_error err;
     struct row row;
-    bool known = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+    bool found = state_get_into(state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
                  !spec_row_decode(&decoded, row.value, &mem, &err);
 
     arena_deinit(&mem);
-    return known ? decoded.snapshot : (struct ulid){0};
+    return found ? decoded.snapshot : (struct ulid){0};
 }
 
 struct last_change version_last_change(const struct state *state, const struct ulid *service)
 {
-    const struct row *own = state_get_any(state, TABLE_ID_SERVICE, ulid_bytes(service));
+    const struct row *service_row = state_get_any(state, TABLE_ID_SERVICE, ulid_bytes(service));
     const struct row *count = state_get_any(state, TABLE_ID_COUNT, ulid_bytes(service));
     struct last_change ret = {0};
     struct arena mem = {0};
@@ -144,13 +144,13 @@ struct last_change version_last_change(const struct state *state, const struct u
     struct count_row counts;
     struct wire_error err;
 
-    if (count && (!own || count->version.minor > own->version.minor)) {
-        ret.stamp = count->version.minor;
+    if (count && (!service_row || count->version.minor > service_row->version.minor)) {
+        ret.hlc = count->version.minor;
         if (!count_row_decode(&counts, count->value, &mem, &err))
             ret.command = counts.command;
-    } else if (own) {
-        ret.stamp = own->version.minor;
-        if (!service_row_decode(&decoded, own->value, &mem, &err))
+    } else if (service_row) {
+        ret.hlc = service_row->version.minor;
+        if (!service_row_decode(&decoded, service_row->value, &mem, &err))
             ret.command = decoded.command;
     }
     arena_deinit(&mem);

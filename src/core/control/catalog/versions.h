@@ -39,7 +39,7 @@ struct ulid version_snapshot(const struct state *state, const struct ulid *servi
 /* The last change of a service's row or count. Users know its command id as the service's version. */
 struct last_change {
     struct ulid command; /* zero if there is none, or the rows are deleted */
-    uint64_t stamp;
+    uint64_t hlc;
 };
 
 struct last_change version_last_change(const struct state *state, const struct ulid *service);

@@ -182,15 +182,15 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
     struct user {
         const struct service *service;
         const struct service_spec *spec;
-        bool tied;
-    } *users = arena_array(mem, c->known_n + 1, sizeof(*users));
+        bool in_group;
+    } *users = arena_array(mem, c->with_row_n + 1, sizeof(*users));
     uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled_n;
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            s->known && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+            s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
 
         if (spec_uses_volumes(&c->volumes, spec)) {
             users[users_n++] = (struct user){s, spec, false};
@@ -205,21 +205,21 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
     for (uint32_t next = 0; next < group.names_n; next++) {
         add_copy_set(&group, &c->volumes, group.names[next]);
         for (struct user *u = users; u < users + users_n; u++) {
-            if (u->tied || !spec_mounts_volume(u->spec, group.names[next]))
+            if (u->in_group || !spec_mounts_volume(u->spec, group.names[next]))
                 continue;
-            u->tied = true;
+            u->in_group = true;
             VOLUME_USES_FOREACH (m, &c->volumes, u->spec)
                 add_name(&group, m->volume);
         }
     }
     for (const struct user *u = users; u < users + users_n; u++) {
-        if (u->tied)
+        if (u->in_group)
             group.services[group.services_n++] = u->service;
     }
     return group;
 }
 
-const struct volume *volumes_find_anchor(const struct catalog *c, const struct service_spec *spec)
+const struct volume *volumes_find_pinning(const struct catalog *c, const struct service_spec *spec)
 {
     const struct volume *found = NULL;
     struct arena mem = {0};

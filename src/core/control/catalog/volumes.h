@@ -115,6 +115,6 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
 
 /* Returns an existing volume that pins this specification to a host: a volume that it uses, or else another volume
  * of their group. Returns NULL if there is none. */
-const struct volume *volumes_find_anchor(const struct catalog *c, const struct service_spec *spec);
+const struct volume *volumes_find_pinning(const struct catalog *c, const struct service_spec *spec);
 
 #endif

@@ -14,8 +14,8 @@ void voters_on_row(struct voters *v, const struct row *row)
 
     if (row->table == TABLE_ID_VOTERS && bytes_equal_str(row->key, VOTERS_KEY) &&
         !voters_row_decode(&decoded, row->value, &mem, &err)) {
-        v->stamp = row->version.minor;
-        v->number = decoded.number;
+        v->version = row->version.minor;
+        v->sequence = decoded.number;
         v->n = decoded.voters_n;
         memcpy(v->list, decoded.voters, decoded.voters_n * sizeof(*v->list));
         memset(v->scores, 0, sizeof(v->scores));
@@ -34,8 +34,8 @@ uint32_t voters_find(const struct voters *v, const struct ulid *node)
 
 enum first_start_stage voters_start_stage(const struct catalog *c)
 {
-    return c->voters.first_start && !c->voters.stamp ? c->voters.first_start->stage
-                                                     : FIRST_START_OVER;
+    return c->voters.first_start && !c->voters.version ? c->voters.first_start->stage
+                                                       : FIRST_START_OVER;
 }
 
 bool voters_can_vote(const struct catalog *c, const struct ulid *node)
@@ -43,7 +43,7 @@ bool voters_can_vote(const struct catalog *c, const struct ulid *node)
     const struct member *m = members_get(c->members, node);
     uint32_t at = voters_find(&c->voters, node);
 
-    if (c->voters.stamp)
+    if (c->voters.version)
         return at < c->voters.n && votes_can_cast(&c->voters.list[at], m);
     return m && m->row &&
            (ulid_equal(node, &c->self) ||
@@ -84,7 +84,7 @@ struct voter_walk {
 
 static const struct ulid *next_voter(const struct catalog *c, struct voter_walk *w)
 {
-    return c->voters.stamp ? next_listed_voter(c, &w->at) : next_voting_member(c, &w->member);
+    return c->voters.version ? next_listed_voter(c, &w->at) : next_voting_member(c, &w->member);
 }
 
 static bool is_live_voter(const struct catalog *c, const struct ulid *node)
@@ -95,7 +95,7 @@ static bool is_live_voter(const struct catalog *c, const struct ulid *node)
 struct quorum quorum_of(const struct catalog *c)
 {
     struct voter_walk w = {0};
-    struct quorum q = {.waiting = voters_start_stage(c) != FIRST_START_OVER};
+    struct quorum q = {.bootstrapping = voters_start_stage(c) != FIRST_START_OVER};
     const struct ulid *node;
 
     while ((node = next_voter(c, &w)) != NULL) {
@@ -143,7 +143,7 @@ const char *quorum_describe(struct arena *mem, const struct catalog *c, const ch
 
     if (!q.total) {
         buf_str(&text, "this host has not joined its cluster yet");
-    } else if (q.waiting) {
+    } else if (q.bootstrapping) {
         print_first_start(&text, c->voters.first_start);
     } else {
         buf_printf(&text, "%u of %u voters are alive", q.alive, q.total);

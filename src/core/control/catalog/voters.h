@@ -3,7 +3,7 @@
 /*
  * The voters are the hosts that take part in consensus (Paxos), which is used for conditional writes of keys, locks,
  * sessions whose host is down, runs of jobs, and leases. A decision needs more than half of the voter set, counting its
- * dead hosts. The set is the row VOTERS_KEY of table voters. kv/paxos/voting.h explains how the set is created and
+ * dead hosts. The set is the row VOTERS_KEY of table voters. kv/paxos/voter_reconfig.h explains how the set is created and
  * changed, and why that is safe.
  *
  * In a cluster of up to VOTERS_MAX hosts, all have a vote except those that were away for a long time. While there is
@@ -22,15 +22,16 @@ struct catalog;
 struct member;
 struct row;
 
-struct voter_score { /* a member's cached score in the coordinator election (placement/place.c) */
+struct
+    voter_score { /* a member's cached score in the coordinator election (placement/scheduler.c) */
     struct ulid election; /* the id that the election is for; zero if nothing is cached */
     uint64_t score;
     uint32_t weight; /* the weight that the score was computed with */
 };
 
-struct voters {      /* all zeros means that there is no set */
-    uint64_t stamp;  /* version of its row, which identifies the set; 0 if there is none */
-    uint64_t number; /* sequence number of the set, for display */
+struct voters {        /* all zeros means that there is no set */
+    uint64_t version;  /* version of its row, which identifies the set; 0 if there is none */
+    uint64_t sequence; /* sequence number of the set, for display */
     struct voter list[VOTERS_MAX];
     uint32_t n;
     /* Parallel to `list`; cached because every decision needs them. */
@@ -49,13 +50,13 @@ bool voters_can_vote(const struct catalog *c, const struct ulid *node);
 
 struct quorum { /* the number of voters, and of those alive as seen from this host */
     uint32_t total, alive;
-    bool waiting; /* this host started empty and may not decide yet */
+    bool bootstrapping; /* this host started empty and may not decide yet */
 };
 
 struct quorum quorum_of(const struct catalog *c);
 static inline bool quorum_has_majority(struct quorum q)
 {
-    return !q.waiting && q.alive > q.total / 2;
+    return !q.bootstrapping && q.alive > q.total / 2;
 }
 
 /* Returns, in `mem`, a description of the quorum between `before` and `after`: "2 of 5 voters are alive: a, b;

@@ -1,12 +1,12 @@
 #include "core/control/commands/batches.h"
 
 #include "core/control/commands/command_history.h"
-#include "core/control/commands/desire.h"
+#include "core/control/commands/desired_state.h"
 #include "core/control/commands/dry_run.h"
-#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
-#include "core/control/network/confining.h"
+#include "core/control/network/spec_isolation.h"
 #include "core/wire/text.h"
 #include "lib/base/name_index.h"
 
@@ -47,10 +47,10 @@ const char *batch_describe_step(const struct submit_batch *batch, uint32_t k, st
 
 int64_t batch_deadline_ms(const struct batch_row *row, uint32_t k)
 {
-    uint64_t all = row->batch.deadline_ms ? row->batch.deadline_ms : BATCH_DEADLINE / KITH_MS;
-    uint64_t own = row->batch.steps[k].deadline_ms;
+    uint64_t batch_ms = row->batch.deadline_ms ? row->batch.deadline_ms : BATCH_DEADLINE / KITH_MS;
+    uint64_t step_ms = row->batch.steps[k].deadline_ms;
 
-    return row->at_ms + (int64_t)(own ? own : all);
+    return row->at_ms + (int64_t)(step_ms ? step_ms : batch_ms);
 }
 
 /* ---- validation ---- */
@@ -83,7 +83,7 @@ static const char *find_step_error(const struct submit_batch *batch, uint32_t k,
         return "it must be either an apply or a change";
     if (step->change && !is_batchable(step->change))
         return "a batch can contain only apply, scale, start, stop, restart, rollback, rename and rm of whole services, drain, undrain and undo";
-    if (step->expects && (step->change ? !step->change->service.len : step->specs_n != 1))
+    if (step->check_version && (step->change ? !step->change->service.len : step->specs_n != 1))
         return "only a command for a single service can expect a version";
     if (step->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS ||
         batch->deadline_ms > BATCH_DEADLINE_MAX / KITH_MS)
@@ -103,22 +103,23 @@ static const char *find_step_error(const struct submit_batch *batch, uint32_t k,
     return NULL;
 }
 
-static bool validate_batch(struct draft *cmd, const struct submit_batch *batch)
+static bool validate_batch(struct cmd_txn *cmd, const struct submit_batch *batch)
 {
     struct name_index earlier = {0};
     struct row row = {0};
-    uint32_t open = 0;
+    uint32_t unfinished = 0;
 
     while (state_walk(cmd->turn->state, TABLE_ID_BATCH, &row))
-        open++;
+        unfinished++;
     if (members_feature_level(cmd->control->context.catalog.members) < FEATURE_BATCHES)
         buf_str(&cmd->text, "some hosts run an earlier version: upgrade them first");
     else if (!batch->steps_n)
         buf_str(&cmd->text, "the batch has no commands");
     else if (cmd->in->payload.len > BATCH_BYTES_MAX)
         buf_printf(&cmd->text, "it is over %u KiB: split it", BATCH_BYTES_MAX / 1024);
-    else if (open >= BATCHES_MAX)
-        buf_printf(&cmd->text, "%u batches are still in progress: wait for one to finish", open);
+    else if (unfinished >= BATCHES_MAX)
+        buf_printf(&cmd->text, "%u batches are still in progress: wait for one to finish",
+                   unfinished);
     for (uint32_t k = 0; k < batch->steps_n && !cmd->text.len; k++) {
         const char *fault = find_step_error(batch, k, &earlier, &cmd->mem);
 
@@ -153,21 +154,21 @@ const struct service *batch_step_service(const struct catalog *c, const struct s
                : NULL;
 }
 
-static void bind_names(struct draft *cmd, struct submit_batch *batch)
+static void bind_names(struct cmd_txn *cmd, struct submit_batch *batch)
 {
     struct batch_step *steps = arena_array(&cmd->mem, batch->steps_n, sizeof(*steps));
-    struct spec_claims claiming = {.catalog = &cmd->control->context.catalog,
-                                   .turn = cmd->turn,
-                                   .who = cmd->in->permissions,
-                                   .mem = &cmd->mem};
+    struct spec_ownership claims = {.catalog = &cmd->control->context.catalog,
+                                    .turn = cmd->turn,
+                                    .who = cmd->in->permissions,
+                                    .mem = &cmd->mem};
 
     for (uint32_t k = 0; k < batch->steps_n; k++) {
         const struct service *s = batch_step_service(&cmd->control->context.catalog, batch, k);
 
         steps[k] = batch->steps[k];
-        steps[k].specs = confining_apply(&cmd->control->context.catalog, cmd->turn, cmd->in,
-                                         steps[k].specs, steps[k].specs_n, &cmd->mem);
-        steps[k].specs = spec_claims_apply(&claiming, steps[k].specs, steps[k].specs_n);
+        steps[k].specs = spec_isolation_apply(&cmd->control->context.catalog, cmd->turn, cmd->in,
+                                              steps[k].specs, steps[k].specs_n, &cmd->mem);
+        steps[k].specs = spec_ownership_record(&claims, steps[k].specs, steps[k].specs_n);
         steps[k].service = s ? s->id : (struct ulid){0};
     }
     batch->steps = steps;
@@ -176,7 +177,7 @@ static void bind_names(struct draft *cmd, struct submit_batch *batch)
 /* ---- dry run of all-or-nothing batches ---- */
 
 /* Returns an unfinished command outside the batch that a step depends on, or NULL. */
-static const struct ulid *find_pending_dependency(struct draft *cmd,
+static const struct ulid *find_pending_dependency(struct cmd_txn *cmd,
                                                   const struct submit_batch *batch, bool *ret_known)
 {
     for (uint32_t k = 0; k < batch->steps_n; k++) {
@@ -197,21 +198,21 @@ static const struct ulid *find_pending_dependency(struct draft *cmd,
 /* Deletes the services that a step removes immediately, so that later steps do not see them. */
 static void finish_removals(struct dry_run *run, const struct command_row *step)
 {
-    struct draft cmd = {.control = run->control, .turn = &run->turn};
+    struct cmd_txn cmd = {.control = run->control, .turn = &run->turn};
 
     for (uint32_t k = 0; k < step->services_n; k++) {
         const struct service *s = catalog_get(&run->control->context.catalog, &step->services[k]);
 
-        if (s && s->known && s->row.desired == DESIRED_REMOVED)
-            desire_remove_now(&cmd, s);
+        if (s && s->has_row && s->row.desired == DESIRED_REMOVED)
+            desired_state_force_remove(&cmd, s);
     }
-    draft_deinit(&cmd);
+    cmd_txn_deinit(&cmd);
 }
 
-static bool simulate_step(struct draft *cmd, struct dry_run *run, const struct batch_row *row,
+static bool simulate_step(struct cmd_txn *cmd, struct dry_run *run, const struct batch_row *row,
                           uint32_t k)
 {
-    struct ulid id = draft_derive_id(&cmd->id, DERIVED_STEP, k);
+    struct ulid id = cmd_txn_derive_id(&cmd->id, DERIVED_STEP, k);
     const char *name = batch_describe_step(&row->batch, k, &cmd->mem);
     struct command_row step;
     struct bytes text;
@@ -223,18 +224,18 @@ static bool simulate_step(struct draft *cmd, struct dry_run *run, const struct b
         return false;
     }
     /* `lasting` is the reason why a command cannot be undone. */
-    if (step.lasting.len && row->batch.steps_n > 1) {
+    if (step.no_undo_reason.len && row->batch.steps_n > 1) {
         buf_printf(&cmd->text,
                    "nothing was done, since %s could not be undone (" BYTES_FMT
                    "): give the batch `on_failure: stop`",
-                   name, BYTES_ARG(step.lasting));
+                   name, BYTES_ARG(step.no_undo_reason));
         return false;
     }
     finish_removals(run, &step);
     return true;
 }
 
-static bool simulate_batch(struct draft *cmd, const struct batch_row *row)
+static bool simulate_batch(struct cmd_txn *cmd, const struct batch_row *row)
 {
     struct dry_run run;
     uint32_t k = 0;
@@ -248,7 +249,7 @@ static bool simulate_batch(struct draft *cmd, const struct batch_row *row)
 
 /* ---- submission ---- */
 
-static void write_batch_row(struct draft *cmd, const struct batch_row *row)
+static void write_batch_row(struct cmd_txn *cmd, const struct batch_row *row)
 {
     struct buf value = {0};
 
@@ -261,14 +262,14 @@ static void write_batch_row(struct draft *cmd, const struct batch_row *row)
                cmd->steps, cmd->steps == 1 ? "" : "s");
 }
 
-static void admit_batch(struct draft *cmd, const struct submit_batch *batch)
+static void admit_batch(struct cmd_txn *cmd, const struct submit_batch *batch)
 {
     struct batch_row row = {.batch = *batch,
                             .author_kind = cmd->in->who.kind,
                             .author = wire_text_clip(cmd->in->who.name, BATCH_ROW_AUTHOR_MAX),
                             .at_ms = cmd->turn->wall_us / KITH_MS,
                             .trace = cmd->trace};
-    bool known = true;
+    bool dependency_exists = true;
 
     row.batch.id = cmd->id;
     if (!validate_batch(
@@ -277,18 +278,18 @@ static void admit_batch(struct draft *cmd, const struct submit_batch *batch)
         return;
     }
     bind_names(cmd, &row.batch);
-    const struct ulid *other = find_pending_dependency(cmd, batch, &known);
+    const struct ulid *dependency = find_pending_dependency(cmd, batch, &dependency_exists);
 
     /* Skip the dry run while a dependency is pending, because it may create what the steps need. */
-    if (batch->on_failure == ON_FAILURE_UNDO && !other && !simulate_batch(cmd, &row)) {
-        draft_reject(cmd, (struct bytes){0});
+    if (batch->on_failure == ON_FAILURE_UNDO && !dependency && !simulate_batch(cmd, &row)) {
+        cmd_txn_reject(cmd, (struct bytes){0});
         return;
     }
     write_batch_row(cmd, &row);
-    if (other && !known)
+    if (dependency && !dependency_exists)
         buf_printf(&cmd->text, "; warning: it waits for the command %s, which is not known here",
-                   ulid_text(other).s);
-    draft_accept(cmd);
+                   ulid_text(dependency).s);
+    cmd_txn_accept(cmd);
 }
 
 void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
@@ -296,19 +297,19 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
     struct arena mem = {0};
     struct submit_batch batch;
     struct wire_error err;
-    struct draft cmd;
+    struct cmd_txn cmd;
 
     if (submit_batch_decode(&batch, in->payload, &mem, &err)) {
         reply_malformed(t, in, &err);
         arena_deinit(&mem);
         return;
     }
-    draft_begin(&cmd, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
+    cmd_txn_begin(&cmd, c, t, in, &batch.id, COMMAND_KIND_BATCH, &batch.ack, /* max= */ 0);
     cmd.meta.cause = batch.cause;
     if (batch.name.len)
-        draft_add_arg(&cmd, "name", batch.name);
-    draft_add_arg(&cmd, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
-    if (!draft_admit(&cmd))
+        cmd_txn_add_arg(&cmd, "name", batch.name);
+    cmd_txn_add_arg(&cmd, "on_failure", bytes_str(on_failure_name(batch.on_failure)));
+    if (!cmd_txn_admit(&cmd))
         ; /* The response has been sent. */
     else if (!quorum_has_majority(quorum_of(&c->context.catalog)))
         turn_fail(
@@ -317,6 +318,6 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
                             "a command with conditions needs a majority of the voters: ", ""));
     else
         admit_batch(&cmd, &batch);
-    draft_deinit(&cmd);
+    cmd_txn_deinit(&cmd);
     arena_deinit(&mem);
 }

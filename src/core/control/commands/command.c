@@ -1,20 +1,20 @@
 #include "core/control/commands/command.h"
 
 #include "core/control/commands/deploy.h"
-#include "core/control/commands/desire.h"
+#include "core/control/commands/desired_state.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/restart_instance.h"
 #include "core/control/commands/revert.h"
-#include "core/control/commands/revise.h"
-#include "core/control/commands/spec_claims.h"
-#include "core/control/commands/stale.h"
-#include "core/control/commands/undo.h"
+#include "core/control/commands/spec_ownership.h"
+#include "core/control/commands/stale_rows.h"
 #include "core/control/commands/validate.h"
+#include "core/control/commands/write_conflicts.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
-#include "core/control/network/confining.h"
+#include "core/control/network/spec_isolation.h"
 #include "core/control/services/edges.h"
 #include "core/control/services/references.h"
 #include "core/wire/image_reference.h"
@@ -37,48 +37,48 @@ static uint32_t count_to_apply(const struct service *s, const struct service_spe
                                        : current;
 }
 
-static void change_spec(struct draft *cmd, const struct service *s,
-                        const struct service_spec *requested, const struct ulid *spec_id)
+static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
+                              const struct service_spec *requested, const struct ulid *spec_id)
 {
     const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
-    struct service_spec sized = revise_inherit(cmd, s, requested), *spec = &sized;
+    struct service_spec inherited = new_version_inherit(cmd, s, requested), *spec = &inherited;
     uint32_t count = count_to_apply(s, spec);
     bool same_count =
         s->has_count && s->count.count == count && s->count.every_host == spec->every_host;
-    bool same_spec = current && revise_specs_equal(current, spec);
+    bool same_spec = current && new_version_specs_equal(current, spec);
     struct ulid id = s->id, applied = service_applied_version(s);
     struct service_row row = s->row;
 
-    draft_report(cmd, same_spec && same_count ? "unchanged" : "changed", spec->name);
+    cmd_txn_report(cmd, same_spec && same_count ? "unchanged" : "changed", spec->name);
     if (!same_count)
-        draft_put_count(cmd, &id, count, spec->every_host);
+        cmd_txn_put_count(cmd, &id, count, spec->every_host);
     row.name = spec->name;
     if (!same_spec)
-        revise_service(cmd, s, spec, spec_id);
+        new_version_apply(cmd, s, spec, spec_id);
     else if (!ulid_equal(&applied, &row.spec))
         /* The running version is the result of an automatic rollback. */
-        draft_put_service(cmd, &id, &row);
+        cmd_txn_put_service(cmd, &id, &row);
 }
 
-static void apply_all(struct draft *cmd, const struct apply *request)
+static void apply_all(struct cmd_txn *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
-        struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, k);
+        struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, k);
         struct service *s = catalog_find_current(&cmd->control->context.catalog, spec->name);
 
         if (s)
-            change_spec(cmd, s, spec, &spec_id);
+            apply_to_existing(cmd, s, spec, &spec_id);
         else
-            desire_create_service(cmd, spec, &cmd->services[k], &spec_id, DESIRED_RUNNING);
+            desired_state_add_service(cmd, spec, &cmd->services[k], &spec_id, DESIRED_RUNNING);
     }
 }
 
 /* Returns false, with the reason in cmd->text, if one of the service names is unavailable. */
-static bool are_names_available(struct draft *cmd, const struct apply *request)
+static bool are_names_available(struct cmd_txn *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (draft_is_standby_service(cmd, request->specs[k].name) ||
+        if (cmd_txn_is_standby_service(cmd, request->specs[k].name) ||
             !rename_is_name_free(cmd, request->specs[k].name, /* taker= */ NULL))
             return false;
     }
@@ -86,33 +86,34 @@ static bool are_names_available(struct draft *cmd, const struct apply *request)
 }
 
 /* Warns about a reference to a renamed or missing service. Returns true if it added a warning. */
-static bool warn_of_reference(struct draft *cmd, const struct service_spec *spec,
+static bool warn_of_reference(struct cmd_txn *cmd, const struct service_spec *spec,
                               const struct reference *ref)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service *to = catalog_find(c, ref->name);
+    const struct service *target = catalog_find(c, ref->name);
 
-    if (to ? bytes_equal(to->row.name, ref->name) ||
-                 !validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_SEE, to->row.name)
-           : ref->optional)
+    if (target ? bytes_equal(target->row.name, ref->name) ||
+                     !validate_has_permission(cmd->in->permissions, ACCESS_PERMISSION_SEE,
+                                              target->row.name)
+               : ref->may_be_tag)
         return false;
     buf_printf(&cmd->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
-               BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->key);
-    if (to) {
-        buf_printf(&cmd->text, "was renamed to " BYTES_FMT, BYTES_ARG(to->row.name));
+               BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->field_name);
+    if (target) {
+        buf_printf(&cmd->text, "was renamed to " BYTES_FMT, BYTES_ARG(target->row.name));
         return true;
     }
-    struct bytes near = references_suggest_name(c, ref->name, &cmd->mem);
+    struct bytes suggestion = references_suggest_name(c, ref->name, &cmd->mem);
 
     buf_str(&cmd->text, "does not exist yet");
-    if (near.len && !bytes_equal(near, spec->name) &&
-        validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_SEE, near))
-        buf_printf(&cmd->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(near));
+    if (suggestion.len && !bytes_equal(suggestion, spec->name) &&
+        validate_has_permission(cmd->in->permissions, ACCESS_PERMISSION_SEE, suggestion))
+        buf_printf(&cmd->text, " (did you mean " BYTES_FMT "?)", BYTES_ARG(suggestion));
     return true;
 }
 
 /* Warns about a dependency that is ignored. Returns true if it added a warning. */
-static bool warn_of_ignored_edge(struct draft *cmd, const struct service *s, struct edge_view e)
+static bool warn_of_ignored_edge(struct cmd_txn *cmd, const struct service *s, struct edge_view e)
 {
     if (!e.ignored)
         return false;
@@ -123,7 +124,7 @@ static bool warn_of_ignored_edge(struct draft *cmd, const struct service *s, str
     return true;
 }
 
-static void warn_of_references(struct draft *cmd, const struct apply *request)
+static void warn_of_references(struct cmd_txn *cmd, const struct apply *request)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     uint32_t warnings = 0;
@@ -141,7 +142,7 @@ static void warn_of_references(struct draft *cmd, const struct apply *request)
     }
 }
 
-static void execute_apply(struct draft *cmd, const struct apply *request)
+static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
     struct deploy d = {0};
@@ -153,58 +154,59 @@ static void execute_apply(struct draft *cmd, const struct apply *request)
         apply_all(cmd, &d.request);
         deploy_finish(cmd, &d);
         warn_of_references(cmd, request);
-        draft_accept(cmd);
+        cmd_txn_accept(cmd);
     } else {
         if (why.service.len)
             buf_printf(&cmd->text, BYTES_FMT ": ", BYTES_ARG(why.service));
         buf_append(&cmd->text, why.text.data, why.text.len);
         cmd->services_n = 0; /* The new services were not created. */
-        draft_reject(cmd, why.service);
+        cmd_txn_reject(cmd, why.service);
     }
     deploy_deinit(&d);
     buf_deinit(&why.text);
 }
 
-static void set_meta(struct draft *cmd, const struct command_meta *meta, const struct ulid *cause)
+static void set_meta(struct cmd_txn *cmd, const struct command_meta *meta, const struct ulid *cause)
 {
     cmd->meta = *meta;
     if (ulid_is_zero(&meta->cause))
         cmd->meta.cause = *cause;
-    if (meta->step.len)
-        draft_add_arg(cmd, "step", meta->step);
+    if (meta->step_name.len)
+        cmd_txn_add_arg(cmd, "step", meta->step_name);
 }
 
 void command_run_apply(struct control *c, struct turn *t, const struct incoming *in,
                        const struct apply *request, const struct command_meta *meta)
 {
-    struct draft cmd;
+    struct cmd_txn cmd;
 
-    draft_begin(&cmd, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack, request->specs_n);
+    cmd_txn_begin(&cmd, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack,
+                  request->specs_n);
     set_meta(&cmd, meta, &request->cause);
     if (request->deployment)
-        draft_add_arg(&cmd, "stack", request->deployment->stack);
+        cmd_txn_add_arg(&cmd, "stack", request->deployment->stack);
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service *s = catalog_find_current(&c->context.catalog, request->specs[k].name);
-        struct ulid id = s ? s->id : draft_derive_id(&cmd.id, DERIVED_SERVICE, k);
+        struct ulid id = s ? s->id : cmd_txn_derive_id(&cmd.id, DERIVED_SERVICE, k);
 
-        draft_add_service(&cmd, &id);
-        draft_add_arg(&cmd, "service", request->specs[k].name);
+        cmd_txn_add_service(&cmd, &id);
+        cmd_txn_add_arg(&cmd, "service", request->specs[k].name);
         if (request->specs[k].container.image.len)
-            draft_add_arg(&cmd, "image",
-                          image_reference_strip_login(
-                              image_reference_of(&request->specs[k].container, &cmd.mem)));
+            cmd_txn_add_arg(&cmd, "image",
+                            image_reference_strip_login(
+                                image_reference_of(&request->specs[k].container, &cmd.mem)));
     }
     struct apply confined = *request;
 
-    confined.specs =
-        confining_apply(&c->context.catalog, t, in, request->specs, request->specs_n, &cmd.mem);
-    confined.specs = spec_claims_apply(
-        &(struct spec_claims){
+    confined.specs = spec_isolation_apply(&c->context.catalog, t, in, request->specs,
+                                          request->specs_n, &cmd.mem);
+    confined.specs = spec_ownership_record(
+        &(struct spec_ownership){
             .catalog = &c->context.catalog, .turn = t, .who = in->permissions, .mem = &cmd.mem},
         confined.specs, confined.specs_n);
-    if (draft_admit(&cmd))
+    if (cmd_txn_admit(&cmd))
         execute_apply(&cmd, &confined);
-    draft_deinit(&cmd);
+    cmd_txn_deinit(&cmd);
 }
 
 void command_apply(struct control *c, struct turn *t, const struct incoming *in)
@@ -223,14 +225,14 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
 /* -- change -- */
 
 /* Returns the service's autoscaling settings, or NULL if its count is fixed. */
-static const struct scale_spec *autoscaling_of(const struct draft *cmd, const struct service *s)
+static const struct scale_spec *autoscaling_of(const struct cmd_txn *cmd, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
 
     return spec && spec->scale.max ? &spec->scale : NULL;
 }
 
-static bool has_directory_volume(const struct draft *cmd, const struct service *s)
+static bool has_directory_volume(const struct cmd_txn *cmd, const struct service *s)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
@@ -238,7 +240,8 @@ static bool has_directory_volume(const struct draft *cmd, const struct service *
     return spec_pools_directory(spec) || volumes_directory_of(&c->volumes, spec);
 }
 
-static bool scale_service(struct draft *cmd, const struct service *s, const struct change *request)
+static bool scale_service(struct cmd_txn *cmd, const struct service *s,
+                          const struct change *request)
 {
     const struct scale_spec *scaling = autoscaling_of(cmd, s);
     struct ulid id = s->id;
@@ -270,11 +273,11 @@ static bool scale_service(struct draft *cmd, const struct service *s, const stru
         buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
     else if (scaling)
         buf_str(&cmd->text, "; autoscaling continues from this count");
-    draft_put_count(cmd, &id, request->count, /* every_host= */ false);
+    cmd_txn_put_count(cmd, &id, request->count, /* every_host= */ false);
     return true;
 }
 
-static bool restart_service(struct draft *cmd, const struct service *s,
+static bool restart_service(struct cmd_txn *cmd, const struct service *s,
                             const struct change *request)
 {
     struct ulid id = s->id;
@@ -288,20 +291,21 @@ static bool restart_service(struct draft *cmd, const struct service *s,
     }
     row.name = request->service;
     row.spec = service_applied_version(s);
-    row.served = revise_health_baseline(cmd, s);
-    row.restart_stamp = desire_next_restart_stamp(cmd, s);
-    draft_put_service(cmd, &id, &row);
-    draft_report(cmd, "restarts", request->service);
+    row.healthy_baseline = new_version_health_baseline(cmd, s);
+    row.restart_stamp = desired_state_restart_stamp(cmd, s);
+    cmd_txn_put_service(cmd, &id, &row);
+    cmd_txn_report(cmd, "restarts", request->service);
     return true;
 }
 
-static bool start_service(struct draft *cmd, const struct service *s, const struct change *request)
+static bool start_service(struct cmd_txn *cmd, const struct service *s,
+                          const struct change *request)
 {
     const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
     struct ulid id = s->id;
 
-    draft_report(cmd, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",
-                 request->service);
+    cmd_txn_report(cmd, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",
+                   request->service);
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         const struct service *need = catalog_find(&cmd->control->context.catalog, spec->needs[k]);
 
@@ -309,11 +313,12 @@ static bool start_service(struct draft *cmd, const struct service *s, const stru
             buf_printf(&cmd->text, "; it waits for " BYTES_FMT ", which is stopped",
                        BYTES_ARG(spec->needs[k]));
     }
-    desire_set_state(cmd, &id, DESIRED_RUNNING);
+    desired_state_set(cmd, &id, DESIRED_RUNNING);
     return true;
 }
 
-static bool change_service(struct draft *cmd, const struct service *s, const struct change *request)
+static bool change_service(struct cmd_txn *cmd, const struct service *s,
+                           const struct change *request)
 {
     bool forced = request->kind == COMMAND_KIND_RM && (request->force || request->purge);
 
@@ -326,7 +331,8 @@ static bool change_service(struct draft *cmd, const struct service *s, const str
         buf_str(&cmd->text, "it is being removed");
         return false;
     }
-    if (s->job && (request->kind == COMMAND_KIND_SCALE || request->kind == COMMAND_KIND_RESTART)) {
+    if (s->is_job &&
+        (request->kind == COMMAND_KIND_SCALE || request->kind == COMMAND_KIND_RESTART)) {
         buf_str(&cmd->text, "it is a job, which runs on its schedule: `kith run` starts a run now");
         return false;
     }
@@ -335,13 +341,13 @@ static bool change_service(struct draft *cmd, const struct service *s, const str
         return scale_service(cmd, s, request);
     case COMMAND_KIND_STOP:
     case COMMAND_KIND_RM:
-        return desire_stop_or_remove(cmd, s, request);
+        return desired_state_stop_or_remove(cmd, s, request);
     case COMMAND_KIND_START:
         return start_service(cmd, s, request);
     case COMMAND_KIND_RESTART:
         return restart_service(cmd, s, request);
     case COMMAND_KIND_ROLLBACK:
-        return revise_roll_back(cmd, s, &request->version, request->with_data);
+        return new_version_roll_back(cmd, s, &request->version, request->with_data);
     case COMMAND_KIND_RENAME:
         if (!rename_validate(cmd, s, request->name))
             return false;
@@ -355,7 +361,7 @@ static bool change_service(struct draft *cmd, const struct service *s, const str
     }
 }
 
-static void write_halt_row(struct draft *cmd)
+static void write_halt_row(struct cmd_txn *cmd)
 {
     struct halt_row row = {.command = cmd->id, .at_ms = cmd->turn->wall_us / KITH_MS};
     struct buf value = {0};
@@ -367,7 +373,7 @@ static void write_halt_row(struct draft *cmd)
     buf_deinit(&value);
 }
 
-static void stop_all(struct draft *cmd, const struct change *request)
+static void stop_all(struct cmd_txn *cmd, const struct change *request)
 {
     struct service *s;
 
@@ -385,44 +391,44 @@ static void stop_all(struct draft *cmd, const struct change *request)
         if (!service_is_active(&cmd->control->context.catalog, s))
             continue;
         if (cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_add_service(cmd, &id);
-        desire_set_state(cmd, &id, DESIRED_STOPPED);
+            cmd_txn_add_service(cmd, &id);
+        desired_state_set(cmd, &id, DESIRED_STOPPED);
     }
 }
 
 /* Returns false, without executing the request, if change_service() is responsible for it. */
-static bool execute_cluster_change(struct draft *cmd, const struct change *request)
+static bool execute_cluster_change(struct cmd_txn *cmd, const struct change *request)
 {
     switch (request->kind) {
     case COMMAND_KIND_STOP_ALL:
         stop_all(cmd, request);
-        draft_accept(cmd);
+        cmd_txn_accept(cmd);
         return true;
     case COMMAND_KIND_UNDO:
         if (ulid_is_zero(&request->command))
-            undo_conflict(cmd, request->conflict);
+            write_conflicts_restore(cmd, request->conflict);
         else
             revert_command(cmd, &request->command, request->force);
         return true;
     case COMMAND_KIND_COLLECT:
-        stale_collect(cmd);
+        stale_rows_collect(cmd);
         return true;
     case COMMAND_KIND_MIGRATE:
-        rename_migrate(cmd);
+        rename_migrate_references(cmd);
         return true;
     default:
         return relocation_execute(cmd, request);
     }
 }
 
-static void execute_change(struct draft *cmd, const struct change *request)
+static void execute_change(struct cmd_txn *cmd, const struct change *request)
 {
     const struct service *s = catalog_find(&cmd->control->context.catalog, request->service);
 
     if (execute_cluster_change(cmd, request))
         return;
-    if (!s && request->kind == COMMAND_KIND_RM && desire_remove_leftovers(cmd, request)) {
-        draft_accept(cmd);
+    if (!s && request->kind == COMMAND_KIND_RM && desired_state_remove_leftovers(cmd, request)) {
+        cmd_txn_accept(cmd);
         return;
     }
     if (!s) {
@@ -430,48 +436,48 @@ static void execute_change(struct draft *cmd, const struct change *request)
                   BYTES_ARG(request->service));
         return;
     }
-    draft_add_service(cmd, &s->id);
-    if (!draft_is_standby_service(cmd, request->service) && change_service(cmd, s, request))
-        draft_accept(cmd);
+    cmd_txn_add_service(cmd, &s->id);
+    if (!cmd_txn_is_standby_service(cmd, request->service) && change_service(cmd, s, request))
+        cmd_txn_accept(cmd);
     else
-        draft_reject(cmd, request->service);
+        cmd_txn_reject(cmd, request->service);
 }
 
-static void record_id_arg(struct draft *cmd, const char *name, const struct ulid *id)
+static void record_id_arg(struct cmd_txn *cmd, const char *name, const struct ulid *id)
 {
-    draft_add_arg(cmd, name, arena_bytes(&cmd->mem, bytes_str(ulid_text(id).s)));
+    cmd_txn_add_arg(cmd, name, arena_bytes(&cmd->mem, bytes_str(ulid_text(id).s)));
 }
 
-static void record_args(struct draft *cmd, const struct change *request)
+static void record_args(struct cmd_txn *cmd, const struct change *request)
 {
     if (request->service.len)
-        draft_add_arg(cmd, "service", request->service);
+        cmd_txn_add_arg(cmd, "service", request->service);
     if (request->kind == COMMAND_KIND_SCALE)
-        draft_add_arg(cmd, "count", bytes_str(arena_printf(&cmd->mem, "%u", request->count)));
+        cmd_txn_add_arg(cmd, "count", bytes_str(arena_printf(&cmd->mem, "%u", request->count)));
     if (request->kind == COMMAND_KIND_UNDO && ulid_is_zero(&request->command))
-        draft_add_arg(cmd, "conflict", undo_format_id(&cmd->mem, request->conflict));
+        cmd_txn_add_arg(cmd, "conflict", write_conflicts_format_id(&cmd->mem, request->conflict));
     if (!ulid_is_zero(&request->command))
         record_id_arg(cmd, "command", &request->command);
     if (request->name.len)
-        draft_add_arg(cmd, "name", request->name);
+        cmd_txn_add_arg(cmd, "name", request->name);
     if (request->slot.len)
-        draft_add_arg(cmd, "slot", request->slot);
+        cmd_txn_add_arg(cmd, "slot", request->slot);
     if (request->node.len)
-        draft_add_arg(cmd, "node", request->node);
+        cmd_txn_add_arg(cmd, "node", request->node);
     if (request->empty)
-        draft_add_arg(cmd, "empty", bytes_str("true"));
+        cmd_txn_add_arg(cmd, "empty", bytes_str("true"));
     if (request->kind == COMMAND_KIND_DROP_DATA)
-        record_id_arg(cmd, "data", &request->data);
+        record_id_arg(cmd, "data", &request->lineage);
     if (request->cascade)
-        draft_add_arg(cmd, "cascade", bytes_str("true"));
+        cmd_txn_add_arg(cmd, "cascade", bytes_str("true"));
     if (request->force)
-        draft_add_arg(cmd, "force", bytes_str("true"));
+        cmd_txn_add_arg(cmd, "force", bytes_str("true"));
     if (request->purge)
-        draft_add_arg(cmd, "purge", bytes_str("true"));
+        cmd_txn_add_arg(cmd, "purge", bytes_str("true"));
     if (request->with_data)
-        draft_add_arg(cmd, "with_data", bytes_str("true"));
+        cmd_txn_add_arg(cmd, "with_data", bytes_str("true"));
     if (request->why.len)
-        draft_add_arg(cmd, "why", request->why);
+        cmd_txn_add_arg(cmd, "why", request->why);
 }
 
 /* Returns the kind to record, which members that run older versions must be able to read. */
@@ -488,19 +494,20 @@ void command_run_change(struct control *c, struct turn *t, const struct incoming
 {
     uint32_t feature = members_feature_level(c->context.catalog.members);
     enum command_kind kind = recorded_kind(request->kind, feature);
-    struct draft cmd;
+    struct cmd_txn cmd;
 
     if (kind >= COMMAND_KIND_RENAME && feature < FEATURE_BATCHES) {
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "some hosts run an earlier version: upgrade them first");
         return;
     }
-    draft_begin(&cmd, c, t, in, &request->id, kind, &request->ack, COMMAND_ROW_SERVICES_MAX_ITEMS);
+    cmd_txn_begin(&cmd, c, t, in, &request->id, kind, &request->ack,
+                  COMMAND_ROW_SERVICES_MAX_ITEMS);
     set_meta(&cmd, meta, &request->cause);
     record_args(&cmd, request);
-    if (draft_admit(&cmd))
+    if (cmd_txn_admit(&cmd))
         execute_change(&cmd, request);
-    draft_deinit(&cmd);
+    cmd_txn_deinit(&cmd);
 }
 
 void command_change(struct control *c, struct turn *t, const struct incoming *in)

@@ -28,10 +28,10 @@ struct command_meta {
     struct ulid cause; /* The command that led to this one. If zero, the request's cause is used. */
     const struct ulid *depends;
     uint32_t depends_n;
-    struct bytes step; /* The command's name within a batch. */
+    struct bytes step_name; /* The command's name within a batch. */
     /* PROPOSED: execute the command. Otherwise skip it, and record this final state. */
     enum command_state skip_state;
-    struct bytes why;
+    struct bytes skip_reason;
 };
 
 /* Handle apply and change requests. */

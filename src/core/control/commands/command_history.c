@@ -2,14 +2,14 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/commands/batches.h"
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/common/reply.h"
 #include "core/wire/text.h"
 
 #include <string.h>
 
-#define COMMANDS_LIMIT 50u
-#define EVENT_KEY_LEN  36 /* Node id, command id, event number. */
+#define DEFAULT_LIST_LIMIT 50u
+#define EVENT_KEY_LEN      36 /* Node id, command id, event number. */
 
 /* Decodes one history entry. On the wire, an entry is a command_step, while a step of a batch is a command_part.
  * Returns false if the row is invalid or belongs to another command. */
@@ -130,8 +130,8 @@ struct bytes command_state_reason(const struct command_info *info)
 /* ---- the steps of a batch ---- */
 
 /* A step that has not started has no command row, so it is described from the batch. */
-static void describe_waiting(const struct submit_batch *batch, uint32_t k, struct command_part *ret,
-                             struct arena *mem)
+static void describe_waiting_step(const struct submit_batch *batch, uint32_t k,
+                                  struct command_part *ret, struct arena *mem)
 {
     const struct batch_step *step = &batch->steps[k];
     struct buf text = {0};
@@ -147,8 +147,8 @@ static void describe_waiting(const struct submit_batch *batch, uint32_t k, struc
     buf_deinit(&text);
 }
 
-static void describe_started(const struct command_info *step, struct command_part *ret,
-                             struct arena *mem)
+static void describe_started_step(const struct command_info *step, struct command_part *ret,
+                                  struct arena *mem)
 {
     struct bytes why = command_state_reason(step);
 
@@ -168,7 +168,7 @@ static void read_batch_steps(const struct context *c, const struct state *state,
     struct arena scratch = {0};
     struct command_row command;
     struct batch_row row;
-    bool open = batch_read(state, &info->id, &row, mem);
+    bool in_progress = batch_read(state, &info->id, &row, mem);
 
     if (!command_read(state, &info->id, &command, mem) ||
         command.steps > COMMAND_INFO_STEPS_MAX_ITEMS)
@@ -178,11 +178,11 @@ static void read_batch_steps(const struct context *c, const struct state *state,
     for (uint32_t k = 0; k < command.steps; k++) {
         struct command_info step;
 
-        parts[k].id = draft_derive_id(&info->id, DERIVED_STEP, k);
+        parts[k].id = cmd_txn_derive_id(&info->id, DERIVED_STEP, k);
         if (command_read_info(c, state, &parts[k].id, &step, &scratch))
-            describe_started(&step, &parts[k], mem);
-        else if (open && k < row.batch.steps_n)
-            describe_waiting(&row.batch, k, &parts[k], mem);
+            describe_started_step(&step, &parts[k], mem);
+        else if (in_progress && k < row.batch.steps_n)
+            describe_waiting_step(&row.batch, k, &parts[k], mem);
         arena_reset(&scratch);
     }
     info->steps = parts;
@@ -204,7 +204,7 @@ static void read_newest(const struct context *c, const struct state *state, uint
          row = state_next(state, row, all))
         count++;
     if (!limit || limit > COMMANDS_COMMANDS_MAX_ITEMS)
-        limit = COMMANDS_LIMIT;
+        limit = DEFAULT_LIST_LIMIT;
     items = arena_array(mem, limit, sizeof(*items));
     response->commands = items;
     for (const struct row *row = state_first(state, TABLE_ID_COMMAND, all); row;
@@ -230,7 +230,7 @@ static void read_by_id(const struct context *c, const struct state *state, const
         read_batch_steps(c, state, info, mem);
 }
 
-void answer_commands(struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_commands(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_commands request;
     struct commands response = {0};

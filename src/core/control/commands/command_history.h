@@ -17,6 +17,6 @@ bool command_read_info(const struct context *c, const struct state *state, const
 struct bytes command_state_reason(const struct command_info *info);
 
 /* Handles a get_commands request. */
-void answer_commands(struct context *c, struct turn *t, const struct incoming *in);
+void handle_get_commands(struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

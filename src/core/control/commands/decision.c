@@ -37,20 +37,20 @@ static bool is_recent(const struct service_stamp *s, const struct turn *t)
     return at_us + STAMP_TTL > t->wall_us && at_us / KITH_MS > state_collected_ms(t->state);
 }
 
-bool decision_lacks_rows(const struct decision_row *d, const struct turn *t)
+bool decision_is_host_behind(const struct decision_row *d, const struct turn *t)
 {
     for (uint32_t k = 0; k < d->stamps_n; k++) {
         const struct service_stamp *s = &d->stamps[k];
 
-        if (is_recent(s, t) && version_last_change(t->state, &s->service).stamp < s->stamp)
+        if (is_recent(s, t) && version_last_change(t->state, &s->service).hlc < s->stamp)
             return true;
     }
     return false;
 }
 
 /* Keeps the recent service timestamps of `last` and adds the new ones. Drops the oldest if the list is full. */
-static void carry_stamps(struct decision_row *next, const struct decision_row *last,
-                         const struct turn *t, struct arena *mem)
+static void carry_over_timestamps(struct decision_row *next, const struct decision_row *last,
+                                  const struct turn *t, struct arena *mem)
 {
     struct service_stamp *all = arena_array(mem, last->stamps_n + next->records_n, sizeof(*all));
     uint32_t n = 0;
@@ -74,21 +74,21 @@ static void carry_stamps(struct decision_row *next, const struct decision_row *l
 
 /* Copies the progress of the other batches from `last`, and adds `progress`. Finished batches, which have no step
  * states, stay listed until the list is full, because an executor may still have their batch row. */
-static void carry_progress(struct decision_row *next, const struct decision_row *last,
-                           const struct batch_progress *progress, struct arena *mem)
+static void carry_over_progress(struct decision_row *next, const struct decision_row *last,
+                                const struct batch_progress *progress, struct arena *mem)
 {
     struct batch_progress *all = arena_array(mem, last->batches_n + 1, sizeof(*all));
-    uint32_t n = 0, first = 0;
+    uint32_t n = 0, evicted = 0;
 
     for (uint32_t k = 0; k < last->batches_n; k++) {
         if (!progress || !ulid_equal(&last->batches[k].batch, &progress->batch))
             all[n++] = last->batches[k];
     }
     if (progress && n == DECISION_ROW_BATCHES_MAX_ITEMS) {
-        while (first < n && all[first].states.len)
-            first++;
-        first = first < n ? first : 0;
-        memmove(all + first, all + first + 1, (--n - first) * sizeof(*all));
+        while (evicted < n && all[evicted].states.len)
+            evicted++;
+        evicted = evicted < n ? evicted : 0;
+        memmove(all + evicted, all + evicted + 1, (--n - evicted) * sizeof(*all));
     }
     if (progress)
         all[n++] = *progress;
@@ -105,8 +105,8 @@ void decision_propose(struct key_store *store, struct context *c, struct turn *t
     struct buf value = {0}, payload = {0};
     struct arena mem = {0};
 
-    carry_stamps(&next, last, t, &mem);
-    carry_progress(&next, last, progress, &mem);
+    carry_over_timestamps(&next, last, t, &mem);
+    carry_over_progress(&next, last, progress, &mem);
     decision_row_encode(&value, &next);
     struct key_op op = {
         .kind = KEY_OP_KIND_DECIDE, .key = bytes_str(DECISION_KEY), .value = buf_bytes(&value)};
@@ -123,10 +123,10 @@ void decision_apply(const struct context *c, struct turn *t)
     struct arena mem = {0};
     struct decision_row d = decision_read(t->state, &mem);
     /* The deciding host also broadcasts the records, for hosts that miss the decision row. */
-    bool own = ulid_equal(&d.node, &c->self);
+    bool decided_here = ulid_equal(&d.node, &c->self);
 
     for (uint32_t k = 0; k < d.records_n; k++)
-        (void)(own ? state_commit_draft(t->state, d.records[k])
-                   : state_merge(t->state, d.records[k]));
+        (void)(decided_here ? state_commit_draft(t->state, d.records[k])
+                            : state_merge(t->state, d.records[k]));
     arena_deinit(&mem);
 }

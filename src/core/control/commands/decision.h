@@ -27,7 +27,7 @@ struct decision_row decision_read(const struct state *state, struct arena *mem);
 const struct batch_progress *decision_progress(const struct decision_row *d,
                                                const struct ulid *batch);
 /* Whether this host still lacks service rows from recent decisions, and would thus decide on stale state. */
-bool decision_lacks_rows(const struct decision_row *d, const struct turn *t);
+bool decision_is_host_behind(const struct decision_row *d, const struct turn *t);
 
 /* Proposes the successor of `last`. `progress` may be NULL. There is no response: success shows as a new decision
  * row. */

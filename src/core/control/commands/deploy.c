@@ -1,8 +1,8 @@
 #include "core/control/commands/deploy.h"
 
-#include "core/control/commands/desire.h"
+#include "core/control/commands/desired_state.h"
 #include "core/control/commands/relocation.h"
-#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/validate_network.h"
 #include "core/control/commands/validate_secrets.h"
 #include "core/control/commands/validate_volumes.h"
@@ -18,7 +18,7 @@
 #include <stdarg.h>
 #include <string.h>
 
-struct preparation {
+struct prepare_args {
     struct deploy *deploy;
     const struct context *c;
     struct turn *t;
@@ -27,10 +27,10 @@ struct preparation {
     struct validate_error *err;
 };
 
-static bool refuse_deploy(const struct preparation *p, struct bytes service, const char *format,
+static bool refuse_deploy(const struct prepare_args *p, struct bytes service, const char *format,
                           ...) __attribute__((format(printf, 3, 4)));
 
-static bool refuse_deploy(const struct preparation *p, struct bytes service, const char *format,
+static bool refuse_deploy(const struct prepare_args *p, struct bytes service, const char *format,
                           ...)
 {
     va_list args;
@@ -44,7 +44,7 @@ static bool refuse_deploy(const struct preparation *p, struct bytes service, con
 
 /* ---- ownership ---- */
 
-static struct bytes project_of(const struct service_spec *spec)
+static struct bytes imported_project_of(const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->meta_n; k++) {
         if (bytes_equal_str(spec->meta[k].key, IMPORTED_FROM))
@@ -54,10 +54,10 @@ static struct bytes project_of(const struct service_spec *spec)
 }
 
 /* `current` is the specification of the service that has this full name now. */
-static bool may_replace(const struct preparation *p, const struct service_spec *spec,
+static bool may_replace(const struct prepare_args *p, const struct service_spec *spec,
                         const struct service_spec *current)
 {
-    struct bytes from = project_of(current), to = project_of(spec);
+    struct bytes from = imported_project_of(current), to = imported_project_of(spec);
 
     if (current->stack.name.len && !bytes_equal(current->stack.name, spec->stack.name))
         return refuse_deploy(p, spec->name,
@@ -78,7 +78,7 @@ static bool may_replace(const struct preparation *p, const struct service_spec *
 }
 
 /* Networks need no such check: two stacks that declare the same name get two networks. */
-static bool may_use_volumes(const struct preparation *p, const struct service_spec *spec)
+static bool may_use_volumes(const struct prepare_args *p, const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
@@ -96,7 +96,7 @@ static bool may_use_volumes(const struct preparation *p, const struct service_sp
     return true;
 }
 
-static struct stack_row *find_or_add_stack(const struct preparation *p, struct bytes name)
+static struct stack_row *find_or_add_stack(const struct prepare_args *p, struct bytes name)
 {
     struct deploy *d = p->deploy;
 
@@ -114,7 +114,7 @@ static struct stack_row *find_or_add_stack(const struct preparation *p, struct b
 /* ---- one service ---- */
 
 /* Keeps the present bundle if it has the same contents, so that an unchanged service is not restarted. */
-static bool seal_bundle(const struct preparation *p, struct service_spec *spec,
+static bool seal_bundle(const struct prepare_args *p, struct service_spec *spec,
                         const struct service_spec *current, const struct bundle *bundle)
 {
     struct deploy *d = p->deploy;
@@ -139,7 +139,7 @@ static bool seal_bundle(const struct preparation *p, struct service_spec *spec,
                          SEALED_BUNDLE_MAX / 1024);
 }
 
-static bool fits_a_row(const struct wire_struct *type, const void *value)
+static bool fits_in_row(const struct wire_struct *type, const void *value)
 {
     struct buf encoded = {0};
 
@@ -150,7 +150,7 @@ static bool fits_a_row(const struct wire_struct *type, const void *value)
     return fits;
 }
 
-static bool join_stack(const struct preparation *p, struct service_spec *spec,
+static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
                        const struct service_spec *current, const struct bundle *bundle)
 {
     if (!stack_name_is_valid(spec->stack.name))
@@ -162,12 +162,12 @@ static bool join_stack(const struct preparation *p, struct service_spec *spec,
     const struct stack_row *stack = find_or_add_stack(p, spec->stack.name);
 
     spec->stack.id = current ? current->stack.id : stack->id;
-    spec->folder = stack_data_name(spec->name, &spec->stack.id, p->mem);
+    spec->dir_name = stack_data_name(spec->name, &spec->stack.id, p->mem);
     if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
     if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */
         wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
-    return fits_a_row(&service_spec_struct, spec) ||
+    return fits_in_row(&service_spec_struct, spec) ||
            refuse_deploy(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
 }
 
@@ -180,7 +180,7 @@ static void keep_digest(struct container_spec *next, const struct container_spec
         next->digest = arena_bytes(mem, current->digest);
 }
 
-static bool prepare_service(const struct preparation *p, struct service_spec *spec,
+static bool prepare_service(const struct prepare_args *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
     const struct service *s = catalog_find_current(&p->c->catalog, spec->name);
@@ -206,7 +206,7 @@ static bool prepare_service(const struct preparation *p, struct service_spec *sp
 
 /* ---- the deployment ---- */
 
-static bool is_listed(const struct apply *request, struct bytes name, struct arena *mem)
+static bool is_in_deployment(const struct apply *request, struct bytes name, struct arena *mem)
 {
     const struct deployment *d = request->deployment;
 
@@ -234,7 +234,7 @@ static struct stack_names list_stack_services(const struct context *c, const str
         const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, stack) && s->row.desired != DESIRED_REMOVED &&
-            !(request && is_listed(request, all.items[k], mem)))
+            !(request && is_in_deployment(request, all.items[k], mem)))
             ret.items[ret.count++] = all.items[k];
     }
     return ret;
@@ -247,24 +247,24 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
 {
     for (uint32_t k = 0; k < names.count; k++) {
         const struct service *s = catalog_find_current(c, names.items[k]);
-        struct graph_ids users = validate_list_dependents(c, s, /* remove= */ true, mem);
+        struct graph_ids dependents = validate_list_dependents(c, s, /* remove= */ true, mem);
 
-        for (size_t j = 0; j < users.count; j++) {
-            const struct service *user = catalog_get(c, &users.ids[j]);
-            const struct service_spec *spec = service_spec(c, user);
+        for (size_t j = 0; j < dependents.count; j++) {
+            const struct service *dependent = catalog_get(c, &dependents.ids[j]);
+            const struct service_spec *spec = service_spec(c, dependent);
 
             if ((spec && bytes_equal(spec->stack.name, stack)) ||
-                !validate_dependent_blocks(c, who, user, s))
+                !validate_dependent_blocks(c, who, dependent, s))
                 continue;
             buf_printf(why, BYTES_FMT " needs " BYTES_FMT ": remove it first, or change its needs",
-                       BYTES_ARG(user->row.name), BYTES_ARG(names.items[k]));
+                       BYTES_ARG(dependent->row.name), BYTES_ARG(names.items[k]));
             return false;
         }
     }
     return true;
 }
 
-static bool prepare_deployment(const struct preparation *p, const struct apply *request)
+static bool prepare_deployment(const struct prepare_args *p, const struct apply *request)
 {
     const struct deployment *d = request->deployment;
     struct stack_row *row = find_or_add_stack(p, d->stack);
@@ -286,7 +286,7 @@ static bool prepare_deployment(const struct preparation *p, const struct apply *
     row->origin = d->origin;
     row->images = d->images;
     row->images_n = d->images_n;
-    if (!fits_a_row(&stack_row_struct, row))
+    if (!fits_in_row(&stack_row_struct, row))
         return refuse_deploy(p, none, "the stack has too many images: split it");
     p->deploy->orphans = list_stack_services(p->c, p->t, d->stack, request, p->mem);
     return !d->remove_orphans ||
@@ -295,7 +295,7 @@ static bool prepare_deployment(const struct preparation *p, const struct apply *
 
 /* Searches depth first through depends_on, among the services of the request. visited[k] is 1 while service k is on
  * the search path, then 2. */
-static bool has_no_cycle(const struct preparation *p, const struct apply *request, uint32_t k,
+static bool has_no_cycle(const struct prepare_args *p, const struct apply *request, uint32_t k,
                          uint8_t *visited)
 {
     const struct service_spec *spec = &request->specs[k];
@@ -321,13 +321,13 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
     struct service_spec *specs = arena_array(mem, request->specs_n, sizeof(*specs));
     uint8_t *visited = arena_array(mem, request->specs_n, sizeof(*visited));
     const struct deployment *d = request->deployment;
-    struct preparation p = {ret, c, t, who, mem, err};
+    struct prepare_args p = {ret, c, t, who, mem, err};
 
     *ret = (struct deploy){.request = *request,
                            .stacks = arena_array(mem, request->specs_n + 1, sizeof(*ret->stacks))};
     ret->request.specs = specs;
     if (!validate_apply(&c->catalog, request, ids, err) ||
-        !spec_claims_validate(&c->catalog, request, err) ||
+        !spec_ownership_validate(&c->catalog, request, err) ||
         !validate_listeners(&c->catalog, t->state, request, err) ||
         !validate_volumes(&c->catalog, request, err) || !validate_secrets(t->state, request, err) ||
         (d && !prepare_deployment(&p, request)))
@@ -348,7 +348,7 @@ void deploy_deinit(struct deploy *d)
 
 /* ---- writing ---- */
 
-static void write_ownership(struct draft *cmd, const struct service_spec *spec)
+static void write_ownership(struct cmd_txn *cmd, const struct service_spec *spec)
 {
     struct context *c = &cmd->control->context;
     struct stack_row owner = {.name = spec->stack.name};
@@ -372,11 +372,11 @@ static void write_ownership(struct draft *cmd, const struct service_spec *spec)
     }
 }
 
-bool deploy_write_stacks(struct draft *cmd, struct deploy *d, struct validate_error *err)
+bool deploy_write_stacks(struct cmd_txn *cmd, struct deploy *d, struct validate_error *err)
 {
     struct context *c = &cmd->control->context;
 
-    if (d->key.fresh && !bundles_store_key(c, cmd->turn, &d->key, &d->stacks[0])) {
+    if (d->key.is_new && !bundles_store_key(c, cmd->turn, &d->key, &d->stacks[0])) {
         buf_str(&err->text, "this host cannot store the stack's key: check its clock");
         return false;
     }
@@ -402,10 +402,10 @@ bool deploy_should_restart(const struct service *s)
     INSTANCES_FOREACH (i, service_instances(s))
         failed |= i->state == INSTANCE_STATE_FAILED && ulid_equal(instance_spec(i), &s->row.spec);
     return s->row.desired == DESIRED_STOPPED ||
-           (!s->job && (failed || service_count_done(s, /* succeeded= */ false)));
+           (!s->is_job && (failed || service_count_done(s, /* succeeded= */ false)));
 }
 
-static void restart_service(struct draft *cmd, const struct service *s)
+static void restart_service(struct cmd_txn *cmd, const struct service *s)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
@@ -413,20 +413,20 @@ static void restart_service(struct draft *cmd, const struct service *s)
     row.name = arena_bytes(&cmd->mem, s->row.name);
     row.spec = service_applied_version(s);
     row.desired = DESIRED_RUNNING;
-    row.restart_stamp = desire_next_restart_stamp(cmd, s);
-    draft_report(cmd, "starts", row.name);
-    draft_put_service(cmd, &id, &row);
+    row.restart_stamp = desired_state_restart_stamp(cmd, s);
+    cmd_txn_report(cmd, "starts", row.name);
+    cmd_txn_put_service(cmd, &id, &row);
 }
 
-static void remove_services(struct draft *cmd, struct stack_names names)
+static void remove_services(struct cmd_txn *cmd, struct stack_names names)
 {
     for (uint32_t k = 0; k < names.count; k++) {
         struct ulid id = catalog_find_current(&cmd->control->context.catalog, names.items[k])->id;
 
         if (cmd->kind == COMMAND_KIND_RM && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
-            draft_add_service(cmd, &id);
-        draft_report(cmd, "removes", names.items[k]);
-        desire_set_state(cmd, &id, DESIRED_REMOVED);
+            cmd_txn_add_service(cmd, &id);
+        cmd_txn_report(cmd, "removes", names.items[k]);
+        desired_state_set(cmd, &id, DESIRED_REMOVED);
     }
 }
 
@@ -440,8 +440,8 @@ static uint32_t parse_slot(struct bytes text, uint32_t count)
 }
 
 /* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
- * names them, so that it waits for that host instead of starting empty on another (placement/hold.h). */
-static void bind_slots_to_data(struct draft *cmd, const struct ulid *id,
+ * names them, so that it waits for that host instead of starting empty on another (placement/slot_data.h). */
+static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
                                const struct service_spec *spec)
 {
     struct placement_row *slots = arena_array(&cmd->mem, spec->count, sizeof(*slots));
@@ -451,16 +451,16 @@ static void bind_slots_to_data(struct draft *cmd, const struct ulid *id,
         struct data_row data;
         struct ulid lineage;
 
-        if (data_row_decode(&data, row.value, &cmd->mem, &err) || data.aside || data.arrives ||
-            !bytes_equal(data.service, spec->folder) ||
+        if (data_row_decode(&data, row.value, &cmd->mem, &err) || data.retained || data.incoming ||
+            !bytes_equal(data.service, spec->dir_name) ||
             parse_slot(data.slot, spec->count) == UINT32_MAX)
             continue;
         struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
         /* A lineage is the ULID of one history of a slot's data. The newest wins. */
-        if (ulid_compare(&lineage, &slot->data) > 0) {
-            *slot = (struct placement_row){.cause = cmd->id, .data = lineage};
+        if (ulid_compare(&lineage, &slot->lineage) > 0) {
+            *slot = (struct placement_row){.cause = cmd->id, .lineage = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }
     }
@@ -468,7 +468,7 @@ static void bind_slots_to_data(struct draft *cmd, const struct ulid *id,
         struct slot slot = slot_ordinal(k);
         struct buf key = {0}, value = {0};
 
-        if (ulid_is_zero(&slots[k].data))
+        if (ulid_is_zero(&slots[k].lineage))
             continue;
         placement_key_put(&key, id, &slot);
         placement_row_encode(&value, &slots[k]);
@@ -479,13 +479,13 @@ static void bind_slots_to_data(struct draft *cmd, const struct ulid *id,
     }
 }
 
-void deploy_finish(struct draft *cmd, const struct deploy *d)
+void deploy_finish(struct cmd_txn *cmd, const struct deploy *d)
 {
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service_spec *spec = &d->request.specs[k];
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (spec->stack.name.len && spec->data == DATA_KIND_STATE && !spec->every_host && s &&
+        if (spec->stack.name.len && spec->data == DATA_KIND_PERSISTENT && !spec->every_host && s &&
             !service_first_placement(s))
             bind_slots_to_data(cmd, &cmd->services[k], spec);
     }
@@ -494,7 +494,7 @@ void deploy_finish(struct draft *cmd, const struct deploy *d)
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (s && s->known && deploy_should_restart(s))
+        if (s && s->has_row && deploy_should_restart(s))
             restart_service(cmd, s);
     }
     if (d->request.deployment->remove_orphans)
@@ -504,7 +504,7 @@ void deploy_finish(struct draft *cmd, const struct deploy *d)
 /* ---- down ---- */
 
 /* Counts the data directories of the stack's slots, and drops them if `drop` is set. */
-static uint32_t count_or_drop_data(struct draft *cmd, const struct ulid *stack_id, bool drop)
+static uint32_t count_or_drop_data(struct cmd_txn *cmd, const struct ulid *stack_id, bool drop)
 {
     struct buf names = {0};
     uint32_t count = 0;
@@ -523,14 +523,14 @@ static uint32_t count_or_drop_data(struct draft *cmd, const struct ulid *stack_i
     for (size_t at = 0; drop && at < names.len;) {
         struct bytes name = bytes_str((const char *)names.data + at);
 
-        (void)relocation_drop_all(cmd, name);
+        (void)relocation_drop_all_data(cmd, name);
         at += name.len + 1;
     }
     buf_deinit(&names);
     return count;
 }
 
-static void release_ownership(struct draft *cmd, enum stack_row_kind kind, struct bytes stack)
+static void release_ownership(struct cmd_txn *cmd, enum stack_row_kind kind, struct bytes stack)
 {
     struct stack_names names = stack_list_owned(cmd->turn->state, kind, stack, &cmd->mem);
 
@@ -552,37 +552,38 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
 
 /* The stack's row stays while services are stopping or data remain. `kith down` repeats the request when the
  * services are gone. */
-static void take_stack_down(struct draft *cmd, const struct stack_row *stack, bool volumes)
+static void take_stack_down(struct cmd_txn *cmd, const struct stack_row *stack, bool drop_volumes)
 {
     struct context *c = &cmd->control->context;
-    struct stack_names members = list_stack_services(c, cmd->turn, stack->name, NULL, &cmd->mem);
+    struct stack_names services = list_stack_services(c, cmd->turn, stack->name, NULL, &cmd->mem);
 
-    if (!may_remove(&c->catalog, cmd->in->permissions, stack->name, members, &cmd->mem,
+    if (!may_remove(&c->catalog, cmd->in->permissions, stack->name, services, &cmd->mem,
                     &cmd->text)) {
-        draft_reject(cmd, (struct bytes){0});
+        cmd_txn_reject(cmd, (struct bytes){0});
         return;
     }
-    remove_services(cmd, members);
-    uint32_t slots = count_or_drop_data(cmd, &stack->id, volumes);
-    bool keeps = (slots && !volumes) || has_volumes(&c->catalog, stack->name);
+    remove_services(cmd, services);
+    uint32_t slots = count_or_drop_data(cmd, &stack->id, drop_volumes);
+    bool keeps_data = (slots && !drop_volumes) || has_volumes(&c->catalog, stack->name);
 
-    if (volumes && slots)
-        cmd->altered.irreversible = "it removed data";
-    if (!members.count) {
+    if (drop_volumes && slots)
+        cmd->undo_log.why_irreversible = "it removed data";
+    if (!services.count) {
         release_ownership(cmd, STACK_NETWORK, stack->name);
-        draft_report(cmd, keeps ? "removed the services of" : "removed the stack", stack->name);
+        cmd_txn_report(cmd, keeps_data ? "removed the services of" : "removed the stack",
+                       stack->name);
     }
-    if (!members.count && keeps)
+    if (!services.count && keeps_data)
         buf_printf(&cmd->text,
                    "; its data is kept for the next deploy, and `kith down " BYTES_FMT
                    " --volumes` deletes it",
                    BYTES_ARG(stack->name));
-    if (!members.count && !keeps) {
+    if (!services.count && !keeps_data) {
         release_ownership(cmd, STACK_VOLUME, stack->name);
         bundles_delete_keys(cmd->turn, stack->name);
         stack_row_delete(c, cmd->turn, STACK_ITSELF, stack->name);
     }
-    draft_accept(cmd);
+    cmd_txn_accept(cmd);
 }
 
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
@@ -590,18 +591,18 @@ void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
     struct remove_stack request;
     struct stack_row stack;
     struct wire_error err;
-    struct draft cmd;
+    struct cmd_txn cmd;
 
     if (remove_stack_decode(&request, in->payload, /* mem= */ NULL, &err)) {
         reply_malformed(t, in, &err);
         return;
     }
-    draft_begin(&cmd, c, t, in, &request.id, COMMAND_KIND_RM, &(struct ack){0},
-                COMMAND_ROW_SERVICES_MAX_ITEMS);
-    draft_add_arg(&cmd, "stack", request.stack);
+    cmd_txn_begin(&cmd, c, t, in, &request.id, COMMAND_KIND_RM, &(struct ack){0},
+                  COMMAND_ROW_SERVICES_MAX_ITEMS);
+    cmd_txn_add_arg(&cmd, "stack", request.stack);
     if (request.volumes)
-        draft_add_arg(&cmd, "volumes", bytes_str("true"));
-    if (!draft_admit(&cmd))
+        cmd_txn_add_arg(&cmd, "volumes", bytes_str("true"));
+    if (!cmd_txn_admit(&cmd))
         ; /* The response has been sent. */
     else if (stack_row_get(t->state, STACK_ITSELF, request.stack, &stack, &cmd.mem))
         take_stack_down(&cmd, &stack, request.volumes);
@@ -609,5 +610,5 @@ void deploy_remove(struct control *c, struct turn *t, const struct incoming *in)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   "there is no stack " BYTES_FMT ": `kith stacks` lists them",
                   BYTES_ARG(request.stack));
-    draft_deinit(&cmd);
+    cmd_txn_deinit(&cmd);
 }

@@ -8,7 +8,7 @@
  * deploy_prepare() checks ownership and completes the specifications, without writing anything. The plan of `kith
  * deploy` stops there.
  */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/validate.h"
 #include "core/control/stacks/bundles.h"
 #include "core/control/stacks/stack_rows.h"
@@ -33,10 +33,10 @@ void deploy_deinit(struct deploy *d);
 
 /* Writes the stacks, their keys and their ownership rows. Call it before writing the services. Returns false if
  * nothing was written. */
-bool deploy_write_stacks(struct draft *cmd, struct deploy *d, struct validate_error *err);
+bool deploy_write_stacks(struct cmd_txn *cmd, struct deploy *d, struct validate_error *err);
 /* Call after writing the services. Binds new slots to retained data, starts stopped or exited services, and removes
  * orphans. */
-void deploy_finish(struct draft *cmd, const struct deploy *d);
+void deploy_finish(struct cmd_txn *cmd, const struct deploy *d);
 
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_should_restart(const struct service *s);

@@ -54,7 +54,7 @@ static struct service_spec make_drill_spec(const struct participants *set,
     spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
     spec.mesh.no_redirect = false;
     /* Export nothing to other clusters. */
-    spec.abroad = (struct abroad_spec){0};
+    spec.remote = (struct remote_spec){0};
     return spec;
 }
 
@@ -75,7 +75,7 @@ static void make_drill_specs(struct control *c, struct turn *t, const struct rea
         const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
         const struct service_spec *spec = service_spec(catalog, s);
 
-        if (!row || !spec || s->job || n == APPLY_SPECS_MAX_ITEMS ||
+        if (!row || !spec || s->is_job || n == APPLY_SPECS_MAX_ITEMS ||
             !realm_has_service(&realm->row, s->row.name) ||
             service_row_decode(&decoded, row->value, mem, &err) ||
             decoded.desired != DESIRED_RUNNING)
@@ -116,13 +116,13 @@ static void copy_keys(struct context *c, struct turn *t, const struct realm *rea
 static const char *find_name_conflict(struct control *c, struct turn *t, const struct realm *realm,
                                       struct arena *mem)
 {
-    struct realm_row during = realm->row;
+    struct realm_row during_drill = realm->row;
     struct service *s;
 
-    during.drill_until_ms = 1;
+    during_drill.test_until_ms = 1;
     SERVICES_FOREACH(s, &c->context.catalog)
     {
-        if (s->known && realm_is_drill_service(&during, s->row.name))
+        if (s->has_row && realm_is_drill_service(&during_drill, s->row.name))
             return arena_printf(mem,
                                 "the drill needs the service name " BYTES_FMT ", which is in use",
                                 BYTES_ARG(s->row.name));
@@ -144,9 +144,9 @@ static const char *find_request_error(struct control *c, struct turn *t,
                                       const struct take_realm *request, const struct realm *realm,
                                       struct arena *mem)
 {
-    if (request->lost)
+    if (request->remote_lost)
         return "a drill is not a takeover: omit --lost";
-    if (request->drill_ms < 0 || request->drill_ms > DURATION_MAX_MS)
+    if (request->test_duration_ms < 0 || request->test_duration_ms > DURATION_MAX_MS)
         return "a drill lasts at most one day";
     if (realm->row.active)
         return arena_printf(
@@ -154,7 +154,7 @@ static const char *find_request_error(struct control *c, struct turn *t,
             BYTES_ARG(realm->row.bridge));
     if (!realm->row.epoch)
         return "this cluster has no copy of the realm yet";
-    return realm->row.drill_until_ms ? NULL : find_name_conflict(c, t, realm, mem);
+    return realm->row.test_until_ms ? NULL : find_name_conflict(c, t, realm, mem);
 }
 
 static void start_drill(struct control *c, struct turn *t, const struct incoming *in,
@@ -170,10 +170,10 @@ static void start_drill(struct control *c, struct turn *t, const struct incoming
         turn_fail(t, in, FAIL_CODE_REJECTED, "it has no services that could be started");
         return;
     }
-    realm->row.drill_ms = now_ms;
-    realm->row.drill_until_ms = now_ms + request->drill_ms;
-    realm->row.drill_took_ms = 0;
-    realm->row.drill_behind_ms = realm->row.equal ? 0 : (uint64_t)(now_ms - realm->row.since_ms);
+    realm->row.test_started_ms = now_ms;
+    realm->row.test_until_ms = now_ms + request->test_duration_ms;
+    realm->row.test_recovery_ms = 0;
+    realm->row.test_lag_ms = realm->row.in_sync ? 0 : (uint64_t)(now_ms - realm->row.since_ms);
     (void)realms_put(&c->context, t, realm); /* Reserves the names for the drill. */
     copy_keys(&c->context, t, realm, mem);
     apply_encode(&payload, &all);
@@ -183,7 +183,7 @@ static void start_drill(struct control *c, struct turn *t, const struct incoming
     if (catalog_find(&c->context.catalog, all.specs[0].name))
         return;
     drills_drop_keys(&c->context, t, realm); /* The apply was refused. */
-    realm->row.drill_ms = realm->row.drill_until_ms = 0;
+    realm->row.test_started_ms = realm->row.test_until_ms = 0;
     (void)realms_put(&c->context, t, realm);
 }
 
@@ -194,9 +194,9 @@ static void set_drill_end(struct control *c, struct turn *t, const struct incomi
     struct changed response = {.command = turn_ulid(t)};
     struct buf out = {0};
 
-    realm->row.drill_until_ms = t->wall_us / KITH_MS + request->drill_ms;
-    response.text = bytes_str(
-        arena_printf(mem, "the drill ends in %lld s", (long long)(request->drill_ms + 999) / 1000));
+    realm->row.test_until_ms = t->wall_us / KITH_MS + request->test_duration_ms;
+    response.text = bytes_str(arena_printf(mem, "the drill ends in %lld s",
+                                           (long long)(request->test_duration_ms + 999) / 1000));
     changed_encode(&out, &response);
     if (realms_put(&c->context, t, realm))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
@@ -211,7 +211,8 @@ bool drill_handle_request(struct control *c, struct turn *t, const struct incomi
     struct take_realm request;
     struct wire_error err;
     struct realm realm;
-    bool is_drill = !take_realm_decode(&request, in->payload, &mem, &err) && request.drill_ms &&
+    bool is_drill = !take_realm_decode(&request, in->payload, &mem, &err) &&
+                    request.test_duration_ms &&
                     realm_rows_find(t->state, request.name, &realm, &mem);
 
     if (is_drill) {
@@ -219,7 +220,7 @@ bool drill_handle_request(struct control *c, struct turn *t, const struct incomi
 
         if (why)
             turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
-        else if (realm.row.drill_until_ms)
+        else if (realm.row.test_until_ms)
             set_drill_end(c, t, in, &realm, &request, &mem);
         else
             start_drill(c, t, in, &realm, &request, &mem);

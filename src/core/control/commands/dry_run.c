@@ -2,8 +2,8 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/batches.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command_history.h"
-#include "core/control/commands/draft.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/state/cordon_rows.h"
@@ -30,7 +30,7 @@ static void copy_with_tombstones(struct dry_run *r, enum table_id table, const c
         (void)state_load(r->turn.state, row->record);
 }
 
-static void index_copy(struct dry_run *r)
+static void index_copied_rows(struct dry_run *r)
 {
     struct context *c = &r->control->context;
     struct state *state = r->turn.state;
@@ -55,7 +55,8 @@ void dry_run_init(struct dry_run *r, const struct context *real, const struct tu
                                   .self = real->self,
                                   .incarnation = state_incarnation(t->state)};
 
-    *r = (struct dry_run){.real = real, .real_state = t->state, .turn = *t, .post = *t->post};
+    *r = (struct dry_run){
+        .real_context = real, .real_state = t->state, .turn = *t, .post = *t->post};
     r->turn.state = state_new(&config);
     r->turn.journal = journal_new();
     r->turn.out = &r->out;
@@ -68,7 +69,7 @@ void dry_run_init(struct dry_run *r, const struct context *real, const struct tu
     copy_with_tombstones(r, TABLE_ID_NAME, "");
     copy_with_tombstones(r, TABLE_ID_CLUSTER, DRAINED_PREFIX);
     copy_with_tombstones(r, TABLE_ID_ALERT, QUARANTINE_PREFIX);
-    index_copy(r);
+    index_copied_rows(r);
 }
 
 void dry_run_deinit(struct dry_run *r)
@@ -119,20 +120,21 @@ static uint32_t copy_command(struct dry_run *r, const struct ulid *id)
         return 0;
     (void)state_load(r->turn.state, row->record);
     for (uint32_t k = 0; k < command.services_n; k++)
-        copy_slots(r, catalog_get(&r->real->catalog, &command.services[k]), /* host= */ NULL);
+        copy_slots(r, catalog_get(&r->real_context->catalog, &command.services[k]),
+                   /* host= */ NULL);
     return command.steps;
 }
 
 static void copy_for_change(struct dry_run *r, const struct change *change)
 {
-    const struct catalog *real = &r->real->catalog;
+    const struct catalog *real = &r->real_context->catalog;
     const struct member *host = change->node.len ? members_find(real->members, change->node) : NULL;
     const struct service *s = catalog_find(&r->control->context.catalog, change->service);
     uint32_t steps = change->kind == COMMAND_KIND_UNDO ? copy_command(r, &change->command) : 0;
 
     copy_slots(r, s ? catalog_get(real, &s->id) : NULL, /* host= */ NULL);
     for (uint32_t k = 0; k < steps; k++) {
-        struct ulid id = draft_derive_id(&change->command, DERIVED_STEP, k);
+        struct ulid id = cmd_txn_derive_id(&change->command, DERIVED_STEP, k);
 
         (void)copy_command(r, &id);
     }
@@ -152,14 +154,15 @@ static bool consume_response(struct dry_run *r, struct bytes *ret_text)
     struct failed failed;
     struct wire_error err;
     struct frame frame;
-    bool read = e && e->kind == EFFECT_REPLY &&
-                !frame_unpack(&frame, arena_bytes(&r->mem, e->reply.frame), &r->post.cluster, &err);
-    bool accepted = read && frame.envelope.kind == WIRE_CHANGED &&
+    bool has_frame =
+        e && e->kind == EFFECT_REPLY &&
+        !frame_unpack(&frame, arena_bytes(&r->mem, e->reply.frame), &r->post.cluster, &err);
+    bool accepted = has_frame && frame.envelope.kind == WIRE_CHANGED &&
                     !changed_decode(&changed, frame.payload, &r->mem, &err);
 
     if (accepted)
         *ret_text = changed.text;
-    else if (read && !failed_decode(&failed, frame.payload, &r->mem, &err))
+    else if (has_frame && !failed_decode(&failed, frame.payload, &r->mem, &err))
         *ret_text = failed.text;
     else
         *ret_text = bytes_str("there was no response");
@@ -195,11 +198,12 @@ static struct command_meta make_step_meta(struct dry_run *r, const struct batch_
 {
     const struct batch_step *step = &batch->batch.steps[k];
     struct ulid *depends = arena_array(&r->mem, step->after_n + step->depends_n, sizeof(*depends));
-    struct command_meta ret = {.cause = batch->batch.id, .depends = depends, .step = step->name};
+    struct command_meta ret = {
+        .cause = batch->batch.id, .depends = depends, .step_name = step->name};
 
     for (uint32_t j = 0; j < step->after_n; j++)
-        depends[ret.depends_n++] = draft_derive_id(&batch->batch.id, DERIVED_STEP,
-                                                   batch_find_step(&batch->batch, step->after[j]));
+        depends[ret.depends_n++] = cmd_txn_derive_id(
+            &batch->batch.id, DERIVED_STEP, batch_find_step(&batch->batch, step->after[j]));
     for (uint32_t j = 0; j < step->depends_n; j++)
         depends[ret.depends_n++] = step->depends[j];
     return ret;
@@ -211,7 +215,7 @@ static struct batch_step resolve_step_service(struct dry_run *r, const struct ba
     const struct service *s = catalog_get(&r->control->context.catalog, &step->service);
     struct batch_step ret = *step;
 
-    if (step->change && s && s->known) {
+    if (step->change && s && s->has_row) {
         struct change *change = arena_alloc(&r->mem, sizeof(*change));
 
         *change = *step->change;
@@ -228,8 +232,8 @@ static struct bytes check_expected_version(struct dry_run *r, const struct batch
     const struct service *s = catalog_find_current(&r->control->context.catalog, name);
     struct ulid current = s ? version_last_change(r->turn.state, &s->id).command : (struct ulid){0};
 
-    if (!step->expects || (s ? ulid_equal(&current, &step->version) && !ulid_is_zero(&current)
-                             : ulid_is_zero(&step->version)))
+    if (!step->check_version || (s ? ulid_equal(&current, &step->version) && !ulid_is_zero(&current)
+                                   : ulid_is_zero(&step->version)))
         return (struct bytes){0};
     if (!s)
         return bytes_str(arena_printf(&r->mem, "there is no service " BYTES_FMT, BYTES_ARG(name)));
@@ -242,11 +246,11 @@ static struct bytes check_expected_version(struct dry_run *r, const struct batch
 void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   enum command_state state, struct bytes why)
 {
-    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_STEP, k);
+    struct ulid id = cmd_txn_derive_id(&batch->batch.id, DERIVED_STEP, k);
     struct command_meta meta = make_step_meta(r, batch, k);
 
     meta.skip_state = state;
-    meta.why = why;
+    meta.skip_reason = why;
     submit_step(r, batch, &batch->batch.steps[k], &id, &meta);
     effects_reset(&r->out);
 }
@@ -254,7 +258,7 @@ void dry_run_skip(struct dry_run *r, const struct batch_row *batch, uint32_t k,
 bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
                   struct bytes *ret_text)
 {
-    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_STEP, k);
+    struct ulid id = cmd_txn_derive_id(&batch->batch.id, DERIVED_STEP, k);
     struct batch_step step = resolve_step_service(r, &batch->batch.steps[k]);
     struct command_meta meta = make_step_meta(r, batch, k);
 
@@ -277,7 +281,7 @@ bool dry_run_step(struct dry_run *r, const struct batch_row *batch, uint32_t k,
 bool dry_run_undo(struct dry_run *r, const struct batch_row *batch, struct bytes *ret_text)
 {
     struct change change = {.kind = COMMAND_KIND_UNDO, .command = batch->batch.id};
-    struct ulid id = draft_derive_id(&batch->batch.id, DERIVED_UNDO, 0);
+    struct ulid id = cmd_txn_derive_id(&batch->batch.id, DERIVED_UNDO, 0);
 
     copy_for_change(r, &change);
     submit_step(r, batch, &(struct batch_step){.change = &change}, &id, &(struct command_meta){0});

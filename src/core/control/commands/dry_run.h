@@ -12,7 +12,7 @@
 #include "core/wire/gen/batch.h"
 
 struct dry_run {
-    const struct context *real;
+    const struct context *real_context;
     const struct state *real_state;
     struct control *control; /* Operates on the copy. */
     struct turn turn;

@@ -1,8 +1,8 @@
 #include "core/control/commands/executor.h"
 
+#include "core/control/commands/batch_advance.h"
 #include "core/control/commands/batches.h"
 #include "core/control/commands/decision.h"
-#include "core/control/commands/execution.h"
 #include "core/control/control_internal.h"
 
 #include <string.h>
@@ -27,7 +27,7 @@ static bool is_executor(const struct context *c)
 {
     struct ulid proposer;
 
-    return control_keys_find_proposer(c, &proposer) && ulid_equal(&proposer, &c->self);
+    return kv_server_find_proposer(c, &proposer) && ulid_equal(&proposer, &c->self);
 }
 
 /* Lists up to BATCHES_MAX unfinished batches in order of id. Returns their number. */
@@ -58,14 +58,14 @@ static bool propose_next(struct control *c, struct turn *t, const struct decisio
     for (uint32_t k = 0; k < n; k++) {
         const struct ulid *id = &open[(first + k) % n];
 
-        if (execution_propose(c, t, last, id)) {
+        if (batch_advance_propose(c, t, last, id)) {
             c->executor.last_batch = *id;
             return true;
         }
     }
     /* A decision with records is always followed by another one: see decision.h. */
     if (last->records_n)
-        decision_propose(&c->store, &c->context, t, last, /* progress= */ NULL, NULL, 0);
+        decision_propose(&c->kv, &c->context, t, last, /* progress= */ NULL, NULL, 0);
     return last->records_n > 0;
 }
 
@@ -73,12 +73,12 @@ static bool may_decide(const struct control *c, const struct turn *t,
                        const struct decision_row *last)
 {
     const struct context *ctx = &c->context;
-    kith_time resume_us = kith_time_min(c->place.last_join_us + EXECUTOR_JOIN_PAUSE,
-                                        c->place.first_join_us + JOIN_PAUSE_MAX);
+    kith_time resume_us = kith_time_min(c->scheduler.last_join_us + EXECUTOR_JOIN_PAUSE,
+                                        c->scheduler.first_join_us + JOIN_PAUSE_MAX);
 
     return t->now_us >= resume_us && !ctx->halting &&
            quorum_has_majority(quorum_of(&ctx->catalog)) && !state_is_clock_ahead(t->state) &&
-           !decision_lacks_rows(last, t);
+           !decision_is_host_behind(last, t);
 }
 
 kith_time executor_reconcile(struct control *c, struct turn *t)

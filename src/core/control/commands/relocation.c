@@ -1,9 +1,9 @@
 #include "core/control/commands/relocation.h"
 
-#include "core/control/commands/moving.h"
+#include "core/control/commands/move_command.h"
 #include "core/control/control_internal.h"
 #include "core/control/host/data_dirs.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/references.h"
 #include "core/state/cordon_rows.h"
 #include "core/state/journal.h"
@@ -11,9 +11,9 @@
 
 #include <string.h>
 
-#define DROP      DATA_DIRS_DROP
-#define DRAIN     DRAINED_PREFIX
-#define REBALANCE "rebalance/" /* Followed by the zero id. */
+#define DROP_KEY_PREFIX      DATA_DIRS_DROP_PREFIX
+#define DRAIN_KEY_PREFIX     DRAINED_PREFIX
+#define REBALANCE_KEY_PREFIX "rebalance/" /* Followed by the zero id. */
 
 /* Parses the id that follows `prefix` in a key. */
 static bool parse_key_id(struct bytes key, const char *prefix, struct ulid *ret)
@@ -29,14 +29,14 @@ static struct bytes make_key(struct arena *mem, const char *prefix, const struct
     return bytes_str(arena_printf(mem, "%s%s", prefix, ulid_text(id).s));
 }
 
-static void put_request_row(struct draft *cmd, const char *prefix, const struct ulid *id,
+static void put_request_row(struct cmd_txn *cmd, const char *prefix, const struct ulid *id,
                             kith_time ttl_us)
 {
-    struct stay_row row = {.command = cmd->id, .at_ms = cmd->turn->wall_us / KITH_MS};
+    struct relocation_row row = {.command = cmd->id, .at_ms = cmd->turn->wall_us / KITH_MS};
     struct bytes key = make_key(&cmd->mem, prefix, id);
     struct buf value = {0};
 
-    stay_row_encode(&value, &row);
+    relocation_row_encode(&value, &row);
     if (state_put(cmd->turn->state, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0,
                   ttl_us ? row.at_ms + ttl_us / KITH_MS : 0) == 0)
         relocation_on_row(cmd->control, cmd->turn,
@@ -67,39 +67,39 @@ static const struct row *find_data(const struct catalog *c, const struct turn *t
     return NULL;
 }
 
-static void drop_data(struct draft *cmd, const struct change *request)
+static void drop_data(struct cmd_txn *cmd, const struct change *request)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     struct data_row decoded;
     struct ulid node;
 
-    if (!find_data(c, cmd->turn, request->service, &request->data, &decoded, &node, &cmd->mem)) {
+    if (!find_data(c, cmd->turn, request->service, &request->lineage, &decoded, &node, &cmd->mem)) {
         turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
                   "no host has data %s of " BYTES_FMT ": `kith data " BYTES_FMT "` lists its data",
-                  ulid_text(&request->data).s, BYTES_ARG(request->service),
+                  ulid_text(&request->lineage).s, BYTES_ARG(request->service),
                   BYTES_ARG(request->service));
         return;
     }
     struct bytes host = node_name(c, &node);
 
-    const struct volume *volume = volumes_get(&c->volumes, &request->data);
+    const struct volume *volume = volumes_get(&c->volumes, &request->lineage);
 
-    if (hold_is_current(c, &decoded, volume ? &volume->home : &node, &request->data)) {
+    if (slot_data_is_current(c, &decoded, volume ? &volume->home : &node, &request->lineage)) {
         buf_printf(&cmd->text, "slot " BYTES_FMT " is using this data: `kith rm` the service first",
                    BYTES_ARG(decoded.slot));
-        draft_reject(cmd, request->service);
+        cmd_txn_reject(cmd, request->service);
         return;
     }
     buf_printf(&cmd->text, BYTES_FMT " removes data %s of slot " BYTES_FMT, BYTES_ARG(host),
-               ulid_text(&request->data).s, BYTES_ARG(decoded.slot));
+               ulid_text(&request->lineage).s, BYTES_ARG(decoded.slot));
     if (!node_is_alive(c, &node))
         buf_str(&cmd->text, " when it comes back");
-    put_request_row(cmd, DROP, &request->data, DROP_DATA_TTL);
-    cmd->altered.irreversible = "it removed data";
-    draft_accept(cmd);
+    put_request_row(cmd, DROP_KEY_PREFIX, &request->lineage, DROP_DATA_TTL);
+    cmd->undo_log.why_irreversible = "it removed data";
+    cmd_txn_accept(cmd);
 }
 
-uint32_t relocation_drop_all(struct draft *cmd, struct bytes service)
+uint32_t relocation_drop_all_data(struct cmd_txn *cmd, struct bytes service)
 {
     struct ulid *all = NULL;
     struct row row = {0};
@@ -117,50 +117,50 @@ uint32_t relocation_drop_all(struct draft *cmd, struct bytes service)
         memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
     }
     for (uint32_t k = 0; k < n; k++)
-        put_request_row(cmd, DROP, &all[k], DROP_DATA_TTL);
+        put_request_row(cmd, DROP_KEY_PREFIX, &all[k], DROP_DATA_TTL);
     mem_free(all);
     return n;
 }
 
-void relocation_set_drain(struct draft *cmd, const struct ulid *node, bool on)
+void relocation_set_drain(struct cmd_txn *cmd, const struct ulid *node, bool on)
 {
-    struct bytes key = make_key(&cmd->mem, DRAIN, node);
-    struct row gone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
+    struct bytes key = make_key(&cmd->mem, DRAIN_KEY_PREFIX, node);
+    struct row tombstone = {.table = TABLE_ID_CLUSTER, .key = key, .flags = ROW_TOMBSTONE};
 
     if (drains_has(&cmd->control->context.drains, node) != on)
-        altered_add(&cmd->altered, &(struct alteration){.of = *node,
-                                                        .aspect = ASPECT_DRAINED,
-                                                        .from = {.number = !on},
-                                                        .to = {.number = on}});
+        undo_log_add(&cmd->undo_log, &(struct property_change){.subject = *node,
+                                                               .property = PROPERTY_KIND_DRAINED,
+                                                               .from = {.number = !on},
+                                                               .to = {.number = on}});
     if (on)
-        put_request_row(cmd, DRAIN, node, /* ttl_us= */ 0);
+        put_request_row(cmd, DRAIN_KEY_PREFIX, node, /* ttl_us= */ 0);
     else if (!context_delete(&cmd->control->context, cmd->turn, TABLE_ID_CLUSTER, key,
                              /* major= */ 0))
-        relocation_on_row(cmd->control, cmd->turn, &gone);
+        relocation_on_row(cmd->control, cmd->turn, &tombstone);
 }
 
-static void request_rebalance(struct draft *cmd)
+static void request_rebalance(struct cmd_txn *cmd)
 {
-    if (members_feature_level(cmd->control->context.catalog.members) < MOVING_LEVEL) {
+    if (members_feature_level(cmd->control->context.catalog.members) < MOVES_FEATURE_LEVEL) {
         buf_str(&cmd->text, "some hosts run an earlier version: upgrade them first");
-        draft_reject(cmd, (struct bytes){0});
+        cmd_txn_reject(cmd, (struct bytes){0});
         return;
     }
     buf_str(&cmd->text,
             "instances move off busy hosts, one at a time, while their services are healthy");
-    put_request_row(cmd, REBALANCE, &(struct ulid){0}, REBALANCE_TTL);
-    draft_accept(cmd);
+    put_request_row(cmd, REBALANCE_KEY_PREFIX, &(struct ulid){0}, REBALANCE_TTL);
+    cmd_txn_accept(cmd);
 }
 
-bool relocation_execute(struct draft *cmd, const struct change *request)
+bool relocation_execute(struct cmd_txn *cmd, const struct change *request)
 {
     switch (request->kind) {
     case COMMAND_KIND_MOVE:
-        moving_execute_move(cmd, request);
+        move_command_execute(cmd, request);
         return true;
     case COMMAND_KIND_DRAIN:
     case COMMAND_KIND_UNDRAIN:
-        moving_execute_drain(cmd, request, request->kind == COMMAND_KIND_DRAIN);
+        move_command_drain(cmd, request, request->kind == COMMAND_KIND_DRAIN);
         return true;
     case COMMAND_KIND_DROP_DATA:
         drop_data(cmd, request);
@@ -176,16 +176,16 @@ bool relocation_execute(struct draft *cmd, const struct change *request)
 /* ---- on every host ---- */
 
 /* Ignores requests older than REBALANCE_TTL. */
-static void on_rebalance_row(struct balance *balance, struct context *c, const struct turn *t,
+static void on_rebalance_row(struct rebalancer *balance, struct context *c, const struct turn *t,
                              const struct row *row)
 {
-    struct stay_row decoded;
+    struct relocation_row decoded;
     struct arena mem = {0};
     struct wire_error err;
 
-    if (stay_row_decode(&decoded, row->value, &mem, &err) == 0 &&
+    if (relocation_row_decode(&decoded, row->value, &mem, &err) == 0 &&
         decoded.at_ms + REBALANCE_TTL / KITH_MS > t->wall_us / KITH_MS) {
-        balance_request_now(balance, decoded.at_ms);
+        rebalancer_request_now(balance, decoded.at_ms);
         c->dirty = true;
     }
     arena_deinit(&mem);
@@ -208,11 +208,11 @@ void relocation_on_row(struct control *c, struct turn *t, const struct row *row)
 {
     struct ulid id;
 
-    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, REBALANCE, &id))
-        on_rebalance_row(&c->balance, &c->context, t, row);
+    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, REBALANCE_KEY_PREFIX, &id))
+        on_rebalance_row(&c->rebalancer, &c->context, t, row);
 
-    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, DROP, &id))
-        data_dirs_drop(&c->locals, &c->context, t, &id);
-    if (parse_key_id(row->key, DRAIN, &id))
+    if (!(row->flags & ROW_TOMBSTONE) && parse_key_id(row->key, DROP_KEY_PREFIX, &id))
+        data_dirs_drop(&c->local_instances, &c->context, t, &id);
+    if (parse_key_id(row->key, DRAIN_KEY_PREFIX, &id))
         on_drain_row(&c->context, t, &id, !(row->flags & ROW_TOMBSTONE));
 }

@@ -2,33 +2,33 @@
 
 #include "core/auth/access_text.h"
 #include "core/control/catalog/realm_rows.h"
-#include "core/control/commands/revise.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/commands/rewrite_references.h"
 #include "core/control/commands/validate.h"
 #include "core/control/commands/validate_affinity.h"
 #include "core/control/control_internal.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/name_rules.h"
 #include "core/control/services/references.h"
 #include "lib/base/name_syntax.h"
 
-bool rename_is_name_free(struct draft *cmd, struct bytes name, const struct service *taker)
+bool rename_is_name_free(struct cmd_txn *cmd, struct bytes name, const struct service *taker)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service *owner = catalog_find(c, name), *holder;
+    const struct service *owner = catalog_find(c, name), *referrer;
     const char *key;
 
     if (!owner || owner == taker || bytes_equal(owner->row.name, name))
         return true;
-    holder = references_find_user(c, name, &key);
-    if (!holder)
+    referrer = references_find_referrer(c, name, &key);
+    if (!referrer)
         return true;
     const struct service_spec *spec = service_spec(c, owner);
 
     buf_printf(&cmd->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
                BYTES_ARG(owner->row.name));
-    if (spec && hold_tracks_data(spec) && bytes_equal(spec_data_dir(spec), name))
+    if (spec && slot_data_is_tracked(spec) && bytes_equal(spec_data_dir(spec), name))
         buf_printf(&cmd->text,
                    ", whose data is stored under it: write " BYTES_FMT ", or choose another name",
                    BYTES_ARG(owner->row.name));
@@ -36,20 +36,20 @@ bool rename_is_name_free(struct draft *cmd, struct bytes name, const struct serv
         buf_printf(&cmd->text,
                    ", and " BYTES_FMT " still lists it under `%s:`. Write " BYTES_FMT
                    ", or free the name with `kith registry migrate`",
-                   BYTES_ARG(holder->row.name), key, BYTES_ARG(owner->row.name));
+                   BYTES_ARG(referrer->row.name), key, BYTES_ARG(owner->row.name));
     return false;
 }
 
 /* ---- rename ---- */
 
-static bool is_among(const struct bytes *names, uint32_t n, struct bytes name)
+static bool contains_name(const struct bytes *names, uint32_t n, struct bytes name)
 {
     while (n > 0 && !bytes_equal(names[n - 1], name))
         n--;
     return n > 0;
 }
 
-static bool validate_allow_lists(struct draft *cmd, const struct service *s, struct bytes name)
+static bool validate_allow_lists(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     const struct service *other;
@@ -65,8 +65,10 @@ static bool validate_allow_lists(struct draft *cmd, const struct service *s, str
                 "it has `allow:`, and its callers' addresses depend on its name: apply it without `allow:` first");
             return false;
         }
-        if (m && validate_is_allowed(cmd->in->permissions, ACCESS_RIGHT_RUN, other->row.name) &&
-            is_among(m->allow, m->allow_n, s->row.name) && !is_among(m->allow, m->allow_n, name)) {
+        if (m &&
+            validate_has_permission(cmd->in->permissions, ACCESS_PERMISSION_RUN, other->row.name) &&
+            contains_name(m->allow, m->allow_n, s->row.name) &&
+            !contains_name(m->allow, m->allow_n, name)) {
             buf_printf(&cmd->text,
                        BYTES_FMT " allows it by its name: add " BYTES_FMT " to that list first",
                        BYTES_ARG(other->row.name), BYTES_ARG(name));
@@ -76,7 +78,7 @@ static bool validate_allow_lists(struct draft *cmd, const struct service *s, str
     return true;
 }
 
-static bool validate_realms(struct draft *cmd, const struct service *s, struct bytes name)
+static bool validate_realms(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     struct row row = {0};
     struct realm realm;
@@ -92,32 +94,32 @@ static bool validate_realms(struct draft *cmd, const struct service *s, struct b
 }
 
 /* Refuses a rename that would bypass a role's restriction on the old or the new name. */
-static bool validate_roles(struct draft *cmd, const struct service *s, struct bytes name)
+static bool validate_roles(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     struct authority_verdict verdict;
     struct arena mem = {0};
     struct role_row role;
     struct wire_error err;
-    bool restricted = false, by_new = false;
+    bool restricted = false, by_new_name = false;
 
     for (struct row row = {0}; !restricted && state_walk(cmd->turn->state, TABLE_ID_ROLE, &row);) {
         arena_reset(&mem);
         restricted = role_row_decode(&role, row.value, &mem, &err) == 0 &&
                      (name_rules_is_bypassed(&role, s->row.name, name, &verdict) ||
-                      (by_new = name_rules_is_bypassed(&role, name, s->row.name, &verdict)));
+                      (by_new_name = name_rules_is_bypassed(&role, name, s->row.name, &verdict)));
     }
     if (restricted) {
         buf_printf(&cmd->text, "the role " BYTES_FMT " restricts it by its %sname (",
-                   BYTES_ARG(verdict.role), by_new ? "new " : "");
+                   BYTES_ARG(verdict.role), by_new_name ? "new " : "");
         access_print_rule(&cmd->text, &verdict.rule);
         buf_printf(&cmd->text, "): give that role the same rule for service:" BYTES_FMT " first",
-                   BYTES_ARG(by_new ? s->row.name : name));
+                   BYTES_ARG(by_new_name ? s->row.name : name));
     }
     arena_deinit(&mem);
     return !restricted;
 }
 
-bool rename_validate(struct draft *cmd, const struct service *s, struct bytes name)
+bool rename_validate(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
@@ -137,7 +139,7 @@ bool rename_validate(struct draft *cmd, const struct service *s, struct bytes na
     else if (!catalog_find(c, name) && spec && references_use_name(spec, name))
         buf_printf(&cmd->text, "it refers to " BYTES_FMT ", and would then refer to itself",
                    BYTES_ARG(name));
-    else if (!catalog_find(c, name) && validate_closes_cycle(c, s, name))
+    else if (!catalog_find(c, name) && validate_rename_has_cycle(c, s, name))
         buf_printf(&cmd->text,
                    "one of its dependencies needs a service " BYTES_FMT ": that would be a cycle",
                    BYTES_ARG(name));
@@ -151,7 +153,7 @@ bool rename_validate(struct draft *cmd, const struct service *s, struct bytes na
            validate_roles(cmd, s, name);
 }
 
-void rename_service(struct draft *cmd, const struct service *s, struct bytes name)
+void rename_service(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     struct bytes previous = arena_bytes(&cmd->mem, s->row.name);
     struct service_row row = s->row;
@@ -160,15 +162,15 @@ void rename_service(struct draft *cmd, const struct service *s, struct bytes nam
 
     row.name = name;
     row.spec = service_applied_version(s);
-    draft_put_name(cmd, previous, &id, /* renamed= */ true);
-    draft_put_name(cmd, name, &id, /* renamed= */ true);
-    draft_put_service(cmd, &id, &row);
+    cmd_txn_put_name(cmd, previous, &id, /* renamed= */ true);
+    cmd_txn_put_name(cmd, name, &id, /* renamed= */ true);
+    cmd_txn_put_service(cmd, &id, &row);
     if (is_new)
-        altered_add(&cmd->altered,
-                    &(struct alteration){.of = id,
-                                         .aspect = ASPECT_NAME,
-                                         .from = {.text = previous},
-                                         .to = {.text = name, .number = RENAME_NEW_NAME}});
+        undo_log_add(&cmd->undo_log,
+                     &(struct property_change){.subject = id,
+                                               .property = PROPERTY_KIND_NAME,
+                                               .from = {.text = previous},
+                                               .to = {.text = name, .number = RENAME_NEW_NAME}});
     buf_printf(&cmd->text, "%s" BYTES_FMT " is renamed to " BYTES_FMT, cmd->text.len ? ", " : "",
                BYTES_ARG(previous), BYTES_ARG(name));
 }
@@ -199,17 +201,17 @@ static bool runs_once(const struct service_spec *spec)
            (spec->job.kind == JOB_KIND_NONE && spec->on_exit != ON_EXIT_RESTART);
 }
 
-static void migrate_service(struct draft *cmd, const struct service *s, struct buf *skipped)
+static void migrate_service(struct cmd_txn *cmd, const struct service *s, struct buf *skipped)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     const struct service_spec *current = service_spec(c, s);
     struct service_spec updated = rename_update_references(c, current, &cmd->mem);
-    struct service_spec spec = revise_inherit(cmd, s, &updated);
-    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, cmd->services_n);
+    struct service_spec spec = new_version_inherit(cmd, s, &updated);
+    struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, cmd->services_n);
     struct wire_error err;
     struct realm realm;
 
-    if (revise_specs_equal(current, &spec) ||
+    if (new_version_specs_equal(current, &spec) ||
         realm_is_standby_service(cmd->turn->state, s->row.name, &realm, &cmd->mem))
         return;
     if (runs_once(current) || wire_check(&service_spec_struct, &spec, &err) ||
@@ -217,12 +219,12 @@ static void migrate_service(struct draft *cmd, const struct service *s, struct b
         buf_printf(skipped, "%s" BYTES_FMT, skipped->len ? ", " : "", BYTES_ARG(s->row.name));
         return;
     }
-    draft_add_service(cmd, &s->id);
-    draft_report(cmd, "changed", s->row.name);
-    revise_service(cmd, s, &spec, &spec_id);
+    cmd_txn_add_service(cmd, &s->id);
+    cmd_txn_report(cmd, "changed", s->row.name);
+    new_version_apply(cmd, s, &spec, &spec_id);
 }
 
-void rename_migrate(struct draft *cmd)
+void rename_migrate_references(struct cmd_txn *cmd)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     const struct service *s;
@@ -241,5 +243,5 @@ void rename_migrate(struct draft *cmd)
                    "; apply these yourself, since a new version would run them again: %s",
                    buf_cstr(&skipped));
     buf_deinit(&skipped);
-    draft_accept(cmd);
+    cmd_txn_accept(cmd);
 }

@@ -1,6 +1,6 @@
 #include "core/control/commands/resize.h"
 
-#include "core/control/commands/revise.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/control_internal.h"
 
 #include <inttypes.h>
@@ -35,10 +35,10 @@ static void print_size(struct buf *out, const struct resources *size)
                size->cpu_millis % 1000 / 10, (size->memory_bytes + MIB - 1) / MIB);
 }
 
-bool resize_service(struct draft *cmd, const struct service *s, const struct change *request)
+bool resize_service(struct cmd_txn *cmd, const struct service *s, const struct change *request)
 {
     const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
-    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, 0),
+    struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, 0),
                 applied = service_applied_version(s);
 
     if (!current || !ulid_equal(&applied, &s->row.spec)) {
@@ -57,7 +57,7 @@ bool resize_service(struct draft *cmd, const struct service *s, const struct cha
         request->memory_bytes ? request->memory_bytes : current->resources.memory_bytes;
     buf_printf(&cmd->text, BYTES_FMT ": each instance reserves ", BYTES_ARG(s->row.name));
     print_size(&cmd->text, &spec.resources);
-    if (revise_specs_equal(current, &spec)) {
+    if (new_version_specs_equal(current, &spec)) {
         buf_str(&cmd->text, ", as before");
         return true;
     }
@@ -65,6 +65,6 @@ bool resize_service(struct draft *cmd, const struct service *s, const struct cha
     print_size(&cmd->text, &current->resources);
     if (request->why.len)
         buf_printf(&cmd->text, ", " BYTES_FMT, BYTES_ARG(request->why));
-    revise_service(cmd, s, &spec, &spec_id);
+    new_version_apply(cmd, s, &spec, &spec_id);
     return true;
 }

@@ -8,11 +8,11 @@
  * A service whose file sets bounds (`scale: {cpu: ..., memory: ...}`) keeps the size that was derived from its usage,
  * also when the file is applied again or the service is rolled back.
  */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 
 /* A value of 0 in the request leaves that resource unchanged. Returns false, with the reason in cmd->text, if the
  * request is refused. */
-bool resize_service(struct draft *cmd, const struct service *s, const struct change *request);
+bool resize_service(struct cmd_txn *cmd, const struct service *s, const struct change *request);
 
 /* Returns `spec` with the autoscaled size of `current`, clamped to the new bounds. Strings and lists are shared with
  * `spec`. */

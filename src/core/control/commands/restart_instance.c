@@ -1,11 +1,11 @@
 #include "core/control/commands/restart_instance.h"
 
 #include "core/control/control_internal.h"
-#include "core/control/placement/hold.h"
-#include "core/control/placement/place.h"
+#include "core/control/placement/scheduler.h"
+#include "core/control/placement/slot_data.h"
 
 /* Finds a placed slot by its number or, for a service on every host, by the host's name or id. */
-static const struct placement *find_placement(const struct draft *cmd, const struct service *s,
+static const struct placement *find_placement(const struct cmd_txn *cmd, const struct service *s,
                                               struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -27,18 +27,18 @@ static const struct placement *find_placement(const struct draft *cmd, const str
 }
 
 /* Only a cache may restart empty. Its old directory is retained, so nothing is lost. */
-static bool may_restart_empty(struct draft *cmd, const struct service *s)
+static bool may_restart_empty(struct cmd_txn *cmd, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
 
-    if (spec && spec->data == DATA_KIND_CACHE && hold_tracks_data(spec))
+    if (spec && spec->data == DATA_KIND_CACHE && slot_data_is_tracked(spec))
         return true;
     buf_str(&cmd->text,
             "it has no cache directory (data: cache, and ${data}): restart it without --empty");
     return false;
 }
 
-bool restart_instance_in_slot(struct draft *cmd, const struct service *s,
+bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
                               const struct change *request)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -64,15 +64,15 @@ bool restart_instance_in_slot(struct draft *cmd, const struct service *s,
                                 .reasons = &reason,
                                 .reasons_n = 1,
                                 .cause = cmd->id,
-                                .again_ms = started_ms};
+                                .restart_started_ms = started_ms};
 
     if (request->empty) {
-        row.data = cmd->id;
-        row.data_from = hold_locate(c, p).lineage;
+        row.lineage = cmd->id;
+        row.previous_lineage = slot_data_locate(c, p).lineage;
     }
 
     buf_printf(&cmd->text, BYTES_FMT "/" BYTES_FMT " restarts on " BYTES_FMT "%s",
                BYTES_ARG(s->row.name), BYTES_ARG(request->slot), BYTES_ARG(node_name(c, &row.node)),
                request->empty ? ", with an empty directory" : "");
-    return place_write(&cmd->control->context, cmd->turn, s, &slot, &row);
+    return scheduler_write_placement(&cmd->control->context, cmd->turn, s, &slot, &row);
 }

@@ -4,12 +4,12 @@
  * `kith restart SERVICE/SLOT`: restarts one instance immediately on its host, and leaves the others unchanged. The
  * slot's placement identifies the process by its start time, so nothing is restarted twice.
  */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 
 struct service;
 
 /* Returns true if the caller should accept the command. Otherwise cmd->text has the reason. */
-bool restart_instance_in_slot(struct draft *cmd, const struct service *s,
+bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
                               const struct change *request);
 
 #endif

@@ -2,18 +2,18 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command_history.h"
-#include "core/control/commands/desire.h"
+#include "core/control/commands/desired_state.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
-#include "core/control/commands/revise.h"
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
 
-struct reverting {
-    struct draft *draft;
+struct revert_plan {
+    struct cmd_txn *cmd;
     const struct catalog *catalog;
-    struct altered changes;
+    struct undo_log changes;
     bool force;
     bool skip_changed; /* Skip values that were changed again since the command. */
     const struct command_row *command;
@@ -26,29 +26,29 @@ enum value_state { VALUE_AS_SET, VALUE_REVERTED, VALUE_CHANGED };
 
 /* Adds the command's changes to the list. Returns false, with the reason in rv->cmd->text, if the command cannot be
  * undone. */
-static bool collect_changes(struct reverting *rv, const struct command_row *command)
+static bool collect_changes(struct revert_plan *rv, const struct command_row *command)
 {
-    if (command->lasting.len) {
-        buf_printf(&rv->draft->text, "it cannot be undone: " BYTES_FMT,
-                   BYTES_ARG(command->lasting));
+    if (command->no_undo_reason.len) {
+        buf_printf(&rv->cmd->text, "it cannot be undone: " BYTES_FMT,
+                   BYTES_ARG(command->no_undo_reason));
         return false;
     }
-    for (uint32_t k = 0; k < command->altered_n; k++)
-        altered_add(&rv->changes, &command->altered[k]);
-    if (rv->changes.irreversible)
-        buf_printf(&rv->draft->text, "it cannot be undone: %s", rv->changes.irreversible);
-    return !rv->changes.irreversible;
+    for (uint32_t k = 0; k < command->changes_n; k++)
+        undo_log_add(&rv->changes, &command->changes[k]);
+    if (rv->changes.why_irreversible)
+        buf_printf(&rv->cmd->text, "it cannot be undone: %s", rv->changes.why_irreversible);
+    return !rv->changes.why_irreversible;
 }
 
 /* Collects the steps' changes in order of execution, which may differ from their order in the batch. */
-static bool collect_step_changes(struct reverting *rv, const struct ulid *batch, uint32_t count)
+static bool collect_step_changes(struct revert_plan *rv, const struct ulid *batch, uint32_t count)
 {
-    struct draft *cmd = rv->draft;
+    struct cmd_txn *cmd = rv->cmd;
     struct command_row *steps = arena_array(&cmd->mem, count, sizeof(*steps));
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < count; k++) {
-        struct ulid id = draft_derive_id(batch, DERIVED_STEP, k);
+        struct ulid id = cmd_txn_derive_id(batch, DERIVED_STEP, k);
         struct command_row step;
         uint32_t at = n;
 
@@ -65,52 +65,55 @@ static bool collect_step_changes(struct reverting *rv, const struct ulid *batch,
     return true;
 }
 
-static const struct alteration *find_alteration(const struct reverting *rv, const struct ulid *of,
-                                                enum aspect aspect)
+static const struct property_change *
+find_alteration(const struct revert_plan *rv, const struct ulid *of, enum property_kind aspect)
 {
     for (uint32_t k = 0; k < rv->changes.count; k++) {
-        if (rv->changes.items[k].aspect == aspect && ulid_equal(&rv->changes.items[k].of, of))
+        if (rv->changes.items[k].property == aspect &&
+            ulid_equal(&rv->changes.items[k].subject, of))
             return &rv->changes.items[k];
     }
     return NULL;
 }
 
-static bool is_removal(const struct alteration *a)
+static bool is_removal(const struct property_change *a)
 {
-    return a && a->aspect == ASPECT_DESIRED && a->to.number == DESIRED_REMOVED;
+    return a && a->property == PROPERTY_KIND_DESIRED && a->to.number == DESIRED_REMOVED;
 }
 
-static const struct service *service_of(const struct reverting *rv, const struct alteration *a)
+static const struct service *service_of(const struct revert_plan *rv,
+                                        const struct property_change *a)
 {
-    const struct service *s = catalog_get(rv->catalog, &a->of);
+    const struct service *s = catalog_get(rv->catalog, &a->subject);
 
-    return s && s->known ? s : NULL;
+    return s && s->has_row ? s : NULL;
 }
 
 /* Whether another alteration subsumes this one: a created service is removed whole, and a deleted service is
  * recreated whole. */
-static bool is_covered(const struct reverting *rv, const struct alteration *a)
+static bool is_subsumed(const struct revert_plan *rv, const struct property_change *a)
 {
-    if (a->aspect == ASPECT_CREATED || a->aspect == ASPECT_DRAINED)
+    if (a->property == PROPERTY_KIND_CREATED || a->property == PROPERTY_KIND_DRAINED)
         return false;
-    return find_alteration(rv, &a->of, ASPECT_CREATED) ||
-           ((a->aspect == ASPECT_COUNT || a->aspect == ASPECT_NAME) && !service_of(rv, a) &&
-            is_removal(find_alteration(rv, &a->of, ASPECT_DESIRED)));
+    return find_alteration(rv, &a->subject, PROPERTY_KIND_CREATED) ||
+           ((a->property == PROPERTY_KIND_COUNT || a->property == PROPERTY_KIND_NAME) &&
+            !service_of(rv, a) &&
+            is_removal(find_alteration(rv, &a->subject, PROPERTY_KIND_DESIRED)));
 }
 
 /* ---- comparing with the current state ---- */
 
-static bool runs_same_spec(const struct reverting *rv, const struct service *s,
+static bool runs_same_spec(const struct revert_plan *rv, const struct service *s,
                            const struct ulid *version)
 {
     const struct service_spec *spec =
-        version_spec(rv->draft->turn->state, &s->id, version, &rv->draft->mem);
+        version_spec(rv->cmd->turn->state, &s->id, version, &rv->cmd->mem);
 
-    return spec && service_has_spec(s) && revise_matches_current(rv->draft, s, spec);
+    return spec && service_has_spec(s) && new_version_matches_current(rv->cmd, s, spec);
 }
 
 /* Whether the version is running or was rolled back automatically, so that no different one was applied since. */
-static bool is_last_applied(const struct reverting *rv, const struct service *s,
+static bool is_last_applied(const struct revert_plan *rv, const struct service *s,
                             const struct ulid *version)
 {
     struct ulid applied = service_applied_version(s);
@@ -123,29 +126,32 @@ static enum value_state classify_value(bool is_reverted, bool is_as_set)
     return is_reverted ? VALUE_REVERTED : is_as_set ? VALUE_AS_SET : VALUE_CHANGED;
 }
 
-static enum value_state value_state_of(const struct reverting *rv, const struct alteration *a)
+static enum value_state value_state_of(const struct revert_plan *rv,
+                                       const struct property_change *a)
 {
     const struct service *s = service_of(rv, a);
 
-    if (a->aspect == ASPECT_DRAINED)
-        return classify_value(drains_has(&rv->draft->control->context.drains, &a->of) ==
+    if (a->property == PROPERTY_KIND_DRAINED)
+        return classify_value(drains_has(&rv->cmd->control->context.drains, &a->subject) ==
                                   a->from.number,
                               /* is_as_set= */ true);
     if (!s)
-        return classify_value(a->aspect == ASPECT_CREATED, is_removal(a));
-    const struct alteration *later = find_alteration(rv, &a->of, ASPECT_VERSION);
+        return classify_value(a->property == PROPERTY_KIND_CREATED, is_removal(a));
+    const struct property_change *version_change =
+        find_alteration(rv, &a->subject, PROPERTY_KIND_VERSION);
 
-    switch (a->aspect) {
-    case ASPECT_CREATED:
-        return classify_value(s->row.desired == DESIRED_REMOVED,
-                              runs_same_spec(rv, s, &a->to.id) ||
-                                  (later && is_last_applied(rv, s, &later->to.id)));
-    case ASPECT_COUNT:
-        return classify_value(altered_count_of(s) == a->from.number,
-                              altered_count_of(s) == a->to.number);
-    case ASPECT_DESIRED:
+    switch (a->property) {
+    case PROPERTY_KIND_CREATED:
+        return classify_value(
+            s->row.desired == DESIRED_REMOVED,
+            runs_same_spec(rv, s, &a->to.id) ||
+                (version_change && is_last_applied(rv, s, &version_change->to.id)));
+    case PROPERTY_KIND_COUNT:
+        return classify_value(undo_log_count_of(s) == a->from.number,
+                              undo_log_count_of(s) == a->to.number);
+    case PROPERTY_KIND_DESIRED:
         return classify_value(s->row.desired == a->from.number, s->row.desired == a->to.number);
-    case ASPECT_VERSION:
+    case PROPERTY_KIND_VERSION:
         return classify_value(runs_same_spec(rv, s, &a->from.id),
                               is_last_applied(rv, s, &a->to.id));
     default:
@@ -154,32 +160,32 @@ static enum value_state value_state_of(const struct reverting *rv, const struct 
     }
 }
 
-static bool is_skipped(const struct reverting *rv, const struct alteration *a)
+static bool is_skipped(const struct revert_plan *rv, const struct property_change *a)
 {
-    return rv->skip_changed && service_of(rv, a) && !is_covered(rv, a) &&
+    return rv->skip_changed && service_of(rv, a) && !is_subsumed(rv, a) &&
            value_state_of(rv, a) == VALUE_CHANGED;
 }
 
-static bool needs_revert(const struct reverting *rv, const struct alteration *a)
+static bool needs_revert(const struct revert_plan *rv, const struct property_change *a)
 {
-    return !is_covered(rv, a) && value_state_of(rv, a) != VALUE_REVERTED && !is_skipped(rv, a);
+    return !is_subsumed(rv, a) && value_state_of(rv, a) != VALUE_REVERTED && !is_skipped(rv, a);
 }
 
 /* ---- validation ---- */
 
 /* Without `force`, a service may be stopped or removed only if this undo also reverts all of its dependents. */
-static bool may_stop_or_remove(const struct reverting *rv, const struct service *s, bool remove)
+static bool may_stop_or_remove(const struct revert_plan *rv, const struct service *s, bool remove)
 {
-    struct graph_ids dependents = validate_list_dependents(rv->catalog, s, remove, &rv->draft->mem);
+    struct graph_ids dependents = validate_list_dependents(rv->catalog, s, remove, &rv->cmd->mem);
 
     for (size_t k = 0; k < dependents.count && !rv->force; k++) {
         const struct ulid *dependent = &dependents.ids[k];
 
-        if (find_alteration(rv, dependent, ASPECT_CREATED) ||
-            find_alteration(rv, dependent, remove ? ASPECT_VERSION : ASPECT_DESIRED))
+        if (find_alteration(rv, dependent, PROPERTY_KIND_CREATED) ||
+            find_alteration(rv, dependent, remove ? PROPERTY_KIND_VERSION : PROPERTY_KIND_DESIRED))
             continue;
         buf_printf(
-            &rv->draft->text,
+            &rv->cmd->text,
             BYTES_FMT " is needed by " BYTES_FMT ": stop or remove that first, or use --force",
             BYTES_ARG(s->row.name), BYTES_ARG(catalog_get(rv->catalog, dependent)->row.name));
         return false;
@@ -188,51 +194,54 @@ static bool may_stop_or_remove(const struct reverting *rv, const struct service 
 }
 
 /* A name that another service has is available if that service is being removed, or if this undo removes it. */
-static bool may_have_name(const struct reverting *rv, struct bytes name)
+static bool may_have_name(const struct revert_plan *rv, struct bytes name)
 {
     const struct service *other = catalog_find_current(rv->catalog, name);
 
     if (!other)
-        return rename_is_name_free(rv->draft, name, /* taker= */ NULL);
-    if (other->row.desired == DESIRED_REMOVED || find_alteration(rv, &other->id, ASPECT_CREATED))
+        return rename_is_name_free(rv->cmd, name, /* taker= */ NULL);
+    if (other->row.desired == DESIRED_REMOVED ||
+        find_alteration(rv, &other->id, PROPERTY_KIND_CREATED))
         return true;
-    buf_printf(&rv->draft->text,
+    buf_printf(&rv->cmd->text,
                "the name " BYTES_FMT " belongs to another service now: was this already undone?",
                BYTES_ARG(name));
     return false;
 }
 
 /* Returns the original name of a removed service, which the same batch may have renamed first. */
-static struct bytes original_name(const struct reverting *rv, const struct alteration *removal)
+static struct bytes original_name(const struct revert_plan *rv,
+                                  const struct property_change *removal)
 {
-    const struct alteration *renamed = find_alteration(rv, &removal->of, ASPECT_NAME);
+    const struct property_change *renamed =
+        find_alteration(rv, &removal->subject, PROPERTY_KIND_NAME);
 
     return (renamed ? renamed : removal)->from.text;
 }
 
-static bool may_revert_deleted(const struct reverting *rv, const struct alteration *a)
+static bool may_revert_deleted(const struct revert_plan *rv, const struct property_change *a)
 {
     if (is_removal(a))
         return may_have_name(rv, original_name(rv, a)) &&
-               !draft_is_standby_service(rv->draft, original_name(rv, a));
-    buf_printf(&rv->draft->text, "the service %s that it changed has been removed",
-               ulid_text(&a->of).s);
+               !cmd_txn_is_standby_service(rv->cmd, original_name(rv, a));
+    buf_printf(&rv->cmd->text, "the service %s that it changed has been removed",
+               ulid_text(&a->subject).s);
     return false;
 }
 
-static bool may_revert(const struct reverting *rv, const struct alteration *a)
+static bool may_revert(const struct revert_plan *rv, const struct property_change *a)
 {
-    struct draft *cmd = rv->draft;
+    struct cmd_txn *cmd = rv->cmd;
     const struct service *s = service_of(rv, a);
 
-    if (a->aspect == ASPECT_DRAINED)
+    if (a->property == PROPERTY_KIND_DRAINED)
         return true;
     if (!s)
         return may_revert_deleted(rv, a);
-    if (draft_is_standby_service(cmd, s->row.name))
+    if (cmd_txn_is_standby_service(cmd, s->row.name))
         return false;
     if (s->row.desired == DESIRED_REMOVED &&
-        !is_removal(find_alteration(rv, &a->of, ASPECT_DESIRED))) {
+        !is_removal(find_alteration(rv, &a->subject, PROPERTY_KIND_DESIRED))) {
         buf_printf(&cmd->text, BYTES_FMT " is being removed", BYTES_ARG(s->row.name));
         return false;
     }
@@ -244,121 +253,123 @@ static bool may_revert(const struct reverting *rv, const struct alteration *a)
                    BYTES_ARG(s->row.name), ulid_text(&last).s);
         return false;
     }
-    if (a->aspect == ASPECT_VERSION &&
+    if (a->property == PROPERTY_KIND_VERSION &&
         !version_spec(cmd->turn->state, &s->id, &a->from.id, &cmd->mem)) {
         buf_printf(&cmd->text, "the previous version of " BYTES_FMT " is no longer kept",
                    BYTES_ARG(s->row.name));
         return false;
     }
-    if (a->aspect == ASPECT_NAME)
+    if (a->property == PROPERTY_KIND_NAME)
         return catalog_find(rv->catalog, a->from.text) == s ? rename_validate(cmd, s, a->from.text)
                                                             : may_have_name(rv, a->from.text);
-    if (a->aspect == ASPECT_CREATED)
+    if (a->property == PROPERTY_KIND_CREATED)
         return may_stop_or_remove(rv, s, /* remove= */ true);
-    return a->aspect != ASPECT_DESIRED || a->from.number != DESIRED_STOPPED ||
+    return a->property != PROPERTY_KIND_DESIRED || a->from.number != DESIRED_STOPPED ||
            may_stop_or_remove(rv, s, /* remove= */ false);
 }
 
 /* Whether the dependency graph has no cycle once the previous versions are restored. Always true with `force`. */
-static bool stays_acyclic(const struct reverting *rv)
+static bool stays_acyclic(const struct revert_plan *rv)
 {
-    struct draft *cmd = rv->draft;
+    struct cmd_txn *cmd = rv->cmd;
     struct service_spec *specs = arena_array(&cmd->mem, rv->changes.count, sizeof(*specs));
     struct ulid *ids = arena_array(&cmd->mem, rv->changes.count, sizeof(*ids));
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < rv->changes.count; k++) {
-        const struct alteration *a = &rv->changes.items[k];
+        const struct property_change *a = &rv->changes.items[k];
         const struct service *s = service_of(rv, a);
         const struct service_spec *previous = NULL;
 
         if (!s || !needs_revert(rv, a) ||
-            (a->aspect != ASPECT_VERSION && a->aspect != ASPECT_CREATED))
+            (a->property != PROPERTY_KIND_VERSION && a->property != PROPERTY_KIND_CREATED))
             continue;
-        if (a->aspect == ASPECT_VERSION)
+        if (a->property == PROPERTY_KIND_VERSION)
             previous = version_spec(cmd->turn->state, &s->id, &a->from.id, &cmd->mem);
         specs[n] = previous ? *previous : (struct service_spec){0};
         specs[n].name = s->row.name;
         ids[n++] = s->id;
     }
-    return rv->force || revise_is_acyclic(cmd, specs, ids, n);
+    return rv->force || new_version_is_acyclic(cmd, specs, ids, n);
 }
 
 /* ---- reverting ---- */
 
 /* Deletes the name's current owner immediately; it is due for removal anyway. */
-static void free_name(const struct reverting *rv, struct bytes name, const struct ulid *taker)
+static void evict_name_owner(const struct revert_plan *rv, struct bytes name,
+                             const struct ulid *taker)
 {
     const struct service *other = catalog_find_current(rv->catalog, name);
 
     if (other && !ulid_equal(&other->id, taker))
-        desire_remove_now(rv->draft, other);
+        desired_state_force_remove(rv->cmd, other);
 }
 
 /* The service's rows are deleted, so this creates a new service from the recorded specification. */
-static void recreate_service(struct reverting *rv, const struct alteration *a, uint32_t number)
+static void recreate_service(struct revert_plan *rv, const struct property_change *a,
+                             uint32_t number)
 {
-    struct draft *cmd = rv->draft;
-    struct ulid id = draft_derive_id(&cmd->id, DERIVED_SERVICE, number);
-    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, number);
-    const struct alteration *count = find_alteration(rv, &a->of, ASPECT_COUNT);
+    struct cmd_txn *cmd = rv->cmd;
+    struct ulid id = cmd_txn_derive_id(&cmd->id, DERIVED_SERVICE, number);
+    struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, number);
+    const struct property_change *count = find_alteration(rv, &a->subject, PROPERTY_KIND_COUNT);
     struct service_spec spec;
     struct wire_error err;
 
     if (service_spec_decode(&spec, a->removed, &cmd->mem, &err))
         return;
-    if (count && count->from.number != ALTERED_EVERY_HOST)
+    if (count && count->from.number != UNDO_LOG_EVERY_HOST)
         spec.count = count->from.number;
     spec.name = original_name(rv, a);
-    free_name(rv, spec.name, &id);
-    draft_add_service(cmd, &id);
-    desire_create_service(cmd, &spec, &id, &spec_id, (enum desired)a->from.number);
+    evict_name_owner(rv, spec.name, &id);
+    cmd_txn_add_service(cmd, &id);
+    desired_state_add_service(cmd, &spec, &id, &spec_id, (enum desired)a->from.number);
 }
 
-static void reapply_version(struct draft *cmd, const struct service *s, const struct ulid *version,
-                            uint32_t number)
+static void reapply_version(struct cmd_txn *cmd, const struct service *s,
+                            const struct ulid *version, uint32_t number)
 {
     const struct service_spec *previous =
         version_spec(cmd->turn->state, &s->id, version, &cmd->mem);
-    struct ulid spec_id = draft_derive_id(&cmd->id, DERIVED_SPEC, number);
+    struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, number);
 
     if (previous) {
-        struct service_spec spec = revise_inherit(cmd, s, previous);
+        struct service_spec spec = new_version_inherit(cmd, s, previous);
 
-        revise_service(cmd, s, &spec, &spec_id);
+        new_version_apply(cmd, s, &spec, &spec_id);
     }
 }
 
-static void revert_count(struct draft *cmd, const struct service *s, uint32_t count)
+static void revert_count(struct cmd_txn *cmd, const struct service *s, uint32_t count)
 {
     struct ulid id = s->id;
-    bool every_host = count == ALTERED_EVERY_HOST;
+    bool every_host = count == UNDO_LOG_EVERY_HOST;
 
-    draft_report(cmd, "scales", s->row.name);
+    cmd_txn_report(cmd, "scales", s->row.name);
     buf_printf(&cmd->text, every_host ? " back to one on every host" : " back to %u", count);
-    draft_put_count(cmd, &id, every_host ? 0 : count, every_host);
+    cmd_txn_put_count(cmd, &id, every_host ? 0 : count, every_host);
 }
 
-static void revert_desired(struct draft *cmd, const struct service *s, const struct alteration *a,
-                           uint32_t number)
+static void revert_desired_state(struct cmd_txn *cmd, const struct service *s,
+                                 const struct property_change *a, uint32_t number)
 {
     struct ulid id = s->id, version = s->row.spec;
 
     /* The coordinator may be deleting the rows. Rewritten rows survive that (removal.h). */
     if (is_removal(a)) {
-        draft_put_count(cmd, &id, s->count.count, s->count.every_host);
+        cmd_txn_put_count(cmd, &id, s->count.count, s->count.every_host);
         reapply_version(cmd, s, &version, number);
     }
-    draft_report(cmd,
-                 is_removal(a)                       ? "keeps"
-                 : a->from.number == DESIRED_RUNNING ? "starts"
-                                                     : "stops",
-                 s->row.name);
-    desire_set_state(cmd, &id, (enum desired)a->from.number);
+    cmd_txn_report(cmd,
+                   is_removal(a)                       ? "keeps"
+                   : a->from.number == DESIRED_RUNNING ? "starts"
+                                                       : "stops",
+                   s->row.name);
+    desired_state_set(cmd, &id, (enum desired)a->from.number);
 }
 
 /* Whether a version that was applied after the command refers to this name. */
-static bool is_referenced_since(const struct reverting *rv, struct bytes name)
+static bool is_referenced_since(const struct revert_plan *rv, struct bytes name)
 {
     const struct service *s;
 
@@ -367,7 +378,7 @@ static bool is_referenced_since(const struct reverting *rv, struct bytes name)
         const struct service_spec *spec = service_spec(rv->catalog, s);
 
         if (spec && references_use_name(spec, name) &&
-            version_applied_us(rv->draft->turn->state, &s->id, &s->row.spec) / KITH_MS >
+            version_applied_us(rv->cmd->turn->state, &s->id, &s->row.spec) / KITH_MS >
                 rv->command->at_ms)
             return true;
     }
@@ -375,12 +386,12 @@ static bool is_referenced_since(const struct reverting *rv, struct bytes name)
 }
 
 /* Also deletes a name that this command introduced, unless a later version of some service refers to it. */
-static void revert_name(const struct reverting *rv, const struct service *s,
-                        const struct alteration *a)
+static void revert_name(const struct revert_plan *rv, const struct service *s,
+                        const struct property_change *a)
 {
-    struct draft *cmd = rv->draft;
+    struct cmd_txn *cmd = rv->cmd;
 
-    free_name(rv, a->from.text, &a->of);
+    evict_name_owner(rv, a->from.text, &a->subject);
     rename_service(cmd, s, a->from.text);
     if (a->to.number == RENAME_NEW_NAME && catalog_find(rv->catalog, a->to.text) == s &&
         !is_referenced_since(rv, a->to.text))
@@ -388,35 +399,35 @@ static void revert_name(const struct reverting *rv, const struct service *s,
                              /* major= */ 0);
 }
 
-static void revert_one(struct reverting *rv, const struct alteration *a, uint32_t number)
+static void revert_one(struct revert_plan *rv, const struct property_change *a, uint32_t number)
 {
-    struct draft *cmd = rv->draft;
+    struct cmd_txn *cmd = rv->cmd;
     const struct service *s = service_of(rv, a);
 
-    if (a->aspect == ASPECT_DRAINED) {
-        draft_report(cmd, a->from.number ? "drains" : "undrains",
-                     node_display_name(rv->catalog, &a->of));
-        relocation_set_drain(cmd, &a->of, a->from.number);
+    if (a->property == PROPERTY_KIND_DRAINED) {
+        cmd_txn_report(cmd, a->from.number ? "drains" : "undrains",
+                       node_display_name(rv->catalog, &a->subject));
+        relocation_set_drain(cmd, &a->subject, a->from.number);
         return;
     }
     if (!s) {
         recreate_service(rv, a, number);
         return;
     }
-    draft_add_service(cmd, &a->of);
-    switch (a->aspect) {
-    case ASPECT_CREATED:
-        draft_report(cmd, "removes", s->row.name);
-        desire_set_state(cmd, &a->of, DESIRED_REMOVED);
+    cmd_txn_add_service(cmd, &a->subject);
+    switch (a->property) {
+    case PROPERTY_KIND_CREATED:
+        cmd_txn_report(cmd, "removes", s->row.name);
+        desired_state_set(cmd, &a->subject, DESIRED_REMOVED);
         break;
-    case ASPECT_COUNT:
+    case PROPERTY_KIND_COUNT:
         revert_count(cmd, s, a->from.number);
         break;
-    case ASPECT_DESIRED:
-        revert_desired(cmd, s, a, number);
+    case PROPERTY_KIND_DESIRED:
+        revert_desired_state(cmd, s, a, number);
         break;
-    case ASPECT_VERSION:
-        draft_report(cmd, "takes", s->row.name);
+    case PROPERTY_KIND_VERSION:
+        cmd_txn_report(cmd, "takes", s->row.name);
         buf_str(&cmd->text, " back to ");
         version_describe(&cmd->text, cmd->turn->state, &s->id, &a->from.id);
         reapply_version(cmd, s, &a->from.id, number);
@@ -427,23 +438,23 @@ static void revert_one(struct reverting *rv, const struct alteration *a, uint32_
 }
 
 /* Skips values that were changed since, unless nothing would be left to undo: then the refusal is more informative. */
-static void enable_skipping(struct reverting *rv)
+static void enable_skipping(struct revert_plan *rv)
 {
-    bool some = false;
+    bool any_left = false;
 
     rv->skip_changed = true;
     for (uint32_t k = 0; k < rv->changes.count; k++)
-        some = some || needs_revert(rv, &rv->changes.items[k]);
-    rv->skip_changed = some;
+        any_left = any_left || needs_revert(rv, &rv->changes.items[k]);
+    rv->skip_changed = any_left;
 }
 
-static void print_skipped(const struct reverting *rv)
+static void print_skipped(const struct revert_plan *rv)
 {
-    struct buf *text = &rv->draft->text;
+    struct buf *text = &rv->cmd->text;
 
     for (uint32_t k = 0; k < rv->changes.count; k++) {
         if (is_skipped(rv, &rv->changes.items[k]))
-            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_EXCEPT,
+            buf_printf(text, "%s " BYTES_FMT, text->len ? "," : REVERT_PARTIAL_TEXT,
                        BYTES_ARG(service_of(rv, &rv->changes.items[k])->row.name));
     }
     if (text->len)
@@ -451,27 +462,27 @@ static void print_skipped(const struct reverting *rv)
 }
 
 /* Returns false, with the reason in rv->cmd->text, if the undo is refused. */
-static bool revert_all(struct reverting *rv, const struct command_row *command)
+static bool revert_all(struct revert_plan *rv, const struct command_row *command)
 {
-    struct ulid own = draft_derive_id(&rv->draft->meta.cause, DERIVED_UNDO, 0);
-    uint32_t due = 0;
+    struct ulid auto_undo_id = cmd_txn_derive_id(&rv->cmd->meta.cause, DERIVED_UNDO, 0);
+    uint32_t pending_n = 0;
 
     rv->command = command;
-    if (ulid_equal(&rv->draft->id, &own))
+    if (ulid_equal(&rv->cmd->id, &auto_undo_id))
         enable_skipping(rv);
     for (uint32_t k = 0; k < rv->changes.count; k++) {
         if (!needs_revert(rv, &rv->changes.items[k]))
             continue;
         if (!may_revert(rv, &rv->changes.items[k]))
             return false;
-        due++;
+        pending_n++;
     }
-    if (!due) {
-        buf_str(&rv->draft->text, REVERT_NOTHING ": ");
+    if (!pending_n) {
+        buf_str(&rv->cmd->text, REVERT_NOTHING_TEXT ": ");
         if (rv->changes.count)
-            buf_str(&rv->draft->text, "all of its changes are already reverted");
+            buf_str(&rv->cmd->text, "all of its changes are already reverted");
         else
-            buf_printf(&rv->draft->text, "this %s changed no count, version, name or state",
+            buf_printf(&rv->cmd->text, "this %s changed no count, version, name or state",
                        command_kind_name(command->kind));
         return false;
     }
@@ -485,9 +496,9 @@ static bool revert_all(struct reverting *rv, const struct command_row *command)
     return true;
 }
 
-void revert_command(struct draft *cmd, const struct ulid *id, bool force)
+void revert_command(struct cmd_txn *cmd, const struct ulid *id, bool force)
 {
-    struct reverting rv = {.draft = cmd, .catalog = &cmd->control->context.catalog, .force = force};
+    struct revert_plan rv = {.cmd = cmd, .catalog = &cmd->control->context.catalog, .force = force};
     struct command_row command;
 
     if (!command_read(cmd->turn->state, id, &command, &cmd->mem)) {
@@ -496,16 +507,16 @@ void revert_command(struct draft *cmd, const struct ulid *id, bool force)
                   ulid_text(id).s);
         return;
     }
-    bool open = state_get(cmd->turn->state, TABLE_ID_BATCH, ulid_bytes(id)) != NULL;
+    bool batch_running = state_get(cmd->turn->state, TABLE_ID_BATCH, ulid_bytes(id)) != NULL;
 
     cmd->meta.cause = *id;
-    if (open)
+    if (batch_running)
         buf_str(&cmd->text,
                 "the batch is still in progress: it finishes by its deadline at the latest");
-    if (!open && collect_changes(&rv, &command) && collect_step_changes(&rv, id, command.steps) &&
-        revert_all(&rv, &command))
-        draft_accept(cmd);
+    if (!batch_running && collect_changes(&rv, &command) &&
+        collect_step_changes(&rv, id, command.steps) && revert_all(&rv, &command))
+        cmd_txn_accept(cmd);
     else
-        draft_reject(cmd, (struct bytes){0});
-    altered_deinit(&rv.changes);
+        cmd_txn_reject(cmd, (struct bytes){0});
+    undo_log_deinit(&rv.changes);
 }

@@ -8,8 +8,8 @@
 
 /* Returns when the successor of `previous` was applied: the first later version that was not rolled back, or else
  * the newest version. */
-static kith_time successor_us(const struct state *state, const struct service *s,
-                              const struct ulid *previous)
+static kith_time successor_applied_us(const struct state *state, const struct service *s,
+                                      const struct ulid *previous)
 {
     kith_time previous_us = version_applied_us(state, &s->id, previous);
     struct ulid at = service_applied_version(s), before;
@@ -21,13 +21,14 @@ static kith_time successor_us(const struct state *state, const struct service *s
 }
 
 /* Skips snapshots taken for earlier, failed updates: they lack the data that `previous` wrote afterwards. */
-static const struct volume_snapshot *find_snapshot(struct draft *cmd, const struct service *s,
+static const struct volume_snapshot *find_snapshot(struct cmd_txn *cmd, const struct service *s,
                                                    const struct volume *v,
                                                    const struct ulid *previous)
 {
     const struct state *state = cmd->turn->state;
-    struct ulid first = version_oldest_equivalent(state, &s->id, previous, /* checks= */ false);
-    kith_time since_us = successor_us(state, s, previous);
+    struct ulid target_version =
+        version_oldest_equivalent(state, &s->id, previous, /* checks= */ false);
+    kith_time since_us = successor_applied_us(state, s, previous);
     const struct snapshot_location *all;
 
     for (uint32_t k = snapshots_of_volume(&all, state, &v->id, &cmd->mem); k-- > 0;) {
@@ -38,9 +39,10 @@ static const struct volume_snapshot *find_snapshot(struct draft *cmd, const stru
              snapshot->state != SNAPSHOT_STATE_READY) ||
             version_applied_us(state, &s->id, &snapshot->next_version) < since_us)
             continue;
-        struct ulid own = version_oldest_equivalent(state, &s->id, &snapshot->version, false);
+        struct ulid snapshot_version =
+            version_oldest_equivalent(state, &s->id, &snapshot->version, false);
 
-        if (ulid_equal(&own, &first))
+        if (ulid_equal(&snapshot_version, &target_version))
             return snapshot;
     }
     return NULL;
@@ -52,41 +54,44 @@ static bool has_snapshots(const struct service_spec *spec)
 }
 
 /* Stores the snapshot's id in *ret. Returns why the data cannot be rolled back, or NULL. */
-static const char *find_obstacle(struct draft *cmd, const struct service *s,
-                                 const struct ulid *previous, const struct service_spec *next,
-                                 struct ulid *ret)
+static const char *select_snapshot(struct cmd_txn *cmd, const struct service *s,
+                                   const struct ulid *previous, const struct service_spec *next,
+                                   struct ulid *ret)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *present = service_spec(c, s);
-    const struct volume *v = snapshot_volume_of(c, present), *later = snapshot_volume_of(c, next);
+    const struct service_spec *current = service_spec(c, s);
+    const struct volume *v = snapshot_volume_of(c, current),
+                        *next_volume = snapshot_volume_of(c, next);
 
     if (!v)
         return "it has no volume with snapshots: they need `data: {snapshots: N}`";
-    if (!later || !ulid_equal(&later->pool.set, &v->pool.set))
+    if (!next_volume || !ulid_equal(&next_volume->pool.set, &v->pool.set))
         return "the previous version mounts other volumes";
-    if (has_snapshots(present) && !has_snapshots(next))
+    if (has_snapshots(current) && !has_snapshots(next))
         return "the previous version has no snapshots: use `kith volume restore`";
-    if (!ulid_equal(previous, &s->row.spec) && spec_same_process(present, next))
+    if (!ulid_equal(previous, &s->row.spec) && spec_same_process(current, next))
         return "the previous version starts the same process, so no snapshot was taken between them";
-    const struct volume_snapshot *snapshot = find_snapshot(cmd, s, later, previous);
+    const struct volume_snapshot *snapshot = find_snapshot(cmd, s, next_volume, previous);
 
     if (!snapshot)
         return "no snapshot is left from the end of the previous version: `kith volume snapshots` lists those that exist";
     *ret = snapshot->id;
-    return snapshot_find_obstacle(c, cmd->turn->state, later, ret, &cmd->mem);
+    return snapshot_why_blocked(c, cmd->turn->state, next_volume, ret, &cmd->mem);
 }
 
-bool rollback_data_find(struct draft *cmd, const struct service *s, const struct ulid *previous,
-                        const struct service_spec *next, struct ulid *ret)
+bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
+                                 const struct ulid *previous, const struct service_spec *next,
+                                 struct ulid *ret)
 {
-    const char *why = find_obstacle(cmd, s, previous, next, ret);
+    const char *why = select_snapshot(cmd, s, previous, next, ret);
 
     if (why)
         buf_printf(&cmd->text, "its data cannot be rolled back, and nothing has changed: %s", why);
     return !why;
 }
 
-void rollback_data_pin(struct draft *cmd, const struct ulid *service, const struct ulid *version)
+void rollback_data_mark_good(struct cmd_txn *cmd, const struct ulid *service,
+                             const struct ulid *version)
 {
     struct buf key = {0}, value = {0};
 

@@ -1,14 +1,16 @@
 #ifndef KITH_CONTROL_ROLLBACK_DATA_H
 #define KITH_CONTROL_ROLLBACK_DATA_H
 /* `kith rollback --with-data`: which snapshot has the data of a previous version (catalog/snapshot_rows.h). */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 
 /* Finds the snapshot that was taken when the version `previous` ended. `next` is that version as it would be applied
  * again. Returns false, with the reason in cmd->text, if no such snapshot can be restored now. */
-bool rollback_data_find(struct draft *cmd, const struct service *s, const struct ulid *previous,
-                        const struct service_spec *next, struct ulid *ret);
+bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
+                                 const struct ulid *previous, const struct service_spec *next,
+                                 struct ulid *ret);
 
 /* Declares the new version good. An automatic rollback would start the other version on the restored data. */
-void rollback_data_pin(struct draft *cmd, const struct ulid *service, const struct ulid *version);
+void rollback_data_mark_good(struct cmd_txn *cmd, const struct ulid *service,
+                             const struct ulid *version);
 
 #endif

@@ -1,6 +1,6 @@
 #include "core/control/commands/validate.h"
 
-#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/spec_fields.h"
 #include "core/control/commands/validate_affinity.h"
 #include "core/control/commands/validate_mesh.h"
@@ -200,15 +200,15 @@ static bool validate_scale(const struct service_spec *spec, struct validate_erro
             "scale needs a service with a count: it does not apply to jobs or to `count: every`");
     if (s->cpu_min > s->cpu_max || s->memory_min > s->memory_max)
         return set_error(err, spec->name, "scale.cpu and scale.memory: min is greater than max");
-    if (s->cpu_max && s->by == SCALE_BY_CPU && s->min < s->max)
+    if (s->cpu_max && s->metric == SCALE_BY_CPU && s->min < s->max)
         return set_error(
             err, spec->name,
             "scale.cpu: the instance count already scales by CPU: use by: requests, or set min equal to max");
-    if (!s->min && (s->by == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
+    if (!s->min && (s->metric == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
         return set_error(
             err, spec->name,
             "scale.min 0 requires `mesh:` and by: requests, so that the mesh can detect incoming requests");
-    if (s->by == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
+    if (s->metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         return set_error(err, spec->name,
                          "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
     return true;
@@ -298,7 +298,7 @@ static struct bytes name_of(const struct catalog *c, const struct apply *request
             return request->specs[k].name;
     }
     s = catalog_get(c, id);
-    return s && s->known ? s->row.name : bytes_str("?");
+    return s && s->has_row ? s->row.name : bytes_str("?");
 }
 
 static bool report_cycle(const struct catalog *c, const struct apply *request,
@@ -322,9 +322,9 @@ static void add_waiting_edges(struct graph *g, const struct catalog *c, const st
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
         struct bytes name = request->specs[k].name;
-        const struct mention *m = catalog_find(c, name) ? NULL : mentions_first(c, name);
+        const struct name_ref *m = catalog_find(c, name) ? NULL : name_refs_first(c, name);
 
-        for (; m; m = mentions_next(m)) {
+        for (; m; m = name_refs_next(m)) {
             if (!in_request(request, ids, &m->service->id) &&
                 !bytes_equal(m->service->row.name, name))
                 (void)graph_set_edge(g, &m->service->id, &ids[k],
@@ -413,18 +413,18 @@ static bool validate_feature_level(const struct catalog *c, const struct service
                                    struct validate_error *err)
 {
     struct buf what = {0};
-    bool unknown = validate_is_unsupported(spec, members_feature_level(c->members), &what);
+    bool unsupported = validate_is_unsupported(spec, members_feature_level(c->members), &what);
 
-    if (unknown)
+    if (unsupported)
         set_error(err, spec->name, "hosts with an earlier version of Kith %s: upgrade them first",
                   buf_cstr(&what));
     buf_deinit(&what);
-    return !unknown;
+    return !unsupported;
 }
 
 bool validate_becomes_job(const struct service *s, const struct service_spec *spec)
 {
-    return s && !s->job && spec->job.kind != JOB_KIND_NONE && service_first_placement(s);
+    return s && !s->is_job && spec->job.kind != JOB_KIND_NONE && service_first_placement(s);
 }
 
 static int compare_names(const void *a, const void *b)
@@ -462,7 +462,7 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
         if (s && s->row.desired == DESIRED_REMOVED)
             return set_error(err, spec->name, "it is being removed: apply again when it is gone");
         if (validate_becomes_job(s, spec))
-            return set_error(err, spec->name, VALIDATE_BECOMES_JOB);
+            return set_error(err, spec->name, VALIDATE_BECOMES_JOB_TEXT);
         if (!validate_feature_level(c, spec, err) || !validate_spec(spec, err))
             return false;
         if (!validate_mesh(c, request, spec, &err->text) ||
@@ -474,13 +474,13 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
     return validate_cycles(c, request, ids, err);
 }
 
-bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name)
+bool validate_rename_has_cycle(const struct catalog *c, const struct service *s, struct bytes name)
 {
     struct arena mem = {0};
     struct graph_ids needed = graph_all_dependencies(c->graph, &s->id, &mem);
     bool closes = false;
 
-    for (const struct mention *m = mentions_first(c, name); m; m = mentions_next(m)) {
+    for (const struct name_ref *m = name_refs_first(c, name); m; m = name_refs_next(m)) {
         for (size_t k = 0; k < needed.count; k++)
             closes = closes || ulid_equal(&needed.ids[k], &m->service->id);
     }
@@ -498,15 +498,15 @@ struct graph_ids validate_list_dependents(const struct catalog *c, const struct 
     for (size_t k = all.count; k-- > 0;) {
         const struct service *dependent = catalog_get(c, &all.ids[k]);
 
-        if (dependent && dependent->known &&
+        if (dependent && dependent->has_row &&
             (remove ? dependent->row.desired != DESIRED_REMOVED : service_is_active(c, dependent)))
             kept[count++] = all.ids[k];
     }
     return (struct graph_ids){.ids = kept, .count = count};
 }
 
-bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
-                         struct bytes service)
+bool validate_has_permission(const struct authority_subject *who, enum access_permission permission,
+                             struct bytes service)
 {
     return !who || authority_allows(who, permission, authority_object(OBJECT_KIND_SERVICE, service),
                                     /* why= */ NULL);
@@ -518,7 +518,7 @@ bool validate_dependent_blocks(const struct catalog *c, const struct authority_s
     const struct service_spec *spec = service_spec(c, dependent);
 
     if (who)
-        return validate_is_allowed(who, ACCESS_RIGHT_RUN, dependent->row.name);
+        return validate_has_permission(who, ACCESS_PERMISSION_RUN, dependent->row.name);
     /* A batch runs without its author's roles, so the permissions of the dependent's author decide. */
     return !spec || service_blocks_stop(c, dependent, s);
 }

@@ -29,22 +29,22 @@ bool validate_cycles(const struct catalog *c, const struct apply *request, const
 /* Whether `spec` turns a service with placements into a job. Its instances would keep running next to the job's
  * runs, or be mistaken for them. */
 bool validate_becomes_job(const struct service *s, const struct service_spec *spec);
-#define VALIDATE_BECOMES_JOB                                                                       \
+#define VALIDATE_BECOMES_JOB_TEXT                                                                  \
     "it is a long-running service, and cannot become a job: `kith rm` it first, or choose another name"
 /* Whether hosts of this feature level (members.h) would run the specification incorrectly. If so, appends the
  * missing feature to *what. */
 bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, struct buf *what);
 /* Whether renaming the service to `name` creates a cycle, because one of its dependencies waits for a service of
  * that name. */
-bool validate_closes_cycle(const struct catalog *c, const struct service *s, struct bytes name);
+bool validate_rename_has_cycle(const struct catalog *c, const struct service *s, struct bytes name);
 /* Returns the direct and indirect dependents of a service, in mem, each before the services that it needs. Lists
  * only active ones or, with `remove`, all that are not being removed. */
 struct graph_ids validate_list_dependents(const struct catalog *c, const struct service *s,
                                           bool remove, struct arena *mem);
 /* Whether the caller has this permission on a service. A NULL `who` is Kith itself or a batch, and has all
  * permissions. */
-bool validate_is_allowed(const struct authority_subject *who, enum access_right permission,
-                         struct bytes service);
+bool validate_has_permission(const struct authority_subject *who, enum access_permission permission,
+                             struct bytes service);
 /* Whether `dependent`, one of validate_list_dependents() of `s`, keeps the caller from stopping or removing `s`.
  * Another team's service does not. */
 bool validate_dependent_blocks(const struct catalog *c, const struct authority_subject *who,

@@ -1,6 +1,6 @@
 #include "core/control/commands/validate_affinity.h"
 
-#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/name_refs.h"
 #include "core/control/services/affinity.h"
 
 /* Returns a tag for which the two services require different values, or an empty string. */
@@ -113,7 +113,7 @@ bool validate_affinity(const struct catalog *c, const struct apply *request,
         if (spec->affinity_n && !validate_group(&v, spec, err))
             return false;
     }
-    for (const struct mention *m = mentions_first_any_rule(c); m; m = mentions_next_any(m)) {
+    for (const struct name_ref *m = name_refs_first_any_affinity(c); m; m = name_refs_next_any(m)) {
         const struct service_spec *spec = affinity_find(&v, m->service->row.name);
 
         if (spec && !validate_group(&v, spec, err))

@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/network/attachment.h"
-#include "core/control/network/host_blocks.h"
+#include "core/control/network/host_subnets.h"
 #include "core/control/network/port_claims.h"
 #include "core/control/network/service_addresses.h"
 #include "core/network/network_range.h"
@@ -75,18 +75,19 @@ static bool validate_mode(const struct service_spec *spec, struct buf *why)
     for (uint32_t k = 0; k < spec->ports_n && n->mode != NETWORK_MODE_HOST; k++) {
         const struct port_spec *p = &spec->ports[k];
 
-        if (p->port && p->inside && p->port != p->inside)
+        if (p->port && p->container_port && p->port != p->container_port)
             return append_error(why,
                                 "port " BYTES_FMT
                                 " is a port of the container only; remove `port`, and "
                                 "add \"%u:%u\" to network.publish",
-                                BYTES_ARG(p->name), p->port, p->inside);
+                                BYTES_ARG(p->name), p->port, p->container_port);
     }
     return true;
 }
 
 /* These strings go into /etc/hosts and /etc/resolv.conf. */
-static bool validate_words(const struct bytes *words, uint32_t n, const char *what, struct buf *why)
+static bool validate_dns_strings(const struct bytes *words, uint32_t n, const char *what,
+                                 struct buf *why)
 {
     for (uint32_t k = 0; k < n; k++) {
         bool good = words[k].len > 0;
@@ -106,9 +107,9 @@ static bool validate_words(const struct bytes *words, uint32_t n, const char *wh
 
 static bool validate_names(const struct network_spec *n, struct buf *why)
 {
-    bool ok = validate_words(n->dns, n->dns_n, "the DNS server", why) &&
-              validate_words(n->dns_search, n->dns_search_n, "the search domain", why) &&
-              validate_words(n->dns_options, n->dns_options_n, "the DNS option", why);
+    bool ok = validate_dns_strings(n->dns, n->dns_n, "the DNS server", why) &&
+              validate_dns_strings(n->dns_search, n->dns_search_n, "the search domain", why) &&
+              validate_dns_strings(n->dns_options, n->dns_options_n, "the DNS option", why);
 
     for (uint32_t k = 0; ok && k < n->dns_n; k++) {
         if (ipaddr_scope(n->dns[k]) == IPADDR_INVALID)
@@ -116,9 +117,10 @@ static bool validate_names(const struct network_spec *n, struct buf *why)
                               BYTES_ARG(n->dns[k]));
     }
     for (uint32_t k = 0; ok && k < n->networks_n; k++)
-        ok = validate_words(n->networks[k].aliases, n->networks[k].aliases_n, "the alias", why);
+        ok = validate_dns_strings(n->networks[k].aliases, n->networks[k].aliases_n, "the alias",
+                                  why);
     for (uint32_t k = 0; ok && k < n->links_n; k++)
-        ok = validate_words(&n->links[k].key, 1, "the link", why);
+        ok = validate_dns_strings(&n->links[k].key, 1, "the link", why);
     return ok;
 }
 
@@ -133,17 +135,18 @@ static bool validate_published(const struct network_spec *n, struct buf *why)
     for (uint32_t k = 0; k < n->publish_n; k++) {
         const struct published_port *p = &n->publish[k];
 
-        if (!p->inside || p->inside + p->more > UINT16_MAX || p->port + p->more > UINT16_MAX)
+        if (!p->container_port || p->container_port + p->extra_ports > UINT16_MAX ||
+            p->port + p->extra_ports > UINT16_MAX)
             return append_error(why, "a published port is a number from 1 to 65535");
         if (p->address.len && !ipv4_parse(&address, p->address))
             return append_error(
                 why, "ports are published on IPv4 addresses only, and \"" BYTES_FMT "\" is not one",
                 BYTES_ARG(p->address));
-        if (!p->port && p->more > PORT_PUBLISHED_LAST - PORT_PUBLISHED_FIRST)
+        if (!p->port && p->extra_ports > PORT_PUBLISHED_LAST - PORT_PUBLISHED_FIRST)
             return append_error(why,
                                 "no range of %u free ports can be chosen; give the host's ports",
-                                p->more + 1u);
-        if ((count += p->more + 1u) > VALIDATE_PUBLISHED_MAX)
+                                p->extra_ports + 1u);
+        if ((count += p->extra_ports + 1u) > VALIDATE_PUBLISHED_MAX)
             return append_error(why,
                                 "it publishes more than %u ports; use the host's network instead",
                                 VALIDATE_PUBLISHED_MAX);
@@ -232,11 +235,11 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
             !validate_port_conflicts(c, spec, &request->specs[k], why))
             return false;
     }
-    if (!publishes && !(c->networked && spec->ports_n))
+    if (!publishes && !(c->uses_networks && spec->ports_n))
         return true;
     SERVICES_FOREACH(s, c)
     {
-        if ((publishes || s->networked) && service_exists(c, s) &&
+        if ((publishes || s->uses_network) && service_exists(c, s) &&
             !is_requested(request, s->row.name) &&
             !validate_port_conflicts(c, spec, service_spec(c, s), why))
             return false;
@@ -254,23 +257,24 @@ bool validate_network(const struct catalog *c, const struct apply *request,
 
 /* Checks the published ports against the listening sockets that one host reports. Ports that the service already
  * uses in `current` (may be NULL) are exempt. */
-static bool validate_against_host(const struct catalog *c, const struct host_claim *host,
+static bool validate_against_host(const struct catalog *c, const struct host_subnet *host,
                                   const struct service_spec *spec,
-                                  const struct service_spec *before, struct buf *why)
+                                  const struct service_spec *current, struct buf *why)
 {
     const struct member *member = members_get(c->members, &host->node);
-    bool eligible = !member || tags_allow(member, spec);
+    bool eligible = !member || tags_allow_service(member, spec);
 
     for (uint32_t k = 0; k < host->row.listeners.items_n; k++) {
         const struct port_listener *l = &host->row.listeners.items[k];
-        struct ipv4_text address = ipv4_text(l->at.address);
-        struct published_port in_use = {
-            .port = l->at.port, .protocol = l->at.protocol, .address = bytes_str(address.s)};
+        struct ipv4_text address = ipv4_text(l->host_port.address);
+        struct published_port in_use = {.port = l->host_port.port,
+                                        .protocol = l->host_port.protocol,
+                                        .address = bytes_str(address.s)};
 
         for (uint32_t j = 0; j < spec->network.publish_n; j++) {
             if ((spec->network.publish[j].local && !eligible) ||
                 !port_overlap(&spec->network.publish[j], &in_use) ||
-                (before && find_used_port(before, &in_use)))
+                (current && find_used_port(current, &in_use)))
                 continue;
             return append_error(
                 why,
@@ -288,7 +292,7 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
                         const struct apply *request, struct validate_error *err)
 {
     struct arena mem = {0};
-    struct host_claims hosts = {0};
+    struct host_subnets hosts = {0};
     bool ok = true;
 
     for (uint32_t k = 0; k < request->specs_n && ok; k++) {
@@ -299,7 +303,7 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
         const struct service *s = catalog_find_current(c, spec->name);
 
         if (!hosts.items) /* Address blocks do not matter here, so any range will do. */
-            hosts = host_claims_read(c, state, RANGE_DEFAULT, &mem);
+            hosts = host_subnets_read(c, state, RANGE_DEFAULT, &mem);
         for (uint32_t j = 0; j < hosts.count && ok; j++)
             ok = !node_is_alive(c, &hosts.items[j].node) ||
                  validate_against_host(c, &hosts.items[j], spec, s ? service_spec(c, s) : NULL,

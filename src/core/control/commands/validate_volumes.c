@@ -1,7 +1,7 @@
 #include "core/control/commands/validate_volumes.h"
 
 #include "core/control/catalog/backup_rows.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "lib/base/copy_limits.h"
 #include "lib/base/volume_names.h"
 
@@ -15,18 +15,18 @@ static bool validate_digests(const struct service_spec *spec, struct buf *why)
             buf_printf(why,
                        "the mount at " BYTES_FMT " names the local path " BYTES_FMT
                        ", which only `kith apply` and `kith deploy` can upload",
-                       BYTES_ARG(m->at), BYTES_ARG(blob));
+                       BYTES_ARG(m->target), BYTES_ARG(blob));
     }
     return !why->len;
 }
 
 static bool validate_mounts(const struct catalog *c, const struct service_spec *spec,
-                            uint32_t *new_n, struct buf *why)
+                            uint32_t *new_volumes_n, struct buf *why)
 {
     const struct service *s = catalog_find(c, spec->name);
     const struct volume *first = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
 
-    if (!first && spec_pools_directory(spec) && c->volumes.count + ++*new_n > VOLUMES_MAX) {
+    if (!first && spec_pools_directory(spec) && c->volumes.count + ++*new_volumes_n > VOLUMES_MAX) {
         buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
         return false;
     }
@@ -44,7 +44,7 @@ static bool validate_mounts(const struct catalog *c, const struct service_spec *
                        "the external volume " BYTES_FMT
                        " does not exist: `kith volume create " BYTES_FMT "` makes it",
                        BYTES_ARG(m->volume), BYTES_ARG(m->volume));
-        else if (!v && c->volumes.count + ++*new_n > VOLUMES_MAX)
+        else if (!v && c->volumes.count + ++*new_volumes_n > VOLUMES_MAX)
             buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
         else if (v && !ulid_equal(volume_destination(v), volume_destination(first)))
             buf_printf(why,
@@ -63,12 +63,12 @@ static bool validate_backup(const struct service_spec *spec, struct buf *why)
 {
     struct bytes names[BACKUP_PARTS_MAX];
     struct backup_target target;
-    const char *error = backup_target_parse(&target, spec->backup->to);
+    const char *error = backup_target_parse(&target, spec->backup->destination);
     uint32_t volumes_n = backup_list_volumes(spec, names);
 
     if (error)
         buf_printf(why, "backup.to %s", error);
-    else if (spec->backup->every_ms < BACKUP_EVERY_MIN_MS)
+    else if (spec->backup->interval_ms < BACKUP_EVERY_MIN_MS)
         buf_printf(why, "backup.every is at least %u ms", BACKUP_EVERY_MIN_MS);
     else if (volumes_n > BACKUP_VOLUMES_MAX)
         buf_printf(why, "a backup covers at most %u volumes", BACKUP_VOLUMES_MAX);
@@ -83,11 +83,11 @@ static struct bytes find_host_mount(const struct container_spec *container)
 {
     for (uint32_t k = 0; k < container->volumes_n; k++) {
         if (!container->volumes[k].read_only && container->volumes[k].host.len)
-            return container->volumes[k].at;
+            return container->volumes[k].target;
     }
     for (uint32_t k = 0; k < container->mounts_n; k++) {
         if (!container->mounts[k].read_only && container->mounts[k].kind == MOUNT_KIND_HOST)
-            return container->mounts[k].at;
+            return container->mounts[k].target;
     }
     return (struct bytes){0};
 }
@@ -95,18 +95,18 @@ static struct bytes find_host_mount(const struct container_spec *container)
 static bool validate_standbys(const struct service_spec *spec, struct buf *why)
 {
     const struct copies_spec *copies = spec->copies;
-    struct bytes local = find_host_mount(&spec->container);
+    struct bytes host_mount = find_host_mount(&spec->container);
 
-    if (copies->every_ms < COPIES_EVERY_MIN_MS || copies->every_ms > COPIES_EVERY_MAX_MS ||
-        copies->max_loss_ms < copies->every_ms + COPIES_FAILOVER_MS)
+    if (copies->interval_ms < COPIES_EVERY_MIN_MS || copies->interval_ms > COPIES_EVERY_MAX_MS ||
+        copies->max_loss_ms < copies->interval_ms + COPIES_FAILOVER_MS)
         buf_printf(why, "data.every is 1 s to 24 h, and data.max_loss is at least %u s more",
                    COPIES_FAILOVER_MS / 1000);
-    else if (local.len)
+    else if (host_mount.len)
         buf_printf(
             why,
             "data.copies does not cover paths of the host, and a failover would lose " BYTES_FMT
             ": mount a volume or a tmpfs there, or make the mount read-only",
-            BYTES_ARG(local));
+            BYTES_ARG(host_mount));
     else if (spec->partition == PARTITION_OWNER)
         buf_str(why, "`partition: owner` keeps it on its host, so it could not fail over: remove "
                      "that key, and use `failover: manual` under `data`");
@@ -121,7 +121,7 @@ static bool validate_copies(const struct service_spec *spec, struct buf *why)
         buf_str(why, "data.copies or data.snapshots is at least 1");
     else if (spec->copies->count && !validate_standbys(spec, why))
         return false;
-    else if (spec->data_wait_ms || (hold_tracks_data(spec) && !spec_pools_directory(spec)))
+    else if (spec->data_wait_ms || (slot_data_is_tracked(spec) && !spec_pools_directory(spec)))
         buf_printf(why, "%s needs a data directory that is kept for as long as its service", key);
     else if (!spec_has_volumes(spec) && !spec_pools_directory(spec))
         buf_printf(why, "%s needs a volume, and it mounts none", key);
@@ -155,12 +155,13 @@ static bool validate_replicas(const struct catalog *c, const struct service_spec
 bool validate_volumes(const struct catalog *c, const struct apply *request,
                       struct validate_error *err)
 {
-    uint32_t new_n = 0;
+    uint32_t new_volumes_n = 0;
 
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *spec = &request->specs[k];
 
-        if (!validate_digests(spec, &err->text) || !validate_mounts(c, spec, &new_n, &err->text) ||
+        if (!validate_digests(spec, &err->text) ||
+            !validate_mounts(c, spec, &new_volumes_n, &err->text) ||
             (spec->backup && !validate_backup(spec, &err->text)) ||
             (spec->copies && !validate_copies(spec, &err->text)) ||
             !validate_replicas(c, spec, &err->text)) {

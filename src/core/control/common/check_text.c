@@ -15,7 +15,7 @@ struct bytes check_text_result(struct bytes text, unsigned parts)
 bool check_text_may_read(const struct incoming *in, struct bytes service)
 {
     return !in->permissions ||
-           authority_allows(in->permissions, ACCESS_RIGHT_READ,
+           authority_allows(in->permissions, ACCESS_PERMISSION_READ,
                             authority_object(OBJECT_KIND_SERVICE, service), /* why= */ NULL);
 }
 

@@ -17,10 +17,10 @@
 #define PART_BYTES       60000u /* A part is closed once its records reach this size. */
 #define NAMES_LISTED_MAX 8u
 
-struct confirmer { /* One member's progress. */
+struct member_acks { /* One member's progress. */
     struct ulid node;
-    uint64_t parts;    /* Bit mask of the confirmed parts. */
-    kith_time sent_us; /* KITH_NEVER if nothing was sent yet. */
+    uint64_t acked_parts; /* Bit mask of the confirmed parts. */
+    kith_time sent_us;    /* KITH_NEVER if nothing was sent yet. */
 };
 
 /* One command whose response waits for acknowledgements from other hosts. */
@@ -32,9 +32,9 @@ struct confirmation {
     uint64_t route;
     enum wire_kind kind;
     struct buf payload; /* The response for the client. */
-    struct buf parts[CONFIRM_PARTS];
+    struct buf parts[CONFIRM_PARTS_MAX];
     uint32_t parts_n;
-    struct confirmer *members;
+    struct member_acks *members;
     uint32_t members_n, members_cap;
     uint64_t store_token; /* The rows are not sent before this store batch is on the local disk. */
     kith_time deadline_us;
@@ -49,7 +49,7 @@ static void confirm_free(struct confirmation *conf)
     mem_free(conf);
 }
 
-void confirms_deinit(struct confirms *c)
+void pending_confirms_deinit(struct pending_confirms *c)
 {
     while (c->count)
         confirm_free(c->items[--c->count]);
@@ -110,48 +110,49 @@ void confirm_add_local_writes(struct confirm_rows *r, const struct turn *t)
     const struct bytes *records;
     size_t n = state_list_unpushed(t->state, &records);
     struct gathered *all = arena_array(&r->mem, r->records_n, sizeof(*all));
-    struct gathered_tree have = {0};
+    struct gathered_tree added = {0};
 
     for (uint32_t i = 0; i < r->records_n; i++) {
         all[i].record = r->records[i];
-        TREE_INSERT(gathered_tree, &have, &all[i]);
+        TREE_INSERT(gathered_tree, &added, &all[i]);
     }
     for (size_t i = 0; i < n; i++) {
-        struct gathered wanted = {.record = records[i]};
+        struct gathered key = {.record = records[i]};
 
-        if (!TREE_FIND(gathered_tree, &have, &wanted))
+        if (!TREE_FIND(gathered_tree, &added, &key))
             add_record(r, records[i]);
     }
 }
 
-/* Encodes the rows into parts. Returns false if they need more than CONFIRM_PARTS. */
+/* Encodes the rows into parts. Returns false if they need more than CONFIRM_PARTS_MAX. */
 static bool make_parts(struct confirmation *conf, const struct confirm_rows *rows)
 {
     assert(conf->parts_n == 0);
     for (uint32_t at = 0; at < rows->records_n;) {
-        struct confirm_ask part = {.durable = conf->ack.kind != ACK_KIND_CONVERGED,
-                                   .records = rows->records + at};
+        struct confirm_request part = {.durable = conf->ack.kind != ACK_KIND_CONVERGED,
+                                       .records = rows->records + at};
         size_t bytes = 0;
 
-        if (conf->parts_n == CONFIRM_PARTS)
+        if (conf->parts_n == CONFIRM_PARTS_MAX)
             return false;
         while (at < rows->records_n && (!part.records_n || bytes < PART_BYTES))
             bytes += rows->records[at++].len, part.records_n++;
-        confirm_ask_encode(&conf->parts[conf->parts_n++], &part);
+        confirm_request_encode(&conf->parts[conf->parts_n++], &part);
     }
     return true;
 }
 
 /* ---- counting confirmations ---- */
 
-static bool has_all_parts(const struct confirmation *conf, const struct confirmer *m)
+static bool has_all_parts(const struct confirmation *conf, const struct member_acks *m)
 {
-    uint64_t all = conf->parts_n == CONFIRM_PARTS ? UINT64_MAX : (UINT64_C(1) << conf->parts_n) - 1;
+    uint64_t all =
+        conf->parts_n == CONFIRM_PARTS_MAX ? UINT64_MAX : (UINT64_C(1) << conf->parts_n) - 1;
 
-    return m->parts == all;
+    return m->acked_parts == all;
 }
 
-static struct confirmer *find_member(struct confirmation *conf, const struct ulid *node)
+static struct member_acks *find_member(struct confirmation *conf, const struct ulid *node)
 {
     for (uint32_t k = 0; k < conf->members_n; k++) {
         if (ulid_equal(&conf->members[k].node, node))
@@ -160,9 +161,9 @@ static struct confirmer *find_member(struct confirmation *conf, const struct uli
     return NULL;
 }
 
-static struct confirmer *find_or_add_member(struct confirmation *conf, const struct ulid *node)
+static struct member_acks *find_or_add_member(struct confirmation *conf, const struct ulid *node)
 {
-    struct confirmer *m = find_member(conf, node);
+    struct member_acks *m = find_member(conf, node);
 
     if (m)
         return m;
@@ -171,35 +172,35 @@ static struct confirmer *find_or_add_member(struct confirmation *conf, const str
         conf->members = mem_grow(conf->members, conf->members_cap, sizeof(*conf->members));
     }
     assert(conf->members_n < conf->members_cap);
-    conf->members[conf->members_n] = (struct confirmer){.node = *node, .sent_us = KITH_NEVER};
+    conf->members[conf->members_n] = (struct member_acks){.node = *node, .sent_us = KITH_NEVER};
     return &conf->members[conf->members_n++];
 }
 
 /* Confirmations received and required, both including this host. */
-struct tally {
-    uint32_t have, wanted;
+struct ack_count {
+    uint32_t received, required;
 };
 
-static struct tally count_confirmations(const struct context *c, struct confirmation *conf)
+static struct ack_count count_confirmations(const struct context *c, struct confirmation *conf)
 {
-    struct tally t = {.have = 1};
-    uint32_t live = 1, known = 1;
+    struct ack_count t = {.received = 1};
+    uint32_t live = 1, live_or_dead = 1;
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten)
             continue;
-        const struct confirmer *acks = find_member(conf, &m->id);
+        const struct member_acks *acks = find_member(conf, &m->id);
         bool alive = m->state == MEMBER_STATE_ALIVE;
 
         live += alive;
-        known += alive || m->state == MEMBER_STATE_DEAD;
-        t.have +=
+        live_or_dead += alive || m->state == MEMBER_STATE_DEAD;
+        t.received +=
             acks && has_all_parts(conf, acks) && (alive || conf->ack.kind != ACK_KIND_CONVERGED);
     }
-    t.wanted = conf->ack.kind == ACK_KIND_COUNT      ? conf->ack.count
-               : conf->ack.kind == ACK_KIND_MAJORITY ? known / 2 + 1
-                                                     : live;
+    t.required = conf->ack.kind == ACK_KIND_COUNT      ? conf->ack.count
+                 : conf->ack.kind == ACK_KIND_MAJORITY ? live_or_dead / 2 + 1
+                                                       : live;
     return t;
 }
 
@@ -211,7 +212,7 @@ static bool have_all_live_confirmed(const struct context *c, struct confirmation
          m = members_next(c->catalog.members, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE)
             continue;
-        const struct confirmer *acks = find_member(conf, &m->id);
+        const struct member_acks *acks = find_member(conf, &m->id);
 
         if (!acks || !has_all_parts(conf, acks))
             return false;
@@ -223,39 +224,39 @@ static bool have_all_live_confirmed(const struct context *c, struct confirmation
  * behind a partition. */
 static bool has_voter_majority(const struct context *c, struct confirmation *conf)
 {
-    uint32_t have = voters_can_vote(&c->catalog, &c->self);
+    uint32_t acked_voters = voters_can_vote(&c->catalog, &c->self);
 
     for (uint32_t k = 0; k < conf->members_n; k++)
-        have += has_all_parts(conf, &conf->members[k]) &&
-                voters_can_vote(&c->catalog, &conf->members[k].node);
+        acked_voters += has_all_parts(conf, &conf->members[k]) &&
+                        voters_can_vote(&c->catalog, &conf->members[k].node);
     struct quorum q = quorum_of(&c->catalog);
 
-    return !q.waiting && have > q.total / 2;
+    return !q.bootstrapping && acked_voters > q.total / 2;
 }
 
 static bool is_confirmed(const struct context *c, struct confirmation *conf)
 {
-    struct tally t = count_confirmations(c, conf);
+    struct ack_count t = count_confirmations(c, conf);
 
     if (conf->ack.kind == ACK_KIND_ALL || conf->ack.kind == ACK_KIND_CONVERGED)
         return have_all_live_confirmed(c, conf);
-    return t.have >= t.wanted &&
+    return t.received >= t.required &&
            (conf->ack.kind != ACK_KIND_MAJORITY || has_voter_majority(c, conf));
 }
 
 /* ---- sending ---- */
 
-static void send_parts(struct turn *t, struct confirmation *conf, struct confirmer *m,
+static void send_parts(struct turn *t, struct confirmation *conf, struct member_acks *m,
                        struct bytes uri)
 {
-    uint64_t before = effects_wait(t->out, conf->store_token);
+    uint64_t previous_token = effects_wait(t->out, conf->store_token);
 
     for (uint32_t k = 0; k < conf->parts_n; k++) {
-        if (!(m->parts & UINT64_C(1) << k))
-            post_send(t->post, t->out, uri, WIRE_CONFIRM_ASK, buf_bytes(&conf->parts[k]),
+        if (!(m->acked_parts & UINT64_C(1) << k))
+            post_send(t->post, t->out, uri, WIRE_CONFIRM_REQUEST, buf_bytes(&conf->parts[k]),
                       conf->first_id + k);
     }
-    effects_wait(t->out, before);
+    effects_wait(t->out, previous_token);
     m->sent_us = t->now_us;
 }
 
@@ -275,7 +276,7 @@ static void send_to_members(struct context *c, struct turn *t, struct confirmati
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state != MEMBER_STATE_ALIVE ||
             !uri.len)
             continue;
-        struct confirmer *acks = find_or_add_member(conf, &m->id);
+        struct member_acks *acks = find_or_add_member(conf, &m->id);
 
         if (has_all_parts(conf, acks) ||
             (acks->sent_us != KITH_NEVER && t->now_us - acks->sent_us < CONFIRM_RETRY))
@@ -292,7 +293,7 @@ static struct incoming client_request(const struct confirmation *conf)
     return (struct incoming){.who = conf->who, .envelope = &conf->envelope, .route = conf->route};
 }
 
-static void remove_confirmation(struct confirms *c, uint32_t index)
+static void remove_confirmation(struct pending_confirms *c, uint32_t index)
 {
     assert(index < c->count);
     confirm_free(c->items[index]);
@@ -306,7 +307,7 @@ static uint32_t print_missing(const struct context *c, struct confirmation *conf
 
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
-        const struct confirmer *acks = find_member(conf, &m->id);
+        const struct member_acks *acks = find_member(conf, &m->id);
 
         if (ulid_equal(&m->id, &c->self) || m->forgotten || m->state == MEMBER_STATE_LEFT ||
             (acks && has_all_parts(conf, acks)))
@@ -359,13 +360,13 @@ static void respond_confirmed(const struct context *c, struct turn *t, struct co
 
 static void respond_timed_out(const struct context *c, struct turn *t, struct confirmation *conf)
 {
-    struct tally now = count_confirmations(c, conf);
+    struct ack_count acks = count_confirmations(c, conf);
     struct incoming in = client_request(conf);
     struct buf missing = {0};
     struct arena mem = {0};
 
     print_missing(c, conf, &missing);
-    if (conf->ack.kind == ACK_KIND_MAJORITY && now.have >= now.wanted)
+    if (conf->ack.kind == ACK_KIND_MAJORITY && acks.received >= acks.required)
         turn_fail(
             t, &in, FAIL_CODE_UNCONFIRMED, "%s",
             quorum_describe(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
@@ -373,7 +374,7 @@ static void respond_timed_out(const struct context *c, struct turn *t, struct co
         turn_fail(
             t, &in, FAIL_CODE_UNCONFIRMED,
             "done here, but only %u of %u have %s in time; missing: %s. They receive it when they come back",
-            now.have, now.wanted,
+            acks.received, acks.required,
             conf->ack.kind == ACK_KIND_CONVERGED ? "applied it" : "stored it on disk",
             buf_cstr(&missing));
     buf_deinit(&missing);
@@ -382,7 +383,7 @@ static void respond_timed_out(const struct context *c, struct turn *t, struct co
 
 kith_time confirm_reconcile(struct context *c, struct turn *t)
 {
-    struct confirms *all = &c->confirms;
+    struct pending_confirms *all = &c->confirms;
     kith_time at_us = KITH_NEVER;
 
     for (uint32_t k = all->count; k-- > 0;) {
@@ -405,7 +406,7 @@ kith_time confirm_reconcile(struct context *c, struct turn *t)
 
 /* ---- requests ---- */
 
-#define REPORT_TIME (500 * KITH_MS)
+#define RESPONSE_MARGIN (500 * KITH_MS)
 
 /* Returns a timeout that leaves time for the list of missing hosts to reach the client. */
 static kith_time timeout_of(const struct incoming *in)
@@ -415,7 +416,7 @@ static kith_time timeout_of(const struct incoming *in)
     if (ms == 0 || ms > INT32_MAX)
         return CONFIRM_TIMEOUT;
     kith_time timeout_us = (kith_time)ms * KITH_MS;
-    kith_time margin_us = kith_time_min(timeout_us / 2, REPORT_TIME);
+    kith_time margin_us = kith_time_min(timeout_us / 2, RESPONSE_MARGIN);
 
     return timeout_us - (timeout_us / 10 > margin_us ? timeout_us / 10 : margin_us);
 }
@@ -441,9 +442,9 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
                      const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
                      struct bytes payload)
 {
-    struct confirms *all = &c->confirms;
+    struct pending_confirms *all = &c->confirms;
 
-    if (ack->kind == ACK_KIND_HERE || in->route == 0) {
+    if (ack->kind == ACK_KIND_LOCAL || in->route == 0) {
         turn_reply(t, in, kind, payload, state_unstored_token(t->state));
         return;
     }
@@ -461,7 +462,7 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
         return;
     }
     conf->first_id = all->last_correlation + 1;
-    all->last_correlation += CONFIRM_PARTS;
+    all->last_correlation += CONFIRM_PARTS_MAX;
     assert(all->count < CONFIRMS_MAX);
     all->items[all->count++] = conf;
     c->dirty = true;
@@ -482,11 +483,11 @@ void confirm_send_unacked(struct context *c, struct turn *t, const struct confir
 
 void confirm_receive(struct turn *t, const struct incoming *in)
 {
-    struct confirm_ask request;
+    struct confirm_request request;
     struct arena mem = {0};
     struct buf out = {0};
     struct wire_error err;
-    bool good = confirm_ask_decode(&request, in->payload, &mem, &err) == 0;
+    bool good = confirm_request_decode(&request, in->payload, &mem, &err) == 0;
 
     for (uint32_t k = 0; good && k < request.records_n; k++) {
         int r = state_merge(t->state, request.records[k]);
@@ -512,10 +513,10 @@ void confirm_received(struct context *c, struct turn *t, const struct incoming *
 
         if (number < conf->first_id || number >= conf->first_id + conf->parts_n)
             continue;
-        struct confirmer *m = find_member(conf, &in->who.id);
+        struct member_acks *m = find_member(conf, &in->who.id);
 
         if (m)
-            m->parts |= UINT64_C(1) << (number - conf->first_id);
+            m->acked_parts |= UINT64_C(1) << (number - conf->first_id);
         c->dirty = true;
     }
 }

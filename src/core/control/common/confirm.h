@@ -19,28 +19,28 @@
  * reaches the others as all rows do. The timeout is the client's (envelope.deadline_ms), less the time that the
  * response needs.
  *
- * Bounds: CONFIRMS_MAX commands wait at a time; one that writes more than CONFIRM_PARTS frames of rows cannot be
+ * Bounds: CONFIRMS_MAX commands wait at a time; one that writes more than CONFIRM_PARTS_MAX frames of rows cannot be
  * confirmed; at most CONFIRM_WINDOW members are asked at a time, and again after CONFIRM_RETRY.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/client.h"
 
-#define CONFIRMS_MAX    64u
-#define CONFIRM_PARTS   64u
-#define CONFIRM_WINDOW  64u
-#define CONFIRM_RETRY   (500 * KITH_MS)
-#define CONFIRM_TIMEOUT (4 * KITH_SEC) /* Used if the client sets no timeout. */
+#define CONFIRMS_MAX      64u
+#define CONFIRM_PARTS_MAX 64u
+#define CONFIRM_WINDOW    64u
+#define CONFIRM_RETRY     (500 * KITH_MS)
+#define CONFIRM_TIMEOUT   (4 * KITH_SEC) /* Used if the client sets no timeout. */
 
 struct context;
 struct confirmation;
 
-struct confirms { /* A zeroed struct is valid and empty. */
+struct pending_confirms { /* A zeroed struct is valid and empty. */
     struct confirmation *items[CONFIRMS_MAX];
     uint32_t count;
     uint64_t last_correlation;
 };
 
-void confirms_deinit(struct confirms *c);
+void pending_confirms_deinit(struct pending_confirms *c);
 
 /* Copies of the records that a command wrote. A zeroed struct is valid and empty. */
 struct confirm_rows {

@@ -10,14 +10,14 @@
 
 void context_deinit(struct context *c)
 {
-    buf_deinit(&c->pool.open_generations);
-    keys_wipe(&c->own_key, sizeof(c->own_key));
+    buf_deinit(&c->pool_access.open_generations);
+    keys_wipe(&c->host_key_pair, sizeof(c->host_key_pair));
     rolebook_deinit(&c->rolebook);
     drains_deinit(&c->drains);
     quarantines_deinit(&c->quarantines);
-    zones_deinit(&c->zones);
-    mesh_addresses_free(c->mesh);
-    confirms_deinit(&c->confirms);
+    tz_cache_deinit(&c->time_zones);
+    mesh_addresses_free(c->mesh_addrs);
+    pending_confirms_deinit(&c->confirms);
     volumes_deinit(&c->catalog.volumes);
     catalog_deinit(&c->catalog);
     hostaddr_deinit(&c->host);
@@ -46,9 +46,9 @@ static void record_exit(struct recent_exits *e, const struct catalog *c)
 {
     const struct instance *i = c->last_instance;
 
-    if (!i || e->count == RECENT_EXITS_MAX || i->service->job ||
+    if (!i || e->count == RECENT_EXITS_MAX || i->service->is_job ||
         (i->state != INSTANCE_STATE_PENDING && i->state != INSTANCE_STATE_FAILED) ||
-        c->previous_state == CATALOG_UNKNOWN || c->previous_state == INSTANCE_STATE_STOPPING ||
+        c->previous_state == CATALOG_NO_STATE || c->previous_state == INSTANCE_STATE_STOPPING ||
         !instance_state_has_process((enum instance_state)c->previous_state))
         return;
     e->node[e->count] = *instance_node(i);
@@ -64,17 +64,17 @@ static void on_realm_row(struct context *c, struct turn *t)
     {
         struct ulid id = s->id;
 
-        if (s->known)
+        if (s->has_row)
             catalog_apply_row(&c->catalog, t->state,
                               &(struct row){.table = TABLE_ID_SERVICE, .key = ulid_bytes(&id)},
                               t->now_us);
     }
-    c->dirty = c->dirty_elsewhere = true;
+    c->dirty = c->cluster_dirty = true;
 }
 
 void context_on_row(struct context *c, struct turn *t, const struct row *row)
 {
-    bool elsewhere;
+    bool remote_only;
 
     if (row->table == TABLE_ID_REALM) {
         on_realm_row(c, t);
@@ -89,14 +89,14 @@ void context_on_row(struct context *c, struct turn *t, const struct row *row)
     service_events_before_row(c, t, row);
     catalog_apply_row(&c->catalog, t->state, row, t->now_us);
     service_events_after_row(c, t);
-    if (c->exits.enabled && row->table == TABLE_ID_INSTANCE)
-        record_exit(&c->exits, &c->catalog);
+    if (c->recent_exits.enabled && row->table == TABLE_ID_INSTANCE)
+        record_exit(&c->recent_exits, &c->catalog);
     if (c->catalog.last_row_irrelevant)
         return;
-    elsewhere = c->locals_steady && !c->catalog.last_row_local &&
-                (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
-    c->dirty = c->dirty || !elsewhere;
-    c->dirty_elsewhere = true;
+    remote_only = c->instances_steady && !c->catalog.last_row_local &&
+                  (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
+    c->dirty = c->dirty || !remote_only;
+    c->cluster_dirty = true;
 }
 
 void context_update_token_scope(struct context *c, const struct turn *t)
@@ -134,38 +134,38 @@ int context_put(struct context *c, struct turn *t, enum table_id table, struct b
 int context_replace(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                     struct bytes value)
 {
-    struct row gone = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
+    struct row tombstone = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
     int result = state_replace(t->state, table, key, value);
 
     if (!result)
-        context_on_row(c, t, value.len ? state_get(t->state, table, key) : &gone);
+        context_on_row(c, t, value.len ? state_get(t->state, table, key) : &tombstone);
     return result;
 }
 
 int context_delete(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                    uint64_t major)
 {
-    struct row gone = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
+    struct row tombstone = {.table = table, .key = key, .flags = ROW_TOMBSTONE};
 
     if (!state_get(t->state, table, key))
         return 0;
     int result = state_delete(t->state, table, key, major);
 
     if (!result)
-        context_on_row(c, t, &gone);
+        context_on_row(c, t, &tombstone);
     return result;
 }
 
 bool context_detect_clock_jump(struct context *c, const struct turn *t)
 {
     kith_time wall_us = t->wall_us - t->now_us, boot_us = t->boot_us - t->now_us;
-    bool moved = wall_us > c->wall_offset_us + CLOCK_STEP_MIN ||
-                 wall_us < c->wall_offset_us - CLOCK_STEP_MIN ||
-                 boot_us > c->boot_offset_us + CLOCK_STEP_MIN;
+    bool jumped = wall_us > c->wall_offset_us + CLOCK_STEP_MIN ||
+                  wall_us < c->wall_offset_us - CLOCK_STEP_MIN ||
+                  boot_us > c->boot_offset_us + CLOCK_STEP_MIN;
 
-    if (moved) {
+    if (jumped) {
         c->wall_offset_us = wall_us;
         c->boot_offset_us = boot_us;
     }
-    return moved;
+    return jumped;
 }

@@ -17,7 +17,7 @@
 #include "core/control/common/data_lock.h"
 #include "core/control/common/hostaddr.h"
 #include "core/control/common/pool_access.h"
-#include "core/control/common/zones.h"
+#include "core/control/common/tz_cache.h"
 #include "core/control/services/mesh_addresses.h"
 #include "core/pki/keys.h"
 
@@ -35,47 +35,48 @@ struct recent_exits {
 
 struct context {
     struct catalog catalog;
-    struct audit *audit;         /* This host's audit log (audit/audit.h). */
-    struct mesh_addresses *mesh; /* The mesh addresses of services on this host. */
-    struct network *network;     /* this host's part in the private networks (network/network.h) */
+    struct audit *audit;               /* This host's audit log (audit/audit.h). */
+    struct mesh_addresses *mesh_addrs; /* The mesh addresses of services on this host. */
+    struct network *network; /* this host's part in the private networks (network/network.h) */
     /* The key of the message bus: bus_keys_derive() of the key ring's secret. Zero until known. */
-    struct key32 bus;
+    struct key32 bus_key;
     bool mesh_check_due;              /* Check now whether the mesh is in use, and check its CAs. */
     struct rolebook rolebook;         /* Roles and their permissions. */
     struct bearer_origin token_scope; /* Identifies this cluster in tokens. */
     struct key32 token_scope_ring;    /* The ring secret that `token_scope` was derived from. */
     struct key32 token_key;           /* This host's key for deriving its instances' tokens. */
     struct ulid self;
-    struct curve_pair own_key; /* Secrets for this host are sealed to this key. */
+    struct curve_pair host_key_pair; /* Secrets for this host are sealed to this key. */
     struct hostaddr host;
     struct bytes cluster_name; /* Owned. */
     struct resources capacity;
-    struct resources allocatable; /* The most that instances may reserve: tally_allocatable(). */
+    struct resources allocatable; /* The most that instances may reserve: ranking_allocatable(). */
     kith_time started_us;
     int64_t started_ms;  /* wall clock */
     bool has_reconciled; /* Control has reconciled at least once since the start. */
     bool caught_up; /* This host has received the rows that it missed while its daemon was down. */
     bool leaving;
-    kith_time leaving_us; /* When this host started to leave the cluster. */
+    kith_time leaving_since_us; /* When this host started to leave the cluster. */
     bool halting; /* The cluster is stopping: the halt row is newer than this daemon's start. */
     bool dirty;   /* Something changed since control last reconciled. */
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
-    bool dirty_elsewhere;
+    bool cluster_dirty;
     bool kv_dirty; /* Only the consensus on KV keys needs to be reconciled. */
     bool
-        locals_steady; /* The local instances depend only on their own slots and services (host.h). */
+        instances_steady; /* The local instances depend only on their own slots and services (host.h). */
     kith_time deadline_us;    /* Next deadline of all modules except the KV store's consensus. */
     kith_time kv_deadline_us; /* Next deadline of the KV store's consensus. */
     kith_time wall_offset_us, boot_offset_us; /* Offsets from the monotonic clock. */
     uint64_t last_transfer_id; /* The last id of an effect that completes with EVENT_DATA_MOVED. */
     struct drains drains;      /* Hosts that are excluded from placement. */
     struct data_lock data_lock;
-    struct pool_access pool;
-    struct recent_exits exits;
+    struct pool_access pool_access;
+    struct recent_exits recent_exits;
     struct quarantines quarantines; /* Hosts that placement uses only as a last resort. */
-    struct zones zones;             /* Time zones of jobs. */
-    struct confirms confirms;       /* Commands that wait for acknowledgements from other hosts. */
-    struct control_counts counts;
+    struct tz_cache time_zones;     /* Time zones of jobs. */
+    struct pending_confirms
+        confirms; /* Commands that wait for acknowledgements from other hosts. */
+    struct control_counts counters;
 };
 
 void context_deinit(struct context *c);

@@ -60,17 +60,17 @@ static void delete_unlisted_rows(struct context *c, struct turn *t, const uint8_
                                  size_t count)
 {
     struct bytes self = ulid_bytes(&c->self);
-    struct buf gone = {0};
+    struct buf stale_keys = {0};
 
     for (const struct row *row = state_first(t->state, TABLE_ID_IMAGE, self); row;
          row = state_next(t->state, row, self)) {
         if (!bsearch(row->key.data, kept, count, KEY_BYTES, compare_keys))
-            buf_append(&gone, row->key.data, KEY_BYTES);
+            buf_append(&stale_keys, row->key.data, KEY_BYTES);
     }
-    for (size_t at = 0; at < gone.len; at += KEY_BYTES)
-        (void)context_delete(c, t, TABLE_ID_IMAGE, bytes_of(gone.data + at, KEY_BYTES),
+    for (size_t at = 0; at < stale_keys.len; at += KEY_BYTES)
+        (void)context_delete(c, t, TABLE_ID_IMAGE, bytes_of(stale_keys.data + at, KEY_BYTES),
                              /* major= */ 0);
-    buf_deinit(&gone);
+    buf_deinit(&stale_keys);
 }
 
 void image_rows_write(struct context *c, struct turn *t, const struct image_inventory *inventory)

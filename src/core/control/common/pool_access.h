@@ -10,7 +10,7 @@ struct pool_access { /* A zeroed struct allows nothing. */
     struct buf open_generations;
     /* Expiry of the write lease, on the clock of turn.boot_us; 0 if this daemon has had none. */
     kith_time lease_until_us;
-    uint64_t fence;
+    uint64_t fencing_token;
 };
 
 #endif

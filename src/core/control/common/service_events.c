@@ -9,7 +9,7 @@ static struct bytes service_name_of(const struct context *c, const struct ulid *
 {
     const struct service *s = catalog_get(&c->catalog, id);
 
-    return s && s->known ? s->row.name : bytes_str("?");
+    return s && s->has_row ? s->row.name : bytes_str("?");
 }
 
 static bool is_snapshot(const struct turn *t)
@@ -18,21 +18,21 @@ static bool is_snapshot(const struct turn *t)
 }
 
 /* Events such as instance-running, named after the wire enum. */
-static void report_instance_change(struct context *c, struct turn *t, const struct instance *now)
+static void report_instance_change(struct context *c, struct turn *t, const struct instance *inst)
 {
-    struct buf what = {0};
+    struct buf event_name = {0};
     struct arena mem = {0};
 
-    if (now->service->job && !now->done) /* one event for each run is enough */
+    if (inst->service->is_job && !inst->done) /* one event for each run is enough */
         return;
-    buf_printf(&what, "instance-%s", instance_state_name((enum instance_state)now->state));
-    journal_add(t->journal, t->wall_us / KITH_MS, buf_cstr(&what),
-                service_name_of(c, &now->service->id), "%s on " BYTES_FMT ": " BYTES_FMT,
-                ulid_text(instance_id(now)).s,
-                BYTES_ARG(node_name(&c->catalog, instance_node(now))),
-                BYTES_ARG(instance_decode(now, &mem)->reason));
+    buf_printf(&event_name, "instance-%s", instance_state_name((enum instance_state)inst->state));
+    journal_add(t->journal, t->wall_us / KITH_MS, buf_cstr(&event_name),
+                service_name_of(c, &inst->service->id), "%s on " BYTES_FMT ": " BYTES_FMT,
+                ulid_text(instance_id(inst)).s,
+                BYTES_ARG(node_name(&c->catalog, instance_node(inst))),
+                BYTES_ARG(instance_decode(inst, &mem)->reason));
     arena_deinit(&mem);
-    buf_deinit(&what);
+    buf_deinit(&event_name);
 }
 
 static void report_placement_change(struct context *c, struct turn *t, const struct row *row)
@@ -49,7 +49,7 @@ static void report_placement_change(struct context *c, struct turn *t, const str
     const struct placement *existing = s ? catalog_placement(s, &slot) : NULL;
 
     /* An identical row was written locally and is already reported. */
-    if ((s && s->job) || (existing && existing->hash == p->hash)) {
+    if ((s && s->is_job) || (existing && existing->hash == p->hash)) {
         placement_free(p);
         return;
     }
@@ -66,9 +66,9 @@ static void report_placement_change(struct context *c, struct turn *t, const str
     placement_free(p);
 }
 
-static bool is_new_version(const struct service *was, const struct ulid *spec)
+static bool is_new_version(const struct service *previous, const struct ulid *spec)
 {
-    struct ulid applied = service_applied_version(was);
+    struct ulid applied = service_applied_version(previous);
 
     return !ulid_equal(&applied, spec);
 }
@@ -76,7 +76,7 @@ static bool is_new_version(const struct service *was, const struct ulid *spec)
 /* The catalog reloads a whole service when any of its rows changes, so the service row is compared each time. */
 static void report_service_change(struct context *c, struct turn *t, struct bytes key)
 {
-    struct service_row now;
+    struct service_row current;
     struct ulid id;
     struct arena mem = {0};
     struct wire_error err;
@@ -85,23 +85,23 @@ static void report_service_change(struct context *c, struct turn *t, struct byte
         return;
     const struct row *row = state_get(t->state, TABLE_ID_SERVICE, bytes_of(key.data, sizeof(id.b)));
 
-    if (!row || service_row_decode(&now, row->value, &mem, &err))
+    if (!row || service_row_decode(&current, row->value, &mem, &err))
         return;
     memcpy(id.b, row->key.data, sizeof(id.b));
-    const struct service *was = catalog_get(&c->catalog, &id);
+    const struct service *previous = catalog_get(&c->catalog, &id);
 
-    if (!was || !was->known) {
+    if (!previous || !previous->has_row) {
         if (!is_snapshot(t))
-            journal_add(t->journal, t->wall_us / KITH_MS, "service-created", now.name, "%s",
+            journal_add(t->journal, t->wall_us / KITH_MS, "service-created", current.name, "%s",
                         ulid_text(&id).s);
-    } else if (was->row.desired != now.desired)
-        journal_add(t->journal, t->wall_us / KITH_MS, "service-desired", now.name, "should be %s",
-                    desired_name(now.desired));
-    else if (is_new_version(was, &now.spec))
-        journal_add(t->journal, t->wall_us / KITH_MS, "service-changed", now.name,
+    } else if (previous->row.desired != current.desired)
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-desired", current.name,
+                    "should be %s", desired_name(current.desired));
+    else if (is_new_version(previous, &current.spec))
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-changed", current.name,
                     "new specification");
-    else if (was->row.restart_stamp != now.restart_stamp)
-        journal_add(t->journal, t->wall_us / KITH_MS, "service-restart", now.name,
+    else if (previous->row.restart_stamp != current.restart_stamp)
+        journal_add(t->journal, t->wall_us / KITH_MS, "service-restart", current.name,
                     "one instance at a time");
     arena_deinit(&mem);
 }
@@ -110,7 +110,7 @@ static void report_service_change(struct context *c, struct turn *t, struct byte
 static bool is_failing(const struct instance *i)
 {
     struct arena mem = {0};
-    bool failing = i->state == INSTANCE_STATE_STARTING && instance_decode(i, &mem)->fails;
+    bool failing = i->state == INSTANCE_STATE_STARTING && instance_decode(i, &mem)->failed_checks;
 
     arena_deinit(&mem);
     return failing;
@@ -121,7 +121,7 @@ void service_events_after_row(struct context *c, struct turn *t)
     const struct instance *i = c->catalog.last_instance;
 
     if (!i || ((int)i->state == c->catalog.previous_state && !is_failing(i)) ||
-        (c->catalog.previous_state == CATALOG_UNKNOWN && is_snapshot(t)))
+        (c->catalog.previous_state == CATALOG_NO_STATE && is_snapshot(t)))
         return;
     report_instance_change(c, t, i);
 }
@@ -139,7 +139,7 @@ static void report_rollback(struct context *c, struct turn *t, const struct row 
     memcpy(id, row->key.data, sizeof(id));
     const struct service *s = catalog_get(&c->catalog, &id[0]);
 
-    if (s && s->known && ulid_equal(&s->row.spec, &id[1]) &&
+    if (s && s->has_row && ulid_equal(&s->row.spec, &id[1]) &&
         !version_row_decode(&decoded, row->value, &mem, &err) && decoded.bad)
         journal_add(t->journal, t->wall_us / KITH_MS, "service-back", s->row.name,
                     "to the previous version: the new one did not become healthy, " BYTES_FMT,

@@ -38,25 +38,25 @@ static struct check_ttl_entry *find_entry(const struct endpoint_set *ep, struct 
 {
     struct check_ttl_entry key = {.id = id};
 
-    return TREE_FIND(check_ttl_ids, (struct check_ttl_ids *)(uintptr_t)&ep->ttl.ids, &key);
+    return TREE_FIND(check_ttl_ids, (struct check_ttl_ids *)(uintptr_t)&ep->check_ttl.ids, &key);
 }
 
 static void set_deadline(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e,
                          kith_time at_us)
 {
     if (e->at_us != KITH_NEVER)
-        TREE_REMOVE(check_ttl_times, &ep->ttl.times, e);
+        TREE_REMOVE(check_ttl_times, &ep->check_ttl.deadlines, e);
     e->at_us = at_us;
     if (at_us == KITH_NEVER)
         return;
-    TREE_INSERT(check_ttl_times, &ep->ttl.times, e);
+    TREE_INSERT(check_ttl_times, &ep->check_ttl.deadlines, e);
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
 static void remove_entry(struct endpoint_set *ep, struct context *c, struct check_ttl_entry *e)
 {
     set_deadline(ep, c, e, KITH_NEVER);
-    TREE_REMOVE(check_ttl_ids, &ep->ttl.ids, e);
+    TREE_REMOVE(check_ttl_ids, &ep->check_ttl.ids, e);
     mem_free(e);
 }
 
@@ -69,7 +69,7 @@ static struct check_ttl_entry *add_entry(struct endpoint_set *ep, const struct u
     e->id = bytes_of(e + 1, id.len);
     e->registration = *registration;
     e->at_us = KITH_NEVER;
-    TREE_INSERT(check_ttl_ids, &ep->ttl.ids, e);
+    TREE_INSERT(check_ttl_ids, &ep->check_ttl.ids, e);
     return e;
 }
 
@@ -88,15 +88,15 @@ void check_ttl_deinit(struct check_ttl *ttl)
 /* ---- tracking registrations ---- */
 
 /* Whether a client reports the check's result or this host runs the check. */
-static bool is_watched(const struct endpoint_check *check)
+static bool is_tracked(const struct endpoint_check *check)
 {
     return check->ttl_ms || check->plan;
 }
 
-static bool has_watched_check(const struct registration_row *row, struct bytes id)
+static bool has_tracked_check(const struct registration_row *row, struct bytes id)
 {
     for (uint32_t i = 0; row && i < row->checks_n; i++) {
-        if (bytes_equal(row->checks[i].id, id) && is_watched(&row->checks[i]))
+        if (bytes_equal(row->checks[i].id, id) && is_tracked(&row->checks[i]))
             return true;
     }
     return false;
@@ -106,7 +106,7 @@ static void start_timer(struct endpoint_set *ep, struct context *c, const struct
                         struct check_ttl_entry *e, const struct endpoint_check *check)
 {
     e->critical = check->health == ENDPOINT_HEALTH_CRITICAL;
-    e->timeout_ms = e->critical ? check->reap_ms : check->ttl_ms;
+    e->timeout_ms = e->critical ? check->deregister_after_ms : check->ttl_ms;
     set_deadline(ep, c, e, e->timeout_ms ? t->now_us + e->timeout_ms * KITH_MS : KITH_NEVER);
 }
 
@@ -119,24 +119,25 @@ static void update_entry(struct endpoint_set *ep, struct context *c, const struc
     if (!e)
         start_timer(ep, c, t, add_entry(ep, registration, check->id), check);
     else if (e->critical != critical ||
-             e->timeout_ms != (critical ? check->reap_ms : check->ttl_ms))
+             e->timeout_ms != (critical ? check->deregister_after_ms : check->ttl_ms))
         start_timer(ep, c, t, e, check);
 }
 
 void check_ttl_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                      const struct ulid *registration, const struct registration_row *was,
-                      const struct registration_row *now)
+                      const struct ulid *registration, const struct registration_row *old_row,
+                      const struct registration_row *new_row)
 {
-    for (uint32_t i = 0; was && i < was->checks_n; i++) {
-        struct check_ttl_entry *e =
-            has_watched_check(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
+    for (uint32_t i = 0; old_row && i < old_row->checks_n; i++) {
+        struct check_ttl_entry *e = has_tracked_check(new_row, old_row->checks[i].id)
+                                        ? NULL
+                                        : find_entry(ep, old_row->checks[i].id);
 
         if (e && ulid_equal(&e->registration, registration))
             remove_entry(ep, c, e);
     }
-    for (uint32_t i = 0; now && i < now->checks_n; i++) {
-        if (is_watched(&now->checks[i]))
-            update_entry(ep, c, t, registration, &now->checks[i]);
+    for (uint32_t i = 0; new_row && i < new_row->checks_n; i++) {
+        if (is_tracked(&new_row->checks[i]))
+            update_entry(ep, c, t, registration, &new_row->checks[i]);
     }
 }
 
@@ -149,7 +150,7 @@ void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct tu
         start_timer(ep, c, t, e, check);
 }
 
-const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id)
+const struct ulid *check_ttl_find_owner(const struct endpoint_set *ep, struct bytes id)
 {
     const struct check_ttl_entry *e = find_entry(ep, id);
 
@@ -216,7 +217,8 @@ kith_time check_ttl_reconcile(struct endpoint_set *ep, struct context *c, struct
 {
     struct check_ttl_entry *e;
 
-    while ((e = TREE_FIRST(check_ttl_times, &ep->ttl.times)) != NULL && e->at_us <= t->now_us)
+    while ((e = TREE_FIRST(check_ttl_times, &ep->check_ttl.deadlines)) != NULL &&
+           e->at_us <= t->now_us)
         expire_entry(ep, c, t, e);
     return e ? e->at_us : KITH_NEVER;
 }

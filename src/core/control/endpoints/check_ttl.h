@@ -23,7 +23,7 @@ TREE_HEAD(check_ttl_times, check_ttl_entry);
 
 struct check_ttl { /* A zeroed struct is valid and empty. */
     struct check_ttl_ids ids;
-    struct check_ttl_times times; /* The entries that have a deadline. */
+    struct check_ttl_times deadlines; /* The entries that have a deadline. */
 };
 
 void check_ttl_deinit(struct check_ttl *ttl);
@@ -31,13 +31,13 @@ void check_ttl_deinit(struct check_ttl *ttl);
 /* Updates the timers after a local registration changed. Either row may be NULL. Unchanged checks keep their
  * deadlines. */
 void check_ttl_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                      const struct ulid *registration, const struct registration_row *was,
-                      const struct registration_row *now);
+                      const struct ulid *registration, const struct registration_row *old_row,
+                      const struct registration_row *new_row);
 /* Restarts the TTL of a check that was reported or registered again, unless it is critical. */
 void check_ttl_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                      const struct endpoint_check *check);
 /* Returns the registration that has a tracked check with this ID, or NULL. */
-const struct ulid *check_ttl_find(const struct endpoint_set *ep, struct bytes id);
+const struct ulid *check_ttl_find_owner(const struct endpoint_set *ep, struct bytes id);
 
 /* Handles expired timers. Returns the next deadline. */
 kith_time check_ttl_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);

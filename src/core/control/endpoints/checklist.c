@@ -4,9 +4,9 @@
 
 #include <string.h>
 
-struct bytes checklist_own_id(struct bytes name, struct arena *mem)
+struct bytes checklist_default_id(struct bytes name, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, CHECKLIST_OWN_PREFIX BYTES_FMT, BYTES_ARG(name)));
+    return bytes_str(arena_printf(mem, CHECKLIST_DEFAULT_PREFIX BYTES_FMT, BYTES_ARG(name)));
 }
 
 /* ---- lists ---- */
@@ -75,7 +75,7 @@ bool checklist_is_plain(const struct registration_row *row)
 
 static bool has_implicit_check(const struct registration_row *row)
 {
-    return row->keep || row->health != ENDPOINT_HEALTH_PASSING || row->output.len;
+    return row->keep_on_expiry || row->health != ENDPOINT_HEALTH_PASSING || row->output.len;
 }
 
 struct checklist checklist_of(const struct registration_row *row, struct arena *mem)
@@ -88,9 +88,9 @@ struct checklist checklist_of(const struct registration_row *row, struct arena *
     if (list.n || !has_implicit_check(row))
         return list;
     list.items[list.n++] = (struct endpoint_check){
-        .id = legacy_id.len ? legacy_id : checklist_own_id(row->name, mem),
-        .ttl_ms = row->keep ? row->ttl_ms : 0,
-        .reap_ms = row->keep ? row->reap_ms : 0,
+        .id = legacy_id.len ? legacy_id : checklist_default_id(row->name, mem),
+        .ttl_ms = row->keep_on_expiry ? row->ttl_ms : 0,
+        .deregister_after_ms = row->keep_on_expiry ? row->deregister_after_ms : 0,
         .health = row->health,
         .output = row->output,
     };
@@ -117,7 +117,7 @@ static const struct endpoint_check *find_plain_check(const struct registration_r
     const struct endpoint_check *first = list->items;
 
     return list->n == 1 && row->name.len && !first->name.len && !first->notes.len && !first->plan &&
-                   bytes_equal(first->id, checklist_own_id(row->name, mem))
+                   bytes_equal(first->id, checklist_default_id(row->name, mem))
                ? first
                : NULL;
 }
@@ -139,13 +139,15 @@ void checklist_store(struct registration_row *row, const struct checklist *list,
 {
     const struct endpoint_check *worst = find_worst_check(list),
                                 *plain = find_plain_check(row, list, mem);
-    bool timed = plain && (row->keep || plain->ttl_ms || plain->reap_ms);
+    bool has_check_timer =
+        plain && (row->keep_on_expiry || plain->ttl_ms || plain->deregister_after_ms);
 
-    if (row->keep || timed) { /* Otherwise the TTL belongs to the registration itself. */
-        row->ttl_ms = timed ? plain->ttl_ms : 0;
-        row->reap_ms = timed ? plain->reap_ms : 0;
+    if (row->keep_on_expiry ||
+        has_check_timer) { /* Otherwise the TTL belongs to the registration itself. */
+        row->ttl_ms = has_check_timer ? plain->ttl_ms : 0;
+        row->deregister_after_ms = has_check_timer ? plain->deregister_after_ms : 0;
     }
-    row->keep = timed;
+    row->keep_on_expiry = has_check_timer;
     row->health = worst ? worst->health : ENDPOINT_HEALTH_PASSING;
     row->output = worst ? worst->output : (struct bytes){0};
     row->checks = list->items;

@@ -14,10 +14,10 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-#define CHECKLIST_MAX  ((uint32_t)REGISTRATION_ROW_CHECKS_MAX_ITEMS)
-#define CHECKLIST_FULL "a registration has up to 16 checks"
+#define CHECKLIST_MAX       ((uint32_t)REGISTRATION_ROW_CHECKS_MAX_ITEMS)
+#define CHECKLIST_FULL_TEXT "a registration has up to 16 checks"
 /* This prefix and the registration's name form the default ID of its check, as in Consul. */
-#define CHECKLIST_OWN_PREFIX "service:"
+#define CHECKLIST_DEFAULT_PREFIX "service:"
 
 /* A row with `keep` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells this
  * host how to run the check itself. */
@@ -27,7 +27,7 @@ struct checklist {
 };
 
 /* Returns the default check ID of the registration with this name. */
-struct bytes checklist_own_id(struct bytes name, struct arena *mem);
+struct bytes checklist_default_id(struct bytes name, struct arena *mem);
 
 /* Whether the row's scalar fields describe its check completely, which is the common case. */
 bool checklist_is_plain(const struct registration_row *row);

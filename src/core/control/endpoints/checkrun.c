@@ -21,7 +21,7 @@ struct checkrun_entry {
     kith_time written_us;
     uint64_t run_id;                        /* Sequence number of the pending run, or 0. */
     uint32_t every_ms, successes, failures; /* The counts are of consecutive results. */
-    bool alias;
+    bool is_alias;
     struct ulid registration;
     struct bytes id; /* Stored right after the struct. */
 };
@@ -47,26 +47,26 @@ static struct checkrun_entry *find_entry(const struct endpoint_set *ep, struct b
 {
     struct checkrun_entry key = {.id = id};
 
-    return TREE_FIND(checkrun_ids, (struct checkrun_ids *)(uintptr_t)&ep->run.ids, &key);
+    return TREE_FIND(checkrun_ids, (struct checkrun_ids *)(uintptr_t)&ep->check_runner.ids, &key);
 }
 
 static void set_deadline(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e,
                          kith_time at_us)
 {
     if (e->at_us != KITH_NEVER)
-        TREE_REMOVE(checkrun_times, &ep->run.times, e);
+        TREE_REMOVE(checkrun_times, &ep->check_runner.deadlines, e);
     e->at_us = at_us;
     if (at_us == KITH_NEVER)
         return;
-    TREE_INSERT(checkrun_times, &ep->run.times, e);
+    TREE_INSERT(checkrun_times, &ep->check_runner.deadlines, e);
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
 static void remove_entry(struct endpoint_set *ep, struct context *c, struct checkrun_entry *e)
 {
     set_deadline(ep, c, e, KITH_NEVER);
-    TREE_REMOVE(checkrun_ids, &ep->run.ids, e);
-    ep->run.aliases -= e->alias;
+    TREE_REMOVE(checkrun_ids, &ep->check_runner.ids, e);
+    ep->check_runner.aliases_n -= e->is_alias;
     mem_free(e);
 }
 
@@ -95,7 +95,8 @@ static const struct check_plan *find_plan(const struct registration_row *row, st
 
 static uint32_t interval_ms_of(const struct check_plan *plan)
 {
-    uint32_t every_ms = plan->every_ms ? plan->every_ms : (uint32_t)(CHECKRUN_INTERVAL / KITH_MS);
+    uint32_t every_ms =
+        plan->interval_ms ? plan->interval_ms : (uint32_t)(CHECKRUN_INTERVAL / KITH_MS);
 
     return every_ms < CHECKRUN_INTERVAL_MIN_MS ? CHECKRUN_INTERVAL_MIN_MS : every_ms;
 }
@@ -110,14 +111,14 @@ static void add_entry(struct endpoint_set *ep, struct context *c, const struct t
     e->id = bytes_of(e + 1, check->id.len);
     e->registration = *registration;
     e->every_ms = interval_ms_of(check->plan);
-    e->alias = check->plan->kind == RUN_KIND_ALIAS;
+    e->is_alias = check->plan->kind == CHECK_PLAN_KIND_ALIAS;
     e->at_us = KITH_NEVER;
-    ep->run.aliases += e->alias;
+    ep->check_runner.aliases_n += e->is_alias;
     /* At startup, spread the first runs over the interval. */
     if (!c->has_reconciled)
         first_us += (kith_time)(hash64(e->id) % e->every_ms) * KITH_MS;
     e->last_due_us = first_us - e->every_ms * KITH_MS;
-    TREE_INSERT(checkrun_ids, &ep->run.ids, e);
+    TREE_INSERT(checkrun_ids, &ep->check_runner.ids, e);
     set_deadline(ep, c, e, first_us);
 }
 
@@ -139,11 +140,11 @@ static bool same_plan(const struct check_plan *a, const struct check_plan *b)
 /* A check whose plan changed runs immediately. */
 static void update_entry(struct endpoint_set *ep, struct context *c, const struct turn *t,
                          const struct ulid *registration, const struct endpoint_check *check,
-                         const struct registration_row *was)
+                         const struct registration_row *old_row)
 {
     struct checkrun_entry *e = find_entry(ep, check->id);
 
-    if (e && same_plan(check->plan, find_plan(was, check->id)))
+    if (e && same_plan(check->plan, find_plan(old_row, check->id)))
         return;
     if (e)
         remove_entry(ep, c, e);
@@ -151,26 +152,27 @@ static void update_entry(struct endpoint_set *ep, struct context *c, const struc
 }
 
 void checkrun_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                     const struct ulid *registration, const struct registration_row *was,
-                     const struct registration_row *now)
+                     const struct ulid *registration, const struct registration_row *old_row,
+                     const struct registration_row *new_row)
 {
-    for (uint32_t i = 0; was && i < was->checks_n; i++) {
-        struct checkrun_entry *e =
-            find_plan(now, was->checks[i].id) ? NULL : find_entry(ep, was->checks[i].id);
+    for (uint32_t i = 0; old_row && i < old_row->checks_n; i++) {
+        struct checkrun_entry *e = find_plan(new_row, old_row->checks[i].id)
+                                       ? NULL
+                                       : find_entry(ep, old_row->checks[i].id);
 
         if (e && ulid_equal(&e->registration, registration))
             remove_entry(ep, c, e);
     }
-    for (uint32_t i = 0; now && i < now->checks_n; i++) {
-        if (now->checks[i].plan)
-            update_entry(ep, c, t, registration, &now->checks[i], was);
+    for (uint32_t i = 0; new_row && i < new_row->checks_n; i++) {
+        if (new_row->checks[i].plan)
+            update_entry(ep, c, t, registration, &new_row->checks[i], old_row);
     }
 }
 
-void checkrun_touch_aliases(struct endpoint_set *ep, struct context *c)
+void checkrun_mark_aliases_dirty(struct endpoint_set *ep, struct context *c)
 {
-    ep->run.aliases_dirty = ep->run.aliases_dirty || ep->run.aliases;
-    c->dirty = c->dirty || ep->run.aliases_dirty;
+    ep->check_runner.aliases_dirty = ep->check_runner.aliases_dirty || ep->check_runner.aliases_n;
+    c->dirty = c->dirty || ep->check_runner.aliases_dirty;
 }
 
 /* ---- permitted checks ---- */
@@ -190,17 +192,17 @@ const char *checkrun_validate_plan(const struct endpoint_set *ep, const struct c
     struct checktarget target;
     const char *why = NULL;
 
-    if (plan->kind == RUN_KIND_ALIAS)
+    if (plan->kind == CHECK_PLAN_KIND_ALIAS)
         return plan->target.len || plan->node.len ? NULL : "an alias needs the ID of a service";
-    if (plan->kind == RUN_KIND_SCRIPT && !plan->argv_n)
+    if (plan->kind == CHECK_PLAN_KIND_SCRIPT && !plan->argv_n)
         return "a script needs the program and its arguments";
-    if (plan->kind == RUN_KIND_SCRIPT)
-        return ep->run.allow_scripts
+    if (plan->kind == CHECK_PLAN_KIND_SCRIPT)
+        return ep->check_runner.allow_scripts
                    ? NULL
                    : "checks that run programs need kithd --check-scripts at this host";
     if (checktarget_parse(&target, plan, &why))
         return why;
-    if (ep->run.allow_other_hosts || is_this_host(c, target.host) ||
+    if (ep->check_runner.allow_other_hosts || is_this_host(c, target.host) ||
         (bytes_equal(target.host, addr) && !checktarget_is_link_local(target.host)))
         return NULL;
     return "a check must target the service's own host; other targets need kithd --check-other-hosts on this host";
@@ -221,7 +223,7 @@ static void write_result(struct endpoint_set *ep, struct context *c, struct turn
     struct endpoint_check *check = checklist_find(&list, e->id);
     /* Keep only the result, since the program's output may contain secrets. The result of a script has one part
      * ("exit status 1"), and the others have two ("HTTP GET URL: 503"). */
-    bool script = !check || !check->plan || check->plan->kind == RUN_KIND_SCRIPT;
+    bool script = !check || !check->plan || check->plan->kind == CHECK_PLAN_KIND_SCRIPT;
     struct bytes result = check_text_result(text, script ? 1 : 2);
     struct bytes output = wire_text_clip(result, ENDPOINT_CHECK_OUTPUT_MAX);
     bool new_output = check && !bytes_equal(check->output, output);
@@ -255,10 +257,10 @@ static void count_result(struct endpoint_set *ep, struct context *c, struct turn
 
     e->successes = good ? e->successes + 1 : 0;
     e->failures = good ? 0 : e->failures + 1;
-    if (good && e->successes >= threshold_or_one(plan->pass))
+    if (good && e->successes >= threshold_or_one(plan->success_threshold))
         write_result(ep, c, t, e, result->ok ? ENDPOINT_HEALTH_PASSING : ENDPOINT_HEALTH_WARNING,
                      result->text);
-    else if (!good && e->failures >= threshold_or_one(plan->fail))
+    else if (!good && e->failures >= threshold_or_one(plan->failure_threshold))
         write_result(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, result->text);
 }
 
@@ -273,9 +275,10 @@ static kith_time next_run_us(const struct checkrun_entry *e, kith_time now_us)
 bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct event_checked *result)
 {
-    bool host = ulid_equal(&result->instance, &c->self);
-    const struct ulid id = host ? (struct ulid){0} : result->instance;
-    const struct registration *r = TREE_EMPTY(&ep->run.ids) ? NULL : registrations_find(ep, c, &id);
+    bool is_host_check = ulid_equal(&result->instance, &c->self);
+    const struct ulid id = is_host_check ? (struct ulid){0} : result->instance;
+    const struct registration *r =
+        TREE_EMPTY(&ep->check_runner.ids) ? NULL : registrations_find(ep, c, &id);
     struct arena mem = {0};
 
     if (!r)
@@ -305,7 +308,7 @@ static enum endpoint_health alias_health(struct endpoint_set *ep, struct context
 {
     const struct member *m =
         members_find(c->catalog.members, plan->node.len ? plan->node : ulid_bytes(&c->self));
-    struct ulid key[2] = {c->self, registrar_id(plan->target)};
+    struct ulid key[2] = {c->self, registrar_id_of_name(plan->target)};
     struct registration_row target = {0};
     struct arena mem = {0};
     struct wire_error err;
@@ -339,9 +342,9 @@ static void schedule_aliases(struct endpoint_set *ep, struct context *c)
 {
     struct checkrun_entry *e;
 
-    ep->run.aliases_dirty = false;
-    TREE_FOREACH (e, checkrun_ids, &ep->run.ids) {
-        if (e->alias)
+    ep->check_runner.aliases_dirty = false;
+    TREE_FOREACH (e, checkrun_ids, &ep->check_runner.ids) {
+        if (e->is_alias)
             set_deadline(ep, c, e, 0);
     }
 }
@@ -355,8 +358,8 @@ static void start_check(struct endpoint_set *ep, struct context *c, struct turn 
     const char *why = checkrun_validate_plan(ep, c, plan, row->addr);
     kith_time timeout_us = plan->timeout_ms ? plan->timeout_ms * KITH_MS : CHECKRUN_TIMEOUT;
 
-    /* Host checks use the node id, because lost.h uses the zero id. */
-    bool host = ulid_is_zero(&e->registration);
+    /* Host checks use the node id, because lost_hosts.h uses the zero id. */
+    bool is_host_check = ulid_is_zero(&e->registration);
 
     e->last_due_us = e->at_us;
     if (why) { /* The daemon was restarted with stricter flags. */
@@ -364,14 +367,14 @@ static void start_check(struct endpoint_set *ep, struct context *c, struct turn 
         write_result(ep, c, t, e, ENDPOINT_HEALTH_CRITICAL, bytes_str(why));
         return;
     }
-    e->run_id = ++ep->run.last_run_id;
+    e->run_id = ++ep->check_runner.last_run_id;
     set_deadline(ep, c, e, t->now_us + timeout_us + CHECKRUN_RESULT_GRACE);
     effects_add(t->out, &(struct effect){
                             .kind = EFFECT_CHECK,
-                            .check = {.instance = host ? c->self : e->registration,
+                            .check = {.instance = is_host_check ? c->self : e->registration,
                                       .number = e->run_id,
                                       .plan = plan,
-                                      .elsewhere = ep->run.allow_other_hosts,
+                                      .allow_other_hosts = ep->check_runner.allow_other_hosts,
                                       .timeout_ms = (uint32_t)(timeout_us / KITH_MS)},
                         });
 }
@@ -387,7 +390,7 @@ static void on_timer(struct endpoint_set *ep, struct context *c, struct turn *t,
 
     if (!row || !plan) {
         set_deadline(ep, c, e, KITH_NEVER);
-    } else if (e->alias) {
+    } else if (e->is_alias) {
         set_deadline(ep, c, e, KITH_NEVER);
         enum endpoint_health health = alias_health(ep, c, t, plan, &text);
 
@@ -406,9 +409,10 @@ kith_time checkrun_reconcile(struct endpoint_set *ep, struct context *c, struct 
 {
     struct checkrun_entry *e;
 
-    if (ep->run.aliases_dirty)
+    if (ep->check_runner.aliases_dirty)
         schedule_aliases(ep, c);
-    while ((e = TREE_FIRST(checkrun_times, &ep->run.times)) != NULL && e->at_us <= t->now_us)
+    while ((e = TREE_FIRST(checkrun_times, &ep->check_runner.deadlines)) != NULL &&
+           e->at_us <= t->now_us)
         on_timer(ep, c, t, e);
     return e ? e->at_us : KITH_NEVER;
 }

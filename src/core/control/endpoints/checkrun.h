@@ -41,9 +41,9 @@ TREE_HEAD(checkrun_times, checkrun_entry);
 
 struct checkrun { /* A zeroed struct is valid and empty. */
     struct checkrun_ids ids;
-    struct checkrun_times times;
+    struct checkrun_times deadlines;
     uint64_t last_run_id; /* Sequence number of the last run. */
-    uint32_t aliases;     /* Number of alias checks. */
+    uint32_t aliases_n;   /* Number of alias checks. */
     bool aliases_dirty;   /* The target of an alias may have changed. */
     bool allow_scripts, allow_other_hosts;
 };
@@ -57,10 +57,10 @@ const char *checkrun_validate_plan(const struct endpoint_set *ep, const struct c
 /* Updates the schedule after a local registration changed. Either row may be NULL. Unchanged checks keep their
  * schedule. */
 void checkrun_update(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                     const struct ulid *registration, const struct registration_row *was,
-                     const struct registration_row *now);
+                     const struct ulid *registration, const struct registration_row *old_row,
+                     const struct registration_row *new_row);
 /* Call when any registration or member has changed. */
-void checkrun_touch_aliases(struct endpoint_set *ep, struct context *c);
+void checkrun_mark_aliases_dirty(struct endpoint_set *ep, struct context *c);
 /* Handles a check result. Returns false if the result is not for this module. */
 bool checkrun_on_result(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct event_checked *e);

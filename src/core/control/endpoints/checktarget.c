@@ -5,9 +5,10 @@
 
 #include <string.h>
 
-#define WHY_URL  "HTTP must be a URL such as http://127.0.0.1:8080/health, without a user name"
-#define WHY_TCP  "TCP is HOST:PORT, such as 127.0.0.1:6379"
-#define WHY_GRPC "GRPC is HOST:PORT or HOST:PORT/SERVICE"
+#define URL_FORMAT_ERROR                                                                           \
+    "HTTP must be a URL such as http://127.0.0.1:8080/health, without a user name"
+#define TCP_FORMAT_ERROR  "TCP is HOST:PORT, such as 127.0.0.1:6379"
+#define GRPC_FORMAT_ERROR "GRPC is HOST:PORT or HOST:PORT/SERVICE"
 
 static uint8_t to_lower(uint8_t b)
 {
@@ -104,28 +105,28 @@ static bool has_only_safe_chars(struct bytes text)
 int checktarget_parse(struct checktarget *ret, const struct check_plan *plan, const char **why)
 {
     struct bytes text = plan->target;
-    size_t scheme = 0;
+    size_t scheme_len = 0;
 
     *ret = (struct checktarget){0};
-    if (plan->kind == RUN_KIND_HTTP) {
-        *why = WHY_URL;
-        scheme = has_prefix_nocase(text, "http://")    ? 7
-                 : has_prefix_nocase(text, "https://") ? 8
-                                                       : 0;
-        if (!scheme)
+    if (plan->kind == CHECK_PLAN_KIND_HTTP) {
+        *why = URL_FORMAT_ERROR;
+        scheme_len = has_prefix_nocase(text, "http://")    ? 7
+                     : has_prefix_nocase(text, "https://") ? 8
+                                                           : 0;
+        if (!scheme_len)
             return 1;
-    } else if (plan->kind == RUN_KIND_TCP || plan->kind == RUN_KIND_GRPC) {
-        *why = plan->kind == RUN_KIND_TCP ? WHY_TCP : WHY_GRPC;
+    } else if (plan->kind == CHECK_PLAN_KIND_TCP || plan->kind == CHECK_PLAN_KIND_GRPC) {
+        *why = plan->kind == CHECK_PLAN_KIND_TCP ? TCP_FORMAT_ERROR : GRPC_FORMAT_ERROR;
     } else {
         *why = "there is no such kind of check";
         return 1;
     }
-    struct bytes rest = bytes_of(text.data + scheme, text.len - scheme);
-    size_t len = plan->kind == RUN_KIND_TCP ? rest.len : authority_len(rest);
+    struct bytes rest = bytes_of(text.data + scheme_len, text.len - scheme_len);
+    size_t len = plan->kind == CHECK_PLAN_KIND_TCP ? rest.len : authority_len(rest);
 
     if (!has_only_safe_chars(text) || !read_authority(ret, bytes_of(rest.data, len)))
         return 1;
-    return !scheme && !ret->port;
+    return !scheme_len && !ret->port;
 }
 
 bool checktarget_is_loopback(struct bytes host)

@@ -6,22 +6,22 @@
  */
 #include "core/control/endpoints/check_ttl.h"
 #include "core/control/endpoints/checkrun.h"
+#include "core/control/endpoints/discovery.h"
 #include "core/control/endpoints/failover.h"
-#include "core/control/endpoints/lookups.h"
 #include "core/control/endpoints/maintenance.h"
 #include "core/control/endpoints/registration.h"
-#include "core/control/endpoints/relayed.h"
+#include "core/control/endpoints/remote_mesh.h"
 
 struct endpoint_set {                   /* A zeroed struct is valid and empty. */
     struct registrations registrations; /* endpoints that Kith did not start */
     kith_time
         orphan_probe_us; /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
-    struct check_ttl ttl;
-    struct checkrun run; /* Runs the checks of registrations. */
+    struct check_ttl check_ttl;
+    struct checkrun check_runner; /* Runs the checks of registrations. */
     struct maintenance maintenance;
-    struct lookups lookups;   /* Publishes endpoints to applications. */
-    struct failover failover; /* Remote clusters that stand in for local services. */
-    struct relayed relayed;   /* Mesh routes to and from remote clusters. */
+    struct discovery discovery;     /* Publishes endpoints to applications. */
+    struct failover failover;       /* Remote clusters that stand in for local services. */
+    struct remote_mesh remote_mesh; /* Mesh routes to and from remote clusters. */
 };
 
 #endif

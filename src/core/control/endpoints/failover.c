@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
-#include "core/control/endpoints/remotes.h"
+#include "core/control/endpoints/remote_lookup.h"
 #include "core/state/loads.h"
 
 #include <stdlib.h>
@@ -21,46 +21,47 @@ struct failover_service {
 void failover_deinit(struct failover *f)
 {
     arena_deinit(&f->mem);
-    arena_deinit(&f->peers_mem);
+    arena_deinit(&f->clusters_mem);
     *f = (struct failover){0};
 }
 
 static int compare_rtt(const void *a, const void *b)
 {
-    const struct failover_peer *x = a, *y = b;
+    const struct failover_cluster *x = a, *y = b;
 
     if (x->rtt_us != y->rtt_us)
         return x->rtt_us < y->rtt_us ? -1 : 1;
     return bytes_compare(x->name, y->name);
 }
 
-static bool is_peer_unchanged(const struct failover *f, const struct failover_peer *peer)
+static bool is_cluster_unchanged(const struct failover *f, const struct failover_cluster *cluster)
 {
-    for (uint32_t i = 0; i < f->peers_n; i++) {
-        if (bytes_equal(f->peers[i].name, peer->name))
-            return f->peers[i].rtt_us == peer->rtt_us && f->peers[i].free == peer->free;
+    for (uint32_t i = 0; i < f->clusters_n; i++) {
+        if (bytes_equal(f->clusters[i].name, cluster->name))
+            return f->clusters[i].rtt_us == cluster->rtt_us &&
+                   f->clusters[i].free_pct_plus_1 == cluster->free_pct_plus_1;
     }
     return false;
 }
 
-void failover_set_peers(struct failover *f, const struct failover_peer *list, uint32_t n)
+void failover_set_clusters(struct failover *f, const struct failover_cluster *list, uint32_t n)
 {
-    uint32_t known = 0;
+    uint32_t unchanged_n = 0;
 
-    while (known < n && is_peer_unchanged(f, &list[known]))
-        known++;
-    if (known == n && n == f->peers_n)
+    while (unchanged_n < n && is_cluster_unchanged(f, &list[unchanged_n]))
+        unchanged_n++;
+    if (unchanged_n == n && n == f->clusters_n)
         return;
-    f->peers_changed = true;
-    arena_reset(&f->peers_mem);
-    f->peers = arena_array(&f->peers_mem, n, sizeof(*f->peers));
-    f->peers_n = n;
+    f->clusters_changed = true;
+    arena_reset(&f->clusters_mem);
+    f->clusters = arena_array(&f->clusters_mem, n, sizeof(*f->clusters));
+    f->clusters_n = n;
     for (uint32_t i = 0; i < n; i++) {
-        f->peers[i] = list[i];
-        f->peers[i].name = arena_bytes(&f->peers_mem, list[i].name);
+        f->clusters[i] = list[i];
+        f->clusters[i].name = arena_bytes(&f->clusters_mem, list[i].name);
     }
     if (n > 1)
-        qsort(f->peers, n, sizeof(*f->peers), compare_rtt);
+        qsort(f->clusters, n, sizeof(*f->clusters), compare_rtt);
 }
 
 /* ---- services with failover ---- */
@@ -95,21 +96,21 @@ static void load_services(struct failover *f, const struct context *c)
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec = service_spec(&c->catalog, s);
-        const struct failover_service *was = spec ? find_service(f, spec->name) : NULL;
+        const struct failover_service *previous = spec ? find_service(f, spec->name) : NULL;
 
-        if (!spec || !spec->abroad.failover_n || !service_exists(&c->catalog, s))
+        if (!spec || !spec->remote.failover_n || !service_exists(&c->catalog, s))
             continue;
         struct failover_service *item = &next.items[next.count++];
 
-        if (was)
-            *item = *was;
+        if (previous)
+            *item = *previous;
         item->name = arena_bytes(&next.mem, spec->name);
     }
     arena_deinit(&f->mem);
     f->mem = next.mem;
     f->items = next.items;
     f->count = next.count;
-    f->loaded = true;
+    f->items_valid = true;
 }
 
 /* ---- health and load ---- */
@@ -118,7 +119,7 @@ static bool has_healthy_endpoint(const struct endpoint_set *ep, const struct con
                                  struct bytes name)
 {
     const struct service *s = catalog_find(&c->catalog, name);
-    struct registrations_walk registered = registrations_of(ep, c, name);
+    struct registrations_walk registered = registrations_of_service(ep, c, name);
     const struct registration *r;
     struct arena mem = {0};
     bool healthy = s && service_count_healthy(&c->catalog, s) > 0;
@@ -133,7 +134,7 @@ static bool has_healthy_endpoint(const struct endpoint_set *ep, const struct con
 static uint32_t free_cpu_percent(const struct context *c, const struct turn *t, struct bytes name)
 {
     const struct service *s = catalog_find(&c->catalog, name);
-    uint32_t hosts = 0, busy = 0;
+    uint32_t hosts = 0, load_sum = 0;
     struct load_value load;
     struct instance *i;
 
@@ -144,11 +145,11 @@ static uint32_t free_cpu_percent(const struct context *c, const struct turn *t, 
             !loads_get_host(t->loads, instance_node(i), t->now_us, &load))
             continue;
         hosts++;
-        busy += load.value >> 8;
+        load_sum += load.value >> 8;
     }
-    uint32_t part = hosts ? busy / hosts : 0;
+    uint32_t mean_load = hosts ? load_sum / hosts : 0;
 
-    return part < FULL_LOAD ? 100 - 100 * part / FULL_LOAD : 0;
+    return mean_load < FULL_LOAD ? 100 - 100 * mean_load / FULL_LOAD : 0;
 }
 
 /* Hysteresis: returns true once `condition` has held continuously for for_us. */
@@ -179,20 +180,21 @@ static kith_time update_state(const struct endpoint_set *ep, const struct contex
         return KITH_NEVER;
     }
     if (item->down) {
-        if (!has_held_for(item, /* condition= */ true, t->now_us, FAILOVER_FAILBACK))
-            return item->pending_since_us + FAILOVER_FAILBACK;
+        if (!has_held_for(item, /* condition= */ true, t->now_us, FAILOVER_FAILBACK_TIME))
+            return item->pending_since_us + FAILOVER_FAILBACK_TIME;
         item->down = false;
     }
-    if (!spec || !spec->abroad.busy) {
+    if (!spec || !spec->remote.on_overload) {
         item->busy = false;
         return KITH_NEVER;
     }
-    uint32_t free = free_cpu_percent(c, t, item->name);
+    uint32_t free_pct = free_cpu_percent(c, t, item->name);
 
-    if (!item->busy && has_held_for(item, free < FAILOVER_BUSY_PCT, t->now_us, FAILOVER_BUSY_TIME))
+    if (!item->busy &&
+        has_held_for(item, free_pct < FAILOVER_BUSY_PCT, t->now_us, FAILOVER_BUSY_TIME))
         item->busy = true;
     else if (item->busy &&
-             has_held_for(item, free >= FAILOVER_RECOVER_PCT, t->now_us, FAILOVER_RECOVER_TIME))
+             has_held_for(item, free_pct >= FAILOVER_RECOVER_PCT, t->now_us, FAILOVER_RECOVER_TIME))
         item->busy = false;
     return t->now_us + FAILOVER_INTERVAL;
 }
@@ -202,18 +204,19 @@ kith_time failover_reconcile(struct endpoint_set *ep, struct context *c, const s
     struct failover *f = &ep->failover;
     kith_time at_us = KITH_NEVER;
 
-    if (!f->peers_n)
+    if (!f->clusters_n)
         return KITH_NEVER;
-    if (!f->loaded)
+    if (!f->items_valid)
         load_services(f, c);
     for (uint32_t i = 0; i < f->count; i++) {
-        struct failover_service was = f->items[i];
+        struct failover_service previous = f->items[i];
 
         at_us = kith_time_min(at_us, update_state(ep, c, t, &f->items[i]));
-        if (was.down != f->items[i].down || was.busy != f->items[i].busy || f->peers_changed)
-            lookup_changes_add_name(&ep->lookups.changes, was.name);
+        if (previous.down != f->items[i].down || previous.busy != f->items[i].busy ||
+            f->clusters_changed)
+            lookup_changes_add_name(&ep->discovery.changes, previous.name);
     }
-    f->peers_changed = false;
+    f->clusters_changed = false;
     return at_us;
 }
 
@@ -226,29 +229,29 @@ static struct bytes remote_name(struct bytes service, struct bytes bridge, struc
 }
 
 /* Whether the cluster has endpoints of the service, and at least min_free percent of its CPU free. */
-static bool can_serve(const struct turn *t, const struct failover_peer *peer, uint32_t min_free,
-                      struct bytes name, struct arena *mem)
+static bool can_serve(const struct turn *t, const struct failover_cluster *cluster,
+                      uint32_t min_free, struct bytes name, struct arena *mem)
 {
     struct lookup_service s = {.name = name};
 
-    return (!min_free || peer->free > min_free) && remotes_fill_lookup(t, &s, mem) &&
+    return (!min_free || cluster->free_pct_plus_1 > min_free) && remote_lookup_fill(t, &s, mem) &&
            s.endpoints_n > 0;
 }
 
-static const struct failover_peer *choose_cluster(const struct failover *f, const struct turn *t,
-                                                  const struct service_spec *spec,
-                                                  uint32_t min_free, struct arena *mem)
+static const struct failover_cluster *choose_cluster(const struct failover *f, const struct turn *t,
+                                                     const struct service_spec *spec,
+                                                     uint32_t min_free, struct arena *mem)
 {
-    for (uint32_t i = 0; i < spec->abroad.failover_n; i++) {
-        struct bytes wanted = spec->abroad.failover[i];
+    for (uint32_t i = 0; i < spec->remote.failover_n; i++) {
+        struct bytes wanted = spec->remote.failover[i];
         bool near = bytes_equal_str(wanted, FAILOVER_NEAR);
 
-        for (uint32_t k = 0; k < f->peers_n; k++) {
-            const struct failover_peer *peer = &f->peers[k];
+        for (uint32_t k = 0; k < f->clusters_n; k++) {
+            const struct failover_cluster *cluster = &f->clusters[k];
 
-            if ((near || bytes_equal(peer->name, wanted)) &&
-                can_serve(t, peer, min_free, remote_name(spec->name, peer->name, mem), mem))
-                return peer;
+            if ((near || bytes_equal(cluster->name, wanted)) &&
+                can_serve(t, cluster, min_free, remote_name(spec->name, cluster->name, mem), mem))
+                return cluster;
         }
     }
     return NULL;
@@ -257,10 +260,10 @@ static const struct failover_peer *choose_cluster(const struct failover *f, cons
 struct bytes failover_first_target(const struct endpoint_set *ep, const struct turn *t,
                                    const struct service_spec *spec, struct arena *mem)
 {
-    const struct failover_peer *peer =
+    const struct failover_cluster *cluster =
         choose_cluster(&ep->failover, t, spec, /* min_free= */ 0, mem);
 
-    return peer ? remote_name(spec->name, peer->name, mem) : (struct bytes){0};
+    return cluster ? remote_name(spec->name, cluster->name, mem) : (struct bytes){0};
 }
 
 struct bytes failover_replacement(const struct endpoint_set *ep, const struct context *c,
@@ -277,24 +280,24 @@ struct bytes failover_overflow(const struct endpoint_set *ep, const struct conte
 {
     const struct failover_service *item = find_service(&ep->failover, service);
     const struct service_spec *spec = item && item->busy ? spec_of(c, service) : NULL;
-    const struct failover_peer *peer =
-        spec ? choose_cluster(&ep->failover, t, spec, FAILOVER_REMOTE_FREE, mem) : NULL;
+    const struct failover_cluster *cluster =
+        spec ? choose_cluster(&ep->failover, t, spec, FAILOVER_REMOTE_FREE_PCT, mem) : NULL;
 
-    return peer ? remote_name(service, peer->name, mem) : (struct bytes){0};
+    return cluster ? remote_name(service, cluster->name, mem) : (struct bytes){0};
 }
 
 /* Appends the remote endpoints, each weighted by half of the remote cluster's free CPU percentage. */
-static void append_remote(struct lookup_service *ret, const struct lookup_service *other,
-                          uint32_t free, struct arena *mem)
+static void append_remote(struct lookup_service *ret, const struct lookup_service *remote,
+                          uint32_t free_pct, struct arena *mem)
 {
     uint32_t n = ret->endpoints_n;
-    struct lookup_endpoint *list = arena_array(mem, n + other->endpoints_n, sizeof(*list));
+    struct lookup_endpoint *list = arena_array(mem, n + remote->endpoints_n, sizeof(*list));
 
     if (n)
         memcpy(list, ret->endpoints, n * sizeof(*list));
-    for (uint32_t i = 0; i < other->endpoints_n; i++) {
-        list[n] = other->endpoints[i];
-        list[n++].weight = LOOKUP_WEIGHT * free / 200;
+    for (uint32_t i = 0; i < remote->endpoints_n; i++) {
+        list[n] = remote->endpoints[i];
+        list[n++].weight = LOOKUP_WEIGHT * free_pct / 200;
     }
     ret->endpoints = list;
     ret->endpoints_n = n;
@@ -306,23 +309,23 @@ void failover_fill_lookup(const struct endpoint_set *ep, const struct context *c
     const struct failover_service *item = find_service(&ep->failover, ret->name);
     const struct service_spec *spec =
         item && (item->down || item->busy) ? spec_of(c, ret->name) : NULL;
-    uint32_t min_free = item && item->busy ? FAILOVER_REMOTE_FREE : 0;
-    const struct failover_peer *peer =
+    uint32_t min_free = item && item->busy ? FAILOVER_REMOTE_FREE_PCT : 0;
+    const struct failover_cluster *cluster =
         spec ? choose_cluster(&ep->failover, t, spec, min_free, mem) : NULL;
 
-    if (!peer)
+    if (!cluster)
         return;
-    struct lookup_service other = {.name = remote_name(ret->name, peer->name, mem)};
+    struct lookup_service remote = {.name = remote_name(ret->name, cluster->name, mem)};
 
-    (void)remotes_fill_lookup(t, &other, mem);
+    (void)remote_lookup_fill(t, &remote, mem);
     if (min_free) {
-        append_remote(ret, &other, peer->free - 1, mem);
+        append_remote(ret, &remote, cluster->free_pct_plus_1 - 1, mem);
         return;
     }
-    ret->endpoints = other.endpoints;
-    ret->endpoints_n = other.endpoints_n;
-    ret->tags = other.tags;
-    ret->tags_n = other.tags_n;
-    ret->meta = other.meta; /* The meta names the remote cluster. */
-    ret->meta_n = other.meta_n;
+    ret->endpoints = remote.endpoints;
+    ret->endpoints_n = remote.endpoints_n;
+    ret->tags = remote.tags;
+    ret->tags_n = remote.tags_n;
+    ret->meta = remote.meta; /* The meta names the remote cluster. */
+    ret->meta_n = remote.meta_n;
 }

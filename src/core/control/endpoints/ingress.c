@@ -23,7 +23,7 @@ struct ingress_settings ingress_stored_settings(const struct state *state, struc
 
 static bool is_manual(const struct state *state)
 {
-    return state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_MANUAL)) != NULL;
+    return state_get(state, TABLE_ID_CLUSTER, bytes_str(INGRESS_MANUAL_KEY)) != NULL;
 }
 
 struct ingress_settings ingress_effective_settings(const struct state *state, struct arena *mem)
@@ -51,7 +51,7 @@ static bool matches_selector(struct bytes selector, const struct member *host)
             bytes_equal(tags_value(host, tag.key), tag.value));
 }
 
-bool ingress_selects(const struct ingress_settings *s, const struct member *host)
+bool ingress_selects_host(const struct ingress_settings *s, const struct member *host)
 {
     for (uint32_t i = 0; host && host->row && i < s->hosts_n; i++) {
         if (matches_selector(s->hosts[i], host))
@@ -64,7 +64,7 @@ bool ingress_selects(const struct ingress_settings *s, const struct member *host
 
 static struct bytes problem_key(const struct ulid *node, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, INGRESS_PROBLEM "%s", ulid_text(node).s));
+    return bytes_str(arena_printf(mem, INGRESS_PROBLEM_PREFIX "%s", ulid_text(node).s));
 }
 
 struct bytes ingress_read_problem(const struct state *state, const struct member *host,
@@ -81,7 +81,7 @@ struct bytes ingress_read_problem(const struct state *state, const struct member
 }
 
 /* A failed write is retried on the next tick. */
-static void put_note(struct context *c, struct turn *t, struct bytes key, struct bytes text)
+static void put_status_row(struct context *c, struct turn *t, struct bytes key, struct bytes text)
 {
     struct buf value = {0};
 
@@ -99,7 +99,7 @@ static void report_problem(struct context *c, struct turn *t, struct bytes probl
     struct bytes key = problem_key(&c->self, mem);
 
     if (problem.len)
-        put_note(c, t, key, problem);
+        put_status_row(c, t, key, problem);
     else if (state_get(t->state, TABLE_ID_CLUSTER, key))
         (void)context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0);
 }
@@ -121,7 +121,7 @@ static bool has_ingress_names(const struct context *c)
 void ingress_start(struct ingress *in, const struct context *c, bool has_flag)
 {
     in->has_flag = has_flag;
-    in->manual = has_flag || (in->upgraded && has_ingress_names(c));
+    in->needs_manual_row = has_flag || (in->upgraded && has_ingress_names(c));
 }
 
 /* Whether more members are dead than alive. Exactly half is not enough: of two hosts, the survivor has to stay in
@@ -150,7 +150,7 @@ static void send_effect(struct ingress *in, struct turn *t, const struct effect_
     uint64_t hash = hash64(buf_bytes(&text));
 
     buf_deinit(&text);
-    if (hash == in->sent_hash && t->now_us < in->sent_us + INGRESS_REPEAT)
+    if (hash == in->sent_hash && t->now_us < in->sent_us + INGRESS_HEARTBEAT)
         return;
     in->sent_hash = hash;
     in->sent_us = t->now_us;
@@ -161,24 +161,26 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
                   struct bytes problem)
 {
     const struct members *members = c->catalog.members;
-    bool meshed = mesh_addresses_next(c->mesh, (struct bytes){0}).len > 0;
-    bool has_routes = meshed && has_ingress_names(c), was_listening = ep->lookups.ingress;
+    bool has_mesh = mesh_addresses_next(c->mesh_addrs, (struct bytes){0}).len > 0;
+    bool has_routes = has_mesh && has_ingress_names(c),
+         was_listening = ep->discovery.ingress_listening;
     struct arena mem = {0};
 
-    if (in->manual && !is_manual(t->state) &&
+    if (in->needs_manual_row && !is_manual(t->state) &&
         (has_routes || voters_start_stage(&c->catalog) == FIRST_START_OVER))
-        put_note(c, t, bytes_str(INGRESS_MANUAL), (struct bytes){0});
+        put_status_row(c, t, bytes_str(INGRESS_MANUAL_KEY), (struct bytes){0});
     if (!has_routes && !was_listening)
         return;
     struct ingress_settings s = ingress_effective_settings(t->state, &mem);
     /* A host of an earlier release may have --ingress but cannot write the row, so the default does not apply yet.
      * Ports that are already open stay open when such a host returns. */
-    bool decided = was_listening || members_feature_level(members) >= FEATURE_INGRESS ||
-                   ingress_stored_settings(t->state, &mem).hosts_n;
+    bool setting_applies = was_listening || members_feature_level(members) >= FEATURE_INGRESS ||
+                           ingress_stored_settings(t->state, &mem).hosts_n;
     struct bytes bind = bytes_str(c->host.bind);
     struct effect_ingress e = {
-        .listens = has_routes && (in->has_flag ||
-                                  (decided && ingress_selects(&s, members_get(members, &c->self)))),
+        .listens = has_routes &&
+                   (in->has_flag ||
+                    (setting_applies && ingress_selects_host(&s, members_get(members, &c->self)))),
         /* Binding a specific loopback address lets several daemons share one machine. */
         .address = ipaddr_scope(bind) == IPADDR_LOOPBACK ? bind : (struct bytes){0},
         .http_port = s.http_port,
@@ -188,7 +190,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
         .healthy = is_healthy(ep, c),
     };
 
-    ep->lookups.ingress = e.listens;
+    ep->discovery.ingress_listening = e.listens;
     if (e.listens || was_listening)
         send_effect(in, t, &e);
     report_problem(c, t, e.listens ? problem : (struct bytes){0}, &mem);

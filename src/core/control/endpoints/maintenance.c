@@ -9,91 +9,93 @@
 
 #include <string.h>
 
-struct maintenance_mark {
-    TREE_ENTRY(maintenance_mark) by_key;
+struct maintenance_entry {
+    TREE_ENTRY(maintenance_entry) by_key;
     struct ulid node, id;         /* A zero id stands for the whole host. */
     struct bytes service, reason; /* owned */
 };
 
-static inline int compare_marks(const struct maintenance_mark *a, const struct maintenance_mark *b)
+static inline int compare_entries(const struct maintenance_entry *a,
+                                  const struct maintenance_entry *b)
 {
     int order = ulid_compare(&a->node, &b->node);
 
     return order ? order : ulid_compare(&a->id, &b->id);
 }
 
-TREE_FUNCTIONS(maintenance_tree, maintenance_mark, by_key, compare_marks)
+TREE_FUNCTIONS(maintenance_tree, maintenance_entry, by_key, compare_entries)
 
 static struct bytes copy_bytes(struct bytes b)
 {
     return b.len ? bytes_of(mem_copy(b.data, b.len), b.len) : (struct bytes){0};
 }
 
-static void free_mark(struct maintenance_mark *mark)
+static void free_entry(struct maintenance_entry *entry)
 {
-    mem_free((void *)(uintptr_t)mark->service.data);
-    mem_free((void *)(uintptr_t)mark->reason.data);
-    mem_free(mark);
+    mem_free((void *)(uintptr_t)entry->service.data);
+    mem_free((void *)(uintptr_t)entry->reason.data);
+    mem_free(entry);
 }
 
 void maintenance_deinit(struct maintenance *m)
 {
-    struct maintenance_mark *mark, *next;
+    struct maintenance_entry *entry, *next;
 
-    TREE_FOREACH_SAFE(mark, maintenance_tree, &m->marks, next)
+    TREE_FOREACH_SAFE(entry, maintenance_tree, &m->entries, next)
     {
-        TREE_REMOVE(maintenance_tree, &m->marks, mark);
-        free_mark(mark);
+        TREE_REMOVE(maintenance_tree, &m->entries, entry);
+        free_entry(entry);
     }
 }
 
-static struct maintenance_mark *find_mark(const struct endpoint_set *ep, const struct ulid *node,
-                                          const struct ulid *id)
+static struct maintenance_entry *find_entry(const struct endpoint_set *ep, const struct ulid *node,
+                                            const struct ulid *id)
 {
-    struct maintenance_mark key = {.node = *node, .id = *id};
+    struct maintenance_entry key = {.node = *node, .id = *id};
 
-    return TREE_FIND(maintenance_tree, (struct maintenance_tree *)(uintptr_t)&ep->maintenance.marks,
-                     &key);
+    return TREE_FIND(maintenance_tree,
+                     (struct maintenance_tree *)(uintptr_t)&ep->maintenance.entries, &key);
 }
 
 /* ---- rows ---- */
 
 /* Schedules the affected services for publication. An entry for a whole host may affect any service. */
-static void touch_lookups(struct endpoint_set *ep, struct context *c,
-                          const struct maintenance_mark *mark)
+static void republish_affected(struct endpoint_set *ep, struct context *c,
+                               const struct maintenance_entry *entry)
 {
     const struct content *n;
 
-    if (!ulid_is_zero(&mark->id)) {
-        lookup_changes_add_name(&ep->lookups.changes, mark->service);
+    if (!ulid_is_zero(&entry->id)) {
+        lookup_changes_add_name(&ep->discovery.changes, entry->service);
         return;
     }
     NAMES_FOREACH(n, &c->catalog)
-    lookup_changes_add_name(&ep->lookups.changes, content_key(n));
-    registrations_touch_node(ep, c, &mark->node);
-    lookup_changes_add_member(&ep->lookups.changes, &mark->node);
+    lookup_changes_add_name(&ep->discovery.changes, content_key(n));
+    registrations_republish_node(ep, c, &entry->node);
+    lookup_changes_add_member(&ep->discovery.changes, &entry->node);
 }
 
-static void remove_mark(struct endpoint_set *ep, struct context *c, struct maintenance_mark *mark)
+static void remove_entry(struct endpoint_set *ep, struct context *c,
+                         struct maintenance_entry *entry)
 {
-    touch_lookups(ep, c, mark);
-    ep->maintenance.local_n -= ulid_equal(&mark->node, &c->self);
-    TREE_REMOVE(maintenance_tree, &ep->maintenance.marks, mark);
-    free_mark(mark);
+    republish_affected(ep, c, entry);
+    ep->maintenance.local_n -= ulid_equal(&entry->node, &c->self);
+    TREE_REMOVE(maintenance_tree, &ep->maintenance.entries, entry);
+    free_entry(entry);
 }
 
-static void add_mark(struct endpoint_set *ep, struct context *c, const struct ulid *node,
-                     const struct ulid *id, const struct maintenance_row *row)
+static void add_entry(struct endpoint_set *ep, struct context *c, const struct ulid *node,
+                      const struct ulid *id, const struct maintenance_row *row)
 {
-    struct maintenance_mark *mark = mem_alloc(sizeof(*mark));
+    struct maintenance_entry *entry = mem_alloc(sizeof(*entry));
 
-    *mark = (struct maintenance_mark){.node = *node,
-                                      .id = *id,
-                                      .service = copy_bytes(row->service),
-                                      .reason = copy_bytes(row->reason)};
-    TREE_INSERT(maintenance_tree, &ep->maintenance.marks, mark);
+    *entry = (struct maintenance_entry){.node = *node,
+                                        .id = *id,
+                                        .service = copy_bytes(row->service),
+                                        .reason = copy_bytes(row->reason)};
+    TREE_INSERT(maintenance_tree, &ep->maintenance.entries, entry);
     ep->maintenance.local_n += ulid_equal(node, &c->self);
-    touch_lookups(ep, c, mark);
+    republish_affected(ep, c, entry);
 }
 
 void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct row *row)
@@ -105,13 +107,13 @@ void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct
 
     if (!instance_key_parse(row->key, &node, &id))
         return;
-    struct maintenance_mark *existing = find_mark(ep, &node, &id);
+    struct maintenance_entry *existing = find_entry(ep, &node, &id);
 
     if (existing)
-        remove_mark(ep, c, existing);
+        remove_entry(ep, c, existing);
     if (!(row->flags & ROW_TOMBSTONE) &&
         maintenance_row_decode(&value, row->value, &mem, &err) == 0)
-        add_mark(ep, c, &node, &id, &value);
+        add_entry(ep, c, &node, &id, &value);
     c->dirty = true;
     arena_deinit(&mem);
 }
@@ -121,15 +123,15 @@ void maintenance_on_row(struct endpoint_set *ep, struct context *c, const struct
 const struct bytes *maintenance_find_reason(const struct endpoint_set *ep, const struct ulid *node,
                                             const struct ulid *id)
 {
-    static const struct ulid all = {0};
+    static const struct ulid whole_host = {0};
 
-    if (TREE_EMPTY(&ep->maintenance.marks))
+    if (TREE_EMPTY(&ep->maintenance.entries))
         return NULL;
-    const struct maintenance_mark *mark = find_mark(ep, node, id);
+    const struct maintenance_entry *entry = find_entry(ep, node, id);
 
-    if (!mark)
-        mark = find_mark(ep, node, &all);
-    return mark ? &mark->reason : NULL;
+    if (!entry)
+        entry = find_entry(ep, node, &whole_host);
+    return entry ? &entry->reason : NULL;
 }
 
 static struct bytes output_of(struct bytes reason, struct arena *mem)
@@ -175,34 +177,34 @@ void maintenance_apply(const struct endpoint_set *ep, struct lookup_endpoint *e,
     if (!reason)
         return;
     e->health = ENDPOINT_HEALTH_CRITICAL;
-    e->by_host = false;
+    e->health_from_host = false;
     e->output = output_of(*reason, mem);
     if (e->registration.len)
         add_check(&e->checks, &e->checks_n,
-                  find_mark(ep, &e->node, &e->instance) ? e->registration : (struct bytes){0},
+                  find_entry(ep, &e->node, &e->instance) ? e->registration : (struct bytes){0},
                   *reason, mem);
 }
 
 /* ---- this host's entries ---- */
 
-static int delete_mark_row(struct endpoint_set *ep, struct context *c, struct turn *t,
-                           const struct ulid *id)
+static int delete_entry_row(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct ulid *id)
 {
     struct buf key = registrations_key(c, id);
-    struct row gone = {
+    struct row tombstone = {
         .table = TABLE_ID_MAINTENANCE, .key = buf_bytes(&key), .flags = ROW_TOMBSTONE};
     int result = 0;
 
-    if (find_mark(ep, &c->self, id))
+    if (find_entry(ep, &c->self, id))
         result = state_delete(t->state, TABLE_ID_MAINTENANCE, buf_bytes(&key), /* major= */ 0);
     if (result == 0)
-        maintenance_on_row(ep, c, &gone);
+        maintenance_on_row(ep, c, &tombstone);
     buf_deinit(&key);
     return result;
 }
 
-static int put_mark_row(struct endpoint_set *ep, struct context *c, struct turn *t,
-                        const struct ulid *id, const struct maintenance_row *row)
+static int put_entry_row(struct endpoint_set *ep, struct context *c, struct turn *t,
+                         const struct ulid *id, const struct maintenance_row *row)
 {
     struct buf key = registrations_key(c, id), value = {0};
 
@@ -224,18 +226,18 @@ static const struct instance *find_instance(const struct context *c, const struc
 
 void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
-    struct maintenance_mark key = {.node = c->self}, *mark, *next;
+    struct maintenance_entry key = {.node = c->self}, *entry, *next;
 
     if (!ep->maintenance.local_n)
         return;
-    for (mark = TREE_FROM(maintenance_tree, &ep->maintenance.marks, &key);
-         mark && ulid_equal(&mark->node, &c->self); mark = next) {
-        next = TREE_NEXT(maintenance_tree, &ep->maintenance.marks, mark);
-        if (!ulid_is_zero(&mark->id) && !registrations_find(ep, c, &mark->id) &&
-            !find_instance(c, &mark->id)) {
-            struct ulid id = mark->id;
+    for (entry = TREE_FROM(maintenance_tree, &ep->maintenance.entries, &key);
+         entry && ulid_equal(&entry->node, &c->self); entry = next) {
+        next = TREE_NEXT(maintenance_tree, &ep->maintenance.marks, entry);
+        if (!ulid_is_zero(&entry->id) && !registrations_find(ep, c, &entry->id) &&
+            !find_instance(c, &entry->id)) {
+            struct ulid id = entry->id;
 
-            (void)delete_mark_row(ep, c, t, &id); /* A failed write is retried later. */
+            (void)delete_entry_row(ep, c, t, &id); /* A failed write is retried later. */
         }
     }
 }
@@ -249,16 +251,17 @@ static int find_target(const struct endpoint_set *ep, const struct context *c, s
     *ret_id = (struct ulid){0};
     if (!name.len)
         return 0;
-    struct ulid id = registrar_id(name);
+    struct ulid id = registrar_id_of_name(name);
     const struct registration *r = registrations_find(ep, c, &id);
-    struct ulid wanted;
+    struct ulid parsed_id;
 
     if (r) {
         *ret_id = id;
         row->service = registration_service(r);
         return 0;
     }
-    const struct instance *i = ulid_parse(&wanted, name) == 0 ? find_instance(c, &wanted) : NULL;
+    const struct instance *i =
+        ulid_parse(&parsed_id, name) == 0 ? find_instance(c, &parsed_id) : NULL;
 
     if (!i)
         return 1;
@@ -268,17 +271,18 @@ static int find_target(const struct endpoint_set *ep, const struct context *c, s
 }
 
 static void send_response(struct endpoint_set *ep, struct context *c, struct turn *t,
-                          const struct incoming *in, const struct maintain *request,
+                          const struct incoming *in, const struct set_maintenance *request,
                           const struct ulid *id)
 {
     struct buf key = registrations_key(c, id), out = {0};
     struct confirm_rows rows = {0};
 
     /* `told` lets the client wait until local lookups show the change. */
-    registered_encode(&out, &(struct registered){.instance = *id,
-                                                 .name = request->name,
-                                                 .told = lookups_barrier(&ep->lookups, in)});
-    if (request->ack.kind != ACK_KIND_HERE)
+    registered_encode(&out,
+                      &(struct registered){.instance = *id,
+                                           .name = request->name,
+                                           .lookup_seq = discovery_barrier(&ep->discovery, in)});
+    if (request->ack.kind != ACK_KIND_LOCAL)
         confirm_add_row(&rows, t, TABLE_ID_MAINTENANCE, buf_bytes(&key));
     confirm_respond(c, t, in, &request->ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
@@ -287,7 +291,7 @@ static void send_response(struct endpoint_set *ep, struct context *c, struct tur
 }
 
 static void set_maintenance(struct endpoint_set *ep, struct context *c, struct turn *t,
-                            const struct incoming *in, const struct maintain *request)
+                            const struct incoming *in, const struct set_maintenance *request)
 {
     struct maintenance_row row = {.reason = request->reason};
     struct ulid id;
@@ -297,24 +301,24 @@ static void set_maintenance(struct endpoint_set *ep, struct context *c, struct t
                   "nothing named " BYTES_FMT
                   " is registered here: use the host that it was registered with",
                   BYTES_ARG(request->name));
-    else if (request->on && ep->maintenance.local_n >= MAINTENANCE_MAX &&
-             !find_mark(ep, &c->self, &id))
+    else if (request->enable && ep->maintenance.local_n >= MAINTENANCE_MAX &&
+             !find_entry(ep, &c->self, &id))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "this host has reached its limit of maintenance entries");
-    else if (request->on ? put_mark_row(ep, c, t, &id, &row) : delete_mark_row(ep, c, t, &id))
+    else if (request->enable ? put_entry_row(ep, c, t, &id, &row) : delete_entry_row(ep, c, t, &id))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
         send_response(ep, c, t, in, request, &id);
 }
 
-void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,
-                        const struct incoming *in)
+void handle_set_maintenance(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct incoming *in)
 {
     struct arena mem = {0};
-    struct maintain request;
+    struct set_maintenance request;
     struct wire_error err;
 
-    if (maintain_decode(&request, in->payload, &mem, &err))
+    if (set_maintenance_decode(&request, in->payload, &mem, &err))
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (ulid_is_zero(&t->post->cluster))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined a cluster yet");

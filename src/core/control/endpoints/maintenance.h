@@ -17,13 +17,13 @@ struct context;
 struct endpoint_set;
 struct lookup_endpoint;
 struct lookup_member;
-struct maintenance_mark;
+struct maintenance_entry;
 struct row;
 
-TREE_HEAD(maintenance_tree, maintenance_mark);
+TREE_HEAD(maintenance_tree, maintenance_entry);
 
 struct maintenance { /* A zeroed struct is valid and empty. */
-    struct maintenance_tree marks;
+    struct maintenance_tree entries;
     uint32_t local_n; /* Number of this host's entries. */
 };
 
@@ -45,7 +45,7 @@ void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_membe
 void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
 /* Handles a `maintain` request. */
-void maintenance_answer(struct endpoint_set *ep, struct context *c, struct turn *t,
-                        const struct incoming *in);
+void handle_set_maintenance(struct endpoint_set *ep, struct context *c, struct turn *t,
+                            const struct incoming *in);
 
 #endif

@@ -11,7 +11,7 @@ static uint64_t hash_traffic(const struct mesh_spec *m)
     uint64_t hash = 0xcbf29ce484222325u;
 
     for (uint32_t i = 0; i < m->traffic_n; i++) {
-        const struct mesh_share *share = &m->traffic[i];
+        const struct mesh_split *share = &m->traffic[i];
 
         for (size_t k = 0; k < share->tag.len; k++)
             hash = (hash ^ share->tag.data[k]) * 0x100000001b3u;
@@ -20,30 +20,31 @@ static uint64_t hash_traffic(const struct mesh_spec *m)
     return hash;
 }
 
-bool mesh_canaries_get(const struct state *state, const struct service *s,
-                       const struct service_spec *spec, struct trial_row *ret, struct arena *mem)
+bool mesh_canaries_get_verdict(const struct state *state, const struct service *s,
+                               const struct service_spec *spec, struct canary_row *ret,
+                               struct arena *mem)
 {
     struct wire_error err;
     struct row row;
 
     return spec->mesh.traffic_n &&
-           state_get_into(state, TABLE_ID_TRIAL, ulid_bytes(&s->id), &row) &&
-           trial_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
-           ret->about == hash_traffic(&spec->mesh);
+           state_get_into(state, TABLE_ID_CANARY, ulid_bytes(&s->id), &row) &&
+           canary_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0 &&
+           ret->traffic_hash == hash_traffic(&spec->mesh);
 }
 
 void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, const struct service *s,
                         const struct service_spec *spec, struct arena *mem)
 {
-    struct trial_row row;
+    struct canary_row row;
 
-    if (!mesh_canaries_get(state, s, spec, &row, mem))
+    if (!mesh_canaries_get_verdict(state, s, spec, &row, mem))
         return;
     ret->withdrawn = row.withdrawn;
     ret->why = row.why;
     if (!row.ppm || !spec->mesh.promote_ms)
         return;
-    struct mesh_share *share = arena_alloc(mem, sizeof(*share));
+    struct mesh_split *share = arena_alloc(mem, sizeof(*share));
 
     *share = spec->mesh.traffic[0];
     share->ppm = row.ppm;
@@ -52,7 +53,7 @@ void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, cons
 }
 
 /* Doubles the traffic of a healthy canary after each period. Returns true if the row changed. */
-static bool promote_canary(const struct mesh_spec *m, int64_t now_ms, struct trial_row *row)
+static bool promote_canary(const struct mesh_spec *m, int64_t now_ms, struct canary_row *row)
 {
     if (!row->ppm) { /* The first period starts now. */
         row->ppm = m->traffic[0].ppm;
@@ -72,25 +73,25 @@ static void update_verdict(struct context *c, struct turn *t, const struct mesh_
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
     struct arena mem = {0};
     struct buf value = {0};
-    struct trial_row row;
+    struct canary_row row;
 
     if (!spec || !spec->mesh.traffic_n)
         return;
-    if (!mesh_canaries_get(t->state, s, spec, &row, &mem))
-        row = (struct trial_row){.about = hash_traffic(&spec->mesh)};
-    bool changed = (info->withdrawn_trials & ~row.withdrawn) != 0;
+    if (!mesh_canaries_get_verdict(t->state, s, spec, &row, &mem))
+        row = (struct canary_row){.traffic_hash = hash_traffic(&spec->mesh)};
+    bool changed = (info->withdrawn_canaries & ~row.withdrawn) != 0;
 
     if (changed) {
-        row.withdrawn |= info->withdrawn_trials;
+        row.withdrawn |= info->withdrawn_canaries;
         row.why = info->withdrawn;
-    } else if (info->does_well && !row.withdrawn && spec->mesh.promote_ms &&
+    } else if (info->canary_healthy && !row.withdrawn && spec->mesh.promote_ms &&
                spec->mesh.traffic[0].ppm) {
         changed = promote_canary(&spec->mesh, t->wall_us / KITH_MS, &row);
     }
     row.node = c->self;
     if (changed) {
-        trial_row_encode(&value, &row);
-        (void)context_put(c, t, TABLE_ID_TRIAL, ulid_bytes(&s->id), buf_bytes(&value),
+        canary_row_encode(&value, &row);
+        (void)context_put(c, t, TABLE_ID_CANARY, ulid_bytes(&s->id), buf_bytes(&value),
                           /* major= */ 0);
     }
     buf_deinit(&value);
@@ -102,7 +103,7 @@ void mesh_canaries_tick(struct context *c, struct turn *t, const struct mesh_sta
     if (members_feature_level(c->catalog.members) < FEATURE_MESH)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
-        if (status->services[i].withdrawn_trials || status->services[i].does_well)
+        if (status->services[i].withdrawn_canaries || status->services[i].canary_healthy)
             update_verdict(c, t, &status->services[i]);
     }
 }
@@ -111,17 +112,17 @@ void mesh_canaries_on_row(struct lookup_changes *l, const struct context *c, str
                           const struct row *row)
 {
     struct arena mem = {0};
-    struct trial_row verdict;
+    struct canary_row verdict;
     struct ulid id;
 
     memcpy(id.b, row->key.data, sizeof(id.b));
     const struct service *s = catalog_get(&c->catalog, &id);
-    const struct service_spec *spec = s && s->known ? service_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s && s->has_row ? service_spec(&c->catalog, s) : NULL;
 
     if (!spec)
         return;
     lookup_changes_add_name(l, s->row.name);
-    if (mesh_canaries_get(t->state, s, spec, &verdict, &mem)) {
+    if (mesh_canaries_get_verdict(t->state, s, spec, &verdict, &mem)) {
         struct bytes node = node_name(&c->catalog, &verdict.node);
 
         if (verdict.withdrawn)

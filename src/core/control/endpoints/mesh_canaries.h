@@ -15,8 +15,9 @@
 #define MESH_CANARIES_ALL_PPM 1000000u /* All requests, in parts per million. */
 
 /* Reads the verdict on the service's current `traffic:` setting. Returns false if there is none yet. */
-bool mesh_canaries_get(const struct state *state, const struct service *s,
-                       const struct service_spec *spec, struct trial_row *ret, struct arena *mem);
+bool mesh_canaries_get_verdict(const struct state *state, const struct service *s,
+                               const struct service_spec *spec, struct canary_row *ret,
+                               struct arena *mem);
 
 /* Applies the verdict to the service's mesh configuration. Allocates in mem. */
 void mesh_canaries_fill(struct lookup_mesh *ret, const struct state *state, const struct service *s,

@@ -12,7 +12,7 @@ static uint16_t port_of(const struct member *host, const struct registration *r)
     return port;
 }
 
-/* Excludes hosts that announced a restart: those are probed as a whole (lost.h). */
+/* Excludes hosts that announced a restart: those are probed as a whole (lost_hosts.h). */
 static const struct member *find_dead_member(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
@@ -20,8 +20,8 @@ static const struct member *find_dead_member(const struct context *c, const stru
     return m && m->state == MEMBER_STATE_DEAD && !m->forgotten && !m->restarting ? m : NULL;
 }
 
-static void probe_registrations(struct endpoint_set *ep, const struct member *m, struct lost *lost,
-                                kith_time lost_us, struct turn *t)
+static void probe_registrations(struct endpoint_set *ep, const struct member *m,
+                                struct lost_hosts *lost, kith_time lost_us, struct turn *t)
 {
     const struct registration *r = registrations_first_on_node(ep, &m->id);
     kith_time ignored_us = KITH_NEVER; /* All ports share one timer. */
@@ -30,12 +30,12 @@ static void probe_registrations(struct endpoint_set *ep, const struct member *m,
         uint16_t port = port_of(m, r);
 
         if (port &&
-            (t->now_us < lost_us + ORPHANED_TIMEOUT || lost_is_port_open(lost, &m->id, port)))
-            (void)lost_probe_port(lost, t, m, m->row->host, port, &ignored_us);
+            (t->now_us < lost_us + ORPHANED_TIMEOUT || lost_hosts_is_port_open(lost, &m->id, port)))
+            (void)lost_hosts_probe_port(lost, t, m, m->row->host, port, &ignored_us);
     }
 }
 
-void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost_hosts *lost,
                         struct turn *t, kith_time *at_us)
 {
     kith_time every_us =
@@ -65,6 +65,6 @@ bool orphaned_is_reachable(const struct context *c, const struct registration *r
     const struct member *m = find_dead_member(c, node);
     uint16_t port = m ? port_of(m, r) : 0;
 
-    return port && (lost_is_port_open(c->catalog.lost, node, port) ||
-                    (just_lost && lost_is_fresh(c->catalog.lost, node)));
+    return port && (lost_hosts_is_port_open(c->catalog.lost_hosts, node, port) ||
+                    (just_lost && lost_hosts_is_recent(c->catalog.lost_hosts, node)));
 }

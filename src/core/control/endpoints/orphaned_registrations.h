@@ -6,7 +6,7 @@
  * the address of the dead daemon's own host, so that a registration cannot make all hosts connect to an arbitrary
  * address. From ORPHANED_TIMEOUT after the loss, only ports that still respond are probed.
  */
-#include "core/control/catalog/lost.h"
+#include "core/control/catalog/lost_hosts.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
 
@@ -16,7 +16,7 @@
 #define ORPHANED_INTERVAL_MAX (5 * KITH_SEC)
 
 /* Sends the probes that are due. Lowers *at_us to the time of the next call. */
-void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost *lost,
+void orphaned_reconcile(struct endpoint_set *ep, const struct context *c, struct lost_hosts *lost,
                         struct turn *t, kith_time *at_us);
 /* Whether the registration's daemon is dead but its endpoint responds. `just_lost` also accepts a host that was lost
  * a moment ago, while probes are pending. */

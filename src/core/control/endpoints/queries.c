@@ -79,7 +79,7 @@ static bool find_by_name(const struct turn *t, struct bytes name, struct prepare
 /* ---- publishing ---- */
 
 /* Schedules a query for publication under its lookup name. Unnamed queries are not published. */
-static void touch_query(struct lookup_changes *l, struct bytes key)
+static void republish_query(struct lookup_changes *l, struct bytes key)
 {
     size_t len = key.len - strlen(PREFIX);
     struct buf name = {0};
@@ -92,7 +92,7 @@ static void touch_query(struct lookup_changes *l, struct bytes key)
     buf_deinit(&name);
 }
 
-bool queries_is_name(struct bytes name)
+bool queries_is_query_name(struct bytes name)
 {
     return bytes_starts(name, bytes_str(LOOKUP_QUERY_MARK));
 }
@@ -100,13 +100,13 @@ bool queries_is_name(struct bytes name)
 void queries_on_row(struct lookup_changes *l, const struct row *row)
 {
     if (bytes_starts(row->key, bytes_str(PREFIX)))
-        touch_query(l, row->key);
+        republish_query(l, row->key);
 }
 
-void queries_touch_all(struct lookup_changes *l, const struct turn *t)
+void queries_republish_all(struct lookup_changes *l, const struct turn *t)
 {
     for (const struct row *row = next_row(t, NULL); row; row = next_row(t, row))
-        touch_query(l, row->key);
+        republish_query(l, row->key);
 }
 
 void queries_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem)
@@ -115,7 +115,7 @@ void queries_fill_lookup(const struct turn *t, struct lookup_service *ret, struc
     const struct row *row = state_get(t->state, TABLE_ID_CLUSTER, key);
     struct pair *meta = arena_alloc(mem, sizeof(*meta));
 
-    ret->space = bytes_str(LOOKUP_QUERIES);
+    ret->name_space = bytes_str(LOOKUP_QUERIES);
     ret->gone = !row;
     if (!row)
         return;
@@ -130,7 +130,7 @@ static void send_response(struct context *c, struct turn *t, const struct incomi
                           const struct prepared_query *q)
 {
     struct query_list list = {.queries = q, .queries_n = q != NULL};
-    struct ack here = {.kind = ACK_KIND_HERE};
+    struct ack here = {.kind = ACK_KIND_LOCAL};
     struct confirm_rows none = {0};
     struct buf out = {0};
 
@@ -143,7 +143,7 @@ static int drop_row(struct endpoint_set *ep, struct context *c, struct turn *t, 
 {
     int result = context_delete(c, t, TABLE_ID_CLUSTER, key, /* major= */ 0);
 
-    touch_query(&ep->lookups.changes, key);
+    republish_query(&ep->discovery.changes, key);
     return result;
 }
 
@@ -155,7 +155,7 @@ static int put_row(struct endpoint_set *ep, struct context *c, struct turn *t, s
     prepared_query_encode(&value, q);
     int result = context_put(c, t, TABLE_ID_CLUSTER, key, buf_bytes(&value), /* major= */ 0);
 
-    touch_query(&ep->lookups.changes, key);
+    republish_query(&ep->discovery.changes, key);
     buf_deinit(&value);
     return result;
 }
@@ -172,7 +172,7 @@ static bool is_full(const struct turn *t)
 static void store_query(struct endpoint_set *ep, struct context *c, struct turn *t,
                         const struct incoming *in, struct prepared_query *q, struct arena *mem)
 {
-    struct prepared_query was = {0}, other;
+    struct prepared_query previous = {0}, other;
     bool is_new = ulid_is_zero(&q->id);
 
     if (bytes_starts(q->name, bytes_str("/"))) { /* Reserved for the keys of unnamed queries. */
@@ -180,7 +180,7 @@ static void store_query(struct endpoint_set *ep, struct context *c, struct turn 
                   "the name of a prepared query must not begin with /");
         return;
     }
-    if (!is_new && !find_by_id(t, &q->id, &was, mem)) {
+    if (!is_new && !find_by_id(t, &q->id, &previous, mem)) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no prepared query of this ID");
         return;
     }
@@ -195,8 +195,8 @@ static void store_query(struct endpoint_set *ep, struct context *c, struct turn 
     else if (is_new && is_full(t))
         turn_fail(t, in, FAIL_CODE_REJECTED, "the limit of %u prepared queries is reached",
                   QUERIES_MAX);
-    else if ((!is_new && !bytes_equal(key_of(&was, mem), key) &&
-              drop_row(ep, c, t, key_of(&was, mem))) ||
+    else if ((!is_new && !bytes_equal(key_of(&previous, mem), key) &&
+              drop_row(ep, c, t, key_of(&previous, mem))) ||
              put_row(ep, c, t, key, q))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
     else
@@ -253,7 +253,7 @@ static void find_requested(const struct turn *t, const struct get_queries *reque
     }
 }
 
-void queries_answer(struct turn *t, const struct incoming *in)
+void handle_get_queries(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct get_queries request;

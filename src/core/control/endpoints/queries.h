@@ -29,15 +29,15 @@ void queries_drop(struct endpoint_set *ep, struct context *c, struct turn *t,
 /* Returns the name of the query with this id, in mem; empty if it has no name or does not exist. */
 struct bytes queries_name_of(const struct turn *t, const struct ulid *id, struct arena *mem);
 /* Handles a get_queries request. */
-void queries_answer(struct turn *t, const struct incoming *in);
+void handle_get_queries(struct turn *t, const struct incoming *in);
 
-/* ---- for lookups.h: a query is published as a service in namespace LOOKUP_QUERIES (core/wire/effect.h) ---- */
+/* ---- for discovery.h: a query is published as a service in namespace LOOKUP_QUERIES (core/wire/effect.h) ---- */
 
 /* Handles a changed row of table cluster. Ignores rows that are not queries. */
 void queries_on_row(struct lookup_changes *l, const struct row *row);
-void queries_touch_all(struct lookup_changes *l, const struct turn *t);
+void queries_republish_all(struct lookup_changes *l, const struct turn *t);
 /* Whether a lookup name denotes a query. */
-bool queries_is_name(struct bytes name);
+bool queries_is_query_name(struct bytes name);
 void queries_fill_lookup(const struct turn *t, struct lookup_service *ret, struct arena *mem);
 
 #endif

@@ -6,13 +6,13 @@
 #include "core/state/hash.h"
 #include "core/wire/text.h"
 
-struct refusal {
+struct request_error {
     enum fail_code code;
     const char *why; /* NULL if the request is acceptable. */
 };
 
 /* The same name gives the same id at every start, so that a registrant needs to remember nothing else. */
-struct ulid registrar_id(struct bytes name)
+struct ulid registrar_id_of_name(struct bytes name)
 {
     struct ulid id;
     uint64_t half[2] = {hash64_pair(bytes_str("registration 0"), name),
@@ -25,20 +25,21 @@ struct ulid registrar_id(struct bytes name)
 
 /* ---- validation of checks ---- */
 
-static struct refusal bad_request(const char *why)
+static struct request_error bad_request(const char *why)
 {
-    return (struct refusal){FAIL_CODE_BAD_REQUEST, why};
+    return (struct request_error){FAIL_CODE_BAD_REQUEST, why};
 }
 
 /* Whether `check` is "service:NAME", the default check ID of another registration. */
 static bool is_reserved_check_id(const struct endpoint_set *ep, const struct context *c,
                                  const struct ulid *id, struct bytes check)
 {
-    struct bytes own = bytes_str(CHECKLIST_OWN_PREFIX);
+    struct bytes prefix = bytes_str(CHECKLIST_DEFAULT_PREFIX);
 
-    if (!bytes_starts(check, own))
+    if (!bytes_starts(check, prefix))
         return false;
-    struct ulid other = registrar_id(bytes_of(check.data + own.len, check.len - own.len));
+    struct ulid other =
+        registrar_id_of_name(bytes_of(check.data + prefix.len, check.len - prefix.len));
 
     return !ulid_equal(&other, id) && registrations_find(ep, c, &other);
 }
@@ -47,7 +48,7 @@ static bool is_reserved_check_id(const struct endpoint_set *ep, const struct con
 static bool is_check_id_in_use(const struct endpoint_set *ep, const struct context *c,
                                const struct ulid *id, struct bytes check)
 {
-    const struct ulid *owner = check_ttl_find(ep, check);
+    const struct ulid *owner = check_ttl_find_owner(ep, check);
 
     return (owner && !ulid_equal(owner, id)) || is_reserved_check_id(ep, c, id, check);
 }
@@ -62,9 +63,9 @@ static bool is_duplicate_check(const struct registration_row *row, uint32_t i)
 }
 
 /* Validates the checks of the registration `id`. */
-static struct refusal validate_checks(const struct endpoint_set *ep, const struct context *c,
-                                      const struct ulid *id, const struct registration_row *row,
-                                      struct arena *mem)
+static struct request_error validate_checks(const struct endpoint_set *ep, const struct context *c,
+                                            const struct ulid *id,
+                                            const struct registration_row *row, struct arena *mem)
 {
     for (uint32_t i = 0; i < row->checks_n; i++) {
         const struct endpoint_check *check = &row->checks[i];
@@ -83,18 +84,18 @@ static struct refusal validate_checks(const struct endpoint_set *ep, const struc
         if (why)
             return bad_request(why);
     }
-    if (row->keep && !TREE_EMPTY(&ep->ttl.ids) &&
-        is_check_id_in_use(ep, c, id, checklist_own_id(row->name, mem)))
+    if (row->keep_on_expiry && !TREE_EMPTY(&ep->check_ttl.ids) &&
+        is_check_id_in_use(ep, c, id, checklist_default_id(row->name, mem)))
         return bad_request("another registration has a check with the id of this one's own check");
-    return (struct refusal){0};
+    return (struct request_error){0};
 }
 
 /* ---- registrations ---- */
 
 /* Returns NULL if the id is unknown. Most requests are for new ids, which the state's hash table rules out faster
  * than the sorted list. */
-static struct registration *find_known(const struct endpoint_set *ep, const struct context *c,
-                                       const struct turn *t, const struct ulid *id)
+static struct registration *find_existing(const struct endpoint_set *ep, const struct context *c,
+                                          const struct turn *t, const struct ulid *id)
 {
     struct ulid key[2] = {c->self, *id};
 
@@ -119,7 +120,7 @@ static void send_response(struct context *c, struct turn *t, const struct incomi
     struct buf out = {0};
 
     registered_encode(&out, reply);
-    if (ack->kind != ACK_KIND_HERE)
+    if (ack->kind != ACK_KIND_LOCAL)
         add_row_to_confirm(c, &rows, t, &reply->instance);
     confirm_respond(c, t, in, ack, &rows, WIRE_REGISTERED, buf_bytes(&out));
     confirm_rows_deinit(&rows);
@@ -136,20 +137,24 @@ static struct bytes describe_change(struct arena *mem, struct bytes service, con
                           REGISTERED_TEXT_MAX);
 }
 
-static struct refusal validate_registration(const struct endpoint_set *ep, const struct context *c,
-                                            const struct turn *t,
-                                            const struct registration_row *row,
-                                            const struct registration *existing, uint32_t batch_n)
+static struct request_error validate_registration(const struct endpoint_set *ep,
+                                                  const struct context *c, const struct turn *t,
+                                                  const struct registration_row *row,
+                                                  const struct registration *existing,
+                                                  uint32_t batch_n)
 {
     if (c->leaving || c->halting)
-        return (struct refusal){FAIL_CODE_NOT_READY, "this host is leaving: register with another"};
+        return (struct request_error){FAIL_CODE_NOT_READY,
+                                      "this host is leaving: register with another"};
     if (ulid_is_zero(&t->post->cluster))
-        return (struct refusal){FAIL_CODE_NOT_READY, "this host has not joined a cluster yet"};
+        return (struct request_error){FAIL_CODE_NOT_READY,
+                                      "this host has not joined a cluster yet"};
     if (row->ttl_ms && row->ttl_ms < REGISTRATION_TTL_MIN_MS)
-        return (struct refusal){FAIL_CODE_BAD_REQUEST, "a TTL must be at least 500 ms"};
+        return (struct request_error){FAIL_CODE_BAD_REQUEST, "a TTL must be at least 500 ms"};
     if (!existing && ep->registrations.local_n + batch_n > REGISTRATIONS_MAX)
-        return (struct refusal){FAIL_CODE_BUSY, "this host has reached its limit of registrations"};
-    return (struct refusal){0};
+        return (struct request_error){FAIL_CODE_BUSY,
+                                      "this host has reached its limit of registrations"};
+    return (struct request_error){0};
 }
 
 struct bytes registrar_default_name(const struct registration_row *row, struct arena *mem)
@@ -174,7 +179,7 @@ static struct registration_row row_from_request(const struct context *c,
         .service = request->service,
         .name = request->name,
         .addr = request->addr.len ? request->addr : bytes_str(c->host.advertised),
-        .fixed = bytes_equal_str(request->addr, c->host.advertised),
+        .fixed_addr = bytes_equal_str(request->addr, c->host.advertised),
         .ports = request->ports,
         .ports_n = request->ports_n,
         .tags = request->tags,
@@ -183,8 +188,8 @@ static struct registration_row row_from_request(const struct context *c,
         .meta_n = request->meta_n,
         .ttl_ms = request->ttl_ms,
         .health = request->health,
-        .keep = request->keep,
-        .reap_ms = request->reap_ms,
+        .keep_on_expiry = request->keep_on_expiry,
+        .deregister_after_ms = request->deregister_after_ms,
         .checks = request->checks,
         .checks_n = request->checks_n,
     };
@@ -195,7 +200,7 @@ static struct registration_row row_from_request(const struct context *c,
 }
 
 /* A requested registration. */
-struct registrant {
+struct pending_registration {
     struct registration_row row;
     struct ulid id;
     struct registration *existing; /* The registration that it replaces, or NULL. */
@@ -203,26 +208,28 @@ struct registrant {
 
 /* Carries the results of existing checks over to the new row, and restarts the TTLs of the requested checks. With
  * `add`, also keeps existing checks that the request omits. Returns an error message, or NULL. */
-static const char *keep_checks(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                               struct registrant *entry, bool add, struct arena *mem)
+static const char *merge_existing_checks(struct endpoint_set *ep, struct context *c,
+                                         const struct turn *t, struct pending_registration *entry,
+                                         bool add, struct arena *mem)
 {
-    const struct registration_row *was =
+    const struct registration_row *old_row =
         entry->existing ? registration_read(entry->existing, mem) : NULL;
     struct registration_row *row = &entry->row;
 
-    if (!row->checks_n && !(was && (row->keep || add))) /* The common case. */
+    if (!row->checks_n && !(old_row && (row->keep_on_expiry || add))) /* The common case. */
         return NULL;
     struct checklist list = checklist_of(row, mem), previous = {0};
 
-    if (was)
-        previous = checklist_of(was, mem);
-    checklist_keep_results(&list, &previous, /* all= */ was && row->keep && was->keep);
+    if (old_row)
+        previous = checklist_of(old_row, mem);
+    checklist_keep_results(&list, &previous,
+                           /* all= */ old_row && row->keep_on_expiry && old_row->keep_on_expiry);
     for (uint32_t i = 0; i < list.n; i++)
         check_ttl_renew(ep, c, t, &list.items[i]);
     for (uint32_t i = 0; i < previous.n && add; i++) {
         if (!checklist_find(&list, previous.items[i].id) &&
             !checklist_add(&list, &previous.items[i]))
-            return CHECKLIST_FULL;
+            return CHECKLIST_FULL_TEXT;
     }
     checklist_store(row, &list, mem);
     return NULL;
@@ -230,25 +237,26 @@ static const char *keep_checks(struct endpoint_set *ep, struct context *c, const
 
 /* Builds and validates the row of a request, including its checks. `batch_n` is the number of registrations
  * requested together. */
-static struct refusal prepare_registration(struct endpoint_set *ep, struct context *c,
-                                           const struct turn *t,
-                                           const struct register_endpoint *request,
-                                           uint32_t batch_n, struct registrant *ret,
-                                           struct arena *mem)
+static struct request_error prepare_registration(struct endpoint_set *ep, struct context *c,
+                                                 const struct turn *t,
+                                                 const struct register_endpoint *request,
+                                                 uint32_t batch_n, struct pending_registration *ret,
+                                                 struct arena *mem)
 {
     ret->row = row_from_request(c, request, mem);
-    ret->id = registrar_id(ret->row.name);
-    ret->existing = find_known(ep, c, t, &ret->id);
-    struct refusal error = validate_registration(ep, c, t, &ret->row, ret->existing, batch_n);
+    ret->id = registrar_id_of_name(ret->row.name);
+    ret->existing = find_existing(ep, c, t, &ret->id);
+    struct request_error error = validate_registration(ep, c, t, &ret->row, ret->existing, batch_n);
 
     if (!error.why && !ret->row.service.len && !registration_is_external(&ret->row))
-        error =
-            (struct refusal){FAIL_CODE_BAD_REQUEST, "a registration needs the name of its service"};
+        error = (struct request_error){FAIL_CODE_BAD_REQUEST,
+                                       "a registration needs the name of its service"};
     if (!error.why)
         error = validate_checks(ep, c, &ret->id, &ret->row, mem);
     if (!error.why)
-        error =
-            (struct refusal){FAIL_CODE_BAD_REQUEST, keep_checks(ep, c, t, ret, request->add, mem)};
+        error = (struct request_error){
+            FAIL_CODE_BAD_REQUEST,
+            merge_existing_checks(ep, c, t, ret, request->append_checks, mem)};
     return error;
 }
 
@@ -262,11 +270,11 @@ static int put_or_renew(struct endpoint_set *ep, struct context *c, struct turn 
     int result = 0;
 
     registration_row_encode(&value, row);
-    const struct row *now =
+    const struct row *stored =
         existing ? state_get(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key)) : NULL;
 
-    if (now && bytes_equal(now->value, buf_bytes(&value))) {
-        if (!registration_is_lapsed(row))
+    if (stored && bytes_equal(stored->value, buf_bytes(&value))) {
+        if (!registration_awaits_reaping(row))
             registrations_renew(ep, c, t, existing);
     } else if (value.len > STATE_VALUE_MAX) {
         result = STATE_BAD;
@@ -282,10 +290,10 @@ static int put_or_renew(struct endpoint_set *ep, struct context *c, struct turn 
 
 /* Writes the registration and responds. `what` describes the change in the response. The response's `told` lets the
  * client wait until local lookups show the change. */
-static void registrar_write(struct endpoint_set *ep, struct context *c, struct turn *t,
-                            const struct incoming *in, const struct ack *ack, const struct ulid *id,
-                            const struct registration_row *row, struct registration *existing,
-                            const char *what, struct arena *mem)
+static void write_and_respond(struct endpoint_set *ep, struct context *c, struct turn *t,
+                              const struct incoming *in, const struct ack *ack,
+                              const struct ulid *id, const struct registration_row *row,
+                              struct registration *existing, const char *what, struct arena *mem)
 {
     bool changed = false;
     int result = put_or_renew(ep, c, t, id, row, existing, &changed);
@@ -300,7 +308,7 @@ static void registrar_write(struct endpoint_set *ep, struct context *c, struct t
             c, t, in, ack,
             &(struct registered){.instance = *id,
                                  .name = row->name,
-                                 .told = changed ? lookups_barrier(&ep->lookups, in) : 0,
+                                 .lookup_seq = changed ? discovery_barrier(&ep->discovery, in) : 0,
                                  .text = describe_change(mem, row->service, what, row->name)});
 }
 
@@ -316,21 +324,22 @@ void registrar_register(struct endpoint_set *ep, struct context *c, struct turn 
         arena_deinit(&mem);
         return;
     }
-    struct registrant entry;
-    struct refusal error = prepare_registration(ep, c, t, &request, /* batch_n= */ 1, &entry, &mem);
+    struct pending_registration entry;
+    struct request_error error =
+        prepare_registration(ep, c, t, &request, /* batch_n= */ 1, &entry, &mem);
 
     if (error.why)
         turn_fail(t, in, error.code, "%s", error.why);
     else
-        registrar_write(ep, c, t, in, &request.ack, &entry.id, &entry.row, entry.existing,
-                        "is registered as", &mem);
+        write_and_respond(ep, c, t, in, &request.ack, &entry.id, &entry.row, entry.existing,
+                          "is registered as", &mem);
     arena_deinit(&mem);
 }
 
 /* Prepares one entry of a bulk request. Returns 0, or 1 after sending an error response. */
 static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct turn *t,
                               const struct incoming *in, struct bytes encoded, uint32_t batch_n,
-                              struct registrant *ret, struct arena *mem)
+                              struct pending_registration *ret, struct arena *mem)
 {
     struct register_endpoint request;
     struct wire_error err;
@@ -339,7 +348,7 @@ static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return 1;
     }
-    struct refusal error = prepare_registration(ep, c, t, &request, batch_n, ret, mem);
+    struct request_error error = prepare_registration(ep, c, t, &request, batch_n, ret, mem);
 
     if (error.why)
         turn_fail(t, in, error.code, BYTES_FMT ": %s", BYTES_ARG(ret->row.name), error.why);
@@ -348,11 +357,13 @@ static int prepare_bulk_entry(struct endpoint_set *ep, struct context *c, struct
 
 static void send_bulk_response(struct endpoint_set *ep, struct context *c, struct turn *t,
                                const struct incoming *in, const struct ack *ack,
-                               const struct registrant *all, uint32_t n, struct arena *mem)
+                               const struct pending_registration *all, uint32_t n,
+                               struct arena *mem)
 {
     struct registered_info *infos = arena_array(mem, n, sizeof(*infos));
-    struct registered_endpoints reply = {
-        .registered = infos, .registered_n = n, .told = lookups_barrier(&ep->lookups, in)};
+    struct registered_endpoints reply = {.registered = infos,
+                                         .registered_n = n,
+                                         .lookup_seq = discovery_barrier(&ep->discovery, in)};
     struct confirm_rows rows = {0};
     struct buf out = {0};
 
@@ -361,7 +372,7 @@ static void send_bulk_response(struct endpoint_set *ep, struct context *c, struc
             .instance = all[i].id,
             .name = all[i].row.name,
             .text = describe_change(mem, all[i].row.service, "is registered as", all[i].row.name)};
-        if (ack->kind != ACK_KIND_HERE)
+        if (ack->kind != ACK_KIND_LOCAL)
             add_row_to_confirm(c, &rows, t, &all[i].id);
     }
     registered_endpoints_encode(&out, &reply);
@@ -375,7 +386,7 @@ static void register_all(struct endpoint_set *ep, struct context *c, struct turn
                          struct arena *mem)
 {
     uint32_t n = request->endpoints_n;
-    struct registrant *all = arena_array(mem, n, sizeof(*all));
+    struct pending_registration *all = arena_array(mem, n, sizeof(*all));
 
     for (uint32_t i = 0; i < n; i++) {
         if (prepare_bulk_entry(ep, c, t, in, request->endpoints[i], n, &all[i], mem))
@@ -423,15 +434,15 @@ static struct registration *find_or_fail(struct endpoint_set *ep, struct context
     return existing;
 }
 
-static void registrar_delete(struct endpoint_set *ep, struct context *c, struct turn *t,
-                             const struct incoming *in, const struct ack *ack,
-                             const struct registration *existing, struct arena *mem)
+static void delete_and_respond(struct endpoint_set *ep, struct context *c, struct turn *t,
+                               const struct incoming *in, const struct ack *ack,
+                               const struct registration *existing, struct arena *mem)
 {
     const struct registration_row *row = registration_read(existing, mem);
     struct registered reply = {
         .instance = *registration_id(existing),
         .name = row->name,
-        .told = lookups_barrier(&ep->lookups, in),
+        .lookup_seq = discovery_barrier(&ep->discovery, in),
         .text = describe_change(mem, row->service, "is no longer registered as", row->name)};
 
     if (registrations_delete(ep, c, t, &reply.instance) != 0)
@@ -452,11 +463,11 @@ void registrar_deregister(struct endpoint_set *ep, struct context *c, struct tur
         arena_deinit(&mem);
         return;
     }
-    struct ulid id = registrar_id(request.name);
+    struct ulid id = registrar_id_of_name(request.name);
     const struct registration *existing = find_or_fail(ep, c, t, in, &id, request.name);
 
     if (existing)
-        registrar_delete(ep, c, t, in, &request.ack, existing, &mem);
+        delete_and_respond(ep, c, t, in, &request.ack, existing, &mem);
     arena_deinit(&mem);
 }
 
@@ -473,17 +484,18 @@ struct check_ref { /* The registration and check that a request refers to. */
 /* The registration's name in "service:NAME", for a client that names only the check. */
 static struct bytes name_from_check_id(struct bytes check)
 {
-    struct bytes own = bytes_str(CHECKLIST_OWN_PREFIX);
+    struct bytes prefix = bytes_str(CHECKLIST_DEFAULT_PREFIX);
 
-    return bytes_starts(check, own) ? bytes_of(check.data + own.len, check.len - own.len)
-                                    : (struct bytes){0};
+    return bytes_starts(check, prefix) ? bytes_of(check.data + prefix.len, check.len - prefix.len)
+                                       : (struct bytes){0};
 }
 
 const struct registration *registrar_resolve(const struct endpoint_set *ep, const struct context *c,
                                              struct bytes name, struct bytes check)
 {
-    const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
-    struct ulid id = owner ? *owner : registrar_id(name.len ? name : name_from_check_id(check));
+    const struct ulid *owner = name.len ? NULL : check_ttl_find_owner(ep, check);
+    struct ulid id =
+        owner ? *owner : registrar_id_of_name(name.len ? name : name_from_check_id(check));
 
     return registrations_find(ep, c, &id);
 }
@@ -492,19 +504,19 @@ static int resolve_check(struct endpoint_set *ep, struct context *c, struct turn
                          const struct incoming *in, struct bytes name, struct bytes check,
                          struct check_ref *ret, struct arena *mem)
 {
-    const struct ulid *owner = name.len ? NULL : check_ttl_find(ep, check);
+    const struct ulid *owner = name.len ? NULL : check_ttl_find_owner(ep, check);
 
     if (!name.len && !owner && !name_from_check_id(check).len) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "this host has no check " BYTES_FMT,
                   BYTES_ARG(check));
         return 1;
     }
-    ret->id = owner ? *owner : registrar_id(name.len ? name : name_from_check_id(check));
+    ret->id = owner ? *owner : registrar_id_of_name(name.len ? name : name_from_check_id(check));
     ret->existing = find_or_fail(ep, c, t, in, &ret->id, name.len ? name : check);
     if (!ret->existing)
         return 1;
     ret->row = *registration_read(ret->existing, mem);
-    ret->check = check.len ? check : checklist_own_id(ret->row.name, mem);
+    ret->check = check.len ? check : checklist_default_id(ret->row.name, mem);
     ret->list = checklist_of(&ret->row, mem);
     return 0;
 }
@@ -518,7 +530,7 @@ static struct endpoint_check *find_reported_check(struct turn *t, const struct i
 {
     struct endpoint_check *check = checklist_find(&ref->list, ref->check);
 
-    if (!check && !ref->list.n && bytes_equal(ref->check, checklist_own_id(ref->row.name, mem)))
+    if (!check && !ref->list.n && bytes_equal(ref->check, checklist_default_id(ref->row.name, mem)))
         check = checklist_add(&ref->list, &(struct endpoint_check){.id = ref->check});
     if (!check)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, BYTES_FMT " has no check " BYTES_FMT,
@@ -547,8 +559,8 @@ static void apply_report(struct endpoint_set *ep, struct context *c, struct turn
     check->output = request->output;
     check_ttl_renew(ep, c, t, check);
     checklist_store(&ref.row, &ref.list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing,
-                    endpoint_health_name(request->health), mem);
+    write_and_respond(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing,
+                      endpoint_health_name(request->health), mem);
 }
 
 void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -570,16 +582,16 @@ void registrar_report(struct endpoint_set *ep, struct context *c, struct turn *t
 /* Adds or replaces the check, keeping the results of a replaced one. Returns false if the list is full. */
 static bool put_check(struct check_ref *ref, const struct check_endpoint *request)
 {
-    const struct endpoint_check *was = checklist_find(&ref->list, ref->check);
+    const struct endpoint_check *previous = checklist_find(&ref->list, ref->check);
     struct endpoint_check check = {
         .id = ref->check,
         .name = request->label,
         .notes = request->notes,
         .ttl_ms = request->ttl_ms,
         .plan = request->plan,
-        .reap_ms = ref->row.service.len ? request->reap_ms : 0,
-        .health = was ? was->health : request->health,
-        .output = was ? was->output : (struct bytes){0},
+        .deregister_after_ms = ref->row.service.len ? request->deregister_after_ms : 0,
+        .health = previous ? previous->health : request->health,
+        .output = previous ? previous->output : (struct bytes){0},
     };
 
     return checklist_add(&ref->list, &check) != NULL;
@@ -596,12 +608,12 @@ static void remove_check(struct endpoint_set *ep, struct context *c, struct turn
     }
     checklist_remove(&ref->list, ref->check);
     if (!ref->row.service.len && !ref->list.n) {
-        registrar_delete(ep, c, t, in, &request->ack, ref->existing, mem);
+        delete_and_respond(ep, c, t, in, &request->ack, ref->existing, mem);
         return;
     }
     checklist_store(&ref->row, &ref->list, mem);
-    registrar_write(ep, c, t, in, &request->ack, &ref->id, &ref->row, ref->existing,
-                    "is no longer checked as", mem);
+    write_and_respond(ep, c, t, in, &request->ack, &ref->id, &ref->row, ref->existing,
+                      "is no longer checked as", mem);
 }
 
 /* Selects this host's list of checks, which may not exist yet. Host checks have no reap time. */
@@ -621,7 +633,7 @@ static void apply_check_request(struct endpoint_set *ep, struct context *c, stru
                                 struct arena *mem)
 {
     bool is_removal = !request->ttl_ms && !request->plan;
-    struct refusal error = {0};
+    struct request_error error = {0};
     struct check_ref ref;
 
     if (!request->name.len && !is_removal)
@@ -636,7 +648,7 @@ static void apply_check_request(struct endpoint_set *ep, struct context *c, stru
         checklist_store(&ref.row, &ref.list, mem);
         error = validate_registration(ep, c, t, &ref.row, ref.existing, /* batch_n= */ 1);
     } else {
-        error = bad_request(CHECKLIST_FULL);
+        error = bad_request(CHECKLIST_FULL_TEXT);
     }
     if (!error.why)
         error = validate_checks(ep, c, &ref.id, &ref.row, mem);
@@ -648,8 +660,8 @@ static void apply_check_request(struct endpoint_set *ep, struct context *c, stru
         if (bytes_equal(ref.row.checks[i].id, ref.check))
             check_ttl_renew(ep, c, t, &ref.row.checks[i]);
     }
-    registrar_write(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing, "is checked as",
-                    mem);
+    write_and_respond(ep, c, t, in, &request->ack, &ref.id, &ref.row, ref.existing, "is checked as",
+                      mem);
 }
 
 void registrar_check(struct endpoint_set *ep, struct context *c, struct turn *t,
@@ -682,7 +694,7 @@ static bool follows_host_address(const struct context *c, const struct registrat
                                  struct bytes previous)
 {
     return row->service.len && bytes_equal(row->addr, previous) && !registration_is_external(row) &&
-           !(row->fixed && hostaddr_has(&c->host, previous));
+           !(row->fixed_addr && hostaddr_has(&c->host, previous));
 }
 
 /* Regenerates a default name, which contains the address, so that the client's next identical request finds the
@@ -690,14 +702,14 @@ static bool follows_host_address(const struct context *c, const struct registrat
 static void update_address(struct endpoint_set *ep, struct context *c, struct turn *t,
                            const struct ulid *id, struct registration_row *row, struct arena *mem)
 {
-    bool named = !bytes_equal(row->name, registrar_default_name(row, mem));
+    bool has_custom_name = !bytes_equal(row->name, registrar_default_name(row, mem));
     struct buf value = {0};
     struct ulid to = *id;
 
     row->addr = bytes_str(c->host.advertised);
-    if (!named) {
+    if (!has_custom_name) {
         row->name = registrar_default_name(row, mem);
-        to = registrar_id(row->name);
+        to = registrar_id_of_name(row->name);
         (void)registrations_delete(ep, c, t, id);
     }
     struct buf key = registrations_key(c, &to);

@@ -13,7 +13,7 @@ struct endpoint_set;
 struct registration;
 
 /* Returns the id of the registration with this name. Ids are unique only within a host. */
-struct ulid registrar_id(struct bytes name);
+struct ulid registrar_id_of_name(struct bytes name);
 /* Returns the default name, service@addr[:port]. The id derives from it, so the format must not change: IPv6
  * addresses have no brackets. */
 struct bytes registrar_default_name(const struct registration_row *row, struct arena *mem);

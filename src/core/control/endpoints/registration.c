@@ -12,8 +12,8 @@
 #include <assert.h>
 #include <string.h>
 
-struct registration_due {
-    TREE_ENTRY(registration_due) by_time;
+struct registration_timer {
+    TREE_ENTRY(registration_timer) by_time;
     kith_time at_us;
     struct registration *registration;
 };
@@ -41,7 +41,7 @@ const struct registration_row *registration_read(const struct registration *r, s
     return row;
 }
 
-static int compare_due(const struct registration_due *a, const struct registration_due *b)
+static int compare_timers(const struct registration_timer *a, const struct registration_timer *b)
 {
     if (a->at_us != b->at_us)
         return a->at_us < b->at_us ? -1 : 1;
@@ -49,20 +49,20 @@ static int compare_due(const struct registration_due *a, const struct registrati
                          content_key(b->registration->content));
 }
 
-TREE_FUNCTIONS(due_tree, registration_due, by_time, compare_due)
+TREE_FUNCTIONS(due_tree, registration_timer, by_time, compare_timers)
 
 /* ---- the index ---- */
 
 static kith_time deadline_of(const struct registration *r)
 {
-    return r->due ? r->due->at_us : KITH_NEVER;
+    return r->timer ? r->timer->at_us : KITH_NEVER;
 }
 
 static void free_registration(struct registration *r)
 {
     struct content *c = r->content;
 
-    mem_free(r->due);
+    mem_free(r->timer);
     content_free_extra(c, r, sizeof(*r));
     content_release(c);
 }
@@ -70,11 +70,11 @@ static void free_registration(struct registration *r)
 static struct sorted_list_pos find_service_pos(const struct registrations *all,
                                                const struct registration *r)
 {
-    struct registration_search wanted = {.order = registration_order_of_hash(r->service_hash),
+    struct registration_search search = {.order = registration_order_of_hash(r->service_hash),
                                          .service = registration_service(r),
                                          .key = content_key(r->content)};
 
-    return sorted_list_seek(&all->services, &registrations_by_service, &wanted);
+    return sorted_list_seek(&all->by_service, &registrations_by_service, &search);
 }
 
 static bool is_host_checks(const struct registration *r)
@@ -83,55 +83,55 @@ static bool is_host_checks(const struct registration *r)
 }
 
 /* Schedules the registration's service for publication, or its host if it has no service. */
-static void touch_lookups(struct endpoint_set *ep, const struct registration *r)
+static void republish_registration(struct endpoint_set *ep, const struct registration *r)
 {
     if (r->service_len)
-        lookup_changes_add_name(&ep->lookups.changes, registration_service(r));
+        lookup_changes_add_name(&ep->discovery.changes, registration_service(r));
     else
-        lookup_changes_add_member(&ep->lookups.changes,
+        lookup_changes_add_member(&ep->discovery.changes,
                                   is_host_checks(r) ? registration_node(r) : registration_id(r));
 }
 
 /* `pos` is the position from find_key(). */
 static void index_add(struct registrations *all, struct registration *r, struct sorted_list_pos pos)
 {
-    all->hosts += is_host_checks(r);
-    sorted_list_insert(&all->all, &registrations_by_key, pos, r);
-    sorted_list_insert(&all->services, &registrations_by_service, find_service_pos(all, r), r);
+    all->host_checks_n += is_host_checks(r);
+    sorted_list_insert(&all->by_node, &registrations_by_key, pos, r);
+    sorted_list_insert(&all->by_service, &registrations_by_service, find_service_pos(all, r), r);
 }
 
 static void index_remove(struct registrations *all, struct registration *r,
                          struct sorted_list_pos pos, const struct ulid *self)
 {
-    sorted_list_remove(&all->all, &registrations_by_key, pos);
-    sorted_list_remove(&all->services, &registrations_by_service, find_service_pos(all, r));
-    if (r->due)
-        TREE_REMOVE(due_tree, &all->due, r->due);
+    sorted_list_remove(&all->by_node, &registrations_by_key, pos);
+    sorted_list_remove(&all->by_service, &registrations_by_service, find_service_pos(all, r));
+    if (r->timer)
+        TREE_REMOVE(due_tree, &all->timers, r->timer);
     all->local_n -= ulid_equal(registration_node(r), self);
-    all->hosts -= is_host_checks(r);
+    all->host_checks_n -= is_host_checks(r);
     free_registration(r);
 }
 
 void registrations_deinit(struct registrations *r)
 {
-    for (uint32_t i = 0; i < r->all.n; i++) {
-        for (uint32_t k = 0; k < r->all.chunks[i].n; k++)
-            free_registration(r->all.chunks[i].items[k]);
+    for (uint32_t i = 0; i < r->by_node.n; i++) {
+        for (uint32_t k = 0; k < r->by_node.chunks[i].n; k++)
+            free_registration(r->by_node.chunks[i].items[k]);
     }
-    sorted_list_deinit(&r->all);
-    sorted_list_deinit(&r->services);
+    sorted_list_deinit(&r->by_node);
+    sorted_list_deinit(&r->by_service);
     *r = (struct registrations){0};
 }
 
 /* The key is node and id. */
 static struct registration *find_key(const struct endpoint_set *ep, struct bytes key,
-                                     struct sorted_list_pos *ret_place)
+                                     struct sorted_list_pos *ret_pos)
 {
-    const struct sorted_list *all = &ep->registrations.all;
-    struct registration_search wanted = {.order = registration_order_of_key(key), .key = key};
+    const struct sorted_list *all = &ep->registrations.by_node;
+    struct registration_search search = {.order = registration_order_of_key(key), .key = key};
 
-    *ret_place = sorted_list_seek(all, &registrations_by_key, &wanted);
-    struct registration *r = sorted_list_at(all, *ret_place);
+    *ret_pos = sorted_list_seek(all, &registrations_by_key, &search);
+    struct registration *r = sorted_list_at(all, *ret_pos);
 
     return r && bytes_equal(content_key(r->content), key) ? r : NULL;
 }
@@ -171,44 +171,45 @@ new_registration(const struct row *row, struct registration_row *ret_decoded, st
     return r;
 }
 
-bool registration_is_lapsed(const struct registration_row *row)
+bool registration_awaits_reaping(const struct registration_row *row)
 {
-    return row->keep && row->health == ENDPOINT_HEALTH_CRITICAL;
+    return row->keep_on_expiry && row->health == ENDPOINT_HEALTH_CRITICAL;
 }
 
-static bool has_lapsed(const struct registration *r)
+static bool is_awaiting_reaping(const struct registration *r)
 {
     struct arena mem = {0};
-    bool lapsed = registration_is_lapsed(registration_read(r, &mem));
+    bool awaits_reaping = registration_awaits_reaping(registration_read(r, &mem));
 
     arena_deinit(&mem);
-    return lapsed;
+    return awaits_reaping;
 }
 
 static void set_deadline(struct endpoint_set *ep, struct context *c, struct registration *r,
                          kith_time at_us)
 {
-    struct due_tree *tree = &ep->registrations.due;
+    struct due_tree *tree = &ep->registrations.timers;
 
-    if (r->due)
-        TREE_REMOVE(due_tree, tree, r->due);
+    if (r->timer)
+        TREE_REMOVE(due_tree, tree, r->timer);
     if (at_us == KITH_NEVER) {
-        mem_free(r->due);
-        r->due = NULL;
+        mem_free(r->timer);
+        r->timer = NULL;
         return;
     }
-    if (!r->due)
-        r->due = mem_alloc(sizeof(*r->due));
-    r->due->at_us = at_us;
-    r->due->registration = r;
-    TREE_INSERT(due_tree, tree, r->due);
+    if (!r->timer)
+        r->timer = mem_alloc(sizeof(*r->timer));
+    r->timer->at_us = at_us;
+    r->timer->registration = r;
+    TREE_INSERT(due_tree, tree, r->timer);
     c->deadline_us = kith_time_min(c->deadline_us, at_us);
 }
 
 static void restart_timer(struct endpoint_set *ep, struct context *c, const struct turn *t,
                           struct registration *r, const struct registration_row *decoded)
 {
-    uint32_t timeout_ms = registration_is_lapsed(decoded) ? decoded->reap_ms : decoded->ttl_ms;
+    uint32_t timeout_ms =
+        registration_awaits_reaping(decoded) ? decoded->deregister_after_ms : decoded->ttl_ms;
 
     set_deadline(ep, c, r, timeout_ms ? t->now_us + timeout_ms * KITH_MS : KITH_NEVER);
 }
@@ -228,23 +229,23 @@ static void track_local(struct endpoint_set *ep, struct context *c, const struct
                         const kith_time *reap_us)
 {
     ep->registrations.local_n++;
-    if (reap_us && registration_is_lapsed(decoded))
+    if (reap_us && registration_awaits_reaping(decoded))
         set_deadline(ep, c, r, *reap_us);
     else
         restart_timer(ep, c, t, r, decoded);
 }
 
-static bool is_own(const struct context *c, const struct registration *r)
+static bool is_on_this_host(const struct context *c, const struct registration *r)
 {
     return ulid_equal(registration_node(r), &c->self);
 }
 
 static void update_check_timers(struct endpoint_set *ep, struct context *c, const struct turn *t,
-                                const struct ulid *id, const struct registration_row *was,
-                                const struct registration_row *now)
+                                const struct ulid *id, const struct registration_row *old_row,
+                                const struct registration_row *new_row)
 {
-    check_ttl_update(ep, c, t, id, was, now);
-    checkrun_update(ep, c, t, id, was, now);
+    check_ttl_update(ep, c, t, id, old_row, new_row);
+    checkrun_update(ep, c, t, id, old_row, new_row);
 }
 
 /* Updates the timers of a local registration's check list. */
@@ -253,10 +254,10 @@ static void update_checks(struct endpoint_set *ep, struct context *c, const stru
 {
     struct arena mem = {0};
 
-    if (old && is_own(c, old) && old->has_check_list)
+    if (old && is_on_this_host(c, old) && old->has_check_list)
         update_check_timers(ep, c, t, registration_id(old), registration_read(old, &mem),
                             r ? registration_read(r, &mem) : NULL);
-    else if (r && is_own(c, r) && r->has_check_list)
+    else if (r && is_on_this_host(c, r) && r->has_check_list)
         update_check_timers(ep, c, t, registration_id(r), NULL, registration_read(r, &mem));
     arena_deinit(&mem);
 }
@@ -271,26 +272,26 @@ static enum endpoint_health health_of(const struct registration *r)
 }
 
 /* A change of a host's health affects all its endpoints. `old` and `r` may be NULL. */
-static void touch_host(struct endpoint_set *ep, struct context *c, const struct ulid *node,
-                       const struct registration *old, const struct registration *r)
+static void republish_host(struct endpoint_set *ep, struct context *c, const struct ulid *node,
+                           const struct registration *old, const struct registration *r)
 {
     const struct content *n;
 
     if (health_of(old) == health_of(r))
         return;
     NAMES_FOREACH(n, &c->catalog)
-    lookup_changes_add_name(&ep->lookups.changes, content_key(n));
-    registrations_touch_node(ep, c, node);
+    lookup_changes_add_name(&ep->discovery.changes, content_key(n));
+    registrations_republish_node(ep, c, node);
 }
 
 /* Removes the previous version of a registration, at `pos`. Returns its deadline. */
 static kith_time remove_old(struct endpoint_set *ep, struct context *c, struct registration *old,
-                            struct sorted_list_pos pos, bool *ret_lapsed)
+                            struct sorted_list_pos pos, bool *ret_awaits_reaping)
 {
     kith_time due_us = deadline_of(old);
 
-    *ret_lapsed = is_own(c, old) && has_lapsed(old);
-    touch_lookups(ep, old);
+    *ret_awaits_reaping = is_on_this_host(c, old) && is_awaiting_reaping(old);
+    republish_registration(ep, old);
     index_remove(&ep->registrations, old, pos, &c->self);
     return due_us;
 }
@@ -302,25 +303,25 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
     struct registration_row decoded;
     struct sorted_list_pos pos;
     struct registration *r, *old = find_key(ep, row->key, &pos);
-    bool lapsed = false;
+    bool awaits_reaping = false;
 
     if (old && !(row->flags & ROW_TOMBSTONE) && old->content->digest.hash == row->hash)
         return;
     r = row->flags & ROW_TOMBSTONE ? NULL : new_registration(row, &decoded, &mem);
     update_checks(ep, c, t, old, r);
     if ((old && is_host_checks(old)) || (r && is_host_checks(r)))
-        touch_host(ep, c, registration_node(old ? old : r), old, r);
-    kith_time due_us = old ? remove_old(ep, c, old, pos, &lapsed) : KITH_NEVER;
+        republish_host(ep, c, registration_node(old ? old : r), old, r);
+    kith_time due_us = old ? remove_old(ep, c, old, pos, &awaits_reaping) : KITH_NEVER;
 
     if (r && old)
         (void)find_key(ep, row->key, &pos); /* The removal may have invalidated `pos`. */
     if (r) {
         index_add(&ep->registrations, r, pos);
-        touch_lookups(ep, r);
+        republish_registration(ep, r);
     }
-    if (r && is_own(c, r))
-        track_local(ep, c, t, r, &decoded, lapsed ? &due_us : NULL);
-    checkrun_touch_aliases(ep, c);
+    if (r && is_on_this_host(c, r))
+        track_local(ep, c, t, r, &decoded, awaits_reaping ? &due_us : NULL);
+    checkrun_mark_aliases_dirty(ep, c);
     arena_deinit(&mem);
 }
 
@@ -329,7 +330,7 @@ void registrations_on_row(struct endpoint_set *ep, struct context *c, const stru
 static const struct registration *next_of_node(const struct endpoint_set *ep,
                                                const struct ulid *node, struct sorted_list_pos pos)
 {
-    const struct sorted_list *all = &ep->registrations.all;
+    const struct sorted_list *all = &ep->registrations.by_node;
     uint64_t order = registration_order_of_key(ulid_bytes(node)) >> 32;
     const struct registration *r;
 
@@ -346,55 +347,56 @@ const struct registration *registrations_first_on_node(const struct endpoint_set
     struct registration_search first = {.order = registration_order_of_key(ulid_bytes(node)),
                                         .key = ulid_bytes(node)};
 
-    return next_of_node(ep, node,
-                        sorted_list_seek(&ep->registrations.all, &registrations_by_key, &first));
+    return next_of_node(
+        ep, node, sorted_list_seek(&ep->registrations.by_node, &registrations_by_key, &first));
 }
 
 const struct registration *registrations_next_on_node(const struct endpoint_set *ep,
                                                       const struct registration *r)
 {
-    const struct sorted_list *all = &ep->registrations.all;
+    const struct sorted_list *all = &ep->registrations.by_node;
     struct bytes key = content_key(r->content);
-    struct registration_search wanted = {.order = registration_order_of_key(key), .key = key};
+    struct registration_search search = {.order = registration_order_of_key(key), .key = key};
 
     return next_of_node(
         ep, registration_node(r),
-        sorted_list_next(all, sorted_list_seek(all, &registrations_by_key, &wanted)));
+        sorted_list_next(all, sorted_list_seek(all, &registrations_by_key, &search)));
 }
 
-void registrations_touch_node(struct endpoint_set *ep, struct context *c, const struct ulid *node)
+void registrations_republish_node(struct endpoint_set *ep, struct context *c,
+                                  const struct ulid *node)
 {
     const struct registration *r = registrations_first_on_node(ep, node);
 
     for (; r; r = registrations_next_on_node(ep, r))
-        touch_lookups(ep, r);
-    checkrun_touch_aliases(ep, c);
+        republish_registration(ep, r);
+    checkrun_mark_aliases_dirty(ep, c);
 }
 
-void registrations_touch_all(struct endpoint_set *ep)
+void registrations_republish_all(struct endpoint_set *ep)
 {
-    const struct sorted_list *all = &ep->registrations.services;
+    const struct sorted_list *all = &ep->registrations.by_service;
     const struct registration *r;
 
     for (struct sorted_list_pos pos = {0}; (r = sorted_list_at(all, pos)) != NULL;
          pos = sorted_list_next(all, pos))
-        touch_lookups(ep, r);
+        republish_registration(ep, r);
 }
 
-struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
-                                           struct bytes service)
+struct registrations_walk registrations_of_service(const struct endpoint_set *ep,
+                                                   const struct context *c, struct bytes service)
 {
-    struct registration_search wanted = {
+    struct registration_search search = {
         .order = registration_order_of_hash(registration_hash(service)), .service = service};
     struct registrations_walk walk = {.ep = ep, .c = c, .service = service};
 
-    walk.next = sorted_list_seek(&ep->registrations.services, &registrations_by_service, &wanted);
+    walk.next = sorted_list_seek(&ep->registrations.by_service, &registrations_by_service, &search);
     return walk;
 }
 
 const struct registration *registrations_next(struct registrations_walk *walk)
 {
-    const struct sorted_list *all = &walk->ep->registrations.services;
+    const struct sorted_list *all = &walk->ep->registrations.by_service;
     const struct registration *r;
 
     while ((r = sorted_list_at(all, walk->next)) != NULL &&
@@ -411,7 +413,7 @@ const struct registration *registrations_next(struct registrations_walk *walk)
 bool registrations_has_any(const struct endpoint_set *ep, const struct context *c,
                            struct bytes service)
 {
-    struct registrations_walk walk = registrations_of(ep, c, service);
+    struct registrations_walk walk = registrations_of_service(ep, c, service);
 
     /* Registrations without a service are hosts. */
     return service.len && registrations_next(&walk);
@@ -424,7 +426,7 @@ static const struct registration *find_host(const struct endpoint_set *ep, const
     struct ulid key[2] = {*node};
     struct sorted_list_pos pos;
 
-    return ep->registrations.hosts ? find_key(ep, bytes_of(key, sizeof(key)), &pos) : NULL;
+    return ep->registrations.host_checks_n ? find_key(ep, bytes_of(key, sizeof(key)), &pos) : NULL;
 }
 
 const struct registration_row *registrations_host_checks(const struct endpoint_set *ep,
@@ -445,7 +447,7 @@ const struct registration_row *registrations_external_host(const struct endpoint
                                                            const struct context *c,
                                                            const struct ulid *id, struct arena *mem)
 {
-    struct registrations_walk walk = registrations_of(ep, c, (struct bytes){0});
+    struct registrations_walk walk = registrations_of_service(ep, c, (struct bytes){0});
     const struct registration *r = registrations_next(&walk);
 
     while (r && !ulid_equal(registration_id(r), id))
@@ -476,14 +478,15 @@ static void expire_registration(struct endpoint_set *ep, struct context *c, stru
     struct arena mem = {0};
     struct registration_row row = *registration_read(r, &mem);
     struct ulid id = *registration_id(r);
-    bool reaped = registration_is_lapsed(&row);
+    bool reaped = registration_awaits_reaping(&row);
 
     journal_add(t->journal, t->wall_us / KITH_MS, "registration-lapsed", row.service,
                 BYTES_FMT " was %s %u ms", BYTES_ARG(row.name),
-                reaped ? "critical for" : "not renewed within", reaped ? row.reap_ms : row.ttl_ms);
+                reaped ? "critical for" : "not renewed within",
+                reaped ? row.deregister_after_ms : row.ttl_ms);
     row.health = ENDPOINT_HEALTH_CRITICAL;
     row.output = bytes_str("TTL expired");
-    if (!row.keep || reaped)
+    if (!row.keep_on_expiry || reaped)
         (void)registrations_delete(ep, c, t, &id);
     else if (registrations_rewrite(ep, c, t, r, &row) != 0)
         registrations_renew(ep, c, t, r); /* The clock is ahead: retry after another TTL. */
@@ -492,11 +495,12 @@ static void expire_registration(struct endpoint_set *ep, struct context *c, stru
 
 kith_time registrations_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t)
 {
-    struct registration_due *due;
+    struct registration_timer *timer;
 
-    while ((due = TREE_FIRST(due_tree, &ep->registrations.due)) != NULL && due->at_us <= t->now_us)
-        expire_registration(ep, c, t, due->registration);
-    return due ? due->at_us : KITH_NEVER;
+    while ((timer = TREE_FIRST(due_tree, &ep->registrations.timers)) != NULL &&
+           timer->at_us <= t->now_us)
+        expire_registration(ep, c, t, timer->registration);
+    return timer ? timer->at_us : KITH_NEVER;
 }
 
 /* ---- changes of this host's registrations ---- */
@@ -513,12 +517,12 @@ int registrations_delete(struct endpoint_set *ep, struct context *c, struct turn
                          const struct ulid *id)
 {
     struct buf key = registrations_key(c, id);
-    struct row gone = {
+    struct row tombstone = {
         .table = TABLE_ID_REGISTRATION, .key = buf_bytes(&key), .flags = ROW_TOMBSTONE};
     int result = state_delete(t->state, TABLE_ID_REGISTRATION, buf_bytes(&key), /* major= */ 0);
 
     if (result == 0)
-        registrations_on_row(ep, c, t, &gone);
+        registrations_on_row(ep, c, t, &tombstone);
     buf_deinit(&key);
     return result;
 }

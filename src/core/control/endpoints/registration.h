@@ -38,28 +38,28 @@ struct endpoint_set;
 struct row;
 struct catalog;
 
-struct registration_due; /* The expiry timer of a local registration. */
+struct registration_timer; /* The expiry timer of a local registration. */
 
 /* Holds only the sort keys, because there may be hundreds of thousands. registration_read() decodes the rest on
  * demand. */
 struct registration {
-    struct content *content;      /* A reference to the row, whose key is node and id. */
-    struct registration_due *due; /* NULL if no timer is running. */
-    uint16_t service_offset;      /* Offset of the service's name in the row's value. */
+    struct content *content;          /* A reference to the row, whose key is node and id. */
+    struct registration_timer *timer; /* NULL if no timer is running. */
+    uint16_t service_offset;          /* Offset of the service's name in the row's value. */
     uint8_t service_len;
     uint8_t ports_n;
     uint32_t service_hash : 31;  /* Hash of the service's name. */
     uint32_t has_check_list : 1; /* The row has a list of checks. */
 };
 
-TREE_HEAD(due_tree, registration_due);
+TREE_HEAD(due_tree, registration_timer);
 
 struct registrations { /* A zeroed struct is valid and empty. */
-    struct sorted_list all;
-    struct sorted_list services; /* Grouped by service, then sorted by node and id. */
-    struct due_tree due;         /* Timers of local registrations. */
-    uint32_t local_n;            /* Number of this host's registrations. */
-    uint32_t hosts;              /* Number of registrations that hold a member's host checks. */
+    struct sorted_list by_node;
+    struct sorted_list by_service; /* Grouped by service, then sorted by node and id. */
+    struct due_tree timers;        /* Timers of local registrations. */
+    uint32_t local_n;              /* Number of this host's registrations. */
+    uint32_t host_checks_n;        /* Number of registrations that hold a member's host checks. */
 };
 
 const struct ulid *registration_node(const struct registration *r); /* The responsible host. */
@@ -74,9 +74,10 @@ void registrations_deinit(struct registrations *r);
 void registrations_on_row(struct endpoint_set *ep, struct context *c, const struct turn *t,
                           const struct row *row);
 /* Schedules a member's registrations for publication, for example after it joined or was lost. */
-void registrations_touch_node(struct endpoint_set *ep, struct context *c, const struct ulid *node);
+void registrations_republish_node(struct endpoint_set *ep, struct context *c,
+                                  const struct ulid *node);
 /* Schedules all registrations for publication. */
-void registrations_touch_all(struct endpoint_set *ep);
+void registrations_republish_all(struct endpoint_set *ep);
 /* Deletes this host's expired registrations, or marks them critical. Returns the next deadline. */
 kith_time registrations_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
@@ -96,8 +97,8 @@ struct registrations_walk {
     struct sorted_list_pos next;
 };
 
-struct registrations_walk registrations_of(const struct endpoint_set *ep, const struct context *c,
-                                           struct bytes service);
+struct registrations_walk registrations_of_service(const struct endpoint_set *ep,
+                                                   const struct context *c, struct bytes service);
 const struct registration *registrations_next(struct registrations_walk *walk);
 /* Whether the service has a visible registration. */
 bool registrations_has_any(const struct endpoint_set *ep, const struct context *c,
@@ -128,7 +129,7 @@ struct registration *registrations_find(const struct endpoint_set *ep, const str
 struct bytes registration_service(const struct registration *r);
 /* Whether the registration is critical and stays until it is reaped (deleted after `reap_ms`), if ever. Its TTL does
  * not apply then. */
-bool registration_is_lapsed(const struct registration_row *row);
+bool registration_awaits_reaping(const struct registration_row *row);
 /* Restarts the registration's timer. */
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,
                          struct registration *r);

@@ -3,7 +3,7 @@
 #include "core/control/common/context.h"
 #include "core/control/federation/gateways.h"
 #include "core/control/federation/residency.h"
-#include "core/control/kv/joining.h"
+#include "core/control/kv/bridge_grant.h"
 #include "core/pki/certificate.h"
 #include "lib/base/mem.h"
 
@@ -26,10 +26,10 @@ static void write_join_message(struct buf *out, const struct ulid *cluster,
 static uint32_t list_own_gateways(const struct context *c, const struct bridge *bridge,
                                   const struct bytes **ret, struct arena *mem)
 {
-    if (!bridge->row.own_n)
+    if (!bridge->row.local_gateways_n)
         return gateways_list_own(c->catalog.members, ret, mem);
-    *ret = bridge->row.own;
-    return bridge->row.own_n;
+    *ret = bridge->row.local_gateways;
+    return bridge->row.local_gateways_n;
 }
 
 static struct bytes find_own_certificate(struct bridges *b, struct turn *t, struct arena *mem)
@@ -57,12 +57,12 @@ bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t
     struct bridge_hello hello = {.certificate = find_own_certificate(b, t, &mem)};
     bool ready = hello.certificate.len && bridges_get_gateway_keys(b, t, &gateway_keys);
 
-    struct residency_row own;
+    struct residency_row residency;
 
     if (ready) {
-        residency_read(t, &own, &mem);
-        hello.place = own.place;
-        hello.relay = relays_make_ca(b, t, &mem);
+        residency_read(t, &residency, &mem);
+        hello.location = residency.location;
+        hello.relay_ca = relays_make_ca(b, t, &mem);
         hello.issuer = t->ring->issuer;
         hello.gateway = gateway_keys.public_key;
         hello.gateways_n = list_own_gateways(c, bridge, &hello.gateways, &mem);
@@ -105,18 +105,18 @@ void bridge_handshake_refuse(struct turn *t, const struct event_frame *e, bool f
                              const char *why)
 {
     send_refusal(t, e,
-                 &(struct bridge_refused){.why = bytes_str(why), .final = final, .ended = ended});
+                 &(struct bridge_refused){.why = bytes_str(why), .final = final, .removed = ended});
 }
 
 static bool has_valid_proof(const struct bridge_hello *hello, const struct ulid *cluster)
 {
-    struct buf claim = {0};
+    struct buf message = {0};
 
-    write_join_message(&claim, cluster, &hello->issuer, &hello->gateway);
-    bool good = keys_verify(hello->proof, SIGNATURE_CONTEXT, buf_bytes(&claim), &hello->invite);
+    write_join_message(&message, cluster, &hello->issuer, &hello->gateway);
+    bool valid = keys_verify(hello->proof, SIGNATURE_CONTEXT, buf_bytes(&message), &hello->invite);
 
-    buf_deinit(&claim);
-    return good;
+    buf_deinit(&message);
+    return valid;
 }
 
 /* Returns why the cluster may not join with this invitation, or NULL. */
@@ -136,27 +136,27 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
                         const struct bridge_hello *hello, const struct ulid *cluster,
                         struct bridge *ret, struct arena *mem)
 {
-    bool known = bridge_rows_find_cluster(t, cluster, ret, mem);
+    bool has_bridge = bridge_rows_find_cluster(t, cluster, ret, mem);
 
-    if (known && key32_is_zero(&hello->invite))
+    if (has_bridge && key32_is_zero(&hello->invite))
         return true;
-    if (known && key32_compare(&ret->row.invite, &hello->invite) == 0)
+    if (has_bridge && key32_compare(&ret->row.invite, &hello->invite) == 0)
         return true; /* The welcome was lost, or a second gateway of that cluster is joining. */
-    if (known) {
+    if (has_bridge) {
         bridge_handshake_refuse(t, e, /* final= */ true, /* ended= */ false,
                                 "there is a bridge between these two clusters already");
         return false;
     }
     if (key32_is_zero(&hello->invite) || !bridge_rows_find_invite(t, &hello->invite, ret, mem)) {
-        bool ended = bridge_rows_is_ended(t, cluster) && key32_is_zero(&hello->invite);
+        bool ended = bridge_rows_is_removed(t, cluster) && key32_is_zero(&hello->invite);
         const char *why = ended ? "the bridge was removed" : "no such bridge is known here";
 
         /* The invitation may not have reached this gateway yet. */
         send_refusal(t, e,
                      &(struct bridge_refused){.why = bytes_str(why),
                                               .final = ended,
-                                              .ended = ended,
-                                              .unknown = !key32_is_zero(&hello->invite)});
+                                              .removed = ended,
+                                              .unknown_token = !key32_is_zero(&hello->invite)});
         return false;
     }
     const char *why = find_invite_error(t, ret, hello, cluster);
@@ -166,9 +166,9 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
     return !why;
 }
 
-static bool is_certified(const struct event_frame *e, const struct envelope *from,
-                         const struct bridge_hello *hello, const struct key32 *issuer,
-                         struct arena *mem)
+static bool has_valid_certificate(const struct event_frame *e, const struct envelope *from,
+                                  const struct bridge_hello *hello, const struct key32 *issuer,
+                                  struct arena *mem)
 {
     struct certificate_trust trust = {
         .cluster = from->cluster, .issuers = {*issuer}, .issuers_n = 1};
@@ -190,8 +190,8 @@ static bool are_lists_equal(const struct bytes *a, uint32_t a_n, const struct by
 }
 
 /* Stores the other side's advertised gateways. The address in use (`used`, may be NULL) stays in the list. */
-static void learn_gateways(struct bridge *b, const struct bytes *advertised, uint32_t advertised_n,
-                           const char *used, struct arena *mem)
+static void update_remote_gateways(struct bridge *b, const struct bytes *advertised,
+                                   uint32_t advertised_n, const char *used, struct arena *mem)
 {
     struct bytes *list = arena_array(mem, BRIDGE_ROW_GATEWAYS_MAX_ITEMS, sizeof(*list));
     uint32_t n = 0;
@@ -214,8 +214,8 @@ static void learn_gateways(struct bridge *b, const struct bytes *advertised, uin
 
 /* Returns the relay CA if it is valid. It is self-signed; the connection authenticates its sender. Earlier versions
  * send none. */
-static const struct mesh_authority_row *validate_relay_ca(const struct mesh_authority_row *row,
-                                                          const struct ulid *cluster)
+static const struct mesh_ca_row *validate_relay_ca(const struct mesh_ca_row *row,
+                                                   const struct ulid *cluster)
 {
     return row && mesh_authority_check(row, cluster, cluster, &row->key) ? row : NULL;
 }
@@ -223,7 +223,7 @@ static const struct mesh_authority_row *validate_relay_ca(const struct mesh_auth
 static void drop_previous_links(struct bridge_links *l, const struct ulid *node, const char *name)
 {
     for (uint32_t i = l->count; i-- > 0;) {
-        if (l->items[i].from && ulid_equal(&l->items[i].node, node) &&
+        if (l->items[i].source_addr && ulid_equal(&l->items[i].node, node) &&
             bytes_equal_str(bytes_str(l->items[i].name), name))
             bridge_links_drop(l, &l->items[i]);
     }
@@ -246,17 +246,17 @@ static void accept_link(struct bridges *b, struct context *c, struct turn *t,
         return;
     }
     link->node = from->sender;
-    link->from = bytes_to_str(e->from);
+    link->source_addr = bytes_to_str(e->from);
     link->route = e->route;
     link->key = e->key;
     link->up = true;
     link->created_us = link->received_us = t->now_us;
     msg.gateways_n = list_own_gateways(c, bridge, &msg.gateways, mem);
-    struct residency_row own;
+    struct residency_row residency;
 
-    residency_read(t, &own, mem);
-    msg.place = own.place;
-    msg.relay = relays_make_ca(b, t, mem);
+    residency_read(t, &residency, mem);
+    msg.location = residency.location;
+    msg.relay_ca = relays_make_ca(b, t, mem);
     bridge_welcome_encode(&out, &msg);
     bridge_link_send(t, link, WIRE_BRIDGE_WELCOME, &out);
     buf_deinit(&out);
@@ -267,9 +267,9 @@ static bool is_within_hello_limit(struct bridges *b, const struct turn *t)
 {
     if (t->now_us >= b->hello_window_us + KITH_SEC) {
         b->hello_window_us = t->now_us;
-        b->hellos = 0;
+        b->hellos_in_window = 0;
     }
-    return b->hellos++ < BRIDGES_HELLOS_PER_SEC;
+    return b->hellos_in_window++ < BRIDGES_HELLOS_PER_SEC;
 }
 
 /* Proposes to assign the unused invitation to the joining cluster. That is decided only once, regardless of which
@@ -277,7 +277,7 @@ static bool is_within_hello_limit(struct bridges *b, const struct turn *t)
 static void propose_join(struct key_store *store, struct context *c, struct turn *t,
                          const struct event_frame *e, const struct bridge *bridge)
 {
-    if (joining_propose(store, c, t, bridge->name, &bridge->row))
+    if (bridge_grant_propose(store, c, t, bridge->name, &bridge->row))
         effect_log(t->out, LOG_INFO_, "cluster %s wants to join as " BYTES_FMT,
                    ulid_text(&bridge->row.cluster).s, BYTES_ARG(bridge->name));
     else
@@ -303,26 +303,28 @@ void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struc
         bridge_handshake_refuse(t, e, /* final= */ true, /* ended= */ false,
                                 "this is the same cluster: a bridge joins two");
     else if (find_bridge(t, e, &hello, &from->cluster, &bridge, &mem)) {
-        bool joins = ulid_is_zero(&bridge.row.cluster);
+        bool is_joining = ulid_is_zero(&bridge.row.cluster);
 
-        if (!is_certified(e, from, &hello, joins ? &hello.issuer : &bridge.row.issuer, &mem)) {
+        if (!has_valid_certificate(e, from, &hello, is_joining ? &hello.issuer : &bridge.row.issuer,
+                                   &mem)) {
             bridge_handshake_refuse(
                 t, e, /* final= */ false, /* ended= */ false,
                 "the certificate was not issued by that cluster, or does not match the sender's key");
-        } else if (revoked_has(&bridge, &from->sender)) {
+        } else if (revocations_has(&bridge, &from->sender)) {
             bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
                                     "this host's key was revoked by its cluster");
         } else {
             bridge.row.cluster = from->cluster;
             /* Pinned at the join, so that no single node can change its cluster's issuer later. */
-            if (joins)
+            if (is_joining)
                 bridge.row.issuer = hello.issuer;
             bridge.row.gateway = hello.gateway;
-            bridge.row.relay = validate_relay_ca(hello.relay, &from->cluster);
-            bridge.row.place =
-                residency_verify_location(hello.place, &from->cluster, &bridge.row.issuer, &mem);
-            learn_gateways(&bridge, hello.gateways, hello.gateways_n, /* used= */ NULL, &mem);
-            if (joins) {
+            bridge.row.relay_ca = validate_relay_ca(hello.relay_ca, &from->cluster);
+            bridge.row.location =
+                residency_verify_location(hello.location, &from->cluster, &bridge.row.issuer, &mem);
+            update_remote_gateways(&bridge, hello.gateways, hello.gateways_n, /* used= */ NULL,
+                                   &mem);
+            if (is_joining) {
                 propose_join(store, c, t, e, &bridge);
             } else {
                 bridge_rows_put(c, t, &bridge); /* Usually unchanged. */
@@ -350,9 +352,10 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
         link->heartbeat_us = 0;
         b.row.secret = (struct key32){{0}};
         b.row.why = (struct bytes){0};
-        b.row.relay = validate_relay_ca(msg.relay, &link->cluster);
-        b.row.place = residency_verify_location(msg.place, &b.row.cluster, &b.row.issuer, &mem);
-        learn_gateways(&b, msg.gateways, msg.gateways_n, link->uri, &mem);
+        b.row.relay_ca = validate_relay_ca(msg.relay_ca, &link->cluster);
+        b.row.location =
+            residency_verify_location(msg.location, &b.row.cluster, &b.row.issuer, &mem);
+        update_remote_gateways(&b, msg.gateways, msg.gateways_n, link->uri, &mem);
         bridge_rows_put(c, t, &b); /* Usually unchanged. */
     }
     arena_deinit(&mem);
@@ -363,8 +366,8 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
 static bool is_token_unknown(const struct turn *t, const struct bridge *bridge,
                              const struct bridge_refused *msg)
 {
-    return msg->unknown && !key32_is_zero(&bridge->row.secret) &&
-           t->wall_us / KITH_MS > bridge->row.made_ms + INVITE_SYNC_TIME / KITH_MS;
+    return msg->unknown_token && !key32_is_zero(&bridge->row.secret) &&
+           t->wall_us / KITH_MS > bridge->row.created_ms + INVITE_SYNC_TIME / KITH_MS;
 }
 
 void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct turn *t,
@@ -380,15 +383,15 @@ void bridge_handshake_on_refused(struct bridges *b, struct context *c, struct tu
     link->up = false;
     if (link->uri && !bridge_refused_decode(&msg, payload, &mem, &err) &&
         bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
-        if (msg.ended)
-            bridge_rows_end(c, t, &bridge);
+        if (msg.removed)
+            bridge_rows_remove(c, t, &bridge);
         else if (in_handshake && !link->refusal_logged)
             effect_log(t->out, LOG_WARN_, "bridge %s: the remote cluster reports: " BYTES_FMT,
                        link->name, BYTES_ARG(msg.why));
         link->refusal_logged = link->refusal_logged || in_handshake;
         bool unknown_token = is_token_unknown(t, &bridge, &msg);
 
-        if ((msg.final || unknown_token) && !msg.ended) {
+        if ((msg.final || unknown_token) && !msg.removed) {
             bridge.row.why =
                 unknown_token
                     ? bytes_str(

@@ -7,7 +7,7 @@
 static void clear_link(struct bridge_link *link)
 {
     mem_free(link->uri);
-    mem_free(link->from);
+    mem_free(link->source_addr);
     *link = (struct bridge_link){0};
 }
 
@@ -36,7 +36,7 @@ void bridge_links_drop(struct bridge_links *l, struct bridge_link *link)
     l->items[l->count] = (struct bridge_link){0};
 }
 
-static bool is_from(const struct bridge_link *link, const struct event_frame *e)
+static bool is_frame_from_link(const struct bridge_link *link, const struct event_frame *e)
 {
     if (e->route)
         return link->route == e->route && key32_compare(&link->key, &e->key) == 0;
@@ -47,7 +47,7 @@ struct bridge_link *bridge_links_find(struct bridge_links *l, const struct event
 {
     uint32_t i = 0;
 
-    while (i < l->count && !is_from(&l->items[i], e))
+    while (i < l->count && !is_frame_from_link(&l->items[i], e))
         i++;
     return i < l->count ? &l->items[i] : NULL;
 }
@@ -75,8 +75,8 @@ bool bridge_links_is_relaying(const struct bridge_links *l, struct bytes name)
     bool any = false;
 
     for (uint32_t i = 0; i < l->count; i++)
-        any = any ||
-              (l->items[i].up && l->items[i].calls_in && bytes_equal_str(name, l->items[i].name));
+        any = any || (l->items[i].up && l->items[i].relays_inbound &&
+                      bytes_equal_str(name, l->items[i].name));
     return any;
 }
 

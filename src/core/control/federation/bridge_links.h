@@ -14,7 +14,7 @@ struct bridge_link {
     char name[BRIDGE_NAME_MAX + 1]; /* The bridge's name. */
     struct ulid cluster, node;      /* The remote end; `node` is zero until its first frame. */
     char *uri;                      /* Outgoing link: the remote address. Otherwise NULL. */
-    char *from;                     /* Incoming link: the source address. Otherwise NULL. */
+    char *source_addr;              /* Incoming link: the source address. Otherwise NULL. */
     uint64_t route;                 /* Incoming link: the route for replies. */
     struct key32 key;               /* Incoming link: the sender's key. */
     struct key32 gateway_key;       /* Outgoing link: the remote CURVE public key. */
@@ -29,13 +29,13 @@ struct bridge_link {
     uint64_t sent_digest, remote_digest;
     uint32_t remote_count;
     /* Whether calls pass through gateways, according to the last heartbeat sent and received. */
-    bool calls_out, calls_in;
-    uint32_t free_cpu;   /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
-    uint32_t revoked_n;  /* Length of the revocation list last sent. */
-    uint64_t wants_hash; /* Hash of the topic subscriptions last sent (topic_bridge.h). */
-    kith_time wants_sent_us;
+    bool relays_outbound, relays_inbound;
+    uint32_t free_cpu;       /* The remote cluster's free CPU in percent, plus 1; 0 if unknown. */
+    uint32_t sent_revoked_n; /* Length of the revocation list last sent. */
+    uint64_t sent_subs_hash; /* Hash of the topic subscriptions last sent (topic_bridge.h). */
+    kith_time subs_sent_us;
     kith_time differs_since_us; /* Since when the imports differ from remote_digest; otherwise 0. */
-    kith_time pulled_us;
+    kith_time last_pull_us;
 };
 
 struct bridge_links { /* A zeroed struct is valid and empty. */

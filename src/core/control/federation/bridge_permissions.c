@@ -4,29 +4,30 @@
 #include "core/control/catalog/patterns.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/common/context.h"
-#include "core/control/federation/may_leave.h"
+#include "core/control/federation/egress_policy.h"
 #include "core/control/federation/residency.h"
 
 bool bridge_role_allows(const struct rolebook *roles, struct bytes bridge,
-                        enum access_right permission, enum object_kind kind, struct bytes name)
+                        enum access_permission permission, enum object_kind kind, struct bytes name)
 {
-    struct authority_subject who;
+    struct authority_subject subject;
 
-    rolebook_bridge_subject(roles, bridge, &who);
-    return authority_allows(&who, permission, authority_object(kind, name), /* why= */ NULL);
+    rolebook_bridge_subject(roles, bridge, &subject);
+    return authority_allows(&subject, permission, authority_object(kind, name), /* why= */ NULL);
 }
 
 bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge,
-                               enum access_right permission, enum object_kind kind,
+                               enum access_permission permission, enum object_kind kind,
                                struct bytes name)
 {
-    struct authority_subject who;
+    struct authority_subject subject;
     struct buf local_name = {0};
 
-    if (rolebook_bridge_subject(roles, bridge, &who)) /* The default role treats all names alike. */
+    if (rolebook_bridge_subject(roles, bridge,
+                                &subject)) /* The default role treats all names alike. */
         buf_printf(&local_name, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(name), BYTES_ARG(bridge));
     bool allowed =
-        authority_allows(&who, permission, authority_object(kind, buf_bytes(&local_name)),
+        authority_allows(&subject, permission, authority_object(kind, buf_bytes(&local_name)),
                          /* why= */ NULL);
 
     buf_deinit(&local_name);
@@ -38,93 +39,103 @@ bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge
 struct access_query {
     const struct context *context;
     const struct bridge *bridge;
-    enum access_right permission;
-    struct access_object on;
+    enum access_permission permission;
+    struct access_object object;
     struct residency_row rules;
     struct arena mem;
 };
 
 /* Whether the bridge would carry the object, regardless of roles. This must agree with the checks that enforce it. */
-enum offer { OFFER_NEVER, OFFER_NOT_EXPORTED, OFFER_WITHHELD, OFFER_EXPORTED, OFFER_REMOTE_OWNED };
+enum egress_status {
+    EXPORT_UNSUPPORTED,
+    EXPORT_NOT_LISTED,
+    EXPORT_WITHHELD,
+    EXPORT_ALLOWED,
+    EXPORT_REMOTE_OWNED
+};
 
-static enum offer offer_of(bool exported, bool leaves)
+static enum egress_status to_egress_status(bool exported, bool egress_allowed)
 {
-    return leaves ? OFFER_EXPORTED : exported ? OFFER_WITHHELD : OFFER_NOT_EXPORTED;
+    return egress_allowed ? EXPORT_ALLOWED : exported ? EXPORT_WITHHELD : EXPORT_NOT_LISTED;
 }
 
-static enum offer get_service_offer(struct access_query *q)
+static enum egress_status get_service_export(struct access_query *q)
 {
-    const struct service *s = catalog_find(&q->context->catalog, q->on.name);
+    const struct service *s = catalog_find(&q->context->catalog, q->object.name);
     const struct service_spec *spec = s ? service_spec(&q->context->catalog, s) : NULL;
     struct bytes rule;
 
-    if (q->permission != ACCESS_RIGHT_SEE && q->permission != ACCESS_RIGHT_WRITE)
-        return OFFER_NEVER;
-    bool leaves = may_leave(q->on.name, spec, q->bridge, &q->rules, &rule, &q->mem) != NULL;
+    if (q->permission != ACCESS_PERMISSION_SEE && q->permission != ACCESS_PERMISSION_WRITE)
+        return EXPORT_UNSUPPORTED;
+    bool egress_allowed =
+        egress_permit_service(q->object.name, spec, q->bridge, &q->rules, &rule, &q->mem) != NULL;
 
-    return offer_of(rule.len > 0, leaves);
+    return to_egress_status(rule.len > 0, egress_allowed);
 }
 
-static enum offer get_topic_offer(struct access_query *q)
+static enum egress_status get_topic_export(struct access_query *q)
 {
-    struct egress_topics all, leaving;
+    struct egress_topics all, permitted;
     struct topic topic;
 
-    if (q->permission > ACCESS_RIGHT_READ || topic_split(&topic, q->on.name))
-        return OFFER_NEVER;
-    may_leave_parse_topics(q->bridge, &(struct residency_row){0}, &all, &q->mem);
-    may_leave_parse_topics(q->bridge, &q->rules, &leaving, &q->mem);
-    return offer_of(may_leave_topic(&all, &topic), may_leave_topic(&leaving, &topic));
+    if (q->permission > ACCESS_PERMISSION_READ || topic_split(&topic, q->object.name))
+        return EXPORT_UNSUPPORTED;
+    egress_parse_topics(q->bridge, &(struct residency_row){0}, &all, &q->mem);
+    egress_parse_topics(q->bridge, &q->rules, &permitted, &q->mem);
+    return to_egress_status(egress_allows_topic(&all, &topic),
+                            egress_allows_topic(&permitted, &topic));
 }
 
 /* Evaluates the egress policy with and without the residency rules, to distinguish "withheld" from "not exported". */
-static enum offer get_object_offer(struct access_query *q)
+static enum egress_status get_object_export(struct access_query *q)
 {
-    static const struct residency_row none;
-    struct bytes name = q->on.name, bare;
-    bool is_write = q->permission == ACCESS_RIGHT_WRITE;
+    static const struct residency_row no_rules;
+    struct bytes name = q->object.name, bare_name;
+    bool is_write = q->permission == ACCESS_PERMISSION_WRITE;
 
-    if (q->permission > ACCESS_RIGHT_WRITE)
-        return OFFER_NEVER;
-    if (pattern_strip_cluster(name, q->bridge->name, &bare) && q->on.kind == OBJECT_KIND_TOPIC)
-        return is_write ? OFFER_REMOTE_OWNED : OFFER_NEVER;
-    switch (q->on.kind) {
+    if (q->permission > ACCESS_PERMISSION_WRITE)
+        return EXPORT_UNSUPPORTED;
+    if (pattern_strip_cluster(name, q->bridge->name, &bare_name) &&
+        q->object.kind == OBJECT_KIND_TOPIC)
+        return is_write ? EXPORT_REMOTE_OWNED : EXPORT_UNSUPPORTED;
+    switch (q->object.kind) {
     case OBJECT_KIND_SERVICE:
-        return get_service_offer(q);
+        return get_service_export(q);
     case OBJECT_KIND_TOPIC:
-        return get_topic_offer(q);
+        return get_topic_export(q);
     case OBJECT_KIND_KEY:
-        return is_write ? OFFER_NEVER
-                        : offer_of(may_leave_key(name, q->bridge, &none),
-                                   may_leave_key(name, q->bridge, &q->rules));
+        return is_write ? EXPORT_UNSUPPORTED
+                        : to_egress_status(egress_allows_key(name, q->bridge, &no_rules),
+                                           egress_allows_key(name, q->bridge, &q->rules));
     case OBJECT_KIND_STREAM:
-        if (!pattern_strip_cluster(name, q->bridge->name, &bare))
-            return offer_of(may_leave_messages(name, is_write, q->bridge, &none),
-                            may_leave_messages(name, is_write, q->bridge, &q->rules));
-        return !is_write && (may_leave_find_bus_rule(name, q->bridge, &q->rules).len ||
-                             may_leave_find_bus_rule(bare, q->bridge, &q->rules).len)
-                   ? OFFER_WITHHELD
-                   : OFFER_REMOTE_OWNED;
+        if (!pattern_strip_cluster(name, q->bridge->name, &bare_name))
+            return to_egress_status(egress_allows_stream(name, is_write, q->bridge, &no_rules),
+                                    egress_allows_stream(name, is_write, q->bridge, &q->rules));
+        return !is_write && (egress_find_bus_rule(name, q->bridge, &q->rules).len ||
+                             egress_find_bus_rule(bare_name, q->bridge, &q->rules).len)
+                   ? EXPORT_WITHHELD
+                   : EXPORT_REMOTE_OWNED;
     default:
-        return OFFER_NEVER;
+        return EXPORT_UNSUPPORTED;
     }
 }
 
 static bool is_in_realm(const struct access_query *q, const struct realm_row *r)
 {
-    struct bytes name = q->on.name, none = {0};
+    struct bytes name = q->object.name, none = {0};
 
-    switch (q->on.kind) {
+    switch (q->object.kind) {
     case OBJECT_KIND_SERVICE:
-        return q->permission <= ACCESS_RIGHT_RUN && realm_has_service(r, name) &&
-               !may_leave_find_copy_rule(name, none, q->bridge, &q->rules).len;
+        return q->permission <= ACCESS_PERMISSION_RUN && realm_has_service(r, name) &&
+               !egress_find_realm_rule(name, none, q->bridge, &q->rules).len;
     case OBJECT_KIND_KEY:
-        return q->permission <= ACCESS_RIGHT_WRITE && prefixes_match(r->keys, r->keys_n, name) &&
-               !may_leave_find_copy_rule(none, name, q->bridge, &q->rules).len;
+        return q->permission <= ACCESS_PERMISSION_WRITE &&
+               prefixes_match(r->keys, r->keys_n, name) &&
+               !egress_find_realm_rule(none, name, q->bridge, &q->rules).len;
     case OBJECT_KIND_STREAM:
-        return q->permission <= ACCESS_RIGHT_WRITE &&
+        return q->permission <= ACCESS_PERMISSION_WRITE &&
                patterns_match(r->queues, r->queues_n, name) &&
-               !may_leave_find_bus_rule(name, q->bridge, &q->rules).len;
+               !egress_find_bus_rule(name, q->bridge, &q->rules).len;
     default:
         return false;
     }
@@ -139,18 +150,18 @@ static struct bytes find_granting_realm(struct access_query *q, const struct tur
 
     while (realm_rows_next(t->state, &row, &realm, &q->mem)) {
         if (bytes_equal(realm.row.bridge, q->bridge->name) && is_in_realm(q, &realm.row) &&
-            (q->permission <= ACCESS_RIGHT_READ || !realm.row.active))
+            (q->permission <= ACCESS_PERMISSION_READ || !realm.row.active))
             return realm.name;
     }
     return (struct bytes){0};
 }
 
-static const char *const offer_texts[] = {
-    [OFFER_NEVER] = "that cannot be exported over a bridge",
-    [OFFER_NOT_EXPORTED] = "it is not exported to that cluster",
-    [OFFER_WITHHELD] = "a residency rule keeps it here",
-    [OFFER_EXPORTED] = "it is exported to that cluster, and no role restricts it",
-    [OFFER_REMOTE_OWNED] = "it belongs to that cluster, and no role restricts it",
+static const char *const egress_status_texts[] = {
+    [EXPORT_UNSUPPORTED] = "that cannot be exported over a bridge",
+    [EXPORT_NOT_LISTED] = "it is not exported to that cluster",
+    [EXPORT_WITHHELD] = "a residency rule keeps it here",
+    [EXPORT_ALLOWED] = "it is exported to that cluster, and no role restricts it",
+    [EXPORT_REMOTE_OWNED] = "it belongs to that cluster, and no role restricts it",
 };
 
 void bridge_permissions_explain(const struct context *c, const struct turn *t,
@@ -158,17 +169,18 @@ void bridge_permissions_explain(const struct context *c, const struct turn *t,
                                 struct authority_verdict *ret, struct buf *text)
 {
     struct access_query q = {
-        .context = c, .bridge = bridge, .permission = need->may, .on = need->on};
-    struct authority_subject who;
+        .context = c, .bridge = bridge, .permission = need->permission, .object = need->object};
+    struct authority_subject subject;
 
     residency_read(t, &q.rules, &q.mem);
     struct bytes realm = find_granting_realm(&q, t);
-    enum offer offered = get_object_offer(&q);
+    enum egress_status status = get_object_export(&q);
 
-    *ret = (struct authority_verdict){.allowed = realm.len || offered >= OFFER_EXPORTED};
-    if (!realm.len && ret->allowed && rolebook_bridge_subject(&c->rolebook, bridge->name, &who)) {
-        authority_allows(&who, need->may, need->on, ret);
-        access_explain(text, &who, need, ret);
+    *ret = (struct authority_verdict){.allowed = realm.len || status >= EXPORT_ALLOWED};
+    if (!realm.len && ret->allowed &&
+        rolebook_bridge_subject(&c->rolebook, bridge->name, &subject)) {
+        authority_allows(&subject, need->permission, need->object, ret);
+        access_explain(text, &subject, need, ret);
     } else {
         buf_printf(text, ROLEBOOK_BRIDGE BYTES_FMT " %s ", BYTES_ARG(bridge->name),
                    ret->allowed ? "has" : "lacks");
@@ -176,7 +188,7 @@ void bridge_permissions_explain(const struct context *c, const struct turn *t,
         if (realm.len)
             buf_printf(text, ": it shares the realm " BYTES_FMT, BYTES_ARG(realm));
         else
-            buf_printf(text, ": %s", offer_texts[offered]);
+            buf_printf(text, ": %s", egress_status_texts[status]);
     }
     arena_deinit(&q.mem);
 }

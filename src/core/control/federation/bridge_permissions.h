@@ -23,10 +23,11 @@
 
 /* Whether the other cluster's role grants the permission on this cluster's object `name`. */
 bool bridge_role_allows(const struct rolebook *roles, struct bytes bridge,
-                        enum access_right permission, enum object_kind kind, struct bytes name);
+                        enum access_permission permission, enum object_kind kind,
+                        struct bytes name);
 /* As bridge_role_allows(), for the other cluster's own object NAME@CLUSTER. */
 bool bridge_role_allows_remote(const struct rolebook *roles, struct bytes bridge,
-                               enum access_right permission, enum object_kind kind,
+                               enum access_permission permission, enum object_kind kind,
                                struct bytes name);
 
 /* For `kith can`: evaluates realms, the role, exports and residency rules together. `need` must name a single

@@ -17,9 +17,9 @@ static bool check_bridge_support(struct bridges *b, const struct context *c, str
                                  const struct incoming *in)
 {
     struct curve_pair gateway_keys;
-    bool keys = bridges_get_gateway_keys(b, t, &gateway_keys);
+    bool has_keys = bridges_get_gateway_keys(b, t, &gateway_keys);
 
-    if (!keys)
+    if (!has_keys)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "a cluster without keys (--insecure) cannot authenticate to another cluster");
     else if (members_feature_level(c->catalog.members) < FEATURE_BRIDGES)
@@ -29,7 +29,7 @@ static bool check_bridge_support(struct bridges *b, const struct context *c, str
     return false;
 }
 
-static bool is_pattern(struct bytes text)
+static bool is_service_pattern(struct bytes text)
 {
     for (size_t i = 0; i < text.len; i++) {
         uint8_t c = text.data[i];
@@ -42,14 +42,15 @@ static bool is_pattern(struct bytes text)
 
 /* Validates the user's exports and gateway addresses, and stores them in *ret, using mem. On error, fails the
  * request and returns false. */
-static bool read_lists(struct turn *t, const struct incoming *in, const struct bytes *exports,
-                       uint32_t exports_n, const struct bytes *gateways, uint32_t gateways_n,
-                       struct bridge_row *ret, struct arena *mem)
+static bool read_exports_and_gateways(struct turn *t, const struct incoming *in,
+                                      const struct bytes *exports, uint32_t exports_n,
+                                      const struct bytes *gateways, uint32_t gateways_n,
+                                      struct bridge_row *ret, struct arena *mem)
 {
     struct bytes *uris = arena_array(mem, gateways_n, sizeof(*uris));
 
     for (uint32_t i = 0; i < exports_n; i++) {
-        if (!is_pattern(exports[i])) {
+        if (!is_service_pattern(exports[i])) {
             turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                       "\"" BYTES_FMT "\" is not a service: write a name, or a prefix followed by *",
                       BYTES_ARG(exports[i]));
@@ -58,7 +59,7 @@ static bool read_lists(struct turn *t, const struct incoming *in, const struct b
     }
     for (uint32_t i = 0; i < gateways_n; i++) {
         uris[i] = gateways_parse_uri(gateways[i], mem);
-        if (uris[i].len == 0 || uris[i].len > BRIDGE_ROW_OWN_MAX) {
+        if (uris[i].len == 0 || uris[i].len > BRIDGE_ROW_LOCAL_GATEWAYS_MAX) {
             turn_fail(t, in, FAIL_CODE_BAD_REQUEST,
                       "\"" BYTES_FMT "\" is not an address: write HOST or HOST:PORT",
                       BYTES_ARG(gateways[i]));
@@ -67,8 +68,8 @@ static bool read_lists(struct turn *t, const struct incoming *in, const struct b
     }
     ret->exports = exports;
     ret->exports_n = exports_n;
-    ret->own = uris;
-    ret->own_n = gateways_n;
+    ret->local_gateways = uris;
+    ret->local_gateways_n = gateways_n;
     return true;
 }
 
@@ -113,7 +114,7 @@ static bool is_at_bridge_limit(const struct turn *t)
     uint32_t n = 0;
 
     while (bridge_rows_next(t, &row, &b, &mem))
-        n += !b.row.ended_ms;
+        n += !b.row.removed_ms;
     arena_deinit(&mem);
     return n >= BRIDGES_MAX;
 }
@@ -128,11 +129,12 @@ static void create_invitation(struct bridges *b, struct context *c, struct turn 
     struct buf out = {0};
 
     bridge.row.invite = request->invite;
-    bridge.row.made_ms = t->wall_us / KITH_MS;
-    bridge.row.expires_ms = request->expires_ms ? request->expires_ms
-                                                : bridge.row.made_ms + DEFAULT_TOKEN_TTL / KITH_MS;
-    if (!read_lists(t, in, request->exports, request->exports_n, request->gateways,
-                    request->gateways_n, &bridge.row, mem))
+    bridge.row.created_ms = t->wall_us / KITH_MS;
+    bridge.row.expires_ms = request->expires_ms
+                                ? request->expires_ms
+                                : bridge.row.created_ms + DEFAULT_TOKEN_TTL / KITH_MS;
+    if (!read_exports_and_gateways(t, in, request->exports, request->exports_n, request->gateways,
+                                   request->gateways_n, &bridge.row, mem))
         return;
     if (bridge_rows_put(c, t, &bridge)) {
         fail_not_stored(t, in);
@@ -143,13 +145,13 @@ static void create_invitation(struct bridges *b, struct context *c, struct turn 
     response.expires_ms = bridge.row.expires_ms;
     if (bridge_name_ok(c->cluster_name))
         response.name = c->cluster_name;
-    response.gateways = bridge.row.own;
-    response.gateways_n = bridge.row.own_n;
+    response.gateways = bridge.row.local_gateways;
+    response.gateways_n = bridge.row.local_gateways_n;
     if (!response.gateways_n)
         response.gateways_n = gateways_list_own(c->catalog.members, &response.gateways, mem);
-    response.hidden = response.gateways_n > 0;
+    response.private_only = response.gateways_n > 0;
     for (uint32_t i = 0; i < response.gateways_n; i++)
-        response.hidden = response.hidden && gateways_is_private(response.gateways[i]);
+        response.private_only = response.private_only && gateways_is_private(response.gateways[i]);
     bridge_invited_encode(&out, &response);
     turn_reply(t, in, WIRE_BRIDGE_INVITED, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
@@ -221,7 +223,7 @@ static void start_join(struct context *c, struct turn *t, const struct incoming 
                                     .gateways_n = token->gateways_n,
                                     .secret = token->secret,
                                     .expires_ms = token->expires_ms,
-                                    .made_ms = t->wall_us / KITH_MS,
+                                    .created_ms = t->wall_us / KITH_MS,
                                     .dials = true}};
 
     if (why) {
@@ -229,14 +231,14 @@ static void start_join(struct context *c, struct turn *t, const struct incoming 
         return;
     }
     if (!check_name_available(t, in, name, &token->cluster, mem) ||
-        !read_lists(t, in, request->exports, request->exports_n, request->gateways,
-                    request->gateways_n, &bridge.row, mem))
+        !read_exports_and_gateways(t, in, request->exports, request->exports_n, request->gateways,
+                                   request->gateways_n, &bridge.row, mem))
         return;
     struct bridge previous;
 
     if (bridge_rows_find_cluster(t, &token->cluster, &previous, mem) &&
         !bytes_equal(previous.name, name))
-        (void)bridge_rows_end(c, t, &previous);
+        (void)bridge_rows_remove(c, t, &previous);
     if (bridge_rows_put(c, t, &bridge))
         fail_not_stored(t, in);
     else
@@ -271,16 +273,16 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
 void bridge_finish(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct end_bridge request;
+    struct remove_bridge request;
     struct wire_error err;
     struct bridge bridge;
 
-    if (end_bridge_decode(&request, in->payload, &mem, &err))
+    if (remove_bridge_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
     else if (!bridge_rows_find(t, request.name, &bridge, &mem))
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
-    else if (bridge_rows_end(c, t, &bridge))
+    else if (bridge_rows_remove(c, t, &bridge))
         fail_not_stored(t, in);
     else
         respond_done(t, in,
@@ -311,18 +313,19 @@ static const char *find_export_error(const struct export_bridge *request, struct
     struct pattern pattern;
 
     for (uint32_t i = 0; i < request->services_n; i++) {
-        if (!is_pattern(request->services[i]))
+        if (!is_service_pattern(request->services[i]))
             return arena_printf(
                 mem, "\"" BYTES_FMT "\" is not a service: write a name, or a prefix followed by *",
                 BYTES_ARG(request->services[i]));
     }
     for (uint32_t i = 0; i < request->topics_n; i++) {
-        int bad = pattern_parse(&pattern, request->topics[i]);
+        int parse_error = pattern_parse(&pattern, request->topics[i]);
 
-        if (bad || pattern.cluster_offset)
+        if (parse_error || pattern.cluster_offset)
             return arena_printf(mem, "\"" BYTES_FMT "\" is not a valid topic pattern: %s",
                                 BYTES_ARG(request->topics[i]),
-                                bad ? pattern_strerror(bad)
+                                parse_error
+                                    ? pattern_strerror(parse_error)
                                     : "imports from other clusters cannot be exported again");
     }
     const char *why = find_stream_error(request->streams, request->streams_n, "stream", mem);
@@ -340,7 +343,7 @@ void bridge_export(struct context *c, struct turn *t, const struct incoming *in)
 
     if (export_bridge_decode(&request, in->payload, &mem, &err)) {
         reply_malformed(t, in, &err);
-    } else if (!bridge_rows_find(t, request.name, &bridge, &mem) || bridge.row.ended_ms) {
+    } else if (!bridge_rows_find(t, request.name, &bridge, &mem) || bridge.row.removed_ms) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no bridge " BYTES_FMT,
                   BYTES_ARG(request.name));
     } else if (members_feature_level(c->catalog.members) < FEATURE_REMOTE_TOPICS &&

@@ -40,7 +40,7 @@ bool bridge_rows_find(const struct turn *t, struct bytes name, struct bridge *re
     const struct row *row =
         name.len && name.len <= STATE_KEY_MAX ? state_get(t->state, TABLE_ID_BRIDGE, name) : NULL;
 
-    return row && read_row(row, ret, mem) && !ret->row.ended_ms;
+    return row && read_row(row, ret, mem) && !ret->row.removed_ms;
 }
 
 bool bridge_rows_find_cluster(const struct turn *t, const struct ulid *cluster, struct bridge *ret,
@@ -49,7 +49,7 @@ bool bridge_rows_find_cluster(const struct turn *t, const struct ulid *cluster, 
     struct row row = {0};
 
     while (bridge_rows_next(t, &row, ret, mem)) {
-        if (!ret->row.ended_ms && ulid_equal(&ret->row.cluster, cluster))
+        if (!ret->row.removed_ms && ulid_equal(&ret->row.cluster, cluster))
             return true;
     }
     return false;
@@ -61,7 +61,7 @@ bool bridge_rows_find_invite(const struct turn *t, const struct key32 *invite, s
     struct row row = {0};
 
     while (bridge_rows_next(t, &row, ret, mem)) {
-        if (!ret->row.ended_ms && !ret->row.dials && key32_compare(&ret->row.invite, invite) == 0)
+        if (!ret->row.removed_ms && !ret->row.dials && key32_compare(&ret->row.invite, invite) == 0)
             return true;
     }
     return false;
@@ -73,7 +73,7 @@ bool bridge_rows_is_refused(const struct turn *t, const struct bridge *b)
            (key32_is_zero(&b->row.secret) || b->row.expires_ms < t->wall_us / KITH_MS);
 }
 
-bool bridge_rows_is_ended(const struct turn *t, const struct ulid *cluster)
+bool bridge_rows_is_removed(const struct turn *t, const struct ulid *cluster)
 {
     struct arena mem = {0};
     struct row row = {0};
@@ -81,7 +81,7 @@ bool bridge_rows_is_ended(const struct turn *t, const struct ulid *cluster)
     bool ended = false;
 
     while (bridge_rows_next(t, &row, &b, &mem))
-        ended = ended || (b.row.ended_ms && ulid_equal(&b.row.cluster, cluster));
+        ended = ended || (b.row.removed_ms && ulid_equal(&b.row.cluster, cluster));
     arena_deinit(&mem);
     return ended;
 }
@@ -98,10 +98,10 @@ int bridge_rows_put(struct context *c, struct turn *t, const struct bridge *b)
     return result;
 }
 
-int bridge_rows_end(struct context *c, struct turn *t, const struct bridge *b)
+int bridge_rows_remove(struct context *c, struct turn *t, const struct bridge *b)
 {
     struct bridge ended = {.name = b->name,
-                           .row = {.cluster = b->row.cluster, .ended_ms = t->wall_us / KITH_MS}};
+                           .row = {.cluster = b->row.cluster, .removed_ms = t->wall_us / KITH_MS}};
     int result = bridge_rows_put(c, t, &ended);
 
     if (result == 0)

@@ -35,11 +35,11 @@ bool bridge_rows_find_invite(const struct turn *t, const struct key32 *invite, s
 /* Whether to stop connecting: the other side refused permanently, or did not recognize the token before it expired. */
 bool bridge_rows_is_refused(const struct turn *t, const struct bridge *b);
 /* Whether a bridge to this cluster was removed. */
-bool bridge_rows_is_ended(const struct turn *t, const struct ulid *cluster);
+bool bridge_rows_is_removed(const struct turn *t, const struct ulid *cluster);
 
 /* Writes the bridge's row. Returns the result of context_put(). */
 int bridge_rows_put(struct context *c, struct turn *t, const struct bridge *b);
 /* Marks the bridge as removed, and deletes its imports. */
-int bridge_rows_end(struct context *c, struct turn *t, const struct bridge *b);
+int bridge_rows_remove(struct context *c, struct turn *t, const struct bridge *b);
 
 #endif

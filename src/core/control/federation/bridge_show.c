@@ -5,15 +5,15 @@
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
 #include "core/control/federation/bridge_state.h"
+#include "core/control/federation/egress_policy.h"
 #include "core/control/federation/exports.h"
-#include "core/control/federation/may_leave.h"
 #include "core/control/federation/residency.h"
 #include "core/pki/keys.h"
 #include "core/wire/text.h"
 
 #include <string.h>
 
-static void add_services(const struct turn *t, struct bridge_info *ret, struct arena *mem)
+static void add_imported_services(const struct turn *t, struct bridge_info *ret, struct arena *mem)
 {
     struct bytes prefix = bytes_str(arena_printf(mem, BYTES_FMT "/", BYTES_ARG(ret->name)));
     struct bytes *list = arena_array(mem, EXPORTS_MAX, sizeof(*list));
@@ -27,32 +27,32 @@ static void add_services(const struct turn *t, struct bridge_info *ret, struct a
 }
 
 /* Lists the members that are connected to the remote cluster, and sets the time of the latest status change. */
-static void add_carriers(const struct context *c, const struct turn *t, struct bridge_info *ret,
-                         struct arena *mem)
+static void add_connected_members(const struct context *c, const struct turn *t,
+                                  struct bridge_info *ret, struct arena *mem)
 {
-    struct bytes *list = arena_array(mem, BRIDGE_INFO_CARRIERS_MAX_ITEMS, sizeof(*list));
+    struct bytes *list = arena_array(mem, BRIDGE_INFO_CONNECTED_HOSTS_MAX_ITEMS, sizeof(*list));
     struct bridge_state_row status;
 
-    ret->carriers = list;
+    ret->connected_hosts = list;
     for (const struct member *m = members_first(c->catalog.members);
-         m && ret->carriers_n < BRIDGE_INFO_CARRIERS_MAX_ITEMS;
+         m && ret->connected_hosts_n < BRIDGE_INFO_CONNECTED_HOSTS_MAX_ITEMS;
          m = members_next(c->catalog.members, m)) {
         if (!bridge_state_read(t, m, ret->name, &status, mem))
             continue;
         if (status.up)
-            list[ret->carriers_n++] = node_name(&c->catalog, &m->id);
-        if (status.up == (ret->carriers_n > 0) && status.since_ms > ret->since_ms)
+            list[ret->connected_hosts_n++] = node_name(&c->catalog, &m->id);
+        if (status.up == (ret->connected_hosts_n > 0) && status.since_ms > ret->since_ms)
             ret->since_ms = status.since_ms;
     }
 }
 
-static enum bridge_phase phase_of(const struct bridge_row *row, uint32_t carriers)
+static enum bridge_phase phase_of(const struct bridge_row *row, uint32_t connected_n)
 {
     if (row->why.len)
         return BRIDGE_PHASE_REFUSED;
     if (ulid_is_zero(&row->cluster))
         return BRIDGE_PHASE_INVITED;
-    if (carriers)
+    if (connected_n)
         return BRIDGE_PHASE_UP;
     return key32_is_zero(&row->secret) ? BRIDGE_PHASE_DOWN : BRIDGE_PHASE_JOINING;
 }
@@ -72,7 +72,7 @@ static void add_exports(const struct context *c, const struct bridge *b, struct 
         const struct service_spec *spec = service_spec(&c->catalog, s);
 
         if (ret->exports_n < BRIDGE_INFO_EXPORTS_MAX_ITEMS && spec &&
-            service_is_active(&c->catalog, s) && may_leave_by_file(spec, b->name))
+            service_is_active(&c->catalog, s) && egress_spec_exports_to(spec, b->name))
             list[ret->exports_n++] = arena_bytes(mem, spec->name);
     }
 }
@@ -82,13 +82,13 @@ static void add_withheld_streams(const struct bridge *b, const struct residency_
                                  const struct bytes *names, uint32_t n, struct bytes *withheld,
                                  uint32_t *withheld_n, struct arena *mem)
 {
-    for (uint32_t i = 0; i < n && *withheld_n < BRIDGE_INFO_HELD_MAX_ITEMS; i++) {
-        struct bytes rule = may_leave_find_bus_rule(names[i], b, rules);
+    for (uint32_t i = 0; i < n && *withheld_n < BRIDGE_INFO_BLOCKED_MAX_ITEMS; i++) {
+        struct bytes rule = egress_find_bus_rule(names[i], b, rules);
         const char *text =
             arena_printf(mem, BYTES_FMT " (" BYTES_FMT ")", BYTES_ARG(names[i]), BYTES_ARG(rule));
 
         if (rule.len)
-            withheld[(*withheld_n)++] = wire_text_clip(bytes_str(text), BRIDGE_INFO_HELD_MAX);
+            withheld[(*withheld_n)++] = wire_text_clip(bytes_str(text), BRIDGE_INFO_BLOCKED_MAX);
     }
 }
 
@@ -108,7 +108,7 @@ static void add_blocked_remote_queues(const struct bridge *b, const struct resid
                                                    (const char *)pattern.data, BYTES_ARG(b->name)));
 
         if (patterns_match(&pattern, 1, name) &&
-            bytes_equal(may_leave_find_bus_rule(name, b, rules), rule->name))
+            bytes_equal(egress_find_bus_rule(name, b, rules), rule->name))
             add_withheld_streams(b, rules, &name, 1, withheld, withheld_n, mem);
     }
 }
@@ -126,17 +126,18 @@ static void add_withheld(const struct endpoint_set *ep, const struct context *c,
     if (!rules.rules_n && !rolebook_bridge_subject(&c->rolebook, b->name, &who))
         return;
     exports_build(&all, ep, c, b, &rules);
-    struct bytes *withheld = arena_array(mem, BRIDGE_INFO_HELD_MAX_ITEMS, sizeof(*withheld));
+    struct bytes *withheld = arena_array(mem, BRIDGE_INFO_BLOCKED_MAX_ITEMS, sizeof(*withheld));
 
     for (uint32_t i = 0; i < all.withheld_n; i++)
         withheld[i] = arena_bytes(mem, all.withheld_texts[i]);
-    ret->held = withheld;
-    ret->held_n = all.withheld_n;
+    ret->blocked = withheld;
+    ret->blocked_n = all.withheld_n;
     exports_deinit(&all);
-    add_withheld_streams(b, &rules, b->row.streams, b->row.streams_n, withheld, &ret->held_n, mem);
-    add_withheld_streams(b, &rules, b->row.queues, b->row.queues_n, withheld, &ret->held_n, mem);
+    add_withheld_streams(b, &rules, b->row.streams, b->row.streams_n, withheld, &ret->blocked_n,
+                         mem);
+    add_withheld_streams(b, &rules, b->row.queues, b->row.queues_n, withheld, &ret->blocked_n, mem);
     for (uint32_t i = 0; i < rules.rules_n; i++)
-        add_blocked_remote_queues(b, &rules, &rules.rules[i], withheld, &ret->held_n, mem);
+        add_blocked_remote_queues(b, &rules, &rules.rules[i], withheld, &ret->blocked_n, mem);
 }
 
 static struct bridge_info describe_bridge(const struct endpoint_set *ep, const struct context *c,
@@ -147,7 +148,7 @@ static struct bridge_info describe_bridge(const struct endpoint_set *ep, const s
                               .cluster = b->row.cluster,
                               .gateways = b->row.gateways,
                               .gateways_n = b->row.gateways_n,
-                              .place = b->row.place,
+                              .location = b->row.location,
                               .keys = b->row.keys,
                               .keys_n = b->row.keys_n,
                               .topics = b->row.topics,
@@ -160,16 +161,16 @@ static struct bridge_info describe_bridge(const struct endpoint_set *ep, const s
 
     add_exports(c, b, &ret, mem);
     add_withheld(ep, c, t, b, &ret, mem);
-    add_services(t, &ret, mem);
-    add_carriers(c, t, &ret, mem);
-    ret.phase = phase_of(&b->row, ret.carriers_n);
+    add_imported_services(t, &ret, mem);
+    add_connected_members(c, t, &ret, mem);
+    ret.phase = phase_of(&b->row, ret.connected_hosts_n);
     if (!ret.since_ms)
-        ret.since_ms = b->row.made_ms;
+        ret.since_ms = b->row.created_ms;
     return ret;
 }
 
-void bridge_answer(const struct endpoint_set *ep, const struct context *c, struct turn *t,
-                   const struct incoming *in)
+void handle_get_bridges(const struct endpoint_set *ep, const struct context *c, struct turn *t,
+                        const struct incoming *in)
 {
     struct arena mem = {0};
     struct get_bridges request;
@@ -186,7 +187,7 @@ void bridge_answer(const struct endpoint_set *ep, const struct context *c, struc
 
         list.bridges = items;
         while (list.bridges_n < BRIDGES_MAX && bridge_rows_next(t, &row, &b, &mem)) {
-            if (!b.row.ended_ms && (!request.name.len || bytes_equal(b.name, request.name)))
+            if (!b.row.removed_ms && (!request.name.len || bytes_equal(b.name, request.name)))
                 items[list.bridges_n++] = describe_bridge(ep, c, t, &b, &mem);
         }
         bridge_list_encode(&out, &list);

@@ -7,7 +7,7 @@
 struct context;
 struct endpoint_set;
 
-void bridge_answer(const struct endpoint_set *ep, const struct context *c, struct turn *t,
-                   const struct incoming *in);
+void handle_get_bridges(const struct endpoint_set *ep, const struct context *c, struct turn *t,
+                        const struct incoming *in);
 
 #endif

@@ -26,8 +26,8 @@ bool bridge_state_is_up(const struct turn *t, const struct members *members, str
 bool bridge_state_find_connected(const struct turn *t, const struct members *members,
                                  struct bytes bridge, const struct ulid *self, struct ulid *ret);
 /* Whether `self` ranks first among the connected members. */
-bool bridge_state_is_first(const struct turn *t, const struct members *members, struct bytes bridge,
-                           const struct ulid *self);
+bool bridge_state_is_top_ranked(const struct turn *t, const struct members *members,
+                                struct bytes bridge, const struct ulid *self);
 
 /* Returns this cluster's free CPU in percent, plus 1; 0 if unknown. */
 uint32_t bridge_state_free_cpu(const struct turn *t, const struct members *members);

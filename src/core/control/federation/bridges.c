@@ -6,7 +6,7 @@
 #include "core/control/federation/gateways.h"
 #include "core/control/federation/imports.h"
 #include "core/control/federation/residency.h"
-#include "core/control/federation/revoked.h"
+#include "core/control/federation/revocations.h"
 #include "core/state/hash.h"
 #include "core/state/table_schema.h"
 #include "lib/base/mem.h"
@@ -15,17 +15,17 @@
 
 void bridges_deinit(struct bridges *b)
 {
-    for (uint32_t i = 0; i < b->works_n; i++) {
-        exports_deinit(&b->works[i].exports);
-        silence_deinit(&b->works[i].silence);
-        crossing_deinit(&b->works[i].crossing);
-        mem_free((void *)(uintptr_t)b->works[i].name.data);
+    for (uint32_t i = 0; i < b->syncs_n; i++) {
+        exports_deinit(&b->syncs[i].exports);
+        outage_check_deinit(&b->syncs[i].outage_check);
+        topic_bridge_deinit(&b->syncs[i].topics);
+        mem_free((void *)(uintptr_t)b->syncs[i].name.data);
     }
-    mem_free(b->works);
+    mem_free(b->syncs);
     bridge_links_free(b->links);
     relays_deinit(&b->relays);
-    probing_deinit(&b->probing);
-    crossing_inbox_deinit(&b->inbox);
+    gateway_probe_deinit(&b->probes);
+    topic_inbox_deinit(&b->topic_inbox);
     remote_kv_deinit(&b->remote_kv);
     realms_deinit(&b->realms);
     keys_wipe(&b->gateway_keys, sizeof(b->gateway_keys));
@@ -55,9 +55,9 @@ bool bridges_on_row(struct bridges *b, const struct row *row, kith_time now_us)
         b->dirty = true;
     else if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         b->dirty = b->dirty || has_links;
-    else if (has_links && !b->stale)
+    else if (has_links && !b->exports_stale)
         b->deadline_us = now_us;
-    b->stale = b->stale || has_links;
+    b->exports_stale = b->exports_stale || has_links;
     return b->dirty || (has_links && b->deadline_us <= now_us);
 }
 
@@ -78,23 +78,23 @@ bool bridges_get_gateway_keys(struct bridges *b, const struct turn *t, struct cu
     return true;
 }
 
-struct bridge_work *bridges_ensure_work(struct bridges *b, struct bytes name)
+struct bridge_sync *bridges_ensure_sync(struct bridges *b, struct bytes name)
 {
     uint32_t i = 0;
 
-    while (i < b->works_n && !bytes_equal(b->works[i].name, name))
+    while (i < b->syncs_n && !bytes_equal(b->syncs[i].name, name))
         i++;
-    if (i == b->works_n) {
-        b->works = mem_grow(b->works, ++b->works_n, sizeof(*b->works));
-        b->works[i] =
-            (struct bridge_work){.name = bytes_of(mem_copy(name.data, name.len), name.len)};
+    if (i == b->syncs_n) {
+        b->syncs = mem_grow(b->syncs, ++b->syncs_n, sizeof(*b->syncs));
+        b->syncs[i] =
+            (struct bridge_sync){.name = bytes_of(mem_copy(name.data, name.len), name.len)};
     }
-    return &b->works[i];
+    return &b->syncs[i];
 }
 
 const struct exports *bridges_exports(struct bridges *b, struct bytes name)
 {
-    return &bridges_ensure_work(b, name)->exports;
+    return &bridges_ensure_sync(b, name)->exports;
 }
 
 /* ---- events ---- */
@@ -102,10 +102,10 @@ const struct exports *bridges_exports(struct bridges *b, struct bytes name)
 void bridges_on_link(struct bridges *b, const struct event_link *link)
 {
     for (uint32_t i = b->links ? b->links->count : 0; i-- > 0 && !link->up;) {
-        struct bridge_link *k = &b->links->items[i];
+        struct bridge_link *candidate = &b->links->items[i];
 
-        if (k->uri && bytes_equal_str(link->uri, k->uri)) {
-            bridge_links_drop(b->links, k);
+        if (candidate->uri && bytes_equal_str(link->uri, candidate->uri)) {
+            bridge_links_drop(b->links, candidate);
             b->dirty = true;
         }
     }
@@ -115,15 +115,15 @@ bool bridges_on_check_result(struct bridges *b, const struct event_checked *e)
 {
     uint32_t i = 0;
 
-    if (probing_on_check_result(&b->probing, e)) {
+    if (gateway_probe_on_check_result(&b->probes, e)) {
         b->dirty = true;
         return true;
     }
-    while (i < b->works_n && !silence_on_check_result(&b->works[i].silence, e))
+    while (i < b->syncs_n && !outage_check_on_result(&b->syncs[i].outage_check, e))
         i++;
-    if (i < b->works_n)
+    if (i < b->syncs_n)
         b->dirty = true;
-    return i < b->works_n;
+    return i < b->syncs_n;
 }
 
 /* ---- periodic work ---- */
@@ -136,39 +136,40 @@ static kith_time link_expiry_us(const struct bridge_link *link)
 }
 
 /* The side that joined connects. The inviting side does so only after none of its members was connected for
- * BRIDGES_DIAL_BACK. */
-static bool may_dial(const struct bridge_work *w, const struct context *c, const struct turn *t,
-                     const struct bridge *bridge)
+ * BRIDGES_DIAL_BACK_DELAY. */
+static bool may_dial(const struct bridge_sync *sync_state, const struct context *c,
+                     const struct turn *t, const struct bridge *bridge)
 {
     if (bridge_rows_is_refused(t, bridge) || !bridge->row.gateways_n ||
         ulid_is_zero(&bridge->row.cluster) ||
-        gateways_rank(c->catalog.members, bridge->name, &c->self) == GATEWAYS_CARRIERS)
+        gateways_rank(c->catalog.members, bridge->name, &c->self) == GATEWAYS_PER_BRIDGE)
         return false;
-    return bridge->row.dials ||
-           (w->down_since_us && t->now_us >= w->down_since_us + BRIDGES_DIAL_BACK);
+    return bridge->row.dials || (sync_state->down_since_us &&
+                                 t->now_us >= sync_state->down_since_us + BRIDGES_DIAL_BACK_DELAY);
 }
 
 /* Tracks since when no member is connected to the other side. Returns the next deadline. */
-static kith_time track_outage(struct bridge_work *w, struct context *c, struct turn *t,
+static kith_time track_outage(struct bridge_sync *sync_state, struct context *c, struct turn *t,
                               const struct bridge *bridge)
 {
     kith_time at_us = KITH_NEVER;
 
     if (bridge_state_is_up(t, c->catalog.members, bridge->name)) {
-        w->down_since_us = 0;
+        sync_state->down_since_us = 0;
         return KITH_NEVER;
     }
-    if (!w->down_since_us)
-        w->down_since_us = t->now_us;
-    if (t->now_us < w->down_since_us + BRIDGES_DIAL_BACK)
-        at_us = w->down_since_us + BRIDGES_DIAL_BACK;
+    if (!sync_state->down_since_us)
+        sync_state->down_since_us = t->now_us;
+    if (t->now_us < sync_state->down_since_us + BRIDGES_DIAL_BACK_DELAY)
+        at_us = sync_state->down_since_us + BRIDGES_DIAL_BACK_DELAY;
     if (gateways_rank(c->catalog.members, bridge->name, &c->self) == 0)
-        at_us = kith_time_min(at_us,
-                              silence_reconcile(&w->silence, c, t, bridge->name, w->down_since_us));
+        at_us =
+            kith_time_min(at_us, outage_check_reconcile(&sync_state->outage_check, c, t,
+                                                        bridge->name, sync_state->down_since_us));
     return at_us;
 }
 
-static void dial_gateway(struct bridges *b, struct bridge_work *w, struct context *c,
+static void dial_gateway(struct bridges *b, struct bridge_sync *sync_state, struct context *c,
                          struct turn *t, const struct bridge *bridge)
 {
     uint32_t rank = gateways_rank(c->catalog.members, bridge->name, &c->self);
@@ -176,7 +177,8 @@ static void dial_gateway(struct bridges *b, struct bridge_work *w, struct contex
 
     if (!link)
         return;
-    link->uri = bytes_to_str(bridge->row.gateways[(rank + w->attempts++) % bridge->row.gateways_n]);
+    link->uri = bytes_to_str(
+        bridge->row.gateways[(rank + sync_state->dial_attempts++) % bridge->row.gateways_n]);
     link->gateway_key = bridge->row.gateway;
     link->created_us = t->now_us;
     bridge_handshake_start(b, c, t, bridge, link);
@@ -193,37 +195,39 @@ static void drop_dead_links(struct bridge_links *l, const struct turn *t,
         if (bytes_equal_str(bridge->name, link->name) &&
             (t->now_us >= link_expiry_us(link) ||
              !ulid_equal(&link->cluster, &bridge->row.cluster) ||
-             revoked_has(bridge, &link->node) || bridge_rows_is_refused(t, bridge)))
+             revocations_has(bridge, &link->node) || bridge_rows_is_refused(t, bridge)))
             bridge_links_drop(l, link);
     }
 }
 
 /* Sends the hello, heartbeat, topic patterns or pull that is due on a link. Returns the next deadline. */
-static kith_time reconcile_link(struct bridges *b, const struct bridge_work *w, struct context *c,
-                                struct turn *t, const struct bridge *bridge,
+static kith_time reconcile_link(struct bridges *b, const struct bridge_sync *sync_state,
+                                struct context *c, struct turn *t, const struct bridge *bridge,
                                 struct bridge_link *link)
 {
     kith_time at_us = link_expiry_us(link);
 
     if (!link->up) {
-        bool joins = !key32_is_zero(&bridge->row.secret) && !bridge->row.why.len;
-        kith_time retry_us = joins ? BRIDGES_JOIN_RETRY : BRIDGES_RETRY;
+        bool is_joining = !key32_is_zero(&bridge->row.secret) && !bridge->row.why.len;
+        kith_time retry_us = is_joining ? BRIDGES_JOIN_RETRY : BRIDGES_RETRY;
 
         if (t->now_us >= link->hello_us + retry_us)
             bridge_handshake_start(b, c, t, bridge, link);
         return kith_time_min(at_us, t->now_us + retry_us);
     }
-    if (link->sent_digest != w->exports.digest || link->calls_out != w->has_callers ||
-        link->revoked_n != w->revoked_n || t->now_us >= link->heartbeat_us + BRIDGES_HEARTBEAT)
-        bridge_work_send_heartbeat(t, link, w);
+    if (link->sent_digest != sync_state->exports.digest ||
+        link->relays_outbound != sync_state->has_callers ||
+        link->sent_revoked_n != sync_state->revoked_n ||
+        t->now_us >= link->heartbeat_us + BRIDGES_HEARTBEAT)
+        bridge_sync_send_heartbeat(t, link, sync_state);
     at_us = kith_time_min(at_us, link->heartbeat_us + BRIDGES_HEARTBEAT);
-    at_us = kith_time_min(at_us, crossing_send_wants(&w->crossing, t, link));
+    at_us = kith_time_min(at_us, topic_bridge_send_subs(&sync_state->topics, t, link));
     if (!link->differs_since_us)
         return at_us;
     if (t->now_us < bridge_link_pull_at(c, link))
         return kith_time_min(at_us, bridge_link_pull_at(c, link));
-    if (!bridge_link_differs(t, link)) { /* Another gateway has pulled meanwhile. */
-        link->differs_since_us = link->pulled_us = 0;
+    if (!bridge_link_needs_pull(t, link)) { /* Another gateway has pulled meanwhile. */
+        link->differs_since_us = link->last_pull_us = 0;
         return at_us;
     }
     bridge_link_pull(t, link);
@@ -234,43 +238,45 @@ static kith_time reconcile_bridge(struct bridges *b, const struct endpoint_set *
                                   struct context *c, struct turn *t, const struct bridge *bridge,
                                   bool stale)
 {
-    struct bridge_work *w = bridges_ensure_work(b, bridge->name);
+    struct bridge_sync *sync_state = bridges_ensure_sync(b, bridge->name);
 
     drop_dead_links(b->links, t, bridge);
     if (ulid_is_zero(&bridge->row.cluster))
         return KITH_NEVER; /* An invitation that is still unused. */
-    if (!bridge_links_find_outgoing(b->links, bridge->name) && may_dial(w, c, t, bridge))
-        dial_gateway(b, w, c, t, bridge);
-    const struct bridge_link *up = bridge_links_find_up(b->links, bridge->name);
+    if (!bridge_links_find_outgoing(b->links, bridge->name) && may_dial(sync_state, c, t, bridge))
+        dial_gateway(b, sync_state, c, t, bridge);
+    const struct bridge_link *live_link = bridge_links_find_up(b->links, bridge->name);
 
-    w->has_callers = relays_has_callers(&b->relays, c, bridge->name);
-    w->free_cpu = bridge_state_free_cpu(t, c->catalog.members);
-    bridge_state_publish(c, t, bridge->name, up, bridge_links_is_relaying(b->links, bridge->name));
-    w->crossing.is_forwarder =
-        up && bridge_state_is_first(t, c->catalog.members, bridge->name, &c->self);
-    kith_time at_us = track_outage(w, c, t, bridge);
+    sync_state->has_callers = relays_has_callers(&b->relays, c, bridge->name);
+    sync_state->free_cpu = bridge_state_free_cpu(t, c->catalog.members);
+    bridge_state_publish(c, t, bridge->name, live_link,
+                         bridge_links_is_relaying(b->links, bridge->name));
+    sync_state->topics.is_forwarder =
+        live_link && bridge_state_is_top_ranked(t, c->catalog.members, bridge->name, &c->self);
+    kith_time at_us = track_outage(sync_state, c, t, bridge);
 
-    if (up) {
-        kith_time rebuild_us = w->built_us + (stale ? BRIDGES_DEBOUNCE : BRIDGES_REFRESH);
+    if (live_link) {
+        kith_time rebuild_us = sync_state->built_us + (stale ? BRIDGES_DEBOUNCE : BRIDGES_REFRESH);
 
-        if (!w->built_us || t->now_us >= rebuild_us) {
-            bridge_work_rebuild(w, ep, c, t, bridge);
-            rebuild_us = w->built_us + BRIDGES_REFRESH;
+        if (!sync_state->built_us || t->now_us >= rebuild_us) {
+            bridge_sync_rebuild(sync_state, ep, c, t, bridge);
+            rebuild_us = sync_state->built_us + BRIDGES_REFRESH;
         } else {
-            b->stale = b->stale || stale;
+            b->exports_stale = b->exports_stale || stale;
         }
         at_us = kith_time_min(at_us, rebuild_us);
     }
-    at_us = kith_time_min(at_us, realms_reconcile(b, c, t, bridge, up));
+    at_us = kith_time_min(at_us, realms_reconcile(b, c, t, bridge, live_link));
     for (uint32_t i = 0; i < b->links->count; i++) {
         if (bytes_equal_str(bridge->name, b->links->items[i].name))
-            at_us = kith_time_min(at_us, reconcile_link(b, w, c, t, bridge, &b->links->items[i]));
+            at_us = kith_time_min(at_us,
+                                  reconcile_link(b, sync_state, c, t, bridge, &b->links->items[i]));
     }
     return at_us;
 }
 
 /* Drops the links of removed bridges, and notifies the other side. */
-static void drop_ended_links(struct bridges *b, struct context *c, struct turn *t)
+static void drop_removed_links(struct bridges *b, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct bridge bridge;
@@ -282,9 +288,9 @@ static void drop_ended_links(struct bridges *b, struct context *c, struct turn *
             continue;
         struct buf out = {0};
 
-        bridge_end_encode(&out, &(struct bridge_end){0});
-        if (bridge_rows_is_ended(t, &link->cluster))
-            bridge_link_send(t, link, WIRE_BRIDGE_END, &out);
+        bridge_removed_encode(&out, &(struct bridge_removed){0});
+        if (bridge_rows_is_removed(t, &link->cluster))
+            bridge_link_send(t, link, WIRE_BRIDGE_REMOVED, &out);
         buf_deinit(&out);
         bridge_state_publish(c, t, bytes_str(link->name), /* up= */ NULL, /* relays= */ false);
         bridge_links_drop(b->links, link);
@@ -299,27 +305,27 @@ static void reconnect_if_relocated(struct bridges *b, const struct turn *t)
     struct arena mem = {0};
 
     residency_read(t, &row, &mem);
-    uint64_t place = row.place ? hash64(row.place->signature) : 0;
+    uint64_t location_hash = row.location ? hash64(row.location->signature) : 0;
 
-    while (place != b->location_hash && b->links->count)
+    while (location_hash != b->location_hash && b->links->count)
         bridge_links_drop(b->links, &b->links->items[b->links->count - 1]);
-    b->location_hash = place;
+    b->location_hash = location_hash;
     arena_deinit(&mem);
 }
 
 /* Opens or closes the socket on which other clusters connect. */
-static void set_listening(struct bridges *b, struct turn *t, bool wanted)
+static void set_listening(struct bridges *b, struct turn *t, bool enable)
 {
     struct effect effect = {.kind = EFFECT_GATEWAY};
     struct curve_pair keys;
 
-    if (wanted == b->listening || (wanted && !bridges_get_gateway_keys(b, t, &keys)))
+    if (enable == b->listening || (enable && !bridges_get_gateway_keys(b, t, &keys)))
         return;
-    if (wanted)
+    if (enable)
         effect.gateway =
             (struct effect_ring){.ring_public = keys.public_key, .ring_secret = keys.secret};
     effects_add(t->out, &effect);
-    b->listening = wanted;
+    b->listening = enable;
 }
 
 static bool has_bridge_rows(const struct turn *t)
@@ -334,7 +340,7 @@ kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct k
 {
     struct arena mem = {0};
     struct row row = {0};
-    bool must_listen = false, stale = b->stale;
+    bool must_listen = false, stale = b->exports_stale;
     uint32_t n = 0;
 
     if (!b->dirty && (!b->links || t->now_us < b->deadline_us))
@@ -345,23 +351,23 @@ kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct k
     if (!b->links)
         b->links = mem_alloc(sizeof(*b->links));
     b->store = store;
-    drop_ended_links(b, c, t);
+    drop_removed_links(b, c, t);
     reconnect_if_relocated(b, t);
     b->deadline_us = KITH_NEVER;
-    b->stale = false;
+    b->exports_stale = false;
     /* A copy, because rows change below. */
     struct bridge *list = arena_array(&mem, BRIDGES_MAX, sizeof(*list));
 
     while (n < BRIDGES_MAX && bridge_rows_next(t, &row, &list[n], &mem)) {
-        must_listen = must_listen || t->wall_us < list[n].row.ended_ms * KITH_MS + BRIDGES_LINGER;
-        n += !list[n].row.ended_ms;
+        must_listen = must_listen || t->wall_us < list[n].row.removed_ms * KITH_MS + BRIDGES_LINGER;
+        n += !list[n].row.removed_ms;
     }
     for (uint32_t i = 0; i < n; i++)
         b->deadline_us =
             kith_time_min(b->deadline_us, reconcile_bridge(b, ep, c, t, &list[i], stale));
     relays_reconcile(b, ep, c, t, list, n);
     bridge_state_update_failover(ep, c, t, list, n);
-    b->deadline_us = kith_time_min(b->deadline_us, probing_reconcile(b, t));
+    b->deadline_us = kith_time_min(b->deadline_us, gateway_probe_reconcile(b, t));
     b->deadline_us = kith_time_min(b->deadline_us, remote_kv_reconcile(b, t));
     must_listen = must_listen || n > 0;
     set_listening(b, t, must_listen && gateways_is_candidate(c->catalog.members, &c->self));

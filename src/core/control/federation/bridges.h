@@ -5,7 +5,7 @@
  * discover (exports.h), and stores what it receives in its own rows (imports.h), which lookups show as SERVICE@CLUSTER.
  *
  * Gateways are the members that hold the connections (gateways.h). Those of the joining side connect to two gateways of
- * the other side, and the connections work in both directions. The other side connects only after BRIDGES_DIAL_BACK
+ * the other side, and the connections work in both directions. The other side connects only after BRIDGES_DIAL_BACK_DELAY
  * without a connection. Each side sends a digest of its exports every second, and immediately after a change. A gateway
  * whose state differs requests the difference: the top-ranked gateway immediately, the others a moment later if it
  * still differs. So no election is needed, duplicate work is harmless, and any loss is repaired within seconds.
@@ -16,8 +16,8 @@
  *
  * A cluster without bridges has no socket and no timers for them.
  */
-#include "core/control/federation/bridge_work.h"
-#include "core/control/federation/probing.h"
+#include "core/control/federation/bridge_sync.h"
+#include "core/control/federation/gateway_probe.h"
 #include "core/control/federation/relays.h"
 #include "core/control/federation/remote_kv.h"
 #include "core/control/federation/replication.h"
@@ -32,7 +32,7 @@
 #define BRIDGES_DEBOUNCE   (200 * KITH_MS) /* Minimum time between rebuilds of the exports. */
 #define BRIDGES_REFRESH                                                                            \
     (10 * KITH_SEC) /* The exports are rebuilt this often even without changes. */
-#define BRIDGES_DIAL_BACK (5 * KITH_SEC)
+#define BRIDGES_DIAL_BACK_DELAY (5 * KITH_SEC)
 /* Connections are accepted for this long after a bridge's removal, so that the other side learns of it. */
 #define BRIDGES_LINGER         (24 * KITH_HOUR)
 #define BRIDGES_PULL_DELAY     (300 * KITH_MS) /* Lets the top-ranked gateway pull first. */
@@ -46,21 +46,21 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     uint64_t location_hash; /* Hash of the location that was sent in handshakes. */
     bool listening;         /* The gateway socket is listening. */
     bool dirty;             /* bridges_reconcile() must run. */
-    bool stale;             /* The exports may have changed. */
+    bool exports_stale;     /* The exports may have changed. */
     kith_time deadline_us;
     /* Owned; one entry per bridge. */
-    struct bridge_work *works;
-    uint32_t works_n;
+    struct bridge_sync *syncs;
+    uint32_t syncs_n;
     struct bridge_links *links; /* NULL until there is a bridge. */
     struct relays relays;
-    struct probing probing;
+    struct gateway_probes probes;
     struct realms realms;
     struct key_store *store; /* Borrowed; runs the consensus on realm votes. */
-    struct crossing_inbox inbox;
+    struct topic_inbox topic_inbox;
     struct remote_kv remote_kv;
     struct replication replication;
     kith_time hello_window_us;
-    uint32_t hellos;
+    uint32_t hellos_in_window;
 };
 
 void bridges_deinit(struct bridges *b);
@@ -77,7 +77,7 @@ kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct k
                             struct context *c, struct turn *t);
 
 /* Returns the runtime state of the named bridge, creating it if needed. */
-struct bridge_work *bridges_ensure_work(struct bridges *b, struct bytes name);
+struct bridge_sync *bridges_ensure_sync(struct bridges *b, struct bytes name);
 /* Returns the exports that this host last built for the bridge. */
 const struct exports *bridges_exports(struct bridges *b, struct bytes name);
 

@@ -4,28 +4,28 @@
 #include "core/control/federation/bridge_handshake.h"
 #include "core/control/federation/bridges.h"
 #include "core/control/federation/imports.h"
-#include "core/control/federation/revoked.h"
-#include "core/control/federation/standby/realm_work.h"
+#include "core/control/federation/revocations.h"
+#include "core/control/federation/standby/realm_sync.h"
 
 static void on_heartbeat(struct bridges *b, struct context *c, struct turn *t,
                          struct bridge_link *link, struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_beat msg;
+    struct bridge_heartbeat msg;
     struct wire_error err;
 
-    if (!bridge_beat_decode(&msg, payload, &mem, &err)) {
+    if (!bridge_heartbeat_decode(&msg, payload, &mem, &err)) {
         link->remote_digest = msg.digest;
         link->remote_count = msg.count;
-        b->dirty = b->dirty || link->calls_in != msg.relays;
-        link->calls_in = msg.relays;
-        link->free_cpu = msg.free;
-        if (!bridge_link_differs(t, link))
-            link->differs_since_us = link->pulled_us = 0;
+        b->dirty = b->dirty || link->relays_inbound != msg.relays;
+        link->relays_inbound = msg.relays;
+        link->free_cpu = msg.free_cpu;
+        if (!bridge_link_needs_pull(t, link))
+            link->differs_since_us = link->last_pull_us = 0;
         else if (!link->differs_since_us)
             link->differs_since_us = t->now_us;
         b->deadline_us = t->now_us;
-        revoked_merge(c, t, bytes_str(link->name), msg.revoked, msg.revoked_n);
+        revocations_merge(c, t, bytes_str(link->name), msg.revoked, msg.revoked_n);
     }
     arena_deinit(&mem);
 }
@@ -35,27 +35,27 @@ static void on_pull_request(struct bridges *b, const struct endpoint_set *ep,
                             struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_ask request;
-    struct bridge_told msg;
+    struct bridge_sync_request request;
+    struct bridge_sync_response msg;
     struct wire_error err;
     struct bridge bridge;
 
-    if (!bridge_ask_decode(&request, payload, &mem, &err) &&
+    if (!bridge_sync_request_decode(&request, payload, &mem, &err) &&
         bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
-        struct bridge_work *w = bridges_ensure_work(b, bridge.name);
+        struct bridge_sync *sync_state = bridges_ensure_sync(b, bridge.name);
         struct buf out = {0};
 
-        if (b->stale || !w->built_us)
-            bridge_work_rebuild(w, ep, c, t, &bridge);
-        exports_diff(&w->exports, &request, &msg, &mem);
+        if (b->exports_stale || !sync_state->built_us)
+            bridge_sync_rebuild(sync_state, ep, c, t, &bridge);
+        exports_diff(&sync_state->exports, &request, &msg, &mem);
         for (uint32_t i = 0; i < msg.items_n; i++)
             egress_audit_record(c, t, &bridge,
-                                (struct outflow_item){.kind = "service",
-                                                      .name = msg.items[i].name,
-                                                      .rule = bytes_str("export"),
-                                                      .bytes = msg.items[i].row.len});
-        bridge_told_encode(&out, &msg);
-        bridge_link_send(t, link, WIRE_BRIDGE_TOLD, &out);
+                                (struct transfer_log_item){.kind = "service",
+                                                           .name = msg.items[i].name,
+                                                           .rule = bytes_str("export"),
+                                                           .bytes = msg.items[i].row.len});
+        bridge_sync_response_encode(&out, &msg);
+        bridge_link_send(t, link, WIRE_BRIDGE_SYNC_RESPONSE, &out);
         buf_deinit(&out);
     }
     arena_deinit(&mem);
@@ -65,17 +65,17 @@ static void on_pull_response(struct context *c, struct turn *t, struct bridge_li
                              struct bytes payload)
 {
     struct arena mem = {0};
-    struct bridge_told msg;
+    struct bridge_sync_response msg;
     struct wire_error err;
     struct bridge bridge;
 
-    if (!bridge_told_decode(&msg, payload, &mem, &err) &&
+    if (!bridge_sync_response_decode(&msg, payload, &mem, &err) &&
         bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
         imports_apply(c, t, bridge.name, &msg);
-        if (!bridge_link_differs(t, link))
-            link->differs_since_us = link->pulled_us = 0;
+        if (!bridge_link_needs_pull(t, link))
+            link->differs_since_us = link->last_pull_us = 0;
         else if (msg.items_n) /* The response was truncated, so pull again soon. */
-            link->pulled_us = t->now_us + BRIDGES_DEBOUNCE - BRIDGES_RETRY;
+            link->last_pull_us = t->now_us + BRIDGES_DEBOUNCE - BRIDGES_RETRY;
     }
     arena_deinit(&mem);
 }
@@ -87,7 +87,7 @@ static void on_bridge_end(struct context *c, struct turn *t, const struct bridge
 
     if (bridge_rows_find(t, bytes_str(link->name), &bridge, &mem)) {
         effect_log(t->out, LOG_INFO_, "bridge %s was removed by the remote cluster", link->name);
-        bridge_rows_end(c, t, &bridge);
+        bridge_rows_remove(c, t, &bridge);
     }
     arena_deinit(&mem);
 }
@@ -108,54 +108,54 @@ static void dispatch_link_frame(struct bridges *b, const struct endpoint_set *ep
     case WIRE_BRIDGE_REFUSED:
         bridge_handshake_on_refused(b, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_BEAT:
+    case WIRE_BRIDGE_HEARTBEAT:
         on_heartbeat(b, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_ASK:
+    case WIRE_BRIDGE_SYNC_REQUEST:
         on_pull_request(b, ep, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_TOLD:
+    case WIRE_BRIDGE_SYNC_RESPONSE:
         on_pull_response(c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_PROBE:
-        probing_on_request(b, c, t, link, frame->payload);
+        gateway_probe_on_request(b, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_PROBE_TOLD:
-        probing_on_response(b, t, link, frame->payload);
+    case WIRE_BRIDGE_PROBE_RESPONSE:
+        gateway_probe_on_response(b, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_END:
+    case WIRE_BRIDGE_REMOVED:
         on_bridge_end(c, t, link);
         break;
     case WIRE_BRIDGE_REALM:
-        realms_on_state(&b->realms, c, t, link, frame->payload);
+        realms_on_remote_state(&b->realms, c, t, link, frame->payload);
         b->dirty = true;
         break;
-    case WIRE_BRIDGE_COPY_ASK:
-        realm_work_on_request(c, t, link, frame->payload);
+    case WIRE_BRIDGE_COPY_REQUEST:
+        realm_sync_on_request(c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_COPY_TOLD:
+    case WIRE_BRIDGE_COPY_RESPONSE:
         realms_on_rows(&b->realms, c, t, link, frame->payload);
         b->dirty = true;
         break;
     case WIRE_BRIDGE_VOTE:
-        ballot_on_request(b, c, t, link, frame->payload);
+        realm_vote_on_request(b, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_VOTE_TOLD:
-        ballot_on_response(b, c, t, &link->cluster, frame->payload);
+    case WIRE_BRIDGE_VOTE_RESPONSE:
+        realm_vote_on_response(b, c, t, &link->cluster, frame->payload);
         break;
-    case WIRE_BRIDGE_WANTS:
-        crossing_on_wants(b, t, link, frame->payload);
+    case WIRE_BRIDGE_SUBSCRIPTIONS:
+        topic_bridge_on_subs(b, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_MESSAGES:
-        crossing_on_messages(b, c, t, link, frame->payload);
+        topic_bridge_on_messages(b, c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_PARCEL:
+    case WIRE_BRIDGE_BATCH:
         replication_on_batch(b, c, t, link, frame->payload);
         break;
     case WIRE_BRIDGE_READ:
         remote_kv_on_request(c, t, link, frame->payload);
         break;
-    case WIRE_BRIDGE_READ_TOLD:
+    case WIRE_BRIDGE_READ_RESPONSE:
         remote_kv_on_response(b, t, link, frame->payload);
         break;
     default:

@@ -5,7 +5,7 @@
 
 bool egress_audit_is_on(const struct context *c)
 {
-    return c->audit->settings.on;
+    return c->audit->settings.enabled;
 }
 
 bool egress_audit_is_due(struct egress_audit_state *s, const struct context *c,
@@ -21,7 +21,7 @@ bool egress_audit_is_due(struct egress_audit_state *s, const struct context *c,
 }
 
 void egress_audit_record(const struct context *c, const struct turn *t, const struct bridge *to,
-                         struct outflow_item item)
+                         struct transfer_log_item item)
 {
     struct buf rule = {0};
 
@@ -33,7 +33,7 @@ void egress_audit_record(const struct context *c, const struct turn *t, const st
         item.rule = buf_bytes(&rule);
     }
     item.cluster = to->name;
-    item.place = to->row.place;
-    outflow_add(&c->audit->outflow, t->now_us, &item);
+    item.location = to->row.location;
+    transfer_log_add(&c->audit->transfers, t->now_us, &item);
     buf_deinit(&rule);
 }

@@ -8,7 +8,7 @@
  * continuously. It is recorded when the withholding starts, when the log is turned on, and once a day, so that every
  * report includes it.
  */
-#include "core/control/audit/outflow.h"
+#include "core/control/audit/transfer_log.h"
 #include "core/control/federation/bridge_rows.h"
 
 #define EGRESS_AUDIT_REPEAT (24 * KITH_HOUR)
@@ -32,6 +32,6 @@ bool egress_audit_is_due(struct egress_audit_state *s, const struct context *c,
 /* Records an item, filling in its cluster and location. For a withheld item, `rule` is the name of a residency rule,
  * EGRESS_AUDIT_ROLE, or empty if the item is not exported. */
 void egress_audit_record(const struct context *c, const struct turn *t, const struct bridge *to,
-                         struct outflow_item item);
+                         struct transfer_log_item item);
 
 #endif

@@ -4,17 +4,17 @@
 #include "core/control/endpoints/endpoint_set.h"
 #include "core/control/federation/bridge_permissions.h"
 #include "core/control/federation/egress_audit.h"
-#include "core/control/federation/may_leave.h"
+#include "core/control/federation/egress_policy.h"
 #include "core/state/hash.h"
 
 #include <stdlib.h>
 #include <string.h>
 
-#define WIRE_PAIRS 64u /* Limit of meta pairs, as in proto/bridge.toml. */
+#define META_PAIRS_MAX 64u /* Limit of meta pairs, as in proto/bridge.toml. */
 
-static void add_registered(const struct endpoint_set *ep, struct lookup_changes *names)
+static void add_registered_names(const struct endpoint_set *ep, struct lookup_changes *names)
 {
-    const struct sorted_list *all = &ep->registrations.services;
+    const struct sorted_list *all = &ep->registrations.by_service;
     const struct registration *r;
 
     for (struct sorted_list_pos pos = {0}; (r = sorted_list_at(all, pos)) != NULL;
@@ -35,24 +35,24 @@ static void collect_candidates(const struct endpoint_set *ep, const struct conte
                                const struct bridge *b, struct lookup_changes *names)
 {
     const struct content *n;
-    bool all = false;
+    bool has_wildcard = false;
 
     names->enabled = true;
     for (uint32_t i = 0; i < b->row.exports_n; i++) {
         struct bytes pattern = b->row.exports[i];
 
-        all = all || (pattern.len && pattern.data[pattern.len - 1] == '*');
+        has_wildcard = has_wildcard || (pattern.len && pattern.data[pattern.len - 1] == '*');
         lookup_changes_add_name(names, pattern);
     }
     NAMES_FOREACH(n, &c->catalog)
     {
-        const struct service_spec *spec = all ? NULL : spec_of(c, content_key(n));
+        const struct service_spec *spec = has_wildcard ? NULL : spec_of(c, content_key(n));
 
-        if (all || (spec && spec->abroad.to_n))
+        if (has_wildcard || (spec && spec->remote.export_to_n))
             lookup_changes_add_name(names, content_key(n));
     }
-    if (all)
-        add_registered(ep, names);
+    if (has_wildcard)
+        add_registered_names(ep, names);
 }
 
 /* A canonical order: the lookup order, nearest first, differs between gateways. */
@@ -73,7 +73,7 @@ static const struct pair *filter_public_meta(const struct pair *meta, uint32_t n
     struct pair *kept = arena_array(mem, n, sizeof(*kept));
 
     *ret_n = 0;
-    for (uint32_t i = 0; i < n && *ret_n < WIRE_PAIRS; i++) {
+    for (uint32_t i = 0; i < n && *ret_n < META_PAIRS_MAX; i++) {
         if (!bytes_equal_str(meta[i].key, LOOKUP_META_MESH))
             kept[(*ret_n)++] = meta[i];
     }
@@ -120,11 +120,11 @@ static bool is_endpoint_exported(const struct service_spec *spec, const struct l
 {
     uint32_t i = 0;
 
-    if (!spec || !spec->abroad.ports_n || e->registration.len)
+    if (!spec || !spec->remote.ports_n || e->registration.len)
         return true;
-    while (i < spec->abroad.ports_n && !bytes_equal(spec->abroad.ports[i], e->port_name))
+    while (i < spec->remote.ports_n && !bytes_equal(spec->remote.ports[i], e->port_name))
         i++;
-    return i < spec->abroad.ports_n;
+    return i < spec->remote.ports_n;
 }
 
 static struct bytes make_row(const struct lookup_service *from, const struct service_spec *spec,
@@ -144,8 +144,8 @@ static struct bytes make_row(const struct lookup_service *from, const struct ser
     }
     if (s.endpoints_n)
         qsort(list, s.endpoints_n, sizeof(*list), compare_endpoints);
-    if (s.endpoints_n > EXPORTS_ENDPOINTS)
-        s.endpoints_n = EXPORTS_ENDPOINTS;
+    if (s.endpoints_n > EXPORTS_ENDPOINTS_MAX)
+        s.endpoints_n = EXPORTS_ENDPOINTS_MAX;
     s.meta = filter_public_meta(from->meta, from->meta_n, &s.meta_n, &scratch);
     struct bytes row = encode_to_fit(&s, mem);
 
@@ -159,12 +159,12 @@ void exports_deinit(struct exports *e)
     *e = (struct exports){0};
 }
 
-static void add_export(struct exports *ret, const struct export_permit *l,
+static void add_export(struct exports *ret, const struct export_permit *permit,
                        const struct service_spec *spec, const struct lookup_service *entry)
 {
     struct export *e = &ret->items[ret->items_n++];
 
-    e->name = arena_bytes(&ret->mem, export_permit_service(l));
+    e->name = arena_bytes(&ret->mem, export_permit_name(permit));
     e->row = make_row(entry, spec, &ret->mem);
     e->hash = hash64_pair(e->name, e->row);
     e->name_hash = hash64(e->name);
@@ -195,15 +195,16 @@ void exports_build(struct exports *ret, const struct endpoint_set *ep, const str
     ret->withheld = arena_array(&ret->mem, EXPORTS_MAX, sizeof(*ret->withheld));
     TREE_FOREACH (n, changed_names, &names.names) {
         const struct service_spec *spec = spec_of(c, n->name);
-        const struct export_permit *l = may_leave(n->name, spec, b, rules, &rule, &scratch);
+        const struct export_permit *permit =
+            egress_permit_service(n->name, spec, b, rules, &rule, &scratch);
 
         if (ret->items_n == EXPORTS_MAX || ret->withheld_n == EXPORTS_MAX)
             break;
-        bool exists = l && lookups_find(ep, c, n->name, &s, &scratch);
+        bool exists = permit && discovery_find_service(ep, c, n->name, &s, &scratch);
 
-        if (exists && bridge_role_allows(&c->rolebook, b->name, ACCESS_RIGHT_SEE,
+        if (exists && bridge_role_allows(&c->rolebook, b->name, ACCESS_PERMISSION_SEE,
                                          OBJECT_KIND_SERVICE, n->name))
-            add_export(ret, l, spec, &s);
+            add_export(ret, permit, spec, &s);
         else if (exists)
             add_withheld(ret, n->name, bytes_str(EGRESS_AUDIT_ROLE));
         else if (rule.len)
@@ -222,15 +223,15 @@ struct export_record exports_explain(const struct endpoint_set *ep, const struct
     struct export_record ret = {0};
     struct lookup_service s;
 
-    ret.allowed = may_leave(service, spec, b, rules, &ret.rule, mem) != NULL;
-    if (ret.allowed && lookups_find(ep, c, service, &s, mem)) {
+    ret.allowed = egress_permit_service(service, spec, b, rules, &ret.rule, mem) != NULL;
+    if (ret.allowed && discovery_find_service(ep, c, service, &s, mem)) {
         for (uint32_t i = 0; i < s.endpoints_n; i++)
             ret.endpoints_n += is_endpoint_exported(spec, &s.endpoints[i]);
     }
     return ret;
 }
 
-static bool has_hash(const struct bridge_ask *request, uint64_t hash)
+static bool has_hash(const struct bridge_sync_request *request, uint64_t hash)
 {
     uint32_t i = 0;
 
@@ -239,19 +240,20 @@ static bool has_hash(const struct bridge_ask *request, uint64_t hash)
     return i < request->have_n;
 }
 
-void exports_diff(const struct exports *e, const struct bridge_ask *request,
-                  struct bridge_told *ret, struct arena *mem)
+void exports_diff(const struct exports *e, const struct bridge_sync_request *request,
+                  struct bridge_sync_response *ret, struct arena *mem)
 {
     struct bridge_item *items = arena_array(mem, e->items_n, sizeof(*items));
     uint64_t *names = arena_array(mem, e->items_n, sizeof(*names));
     size_t bytes = 0;
 
-    *ret = (struct bridge_told){.names = names, .names_n = e->items_n, .items = items};
+    *ret = (struct bridge_sync_response){
+        .name_hashes = names, .name_hashes_n = e->items_n, .items = items};
     for (uint32_t i = 0; i < e->items_n; i++) {
         const struct export *x = &e->items[i];
 
         names[i] = x->name_hash;
-        if (has_hash(request, x->hash) || (bytes && bytes + x->row.len > EXPORTS_FRAME))
+        if (has_hash(request, x->hash) || (bytes && bytes + x->row.len > EXPORTS_FRAME_MAX))
             continue;
         bytes += x->row.len;
         items[ret->items_n++] = (struct bridge_item){.name = x->name, .row = x->row};

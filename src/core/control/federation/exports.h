@@ -12,9 +12,10 @@
 #include "core/control/federation/bridge_rows.h"
 #include "lib/base/arena.h"
 
-#define EXPORTS_MAX       1024u
-#define EXPORTS_ENDPOINTS 64u
-#define EXPORTS_FRAME     (512u << 10) /* Row bytes per response; a gateway accepts frames of 1 MiB. */
+#define EXPORTS_MAX           1024u
+#define EXPORTS_ENDPOINTS_MAX 64u
+#define EXPORTS_FRAME_MAX                                                                          \
+    (512u << 10) /* Row bytes per response; a gateway accepts frames of 1 MiB. */
 
 struct endpoint_set;
 
@@ -52,7 +53,7 @@ struct export_record exports_explain(const struct endpoint_set *ep, const struct
                                      struct bytes service, struct arena *mem);
 
 /* Builds the response to a pull: the name hashes of all exports, and the rows whose hashes the request lacks. */
-void exports_diff(const struct exports *e, const struct bridge_ask *request,
-                  struct bridge_told *ret, struct arena *mem);
+void exports_diff(const struct exports *e, const struct bridge_sync_request *request,
+                  struct bridge_sync_response *ret, struct arena *mem);
 
 #endif

@@ -13,7 +13,7 @@
 #include "lib/base/arena.h"
 #include "lib/base/default_ports.h"
 
-#define GATEWAYS_CARRIERS       2u
+#define GATEWAYS_PER_BRIDGE     2u
 #define GATEWAYS_PORT_OFFSET    ((unsigned)PORT_OFFSET(PORT_BRIDGE))
 #define GATEWAYS_ADVERTISED_MAX 8u /* Member addresses that are sent to another cluster. */
 
@@ -28,7 +28,7 @@ uint32_t gateways_list_own(const struct members *members, const struct bytes **r
 
 /* Converts HOST, HOST:PORT or tcp://HOST:PORT to a URI in mem; empty if the text is invalid. */
 struct bytes gateways_parse_uri(struct bytes text, struct arena *mem);
-/* Returns the HOST:PORT at which a gateway accepts relayed calls (endpoints/relayed.h): the URI's port plus 1.
+/* Returns the HOST:PORT at which a gateway accepts relayed calls (endpoints/remote_mesh.h): the URI's port plus 1.
  * Allocated in mem; empty if the URI is invalid. */
 struct bytes gateways_relay_address(struct bytes uri, struct arena *mem);
 /* Whether the URI's host is a private, link-local or loopback address. */

@@ -18,9 +18,9 @@ static struct bytes service_of(const struct row *row, struct bytes prefix)
     for (const struct row *row = state_first((t)->state, TABLE_ID_REMOTE, prefix); row;            \
          row = state_next((t)->state, row, prefix))
 
-struct import_sum imports_sum(const struct turn *t, struct bytes bridge)
+struct import_summary imports_summarize(const struct turn *t, struct bytes bridge)
 {
-    struct import_sum sum = {0};
+    struct import_summary sum = {0};
     struct arena mem = {0};
     struct bytes prefix = prefix_of(bridge, &mem);
 
@@ -39,10 +39,10 @@ uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **re
     struct bytes prefix = prefix_of(bridge, mem);
     uint32_t n = 0;
 
-    *ret = arena_array(mem, BRIDGE_ASK_HAVE_MAX_ITEMS, sizeof(**ret));
+    *ret = arena_array(mem, BRIDGE_SYNC_REQUEST_HAVE_MAX_ITEMS, sizeof(**ret));
     IMPORTS_FOREACH(row, t, prefix)
     {
-        if (n < BRIDGE_ASK_HAVE_MAX_ITEMS)
+        if (n < BRIDGE_SYNC_REQUEST_HAVE_MAX_ITEMS)
             (*ret)[n++] = hash64_pair(service_of(row, prefix), row->value);
     }
     return n;
@@ -58,18 +58,18 @@ static bool is_valid_item(const struct bridge_item *item, struct arena *mem)
            remote_service_decode(&s, item->row, mem, &err) == 0;
 }
 
-static bool has_name(const struct bridge_told *rows, struct bytes name)
+static bool has_name(const struct bridge_sync_response *rows, struct bytes name)
 {
     uint64_t hash = hash64(name);
     uint32_t i = 0;
 
-    while (i < rows->names_n && rows->names[i] != hash)
+    while (i < rows->name_hashes_n && rows->name_hashes[i] != hash)
         i++;
-    return i < rows->names_n;
+    return i < rows->name_hashes_n;
 }
 
 void imports_apply(struct context *c, struct turn *t, struct bytes bridge,
-                   const struct bridge_told *rows)
+                   const struct bridge_sync_response *rows)
 {
     struct arena mem = {0};
     struct bytes prefix = prefix_of(bridge, &mem);
@@ -94,5 +94,5 @@ void imports_apply(struct context *c, struct turn *t, struct bytes bridge,
 
 void imports_drop(struct context *c, struct turn *t, struct bytes bridge)
 {
-    imports_apply(c, t, bridge, &(struct bridge_told){0});
+    imports_apply(c, t, bridge, &(struct bridge_sync_response){0});
 }

@@ -11,18 +11,18 @@
 
 struct context;
 
-struct import_sum {
+struct import_summary {
     uint64_t digest; /* exclusive or of the hashes of (service, row) */
     uint32_t count;
 };
 
-struct import_sum imports_sum(const struct turn *t, struct bytes bridge);
+struct import_summary imports_summarize(const struct turn *t, struct bytes bridge);
 /* Lists the individual hashes, in mem. Returns their number. */
 uint32_t imports_hashes(const struct turn *t, struct bytes bridge, uint64_t **ret,
                         struct arena *mem);
 /* Writes the received rows, and deletes those that are no longer exported. */
 void imports_apply(struct context *c, struct turn *t, struct bytes bridge,
-                   const struct bridge_told *rows);
+                   const struct bridge_sync_response *rows);
 /* Deletes all imports of the bridge. */
 void imports_drop(struct context *c, struct turn *t, struct bytes bridge);
 

@@ -30,7 +30,7 @@ static bool has_name(const struct bytes *list, uint32_t n, struct bytes name)
     return i < n;
 }
 
-static void add_call(struct relays *r, struct bytes bridge)
+static void add_called_bridge(struct relays *r, struct bytes bridge)
 {
     if (!has_name(r->called_bridges, r->called_bridges_n, bridge) &&
         r->called_bridges_n < BRIDGES_MAX)
@@ -45,7 +45,7 @@ static void scan_text_for_calls(struct relays *r, struct bytes text)
         const uint8_t *at = v.arg.len ? memchr(v.arg.data, '@', v.arg.len) : NULL;
 
         if (v.closed && at && bytes_equal_str(v.name, "mesh"))
-            add_call(r, bytes_of(at + 1, (size_t)(v.arg.data + v.arg.len - at - 1)));
+            add_called_bridge(r, bytes_of(at + 1, (size_t)(v.arg.data + v.arg.len - at - 1)));
     }
 }
 
@@ -60,10 +60,10 @@ static void scan_spec_for_calls(struct relays *r, const struct service_spec *spe
 }
 
 /* Also applies to a stopped service, whose callers still fail over. */
-static void read_failover(struct relays *r, const struct service_spec *spec)
+static void add_failover_bridges(struct relays *r, const struct service_spec *spec)
 {
-    for (uint32_t i = 0; i < spec->abroad.failover_n && spec->mesh.kind != MESH_KIND_NONE; i++)
-        add_call(r, spec->abroad.failover[i]);
+    for (uint32_t i = 0; i < spec->remote.failover_n && spec->mesh.kind != MESH_KIND_NONE; i++)
+        add_called_bridge(r, spec->remote.failover[i]);
 }
 
 bool relays_has_callers(struct relays *r, const struct context *c, struct bytes bridge)
@@ -81,7 +81,7 @@ bool relays_has_callers(struct relays *r, const struct context *c, struct bytes 
             if (spec && service_is_active(&c->catalog, s))
                 scan_spec_for_calls(r, spec);
             if (spec && service_exists(&c->catalog, s))
-                read_failover(r, spec);
+                add_failover_bridges(r, spec);
         }
         r->loaded = true;
     }
@@ -100,15 +100,14 @@ static void derive_ca(struct mesh_authority *ret, struct bridges *b, const struc
     keys_wipe(&keys, sizeof(keys));
 }
 
-const struct mesh_authority_row *relays_make_ca(struct bridges *b, const struct turn *t,
-                                                struct arena *mem)
+const struct mesh_ca_row *relays_make_ca(struct bridges *b, const struct turn *t, struct arena *mem)
 {
-    struct mesh_authority_row *row = arena_alloc(mem, sizeof(*row));
-    struct mesh_authority own;
+    struct mesh_ca_row *row = arena_alloc(mem, sizeof(*row));
+    struct mesh_authority ca;
 
-    derive_ca(&own, b, t);
-    mesh_authority_make_row(row, &own, &t->post->cluster, &own.pair, mem);
-    keys_wipe(&own, sizeof(own));
+    derive_ca(&ca, b, t);
+    mesh_authority_make_row(row, &ca, &t->post->cluster, &ca.pair, mem);
+    keys_wipe(&ca, sizeof(ca));
     return row;
 }
 
@@ -118,7 +117,7 @@ static bool is_called_here(const struct context *c, struct bytes bridge)
 {
     struct bytes name = {0};
 
-    while ((name = mesh_addresses_next(c->mesh, name)).len) {
+    while ((name = mesh_addresses_next(c->mesh_addrs, name)).len) {
         const uint8_t *at = memchr(name.data, '@', name.len);
 
         if (at && bytes_equal(bytes_of(at + 1, (size_t)(name.data + name.len - at - 1)), bridge))
@@ -128,21 +127,23 @@ static bool is_called_here(const struct context *c, struct bytes bridge)
 }
 
 /* Lists this cluster's connected gateways that support relaying. */
-static void find_local_gateways(struct relayed_route *route, const struct context *c,
+static void find_local_gateways(struct remote_mesh_route *route, const struct context *c,
                                 const struct turn *t, struct arena *mem)
 {
     struct bridge_state_row status;
 
     for (const struct member *m = members_first(c->catalog.members);
-         m && route->gateways_n < RELAYED_GATEWAYS_MAX; m = members_next(c->catalog.members, m)) {
-        if (m->row && m->row->feature >= FEATURE_RELAYS &&
+         m && route->gateways_n < REMOTE_MESH_GATEWAYS_MAX;
+         m = members_next(c->catalog.members, m)) {
+        if (m->row && m->row->feature_level >= FEATURE_RELAYS &&
             bridge_state_read(t, m, route->bridge, &status, mem) && status.up)
             route->gateways[route->gateways_n++] =
-                (struct relayed_gateway){.node = m->id, .host = arena_bytes(mem, m->row->host)};
+                (struct remote_mesh_gateway){.node = m->id, .host = arena_bytes(mem, m->row->host)};
     }
 }
 
-static void add_gateways(struct relay_way *route, const struct bridge *bridge, struct arena *mem)
+static void add_remote_gateways(struct relay_route *route, const struct bridge *bridge,
+                                struct arena *mem)
 {
     struct bytes *list = arena_array(mem, bridge->row.gateways_n, sizeof(*list));
 
@@ -161,58 +162,60 @@ static int compare_names(const void *a, const void *b)
 }
 
 /* Adds the exports that the cluster may call. r->served is the union over all clusters. */
-static void add_served(struct relayed *r, struct relay_way *route, const struct context *c,
-                       struct bytes bridge, const struct exports *e)
+static void add_callable_exports(struct remote_mesh *r, struct relay_route *route,
+                                 const struct context *c, struct bytes bridge,
+                                 const struct exports *e)
 {
     struct bytes *list = arena_array(&r->mem, e->items_n, sizeof(*list));
-    struct bytes *all = arena_array(&r->mem, r->served_n + e->items_n, sizeof(*all));
+    struct bytes *all = arena_array(&r->mem, r->exported_n + e->items_n, sizeof(*all));
 
-    if (r->served_n)
-        memcpy(all, r->served, r->served_n * sizeof(*all));
-    r->served = all;
+    if (r->exported_n)
+        memcpy(all, r->exported, r->exported_n * sizeof(*all));
+    r->exported = all;
     route->services = list;
     for (uint32_t i = 0; i < e->items_n; i++) {
         struct bytes name = arena_bytes(&r->mem, e->items[i].name);
 
-        if (!bridge_role_allows(&c->rolebook, bridge, ACCESS_RIGHT_WRITE, OBJECT_KIND_SERVICE,
+        if (!bridge_role_allows(&c->rolebook, bridge, ACCESS_PERMISSION_WRITE, OBJECT_KIND_SERVICE,
                                 name))
             continue;
         list[route->services_n++] = name;
-        if (!has_name(all, r->served_n, name))
-            all[r->served_n++] = name;
+        if (!has_name(all, r->exported_n, name))
+            all[r->exported_n++] = name;
     }
-    if (r->served_n > 1)
-        qsort(all, r->served_n, sizeof(*all), compare_names);
+    if (r->exported_n > 1)
+        qsort(all, r->exported_n, sizeof(*all), compare_names);
 }
 
 /* Builds the relay configuration of one bridge. Returns true if this host's mesh needs it. */
-static bool configure_bridge(struct bridges *b, struct relayed *r, struct relay_way *route,
+static bool configure_bridge(struct bridges *b, struct remote_mesh *r, struct relay_route *route,
                              struct context *c, const struct turn *t, const struct bridge *bridge)
 {
-    bool gateway = gateways_rank(c->catalog.members, bridge->name, &c->self) < GATEWAYS_CARRIERS;
-    bool called = is_called_here(c, bridge->name);
+    bool is_gateway =
+        gateways_rank(c->catalog.members, bridge->name, &c->self) < GATEWAYS_PER_BRIDGE;
+    bool has_local_caller = is_called_here(c, bridge->name);
     struct bridge_state_row status = {0};
     const struct member *self = members_get(c->catalog.members, &c->self);
 
-    if (!bridge->row.relay || ulid_is_zero(&bridge->row.cluster))
+    if (!bridge->row.relay_ca || ulid_is_zero(&bridge->row.cluster))
         return false;
-    *route = (struct relay_way){.cluster = bridge->row.cluster, .authority = *bridge->row.relay};
-    if (gateway && relays_has_callers(&b->relays, c, bridge->name))
-        add_gateways(route, bridge, &r->mem);
+    *route = (struct relay_route){.cluster = bridge->row.cluster, .ca = *bridge->row.relay_ca};
+    if (is_gateway && relays_has_callers(&b->relays, c, bridge->name))
+        add_remote_gateways(route, bridge, &r->mem);
     if (self && bridge_state_read(t, self, bridge->name, &status, &r->mem) && status.relays)
-        add_served(r, route, c, bridge->name, bridges_exports(b, bridge->name));
-    if (called) {
-        struct relayed_route *to = &r->routes[r->routes_n++];
+        add_callable_exports(r, route, c, bridge->name, bridges_exports(b, bridge->name));
+    if (has_local_caller) {
+        struct remote_mesh_route *to = &r->routes[r->routes_n++];
 
-        *to = (struct relayed_route){.bridge = arena_bytes(&r->mem, bridge->name),
-                                     .cluster = bridge->row.cluster};
+        *to = (struct remote_mesh_route){.bridge = arena_bytes(&r->mem, bridge->name),
+                                         .cluster = bridge->row.cluster};
         find_local_gateways(to, c, t, &r->mem);
     }
-    return called || route->gateways_n || status.relays;
+    return has_local_caller || route->gateways_n || status.relays;
 }
 
 static void publish_config(struct bridges *b, struct endpoint_set *ep, struct context *c,
-                           struct turn *t, struct relayed *updated,
+                           struct turn *t, struct remote_mesh *updated,
                            const struct effect_mesh_relay *config)
 {
     struct effect effect = {.kind = EFFECT_MESH_RELAY, .mesh_relay = *config};
@@ -229,51 +232,51 @@ static void publish_config(struct bridges *b, struct endpoint_set *ep, struct co
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
     if (hash == b->relays.sent_hash) {
-        relayed_deinit(updated);
+        remote_mesh_deinit(updated);
         return;
     }
     b->relays.sent_hash = hash;
     /* Emit the effect without waiting for pending disk writes, like the service lookups that depend on it. */
-    uint64_t before = effects_wait(t->out, 0);
+    uint64_t saved_wait = effects_wait(t->out, 0);
 
     effects_add(t->out, &effect);
-    effects_wait(t->out, before);
-    relayed_touch(ep, c); /* The old services. */
-    relayed_deinit(&ep->relayed);
-    ep->relayed = *updated;
-    relayed_touch(ep, c); /* The new services. */
+    effects_wait(t->out, saved_wait);
+    remote_mesh_republish_all(ep, c); /* The old services. */
+    remote_mesh_deinit(&ep->remote_mesh);
+    ep->remote_mesh = *updated;
+    remote_mesh_republish_all(ep, c); /* The new services. */
 }
 
 void relays_reconcile(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,
                       const struct bridge *list, uint32_t n)
 {
-    struct relayed updated = {0};
-    struct relay_way *ways = arena_array(&updated.mem, n, sizeof(*ways));
-    struct effect_mesh_relay config = {.ways = ways};
-    struct mesh_authority own;
-    bool gateway = false;
+    struct remote_mesh updated = {0};
+    struct relay_route *routes = arena_array(&updated.mem, n, sizeof(*routes));
+    struct effect_mesh_relay config = {.routes = routes};
+    struct mesh_authority ca;
+    bool is_gateway = false;
 
     updated.routes = arena_array(&updated.mem, n, sizeof(*updated.routes));
     for (uint32_t i = 0; i < n; i++) {
-        struct relay_way *route = &ways[config.ways_n];
+        struct relay_route *route = &routes[config.routes_n];
 
         if (!configure_bridge(b, &updated, route, c, t, &list[i]))
             continue;
-        config.ways_n++;
-        gateway = gateway || route->gateways_n || route->services_n;
+        config.routes_n++;
+        is_gateway = is_gateway || route->gateways_n || route->services_n;
     }
-    updated.is_relay = config.ways_n > 0;
-    if (!updated.is_relay && !ep->relayed.is_relay) {
-        relayed_deinit(&updated);
+    updated.is_relay = config.routes_n > 0;
+    if (!updated.is_relay && !ep->remote_mesh.is_relay) {
+        remote_mesh_deinit(&updated);
         return;
     }
-    derive_ca(&own, b, t);
+    derive_ca(&ca, b, t);
     config.cluster = t->post->cluster;
-    config.secret = own.seed;
+    config.secret = ca.seed;
     config.port = PORT_RELAY;
-    if (gateway)
+    if (is_gateway)
         config.bind = bytes_str(c->host.bind);
     publish_config(b, ep, c, t, &updated, &config);
-    keys_wipe(&own, sizeof(own));
+    keys_wipe(&ca, sizeof(ca));
     keys_wipe(&config, sizeof(config));
 }

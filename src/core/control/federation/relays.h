@@ -33,8 +33,8 @@ bool relays_has_callers(struct relays *r, const struct context *c, struct bytes 
 
 /* Returns the CA that identifies this cluster's gateways in the mesh, derived from the ring's secret. Allocated in
  * mem. */
-const struct mesh_authority_row *relays_make_ca(struct bridges *b, const struct turn *t,
-                                                struct arena *mem);
+const struct mesh_ca_row *relays_make_ca(struct bridges *b, const struct turn *t,
+                                         struct arena *mem);
 
 /* Updates lookups and the daemon with this host's relay configuration for these bridges. */
 void relays_reconcile(struct bridges *b, struct endpoint_set *ep, struct context *c, struct turn *t,

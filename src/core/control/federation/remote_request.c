@@ -4,7 +4,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/federation/bridge_state.h"
 #include "core/control/federation/bridges.h"
-#include "core/control/kv/forwarding.h"
+#include "core/control/kv/kv_forward.h"
 
 struct requester requester_of(const struct incoming *in, bool forwarded)
 {
@@ -38,15 +38,15 @@ bool remote_request_route(struct bridges *b, struct key_store *store, struct con
                           struct turn *t, const struct incoming *in, const struct requester *who,
                           struct bytes name, struct bridge *ret, struct arena *mem)
 {
-    struct ulid carrier;
+    struct ulid gateway;
 
     if (!bridge_rows_find(t, name, ret, mem)) {
         requester_fail(t, who, FAIL_CODE_NOT_FOUND, "there is no such bridge: see `kith bridges`");
         return false;
     }
     if (remote_request_find_link(b, name) || who->forwarded ||
-        !bridge_state_find_connected(t, c->catalog.members, name, &c->self, &carrier))
+        !bridge_state_find_connected(t, c->catalog.members, name, &c->self, &gateway))
         return true;
-    forwarding_send(store, c, t, in, &carrier, (enum wire_kind)in->envelope->kind, in->payload);
+    kv_forward_send(store, c, t, in, &gateway, (enum wire_kind)in->envelope->kind, in->payload);
     return false;
 }

@@ -13,7 +13,7 @@ struct transit_batch {
     struct arena mem;
     struct bridge bridge;
     struct bytes encoded;
-    struct bridge_parcel decoded;
+    struct bridge_batch decoded;
 };
 
 /* Returns false if the batch is malformed, or if the bridge no longer leads to that cluster. */
@@ -23,17 +23,18 @@ static bool decode_batch(struct transit_batch *ret, const struct turn *t, struct
     struct wire_error err;
 
     ret->encoded = encoded;
-    return encoded.len <= PASS_PARCEL_PARCEL_MAX &&
+    return encoded.len <= RELAY_BRIDGE_BATCH_BATCH_MAX &&
            bridge_rows_find(t, bridge, &ret->bridge, &ret->mem) &&
            ulid_equal(&ret->bridge.row.cluster, cluster) &&
-           !bridge_parcel_decode(&ret->decoded, encoded, &ret->mem, &err);
+           !bridge_batch_decode(&ret->decoded, encoded, &ret->mem, &err);
 }
 
 /* Encodes an "ended" response on behalf of the stream's home cluster. */
-static void encode_end(struct buf *out, const struct bridge_parcel *to)
+static void encode_end_response(struct buf *out, const struct bridge_batch *request)
 {
-    bridge_parcel_encode(out, &(struct bridge_parcel){
-                                  .lane = to->lane, .name = to->name, .home = true, .ended = true});
+    bridge_batch_encode(
+        out, &(struct bridge_batch){
+                 .lane = request->lane, .name = request->name, .home = true, .not_found = true});
 }
 
 static void forward_to_member(const struct context *c, struct turn *t, const struct ulid *to,
@@ -43,19 +44,21 @@ static void forward_to_member(const struct context *c, struct turn *t, const str
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct buf out = {0};
 
-    pass_parcel_encode(&out, &(struct pass_parcel){.bridge = batch->bridge.name,
-                                                   .cluster = batch->bridge.row.cluster,
-                                                   .parcel = batch->encoded,
-                                                   .inward = inward});
+    relay_bridge_batch_encode(&out,
+                              &(struct relay_bridge_batch){.bridge = batch->bridge.name,
+                                                           .cluster = batch->bridge.row.cluster,
+                                                           .batch = batch->encoded,
+                                                           .inbound = inward});
     if (uri.len)
-        post_send(t->post, t->out, uri, WIRE_PASS_PARCEL, buf_bytes(&out), /* correlation= */ 0);
+        post_send(t->post, t->out, uri, WIRE_RELAY_BRIDGE_BATCH, buf_bytes(&out),
+                  /* correlation= */ 0);
     buf_deinit(&out);
 }
 
 /* ---- to the service ---- */
 
 /* Finds the host of the service's first healthy instance. Returns false if there is none. */
-static bool find_host(const struct context *c, const char *service, struct ulid *ret)
+static bool find_service_host(const struct context *c, const char *service, struct ulid *ret)
 {
     struct instance *i;
 
@@ -73,10 +76,11 @@ static void deliver_to_service(struct turn *t, uint64_t route, const struct brid
 {
     struct buf out = {0};
 
-    carry_parcel_encode(&out, &(struct carry_parcel){.bridge = bridge->name,
-                                                     .cluster = bridge->row.cluster,
-                                                     .parcel = encoded});
-    post_reply(t->post, t->out, route, WIRE_CARRY_PARCEL, buf_bytes(&out), /* correlation= */ 0);
+    local_bridge_batch_encode(&out, &(struct local_bridge_batch){.bridge = bridge->name,
+                                                                 .cluster = bridge->row.cluster,
+                                                                 .batch = encoded});
+    post_reply(t->post, t->out, route, WIRE_LOCAL_BRIDGE_BATCH, buf_bytes(&out),
+               /* correlation= */ 0);
     buf_deinit(&out);
 }
 
@@ -87,14 +91,15 @@ static void route_inbound(struct replication *repl, const struct context *c, str
 {
     struct ulid host;
 
-    if (!forwarded && (find_host(c, BUS_BRIDGE, &host) || find_host(c, BUS_SERVICE, &host)) &&
+    if (!forwarded &&
+        (find_service_host(c, BUS_BRIDGE, &host) || find_service_host(c, BUS_SERVICE, &host)) &&
         !ulid_equal(&host, &c->self)) {
         forward_to_member(c, t, &host, batch, /* inward= */ true);
         return;
     }
     if (t->now_us < repl->route_expiry_us)
-        deliver_to_service(t, repl->route, &batch->bridge, batch->encoded);
-    else if (batch->decoded.home && !batch->decoded.ended)
+        deliver_to_service(t, repl->service_route, &batch->bridge, batch->encoded);
+    else if (batch->decoded.home && !batch->decoded.not_found)
         repl->offered_until_us = t->now_us + REPLICATION_LEASE;
 }
 
@@ -108,11 +113,11 @@ void replication_on_batch(struct bridges *b, const struct context *c, struct tur
         enum replication_verdict verdict = replication_plan_evaluate(
             c, t, &batch.bridge, batch.decoded.lane, batch.decoded.name, !batch.decoded.home);
 
-        if (verdict == REPLICATION_CROSSES) {
+        if (verdict == REPLICATION_ALLOW) {
             route_inbound(&b->replication, c, t, &batch, /* forwarded= */ false);
-        } else if (verdict == REPLICATION_ENDED && !batch.decoded.home) {
-            encode_end(&end, &batch.decoded);
-            bridge_link_send(t, from, WIRE_BRIDGE_PARCEL, &end);
+        } else if (verdict == REPLICATION_DENY && !batch.decoded.home) {
+            encode_end_response(&end, &batch.decoded);
+            bridge_link_send(t, from, WIRE_BRIDGE_BATCH, &end);
         }
     }
     buf_deinit(&end);
@@ -124,20 +129,20 @@ void replication_on_batch(struct bridges *b, const struct context *c, struct tur
 static void audit_batch(const struct context *c, const struct turn *t,
                         const struct transit_batch *batch)
 {
-    bool of_realm =
-        batch->decoded.lane == PARCEL_LANE_STANDBY || batch->decoded.lane == PARCEL_LANE_HANDOVER;
+    bool is_realm_queue = batch->decoded.lane == REPLICATION_LANE_STANDBY ||
+                          batch->decoded.lane == REPLICATION_LANE_HANDOVER;
 
-    if (batch->decoded.letters_n)
+    if (batch->decoded.messages_n)
         egress_audit_record(
             c, t, &batch->bridge,
-            (struct outflow_item){.kind = batch->decoded.lane == PARCEL_LANE_STREAM ? "stream"
-                                                                                    : "queue",
-                                  .name = batch->decoded.name,
-                                  .rule = bytes_str(of_realm              ? "realm"
-                                                    : batch->decoded.home ? "export"
-                                                                          : "sent there"),
-                                  .count = batch->decoded.letters_n,
-                                  .bytes = batch->encoded.len});
+            (struct transfer_log_item){
+                .kind = batch->decoded.lane == REPLICATION_LANE_STREAM ? "stream" : "queue",
+                .name = batch->decoded.name,
+                .rule = bytes_str(is_realm_queue        ? "realm"
+                                  : batch->decoded.home ? "export"
+                                                        : "sent there"),
+                .count = batch->decoded.messages_n,
+                .bytes = batch->encoded.len});
 }
 
 static enum replication_verdict route_outbound(const struct bridges *b, const struct context *c,
@@ -146,19 +151,19 @@ static enum replication_verdict route_outbound(const struct bridges *b, const st
 {
     enum replication_verdict verdict = replication_plan_evaluate(
         c, t, &batch->bridge, batch->decoded.lane, batch->decoded.name, batch->decoded.home);
-    const struct bridge_link *up = remote_request_find_link(b, batch->bridge.name);
+    const struct bridge_link *live_link = remote_request_find_link(b, batch->bridge.name);
     struct buf out = {0};
-    struct ulid carrier;
+    struct ulid gateway;
 
-    if (verdict != REPLICATION_CROSSES)
+    if (verdict != REPLICATION_ALLOW)
         return verdict;
-    if (up) {
+    if (live_link) {
         buf_append(&out, batch->encoded.data, batch->encoded.len);
-        bridge_link_send(t, up, WIRE_BRIDGE_PARCEL, &out);
+        bridge_link_send(t, live_link, WIRE_BRIDGE_BATCH, &out);
         audit_batch(c, t, batch);
     } else if (!forwarded && bridge_state_find_connected(t, c->catalog.members, batch->bridge.name,
-                                                         &c->self, &carrier)) {
-        forward_to_member(c, t, &carrier, batch, /* inward= */ false);
+                                                         &c->self, &gateway)) {
+        forward_to_member(c, t, &gateway, batch, /* inward= */ false);
     }
     buf_deinit(&out);
     return verdict;
@@ -168,16 +173,16 @@ void replication_send_batch(struct bridges *b, const struct context *c, struct t
                             const struct incoming *in)
 {
     struct transit_batch batch = {0};
-    struct carry_parcel request;
+    struct local_bridge_batch request;
     struct wire_error err;
     struct buf end = {0};
 
-    if (carry_parcel_decode(&request, in->payload, &batch.mem, &err)) {
+    if (local_bridge_batch_decode(&request, in->payload, &batch.mem, &err)) {
         reply_malformed(t, in, &err);
-    } else if (decode_batch(&batch, t, request.bridge, &request.cluster, request.parcel) &&
-               route_outbound(b, c, t, &batch, /* forwarded= */ false) == REPLICATION_ENDED &&
+    } else if (decode_batch(&batch, t, request.bridge, &request.cluster, request.batch) &&
+               route_outbound(b, c, t, &batch, /* forwarded= */ false) == REPLICATION_DENY &&
                !batch.decoded.home) {
-        encode_end(&end, &batch.decoded);
+        encode_end_response(&end, &batch.decoded);
         deliver_to_service(t, in->route, &batch.bridge, buf_bytes(&end));
     }
     buf_deinit(&end);
@@ -188,16 +193,16 @@ void replication_on_relayed(struct bridges *b, const struct context *c, struct t
                             struct bytes payload)
 {
     struct transit_batch batch = {0};
-    struct pass_parcel msg;
+    struct relay_bridge_batch msg;
     struct wire_error err;
 
-    if (!pass_parcel_decode(&msg, payload, &batch.mem, &err) &&
-        decode_batch(&batch, t, msg.bridge, &msg.cluster, msg.parcel)) {
-        if (!msg.inward)
+    if (!relay_bridge_batch_decode(&msg, payload, &batch.mem, &err) &&
+        decode_batch(&batch, t, msg.bridge, &msg.cluster, msg.batch)) {
+        if (!msg.inbound)
             (void)route_outbound(b, c, t, &batch, /* forwarded= */ true);
         else if (replication_plan_evaluate(c, t, &batch.bridge, batch.decoded.lane,
                                            batch.decoded.name,
-                                           !batch.decoded.home) == REPLICATION_CROSSES)
+                                           !batch.decoded.home) == REPLICATION_ALLOW)
             route_inbound(&b->replication, c, t, &batch, /* forwarded= */ true);
     }
     arena_deinit(&batch.mem);
@@ -209,7 +214,7 @@ bool replication_needs_service(const struct replication *repl, const struct cont
     const struct service *s = catalog_find(&c->catalog, bytes_str(BUS_BRIDGE));
     struct ulid host;
 
-    return (!s || s->row.desired == DESIRED_REMOVED) && find_host(c, BUS_SERVICE, &host) &&
+    return (!s || s->row.desired == DESIRED_REMOVED) && find_service_host(c, BUS_SERVICE, &host) &&
            ulid_equal(&host, &c->self) &&
            (t->now_us < repl->offered_until_us || replication_plan_has_work(t));
 }

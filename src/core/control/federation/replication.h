@@ -24,7 +24,7 @@ struct bridges;
 struct context;
 
 struct replication {           /* A zeroed struct is valid. */
-    uint64_t route;            /* to the service, if it runs on this host */
+    uint64_t service_route;    /* to the service, if it runs on this host */
     kith_time route_expiry_us; /* Expiry of `service_route`. */
     /* Set when another cluster offers data and no service receives it. */
     kith_time offered_until_us;

@@ -9,23 +9,23 @@
 #include "core/wire/gen/parcel.h"
 
 enum replication_verdict {
-    REPLICATION_CROSSES,
-    REPLICATION_WAITS, /* The clusters currently disagree about a realm; take no action. */
-    REPLICATION_ENDED, /* Not exported, or withheld by a rule. */
+    REPLICATION_ALLOW,
+    REPLICATION_DEFER, /* The clusters currently disagree about a realm; take no action. */
+    REPLICATION_DENY,  /* Not exported, or withheld by a rule. */
 };
 
 /* Decides whether batches of the stream or queue `name` may cross, in either direction. `lane` is the kind of
  * replication. `home` means that this cluster owns the stream or queue. */
 enum replication_verdict replication_plan_evaluate(const struct context *c, const struct turn *t,
                                                    const struct bridge *bridge,
-                                                   enum parcel_lane lane, struct bytes name,
+                                                   enum replication_lane lane, struct bytes name,
                                                    bool home);
 
 /* Whether any stream or queue is exported, or belongs to a realm. */
 bool replication_plan_has_work(const struct turn *t);
 
 /* Handles plan_parcels: responds to the replication service with the list of what to replicate. */
-void replication_plan_answer(struct replication *repl, const struct context *c, struct turn *t,
-                             const struct incoming *in);
+void handle_get_replication_plan(struct replication *repl, const struct context *c, struct turn *t,
+                                 const struct incoming *in);
 
 #endif

@@ -16,16 +16,16 @@ void residency_read(const struct turn *t, struct residency_row *ret, struct aren
 struct bytes residency_verify_location(const struct signed_part *place, const struct ulid *cluster,
                                        const struct key32 *issuer, struct arena *mem)
 {
-    struct place_body body;
+    struct location_body body;
     struct wire_error err;
 
     if (!place || !keys_verify(place->signature, RESIDENCY_CONTEXT, place->body, issuer) ||
-        place_body_decode(&body, place->body, mem, &err) || !ulid_equal(&body.cluster, cluster))
+        location_body_decode(&body, place->body, mem, &err) || !ulid_equal(&body.cluster, cluster))
         return (struct bytes){0};
-    return body.place;
+    return body.location;
 }
 
-void residency_answer(struct turn *t, const struct incoming *in)
+void handle_get_residency(struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct residency_row row;
@@ -35,8 +35,8 @@ void residency_answer(struct turn *t, const struct incoming *in)
     struct residency response = {.rules = row.rules, .rules_n = row.rules_n};
 
     if (t->ring)
-        response.place =
-            residency_verify_location(row.place, &t->post->cluster, &t->ring->issuer, &mem);
+        response.location =
+            residency_verify_location(row.location, &t->post->cluster, &t->ring->issuer, &mem);
     residency_encode(&out, &response);
     reply_send(t, in, WIRE_RESIDENCY, &out);
     buf_deinit(&out);
@@ -54,16 +54,16 @@ void residency_put(struct context *c, struct turn *t, const struct incoming *in)
     residency_read(t, &row, &mem);
     if (put_residency_decode(&request, in->payload, &mem, &err)) {
         reply_malformed(t, in, &err);
-    } else if (request.place &&
-               (!t->ring ||
-                !residency_verify_location(request.place, &t->post->cluster, &t->ring->issuer, &mem)
-                     .len)) {
+    } else if (request.location &&
+               (!t->ring || !residency_verify_location(request.location, &t->post->cluster,
+                                                       &t->ring->issuer, &mem)
+                                 .len)) {
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             "this location was not signed with this cluster's keys (cluster.keys in the operator's directory)");
     } else {
-        if (request.place) {
-            row.place = request.place;
+        if (request.location) {
+            row.location = request.location;
         } else {
             row.rules = request.rules;
             row.rules_n = request.rules_n;
@@ -71,7 +71,7 @@ void residency_put(struct context *c, struct turn *t, const struct incoming *in)
         residency_row_encode(&value, &row);
         struct done response = {
             .text = bytes_str(
-                request.place
+                request.location
                     ? "other clusters receive this cluster's location"
                     : "exports that the residency rules forbid are now withdrawn from other clusters")};
 

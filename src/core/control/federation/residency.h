@@ -2,7 +2,7 @@
 #define KITH_CONTROL_RESIDENCY_H
 /*
  * This cluster's location, as its issuer certifies it, and the rules that restrict data to clusters in certain
- * locations (may_leave.h). Both are in one row of table cluster, with the key `residency`. The location is signed, so
+ * locations (egress_policy.h). Both are in one row of table cluster, with the key `residency`. The location is signed, so
  * no single member can claim a different one to other clusters.
  */
 #include "core/control/federation/bridge_rows.h"
@@ -20,7 +20,7 @@ struct bytes residency_verify_location(const struct signed_part *place, const st
                                        const struct key32 *issuer, struct arena *mem);
 
 /* Handle get_residency and put_residency requests. */
-void residency_answer(struct turn *t, const struct incoming *in);
+void handle_get_residency(struct turn *t, const struct incoming *in);
 void residency_put(struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

@@ -10,10 +10,10 @@
 struct flag_counts {
     struct flag_counts *next;
     char name[FLAG_SPEC_NAME_MAX + 1];
-    struct ulid round;
+    struct ulid rollout_id;
     uint32_t step, arms_n;
     struct flag_tally arms[FLAG_ARMS];
-    bool unwritten;
+    bool dirty;
     kith_time next_write_us, next_decay_us;
 };
 
@@ -52,9 +52,10 @@ static struct bytes key_of(const struct ulid *node, struct bytes name, struct ar
     return bytes_of(key, sizeof(node->b) + name.len);
 }
 
-static bool is_current_step(const struct ulid *round, uint32_t step, const struct flag_state *flag)
+static bool is_current_step(const struct ulid *rollout_id, uint32_t step,
+                            const struct flag_state *flag)
 {
-    return flag && ulid_equal(round, &flag->row.round) && step == flag->progress.step;
+    return flag && ulid_equal(rollout_id, &flag->row.round) && step == flag->progress.step;
 }
 
 static bool read_row(const struct turn *t, struct bytes key, struct flag_tally_row *ret,
@@ -67,8 +68,8 @@ static bool read_row(const struct turn *t, struct bytes key, struct flag_tally_r
            flag_tally_row_decode(ret, row.value, mem, &err) == 0;
 }
 
-static void add_row(const struct turn *t, const struct ulid *node, const struct flag_state *flag,
-                    struct flag_tally arms[FLAG_ARMS])
+static void add_host_counts(const struct turn *t, const struct ulid *node,
+                            const struct flag_state *flag, struct flag_tally arms[FLAG_ARMS])
 {
     struct arena mem = {0};
     struct flag_tally_row row;
@@ -88,14 +89,14 @@ void flag_reports_sum(const struct context *c, const struct turn *t, const struc
 
     memset(ret, 0, FLAG_ARMS * sizeof(*ret));
     for (const struct member *m = members_first(all); m; m = members_next(all, m))
-        add_row(t, &m->id, flag, ret);
+        add_host_counts(t, &m->id, flag, ret);
 }
 
 static void write_row(struct flag_counts *counts, struct context *c, struct turn *t)
 {
     struct flag_arm arms[FLAG_ARMS];
     struct flag_tally_row row = {
-        .round = counts->round, .step = counts->step, .arms = arms, .arms_n = counts->arms_n};
+        .round = counts->rollout_id, .step = counts->step, .arms = arms, .arms_n = counts->arms_n};
     kith_time interval_us =
         (kith_time)members_alive_count(c->catalog.members) * FLAG_REPORTS_PER_HOST;
     struct arena mem = {0};
@@ -104,7 +105,7 @@ static void write_row(struct flag_counts *counts, struct context *c, struct turn
     for (uint32_t i = 0; i < counts->arms_n; i++)
         arms[i] = flag_tally_to_arm(&counts->arms[i]);
     flag_tally_row_encode(&value, &row);
-    counts->unwritten =
+    counts->dirty =
         state_put(t->state, TABLE_ID_FLAG_TALLY, key_of(&c->self, bytes_str(counts->name), &mem),
                   buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0) != 0;
     counts->next_write_us = t->now_us + (interval_us > FLAG_REPORTS_INTERVAL ? interval_us : 0);
@@ -121,11 +122,11 @@ static struct flag_counts *create_counts(const struct context *c, const struct t
     struct flag_counts *counts = mem_alloc(sizeof(*counts));
 
     memcpy(counts->name, flag->row.spec.name.data, flag->row.spec.name.len);
-    counts->round = flag->row.round;
+    counts->rollout_id = flag->row.round;
     counts->step = flag->progress.step;
     counts->arms_n = flag_arm_count(&flag->row.spec);
     counts->next_decay_us = t->now_us + FLAG_REPORTS_HALF_LIFE;
-    add_row(t, &c->self, flag, counts->arms);
+    add_host_counts(t, &c->self, flag, counts->arms);
     return counts;
 }
 
@@ -135,7 +136,7 @@ uint32_t flag_reports_record(struct flag_reports *r, const struct context *c, co
     if (flag->progress.phase != FLAG_PHASE_RUNNING)
         return 0;
     struct arena mem = {0};
-    struct flag_words words =
+    struct flag_words packed =
         flag_pack(&flag->row.spec, &flag->progress, node_name(&c->catalog, &c->self), &mem);
     struct flag_counts **at = find_counts(r, flag->row.spec.name);
     uint32_t counted = 0;
@@ -144,14 +145,14 @@ uint32_t flag_reports_record(struct flag_reports *r, const struct context *c, co
         *at = create_counts(c, t, flag);
     for (uint32_t i = 0; i < request->reports_n; i++) {
         const struct flag_report *report = &request->reports[i];
-        struct flag_context who = {(const char *)report->user.data,
-                                   (const char *)report->service.data, report->user.len,
-                                   report->service.len, t->wall_us / KITH_MS};
+        struct flag_context eval_context = {(const char *)report->user.data,
+                                            (const char *)report->service.data, report->user.len,
+                                            report->service.len, t->wall_us / KITH_MS};
         struct flag_choice choice;
 
-        if (flag_choose(words, &who, &choice) && choice.reason == FLAG_REASON_SPLIT) {
+        if (flag_choose(packed, &eval_context, &choice) && choice.reason == FLAG_REASON_SPLIT) {
             flag_tally_count(&(*at)->arms[choice.number], report);
-            (*at)->unwritten = true;
+            (*at)->dirty = true;
             counted++;
         }
     }
@@ -164,7 +165,7 @@ static void decay_counts(struct flag_counts *counts, kith_time now_us)
 {
     counts->next_decay_us = now_us + FLAG_REPORTS_HALF_LIFE;
     for (uint32_t i = 0; i < counts->arms_n; i++) {
-        if (counts->arms[i].requests < FLAG_REPORTS_BUSY)
+        if (counts->arms[i].requests < FLAG_REPORTS_DECAY_MIN)
             return;
     }
     for (uint32_t i = 0; i < counts->arms_n; i++)
@@ -174,7 +175,7 @@ static void decay_counts(struct flag_counts *counts, kith_time now_us)
 void flag_reports_flush(struct flag_reports *r, struct context *c, struct turn *t)
 {
     for (struct flag_counts *counts = r->first; counts; counts = counts->next) {
-        if (!counts->unwritten || t->now_us < counts->next_write_us)
+        if (!counts->dirty || t->now_us < counts->next_write_us)
             continue;
         if (t->now_us >= counts->next_decay_us)
             decay_counts(counts, t->now_us);
@@ -190,7 +191,7 @@ void flag_reports_on_change(struct flag_reports *r, struct context *c, struct tu
     struct bytes key = key_of(&c->self, name, &mem);
     struct flag_tally_row row;
 
-    if (*at && !is_current_step(&(*at)->round, (*at)->step, flag))
+    if (*at && !is_current_step(&(*at)->rollout_id, (*at)->step, flag))
         remove_counts(at);
     if (read_row(t, key, &row, &mem) && !is_current_step(&row.round, row.step, flag))
         (void)state_delete(t->state, TABLE_ID_FLAG_TALLY, key, /* major= */ 0);

@@ -18,7 +18,8 @@
 /* The request counts of a busy canary are halved this often, so that a long healthy history cannot hide recent
  * errors. */
 #define FLAG_REPORTS_HALF_LIFE (5 * KITH_MIN)
-#define FLAG_REPORTS_BUSY      4000u /* Counts are halved only if every arm has this many requests. */
+#define FLAG_REPORTS_DECAY_MIN                                                                     \
+    4000u /* Counts are halved only if every arm has this many requests. */
 
 struct flag_counts;
 

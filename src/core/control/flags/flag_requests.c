@@ -67,12 +67,14 @@ static bool is_same_spec(const struct flag_spec *a, const struct flag_spec *b)
 
 static bool is_same_canary(const struct flag_spec *a, const struct flag_spec *b)
 {
-    struct flag_spec x = {.name = a->name, .kind = a->kind, .value = a->value, .trial = a->trial};
-    struct flag_spec y = {.name = b->name, .kind = b->kind, .value = b->value, .trial = b->trial};
+    struct flag_spec x = {
+        .name = a->name, .kind = a->kind, .value = a->value, .rollout = a->rollout};
+    struct flag_spec y = {
+        .name = b->name, .kind = b->kind, .value = b->value, .rollout = b->rollout};
 
     /* `trial` holds the canary's settings. The time and the number of reports per step may change during a rollout. */
-    x.trial.every_ms = y.trial.every_ms;
-    x.trial.reports = y.trial.reports;
+    x.rollout.min_step_ms = y.rollout.min_step_ms;
+    x.rollout.min_reports = y.rollout.min_reports;
     return is_same_spec(&x, &y);
 }
 
@@ -95,20 +97,20 @@ static int store_flag(struct request *r, const struct flag_spec *spec, bool rest
                            .by = wire_text_clip(r->in->who.name, FLAG_ROW_BY_MAX)};
     struct flag_state previous;
     struct buf value = {0};
-    bool continues = flag_rows_get(r->t->state, spec->name, &previous, &r->mem) && !restart &&
-                     is_same_canary(spec, &previous.row.spec);
+    bool same_rollout = flag_rows_get(r->t->state, spec->name, &previous, &r->mem) && !restart &&
+                        is_same_canary(spec, &previous.row.spec);
 
-    if (continues && is_same_spec(spec, &previous.row.spec))
+    if (same_rollout && is_same_spec(spec, &previous.row.spec))
         return 0;
     if (flag_arm_count(spec))
-        row.round = continues ? previous.row.round : turn_ulid(r->t);
+        row.round = same_rollout ? previous.row.round : turn_ulid(r->t);
     flag_row_encode(&value, &row);
     int result = state_put(r->t->state, TABLE_ID_FLAG, flag_rows_key(spec->name, &r->mem),
                            buf_bytes(&value), /* major= */ 0, /* expires_ms= */ 0);
 
     buf_deinit(&value);
     (*changed)++;
-    if (result || continues)
+    if (result || same_rollout)
         return result;
     remove_canaries(r, spec->name);
     return flag_arm_count(spec) ? flag_rollouts_set_step(r->t, &row, /* step= */ 0) : 0;
@@ -151,7 +153,7 @@ static void handle_put(struct request *r, const struct put_flags *request)
         return;
     }
     for (uint32_t i = 0; i < request->flags_n; i++) {
-        if (store_flag(r, &request->flags[i], request->anew, &changed)) {
+        if (store_flag(r, &request->flags[i], request->restart, &changed)) {
             turn_fail(r->t, r->in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
             return;
         }
@@ -182,7 +184,7 @@ static void handle_drop(struct request *r, const struct drop_flag *request)
 
 /* ---- queries and reports ---- */
 
-static struct flag_info info_of(struct request *r, const struct flag_state *flag)
+static struct flag_info describe_flag(struct request *r, const struct flag_state *flag)
 {
     struct flag_info info = {.spec = flag->row.spec,
                              .progress = flag->progress,
@@ -192,12 +194,12 @@ static struct flag_info info_of(struct request *r, const struct flag_state *flag
 
     if (!info.arms_n)
         return info;
-    struct flag_tally *tallies = arena_array(&r->mem, FLAG_ARMS, sizeof(*tallies));
+    struct flag_tally *totals = arena_array(&r->mem, FLAG_ARMS, sizeof(*totals));
     struct flag_arm *arms = arena_array(&r->mem, info.arms_n, sizeof(*arms));
 
-    flag_reports_sum(r->c, r->t, flag, tallies);
+    flag_reports_sum(r->c, r->t, flag, totals);
     for (uint32_t i = 0; i < info.arms_n; i++)
-        arms[i] = flag_tally_to_arm(&tallies[i]);
+        arms[i] = flag_tally_to_arm(&totals[i]);
     info.arms = arms;
     return info;
 }
@@ -212,12 +214,12 @@ static void handle_get(struct request *r, const struct get_flags *request)
     if (request->name.len) {
         if (!find_or_fail(r, request->name, &flag))
             return;
-        infos[list.flags_n++] = info_of(r, &flag);
+        infos[list.flags_n++] = describe_flag(r, &flag);
     }
     for (const struct row *row = request->name.len ? NULL : next_flag(r->t, NULL);
          row && list.flags_n < FLAG_LIST_FLAGS_MAX_ITEMS; row = next_flag(r->t, row)) {
         if (flag_rows_get(r->t->state, flag_rows_name(row->key), &flag, &r->mem))
-            infos[list.flags_n++] = info_of(r, &flag);
+            infos[list.flags_n++] = describe_flag(r, &flag);
     }
     flag_list_encode(&out, &list);
     reply_send(r->t, r->in, WIRE_FLAG_LIST, &out);

@@ -7,7 +7,7 @@
 #include "core/wire/text.h"
 
 #define VALUE_TEXT_MAX 40u /* bytes */
-#define ROUND_ID_LEN   26u
+#define ROLLOUT_ID_LEN 26u
 
 static int store_progress(struct turn *t, const struct flag_row *flag,
                           const struct flag_progress *progress)
@@ -40,8 +40,8 @@ int flag_rollouts_set_step(struct turn *t, const struct flag_row *flag, uint32_t
 }
 
 /* Withdraws the canary if this arm (variant) performs worse than arm 0, the control. */
-static enum flag_verdict guard_arm(struct turn *t, const struct flag_state *flag,
-                                   const struct flag_tally *arms, uint32_t arm)
+static enum flag_verdict withdraw_if_worse(struct turn *t, const struct flag_state *flag,
+                                           const struct flag_tally *arms, uint32_t arm)
 {
     struct bytes value = wire_text_clip(flag_arm_value(&flag->row.spec, arm)->text, VALUE_TEXT_MAX);
     struct buf why = {0};
@@ -62,28 +62,29 @@ static enum flag_verdict guard_arm(struct turn *t, const struct flag_state *flag
 
 static void evaluate_canary(const struct context *c, struct turn *t, const struct flag_state *flag)
 {
-    const struct flag_trial *canary = &flag->row.spec.trial;
+    const struct flag_rollout *canary = &flag->row.spec.rollout;
     struct flag_tally arms[FLAG_ARMS];
-    bool fine = true;
+    bool all_arms_ok = true;
 
     flag_reports_sum(c, t, flag, arms);
     for (uint32_t i = 1; i < flag_arm_count(&flag->row.spec); i++) {
-        enum flag_verdict verdict = guard_arm(t, flag, arms, i);
+        enum flag_verdict verdict = withdraw_if_worse(t, flag, arms, i);
 
         if (verdict == FLAG_VERDICT_WORSE)
             return;
-        fine = fine && verdict == FLAG_VERDICT_FINE;
+        all_arms_ok = all_arms_ok && verdict == FLAG_VERDICT_FINE;
     }
-    if (fine && flag->progress.step + 1 < canary->steps_n && arms[1].requests >= canary->reports &&
-        t->wall_us / KITH_MS - canary->every_ms >= flag->progress.since_ms)
+    if (all_arms_ok && flag->progress.step + 1 < canary->steps_n &&
+        arms[1].requests >= canary->min_reports &&
+        t->wall_us / KITH_MS - canary->min_step_ms >= flag->progress.since_ms)
         (void)flag_rollouts_set_step(t, &flag->row, flag->progress.step + 1);
 }
 
 /* Parses the rollout's id from the end of a canary's key. Returns false for other keys. */
-static bool parse_round_id(struct bytes key, struct ulid *ret)
+static bool parse_rollout_id(struct bytes key, struct ulid *ret)
 {
-    return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROUND_ID_LEN &&
-           ulid_parse(ret, bytes_of(key.data + key.len - ROUND_ID_LEN, ROUND_ID_LEN)) == 0;
+    return bytes_starts(key, bytes_str(FLAG_ROWS_CANARY)) && key.len > ROLLOUT_ID_LEN &&
+           ulid_parse(ret, bytes_of(key.data + key.len - ROLLOUT_ID_LEN, ROLLOUT_ID_LEN)) == 0;
 }
 
 void flag_rollouts_tick(struct context *c, struct turn *t)
@@ -94,12 +95,12 @@ void flag_rollouts_tick(struct context *c, struct turn *t)
          row = state_next(t->state, row, prefix)) {
         struct arena mem = {0};
         struct flag_state flag;
-        struct ulid round;
+        struct ulid rollout_id;
 
-        if (row->version.major < FLAG_MAJOR_WITHDRAWN && parse_round_id(row->key, &round) &&
-            coordinator_is_self(&c->catalog, &round) &&
+        if (row->version.major < FLAG_MAJOR_WITHDRAWN && parse_rollout_id(row->key, &rollout_id) &&
+            coordinator_is_self(&c->catalog, &rollout_id) &&
             flag_rows_get(t->state, flag_rows_name(row->key), &flag, &mem) &&
-            ulid_equal(&round, &flag.row.round) && flag.progress.phase == FLAG_PHASE_RUNNING)
+            ulid_equal(&rollout_id, &flag.row.round) && flag.progress.phase == FLAG_PHASE_RUNNING)
             evaluate_canary(c, t, &flag);
         arena_deinit(&mem);
     }
@@ -125,12 +126,13 @@ void flag_rollouts_on_row(struct flag_reports *r, struct lookup_changes *l, stru
     struct bytes name = flag_rows_name(row->key);
     struct arena mem = {0};
     struct flag_state flag;
-    struct ulid round;
+    struct ulid rollout_id;
     bool exists = flag_rows_get(t->state, name, &flag, &mem);
 
-    flag_rows_touch(l, name);
+    flag_rows_mark_changed(l, name);
     flag_reports_on_change(r, c, t, name, exists ? &flag : NULL);
-    if (exists && parse_round_id(row->key, &round) && ulid_equal(&round, &flag.row.round))
+    if (exists && parse_rollout_id(row->key, &rollout_id) &&
+        ulid_equal(&rollout_id, &flag.row.round))
         journal_progress(t, &flag);
     arena_deinit(&mem);
 }

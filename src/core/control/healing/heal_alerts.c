@@ -8,12 +8,12 @@
 #define MEMBER_SERIES_PREFIX "member/"
 #define RULE_NO_CAPACITY     "no-room"
 
-static const struct heal_flow *flow_of(const struct flow_set *flows, struct bytes rule)
+static const struct heal_flow *find_flow_for_rule(const struct flow_set *flows, struct bytes rule)
 {
     for (uint32_t i = 0; i < flows->flows_n; i++) {
         const struct heal_flow *f = &flows->flows[i];
 
-        if (!f->off && f->trouble == HEAL_TROUBLE_ALERT && bytes_equal(f->rule, rule))
+        if (!f->disabled && f->trigger == HEAL_TRIGGER_ALERT && bytes_equal(f->rule, rule))
             return f;
     }
     return NULL;
@@ -39,7 +39,7 @@ static struct bytes series_component(struct bytes series, unsigned number)
 /* For a series instance/SERVICE/SLOT/METRIC, sets the row's service and slot, which restart and move steps need. */
 static void resolve_slot(struct heal_pass *pass, struct bytes series, struct heal_row *ret)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
     const struct service *s = catalog_find(c, series_component(series, 1));
     struct bytes name = series_component(series, 2);
     struct placement *p;
@@ -71,13 +71,13 @@ static uint32_t count_usable_hosts(const struct context *c)
 }
 
 /* A lost host counts as replaced once the number of usable hosts has recovered, even if that host never returns. */
-static void check_lost_host(const struct heal_pass *pass, const struct heal *known,
+static void check_lost_host(const struct heal_pass *pass, const struct heal *remediation,
                             struct heal_target *target)
 {
-    uint32_t usable = count_usable_hosts(&pass->c->context);
+    uint32_t usable = count_usable_hosts(&pass->control->context);
 
     target->problem.hosts = usable + 1;
-    if (known && known->row.hosts && usable >= known->row.hosts)
+    if (remediation && remediation->row.hosts && usable >= remediation->row.hosts)
         target->observed = (struct heal_observation){.health = HEAL_HEALTHY};
 }
 
@@ -86,7 +86,7 @@ static bool is_replacing_host(const struct heal_pass *pass)
 {
     uint32_t i = 0;
 
-    while (i < pass->rows_n && (pass->rows[i].row.state != HEAL_STATE_WORKING ||
+    while (i < pass->rows_n && (pass->rows[i].row.state != HEAL_STATE_IN_PROGRESS ||
                                 !bytes_equal_str(pass->rows[i].row.flow, "host-gone")))
         i++;
     return i < pass->rows_n;
@@ -97,18 +97,18 @@ static void check_alert(struct heal_pass *pass, const struct alert *alert,
                         const struct heal_flow *flow)
 {
     const struct alert_row *row = &alert->row;
-    const struct heal *known = heal_rows_find(pass->rows, pass->rows_n, alert->id);
+    const struct heal *remediation = heal_rows_find(pass->rows, pass->rows_n, alert->id);
     struct heal_target target = {.id = alert->id, .flow = flow};
 
-    if (row->over_ms && (!known || known->row.over_ms))
+    if (row->resolved_ms && (!remediation || remediation->row.resolved_ms))
         return;
     target.problem =
         (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
     target.observed = (struct heal_observation){
-        .health = row->over_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY, .since_ms = row->over_ms};
+        .health = row->resolved_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY, .since_ms = row->resolved_ms};
     resolve_slot(pass, row->series, &target.problem);
     if (bytes_starts(row->series, bytes_str(MEMBER_SERIES_PREFIX)))
-        check_lost_host(pass, known, &target);
+        check_lost_host(pass, remediation, &target);
     if (bytes_equal_str(row->rule, RULE_NO_CAPACITY))
         target.observed.blocked = is_replacing_host(pass);
     heal_advance(pass, &target);
@@ -116,15 +116,15 @@ static void check_alert(struct heal_pass *pass, const struct alert *alert,
 
 void heal_alerts(struct heal_pass *pass)
 {
-    const struct control *c = pass->c;
+    const struct control *c = pass->control;
     uint32_t n;
-    const struct alert *all = alert_rows_load(pass->t->state, &pass->mem, &n);
+    const struct alert *all = alert_rows_load(pass->turn->state, &pass->mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct heal_flow *flow = flow_of(&c->healing.flows, all[i].row.rule);
+        const struct heal_flow *flow = find_flow_for_rule(&c->remediation.flows, all[i].row.rule);
 
-        if (flow && facts_is_evaluated_here(&c->alerts.facts, &c->context, pass->t,
-                                            all[i].row.series, &all[i].row.node))
+        if (flow && alert_inputs_can_evaluate(&c->alerts.inputs, &c->context, pass->turn,
+                                              all[i].row.series, &all[i].row.node))
             check_alert(pass, &all[i], flow);
     }
 }

@@ -10,99 +10,112 @@
 #define HOUR_MS      (60 * MINUTE_MS)
 
 /* On another host the instance starts without backoff, and a corrupt program file may be intact there. */
-static const struct heal_step crashes[] = {
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MINUTE_MS},
+static const struct heal_step crash_loop_steps[] = {
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = 2 * MINUTE_MS},
 };
 /* FRESH restarts the instance with an empty cache directory. */
-static const struct heal_step hangs[] = {
-    {.action = HEAL_ACTION_RESTART, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_FRESH, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS}, /* the second host may be faulty too */
-    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MINUTE_MS},
+static const struct heal_step hung_steps[] = {
+    {.action = HEAL_ACTION_RESTART, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_RESTART_EMPTY, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS}, /* the second host may be faulty too */
+    {.action = HEAL_ACTION_RESTART, .timeout_ms = 2 * MINUTE_MS},
 };
-static const struct heal_step unreachable[] = {
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_RESTART, .within_ms = 2 * MINUTE_MS},
+static const struct heal_step unreachable_steps[] = {
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_RESTART, .timeout_ms = 2 * MINUTE_MS},
 };
-static const struct heal_step stale_data[] = {
-    {.action = HEAL_ACTION_FRESH, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_MOVE, .within_ms = 2 * MINUTE_MS},
+static const struct heal_step stale_data_steps[] = {
+    {.action = HEAL_ACTION_RESTART_EMPTY, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_MOVE, .timeout_ms = 2 * MINUTE_MS},
 };
 /* REST quarantines the host. */
-static const struct heal_step bad_host[] = {{.action = HEAL_ACTION_REST, .within_ms = MINUTE_MS}};
+static const struct heal_step bad_host_steps[] = {
+    {.action = HEAL_ACTION_QUARANTINE, .timeout_ms = MINUTE_MS}};
 
 /* Cleaning removes only rotated logs and unused images. Anything more is left to the host's hook. */
-static const struct heal_step disk[] = {
-    {.action = HEAL_ACTION_CLEAN, .within_ms = 3 * MINUTE_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MINUTE_MS},
-    {.action = HEAL_ACTION_REST, .within_ms = 10 * MINUTE_MS},
+static const struct heal_step disk_full_steps[] = {
+    {.action = HEAL_ACTION_CLEAN, .timeout_ms = 3 * MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .timeout_ms = 10 * MINUTE_MS},
+    {.action = HEAL_ACTION_QUARANTINE, .timeout_ms = 10 * MINUTE_MS},
 };
-static const struct heal_step by_hook[] = {
-    {.action = HEAL_ACTION_HOOK, .within_ms = 10 * MINUTE_MS}};
-static const struct heal_step clock[] = {
-    {.action = HEAL_ACTION_HOOK, .within_ms = 5 * MINUTE_MS},
-    {.action = HEAL_ACTION_REST, .within_ms = 10 * MINUTE_MS},
+static const struct heal_step hook_only_steps[] = {
+    {.action = HEAL_ACTION_HOOK, .timeout_ms = 10 * MINUTE_MS}};
+static const struct heal_step clock_skew_steps[] = {
+    {.action = HEAL_ACTION_HOOK, .timeout_ms = 5 * MINUTE_MS},
+    {.action = HEAL_ACTION_QUARANTINE, .timeout_ms = 10 * MINUTE_MS},
 };
 /* SPARE undrains a host that has the tag `spare`. */
-static const struct heal_step lost_host[] = {
-    {.action = HEAL_ACTION_SPARE, .within_ms = MINUTE_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MINUTE_MS},
+static const struct heal_step lost_host_steps[] = {
+    {.action = HEAL_ACTION_USE_SPARE, .timeout_ms = MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .timeout_ms = 15 * MINUTE_MS},
 };
-static const struct heal_step more_hosts[] = {
-    {.action = HEAL_ACTION_SPARE, .within_ms = 2 * MINUTE_MS},
-    {.action = HEAL_ACTION_HOOK, .within_ms = 15 * MINUTE_MS},
+static const struct heal_step no_capacity_steps[] = {
+    {.action = HEAL_ACTION_USE_SPARE, .timeout_ms = 2 * MINUTE_MS},
+    {.action = HEAL_ACTION_HOOK, .timeout_ms = 15 * MINUTE_MS},
 };
-#define ALERT(rule_name) .trouble = HEAL_TROUBLE_ALERT, .rule = TEXT(rule_name)
+#define ALERT(rule_name) .trigger = HEAL_TRIGGER_ALERT, .rule = TEXT(rule_name)
 
 /* Each workflow may run `budget` steps an hour in the whole cluster. */
 static const struct heal_flow builtin_flows[] = {
     {.name = TEXT("crash-loop"),
-     .trouble = HEAL_TROUBLE_CRASH_LOOP,
-     STEPS(crashes),
+     .trigger = HEAL_TRIGGER_CRASH_LOOP,
+     STEPS(crash_loop_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
     {.name = TEXT("hung"),
-     .trouble = HEAL_TROUBLE_HUNG,
-     STEPS(hangs),
+     .trigger = HEAL_TRIGGER_HUNG,
+     STEPS(hung_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
     {.name = TEXT("unreachable"),
-     .trouble = HEAL_TROUBLE_UNREACHABLE,
-     STEPS(unreachable),
+     .trigger = HEAL_TRIGGER_UNREACHABLE,
+     STEPS(unreachable_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
     {.name = TEXT("stale-data"),
-     .trouble = HEAL_TROUBLE_STALE_DATA,
-     STEPS(stale_data),
+     .trigger = HEAL_TRIGGER_STALE_DATA,
+     STEPS(stale_data_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
     {.name = TEXT("bad-host"),
-     .trouble = HEAL_TROUBLE_BAD_HOST,
-     STEPS(bad_host),
+     .trigger = HEAL_TRIGGER_BAD_HOST,
+     STEPS(bad_host_steps),
      .budget = 4,
-     .per_ms = HOUR_MS},
-    {.name = TEXT("disk-full"), ALERT("disk-full"), STEPS(disk), .budget = 20, .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
+    {.name = TEXT("disk-full"),
+     ALERT("disk-full"),
+     STEPS(disk_full_steps),
+     .budget = 20,
+     .window_ms = HOUR_MS},
     {.name = TEXT("certificate"),
      ALERT("certificate-ends"),
-     STEPS(by_hook),
+     STEPS(hook_only_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
     {.name = TEXT("ingress-certificate"),
      ALERT("ingress-certificate"),
-     STEPS(by_hook),
+     STEPS(hook_only_steps),
      .budget = 20,
-     .per_ms = HOUR_MS},
-    {.name = TEXT("clock"), ALERT("clock-off"), STEPS(clock), .budget = 20, .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
+    {.name = TEXT("clock"),
+     ALERT("clock-off"),
+     STEPS(clock_skew_steps),
+     .budget = 20,
+     .window_ms = HOUR_MS},
     {.name = TEXT("host-gone"),
      ALERT("host-gone"),
-     STEPS(lost_host),
+     STEPS(lost_host_steps),
      .budget = 4,
-     .per_ms = HOUR_MS},
-    {.name = TEXT("no-room"), ALERT("no-room"), STEPS(more_hosts), .budget = 4, .per_ms = HOUR_MS},
+     .window_ms = HOUR_MS},
+    {.name = TEXT("no-room"),
+     ALERT("no-room"),
+     STEPS(no_capacity_steps),
+     .budget = 4,
+     .window_ms = HOUR_MS},
 };
 
 static const struct heal_flow *find_flow(const struct heal_flow *flows, uint32_t n,
@@ -115,19 +128,19 @@ static const struct heal_flow *find_flow(const struct heal_flow *flows, uint32_t
     return NULL;
 }
 
-const struct heal_flow *flows_builtin(uint32_t *ret_n)
+const struct heal_flow *flow_set_builtin(uint32_t *ret_n)
 {
     *ret_n = COUNT(builtin_flows);
     return builtin_flows;
 }
 
-void flows_load(struct flow_set *f, const struct state *state)
+void flow_set_load(struct flow_set *f, const struct state *state)
 {
     struct heal_flows applied = {0};
     struct wire_error err;
     struct row row;
 
-    flows_deinit(f);
+    flow_set_deinit(f);
     if (!state_get_into(state, TABLE_ID_ALERT, bytes_str(HEAL_KEY_FLOWS), &row) ||
         heal_flows_decode(&applied, arena_bytes(&f->mem, row.value), &f->mem, &err) != 0)
         return;
@@ -141,26 +154,27 @@ void flows_load(struct flow_set *f, const struct state *state)
             flows[f->flows_n++] = builtin_flows[i];
     }
     f->flows = flows;
-    f->applied_n = applied.flows_n;
-    f->enabled = applied.on;
+    f->custom_n = applied.flows_n;
+    f->enabled = applied.enabled;
 }
 
-void flows_deinit(struct flow_set *f)
+void flow_set_deinit(struct flow_set *f)
 {
     arena_deinit(&f->mem);
     *f = (struct flow_set){0};
 }
 
-const struct heal_flow *flows_find_by_problem(const struct flow_set *f, enum heal_trouble trouble)
+const struct heal_flow *flow_set_find_by_problem(const struct flow_set *f,
+                                                 enum heal_trigger trouble)
 {
     for (uint32_t i = 0; i < f->flows_n; i++) {
-        if (!f->flows[i].off && f->flows[i].trouble == trouble)
+        if (!f->flows[i].disabled && f->flows[i].trigger == trouble)
             return &f->flows[i];
     }
     return NULL;
 }
 
-const struct heal_flow *flows_find_by_name(const struct flow_set *f, struct bytes name)
+const struct heal_flow *flow_set_find_by_name(const struct flow_set *f, struct bytes name)
 {
     return find_flow(f->flows, f->flows_n, name);
 }

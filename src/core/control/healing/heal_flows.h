@@ -10,22 +10,23 @@
 
 #define HEAL_KEY_FLOWS "flows"
 
-struct flow_set { /* empty when zeroed; free with flows_deinit() */
+struct flow_set { /* empty when zeroed; free with flow_set_deinit() */
     struct arena mem;
     const struct heal_flow *flows;
-    uint32_t flows_n, applied_n; /* the first custom_n flows are the user's */
+    uint32_t flows_n, custom_n; /* the first custom_n flows are the user's */
     bool enabled;
 };
 
 /* Returns the built-in workflows. */
-const struct heal_flow *flows_builtin(uint32_t *ret_n);
+const struct heal_flow *flow_set_builtin(uint32_t *ret_n);
 
 /* Reloads the set from its row. Without a row the set is empty and off. */
-void flows_load(struct flow_set *f, const struct state *state);
-void flows_deinit(struct flow_set *f);
+void flow_set_load(struct flow_set *f, const struct state *state);
+void flow_set_deinit(struct flow_set *f);
 
 /* Returns the first enabled workflow for this kind of problem, or NULL. */
-const struct heal_flow *flows_find_by_problem(const struct flow_set *f, enum heal_trouble trouble);
-const struct heal_flow *flows_find_by_name(const struct flow_set *f, struct bytes name);
+const struct heal_flow *flow_set_find_by_problem(const struct flow_set *f,
+                                                 enum heal_trigger trouble);
+const struct heal_flow *flow_set_find_by_name(const struct flow_set *f, struct bytes name);
 
 #endif

@@ -9,20 +9,20 @@
  */
 static const struct ulid zero_id;
 
-/* Whether the row records that a move to another host fixed a slot within the last HEALING_SPAN. `over_ms` is when
+/* Whether the row records that a move to another host fixed a slot within the last HEALING_BAD_HOST_WINDOW. `over_ms` is when
  * the remediation ended. */
 static bool was_fixed_by_move(const struct heal_pass *pass, const struct heal_row *row)
 {
-    const struct heal_try *last = row->tries_n ? &row->tries[row->tries_n - 1] : NULL;
+    const struct heal_attempt *last = row->attempts_n ? &row->attempts[row->attempts_n - 1] : NULL;
 
-    return !ulid_is_zero(&row->service) && row->state == HEAL_STATE_MENDED && last &&
+    return !ulid_is_zero(&row->service) && row->state == HEAL_STATE_REMEDIATED && last &&
            last->action == HEAL_ACTION_MOVE && !last->refused &&
-           pass->now_ms - row->over_ms < HEALING_SPAN / KITH_MS;
+           pass->now_ms - row->resolved_ms < HEALING_BAD_HOST_WINDOW / KITH_MS;
 }
 
 static void evaluate_host(struct heal_pass *pass, const struct member *m)
 {
-    const struct quarantines *quarantine = &pass->c->context.quarantines;
+    const struct quarantines *quarantine = &pass->control->context.quarantines;
     struct buf names = {0};
     uint32_t count = 0;
 
@@ -30,14 +30,15 @@ static void evaluate_host(struct heal_pass *pass, const struct member *m)
         const struct heal_row *row = &pass->rows[k].row;
 
         if (!ulid_equal(&row->node, &m->id) || !was_fixed_by_move(pass, row) ||
-            row->over_ms <= quarantines_lifted_ms(quarantine, &m->id))
+            row->resolved_ms <= quarantines_lifted_ms(quarantine, &m->id))
             continue;
         buf_printf(&names, "%s" BYTES_FMT, count++ ? ", " : "", BYTES_ARG(row->subject));
     }
     bool is_bad = count >= HEALING_BAD_HOST_SLOTS;
     struct heal_target target = {
-        .flow =
-            is_bad ? flows_find_by_problem(&pass->c->healing.flows, HEAL_TROUBLE_BAD_HOST) : NULL,
+        .flow = is_bad ? flow_set_find_by_problem(&pass->control->remediation.flows,
+                                                  HEAL_TRIGGER_BAD_HOST)
+                       : NULL,
         .observed = {.health = quarantines_has(quarantine, &m->id, pass->now_ms) ? HEAL_HEALTHY
                                                                                  : HEAL_UNHEALTHY}};
 
@@ -55,7 +56,7 @@ static void evaluate_host(struct heal_pass *pass, const struct member *m)
 
 void heal_hosts(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
 
     if (!pass->rows_n || !coordinator_is_self(c, &zero_id))
         return;

@@ -7,8 +7,8 @@
 #include "core/control/healing/heal_plan.h"
 
 struct heal_pass {
-    struct control *c;
-    struct turn *t;
+    struct control *control;
+    struct turn *turn;
     struct arena mem;
     int64_t now_ms;
     struct heal *rows; /* All remediation records, sorted by id; in `mem`. */

@@ -20,12 +20,12 @@
 #define HEAL_RETRY_MS   (30 * 60 * 1000) /* counted from the last step */
 
 struct heal_observation { /* the target's health as observed by this host */
-    enum { HEAL_UNSURE, HEAL_UNHEALTHY, HEAL_HEALTHY } health;
+    enum { HEAL_UNKNOWN, HEAL_UNHEALTHY, HEAL_HEALTHY } health;
     int64_t since_ms; /* for HEAL_HEALTHY: healthy since then */
     bool blocked;     /* a dependency is unhealthy and must recover first */
 };
 
-enum heal_next {
+enum heal_decision {
     HEAL_NO_CHANGE,
     HEAL_ROW_CHANGED, /* the row has changed and must be stored */
     HEAL_RUN_STEP,    /* run step row->step, then call heal_record_step() */
@@ -35,16 +35,17 @@ enum heal_next {
  * problem. */
 void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_ms);
 
-/* Decides what to do next, and updates row->state. HEAL_STATE_MENDED means fixed by a step, HEAL_STATE_PASSED
- * recovered otherwise, and HEAL_STATE_HELD blocked or over budget. Sets row->over_ms when the problem ends. `spent`
+/* Decides what to do next, and updates row->state. HEAL_STATE_REMEDIATED means fixed by a step, HEAL_STATE_SELF_RESOLVED
+ * recovered otherwise, and HEAL_STATE_BLOCKED blocked or over budget. Sets row->over_ms when the problem ends. `spent`
  * is the sum of heal_count_recent_steps() over all rows. */
-enum heal_next heal_decide(const struct heal_flow *flow, struct heal_row *row,
-                           const struct heal_observation *observed, uint32_t spent, int64_t now_ms);
+enum heal_decision heal_decide(const struct heal_flow *flow, struct heal_row *row,
+                               const struct heal_observation *observed, uint32_t spent,
+                               int64_t now_ms);
 
 /* Appends an executed or refused step to the row. `storage` becomes row->tries, and must hold
- * HEAL_ROW_TRIES_MAX_ITEMS entries. */
-void heal_record_step(struct heal_row *row, const struct heal_try *attempt,
-                      struct heal_try *storage);
+ * HEAL_ROW_ATTEMPTS_MAX_ITEMS entries. */
+void heal_record_step(struct heal_row *row, const struct heal_attempt *attempt,
+                      struct heal_attempt *storage);
 
 /* Returns how many steps in this row currently count against the workflow's budget. */
 uint32_t heal_count_recent_steps(const struct heal_flow *flow, const struct heal_row *row,

@@ -1,8 +1,8 @@
 #include "core/control/healing/heal_requests.h"
 
 #include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/alert_typos.h"
 #include "core/control/alerts/heal_rows.h"
-#include "core/control/alerts/misnamed.h"
 #include "core/control/common/context.h"
 #include "core/control/healing/heal_flows.h"
 #include "core/wire/gen/client.h"
@@ -13,9 +13,10 @@
 
 /* ---- history ---- */
 
-static const char *action_text(uint32_t action)
+static const char *get_action_name(uint32_t action)
 {
-    return action <= HEAL_ACTION_SPARE ? heal_action_name((enum heal_action)action) : "something";
+    return action <= HEAL_ACTION_USE_SPARE ? heal_action_name((enum heal_action)action)
+                                           : "something";
 }
 
 /* Formats one line per step, such as "after 20s: restart: web/0 restarts on h2". Omits the steps of earlier
@@ -24,8 +25,8 @@ static uint32_t format_attempts(const struct heal_row *row, struct bytes *ret, s
 {
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < row->tries_n; i++) {
-        const struct heal_try *attempt = &row->tries[i];
+    for (uint32_t i = 0; i < row->attempts_n; i++) {
+        const struct heal_attempt *attempt = &row->attempts[i];
         struct buf after = {0};
 
         if (attempt->at_ms < row->since_ms)
@@ -33,18 +34,18 @@ static uint32_t format_attempts(const struct heal_row *row, struct bytes *ret, s
         duration_print(&after, (attempt->at_ms - row->since_ms) / 1000 * KITH_SEC);
         ret[n++] = wire_text_clip(
             bytes_str(arena_printf(
-                mem, "after %s: %s%s" BYTES_FMT, buf_cstr(&after), action_text(attempt->action),
+                mem, "after %s: %s%s" BYTES_FMT, buf_cstr(&after), get_action_name(attempt->action),
                 attempt->refused ? " could not: " : ": ", BYTES_ARG(attempt->text))),
-            HEAL_INFO_TRIED_MAX);
+            HEAL_INFO_ATTEMPTS_MAX);
         buf_deinit(&after);
     }
     return n;
 }
 
-static struct heal_info info_of(const struct heal *heal, struct arena *mem)
+static struct heal_info describe_remediation(const struct heal *heal, struct arena *mem)
 {
     const struct heal_row *row = &heal->row;
-    struct bytes *lines = arena_array(mem, HEAL_INFO_TRIED_MAX_ITEMS, sizeof(*lines));
+    struct bytes *lines = arena_array(mem, HEAL_INFO_ATTEMPTS_MAX_ITEMS, sizeof(*lines));
 
     return (struct heal_info){
         .id = bytes_str(arena_printf(mem, "%016llx", (unsigned long long)heal->id)),
@@ -52,20 +53,20 @@ static struct heal_info info_of(const struct heal *heal, struct arena *mem)
         .subject = row->subject,
         .state = row->state,
         .since_ms = row->since_ms,
-        .over_ms = row->over_ms,
+        .resolved_ms = row->resolved_ms,
         .text = row->text,
-        .tried_n = format_attempts(row, lines, mem),
-        .tried = lines,
+        .attempts_n = format_attempts(row, lines, mem),
+        .attempts = lines,
     };
 }
 
 /* Open remediations (no end time in over_ms) first, then newest first. */
-static int compare_heals(const void *a, const void *b)
+static int compare_remediations(const void *a, const void *b)
 {
     const struct heal_info *x = a, *y = b;
 
-    if (!x->over_ms != !y->over_ms)
-        return x->over_ms ? 1 : -1;
+    if (!x->resolved_ms != !y->resolved_ms)
+        return x->resolved_ms ? 1 : -1;
     if (x->since_ms != y->since_ms)
         return x->since_ms > y->since_ms ? -1 : 1;
     return bytes_compare(x->id, y->id);
@@ -90,38 +91,38 @@ void heal_reply_list(struct turn *t, const struct incoming *in)
     struct heal_info *infos = arena_array(&mem, n, sizeof(*infos));
 
     for (uint32_t i = 0; i < n && list.heals_n < HEAL_LIST_HEALS_MAX_ITEMS; i++) {
-        if (request.all || !rows[i].row.over_ms)
-            infos[list.heals_n++] = info_of(&rows[i], &mem);
+        if (request.all || !rows[i].row.resolved_ms)
+            infos[list.heals_n++] = describe_remediation(&rows[i], &mem);
     }
     if (list.heals_n)
-        qsort(infos, list.heals_n, sizeof(*infos), compare_heals);
+        qsort(infos, list.heals_n, sizeof(*infos), compare_remediations);
     list.heals = infos;
-    flows_load(&flows, t->state);
-    list.on = flows.enabled;
+    flow_set_load(&flows, t->state);
+    list.enabled = flows.enabled;
     heal_list_encode(&out, &list);
     turn_reply(t, in, WIRE_HEAL_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
-    flows_deinit(&flows);
+    flow_set_deinit(&flows);
     arena_deinit(&mem);
 }
 
 uint32_t heal_explain(const struct turn *t, const struct ulid *service, struct bytes *lines,
                       uint32_t max, struct arena *mem)
 {
-    static const char *const state_texts[] = {[HEAL_STATE_WORKING] = "is being remediated",
-                                              [HEAL_STATE_MENDED] = "was remediated",
-                                              [HEAL_STATE_PASSED] = "is healthy again",
+    static const char *const state_texts[] = {[HEAL_STATE_IN_PROGRESS] = "is being remediated",
+                                              [HEAL_STATE_REMEDIATED] = "was remediated",
+                                              [HEAL_STATE_SELF_RESOLVED] = "is healthy again",
                                               [HEAL_STATE_FAILED] = "could not be remediated",
-                                              [HEAL_STATE_HELD] = "waits for remediation"};
-    struct bytes steps[HEAL_INFO_TRIED_MAX_ITEMS];
+                                              [HEAL_STATE_BLOCKED] = "waits for remediation"};
+    struct bytes steps[HEAL_INFO_ATTEMPTS_MAX_ITEMS];
     uint32_t n, count = 0;
     const struct heal *rows = heal_rows_load(t->state, mem, &n);
 
     for (uint32_t i = 0; i < n && count < max; i++) {
         const struct heal_row *row = &rows[i].row;
 
-        if (!ulid_equal(&row->service, service) || row->state > HEAL_STATE_HELD ||
-            (row->over_ms && t->wall_us / KITH_MS - row->over_ms > HEAL_EXPLAIN_MS))
+        if (!ulid_equal(&row->service, service) || row->state > HEAL_STATE_BLOCKED ||
+            (row->resolved_ms && t->wall_us / KITH_MS - row->resolved_ms > HEAL_EXPLAIN_MS))
             continue;
         lines[count++] = bytes_str(arena_printf(mem, BYTES_FMT " %s (" BYTES_FMT "): " BYTES_FMT,
                                                 BYTES_ARG(row->subject), state_texts[row->state],
@@ -147,14 +148,14 @@ void heal_reply_flows(struct turn *t, const struct incoming *in)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return;
     }
-    flows_load(&set, t->state);
-    heal_flow_list_encode(
-        &out, &(struct heal_flow_list){.flows = set.flows,
-                                       .flows_n = request.put ? set.applied_n : set.flows_n,
-                                       .on = set.enabled});
+    flow_set_load(&set, t->state);
+    heal_flow_list_encode(&out, &(struct heal_flow_list){
+                                    .flows = set.flows,
+                                    .flows_n = request.configured_only ? set.custom_n : set.flows_n,
+                                    .enabled = set.enabled});
     turn_reply(t, in, WIRE_HEAL_FLOW_LIST, buf_bytes(&out), /* wait= */ 0);
     buf_deinit(&out);
-    flows_deinit(&set);
+    flow_set_deinit(&set);
 }
 
 /* Catches errors that the YAML parser prevents but an API client can make. Returns a message, or NULL. */
@@ -163,8 +164,8 @@ static const char *validate_flows(const struct heal_flows *flows)
     for (uint32_t i = 0; i < flows->flows_n; i++) {
         const struct heal_flow *f = &flows->flows[i];
 
-        if (!f->off && (!f->steps_n || f->trouble > HEAL_TROUBLE_STALE_DATA ||
-                        (f->trouble == HEAL_TROUBLE_ALERT && !f->rule.len)))
+        if (!f->disabled && (!f->steps_n || f->trigger > HEAL_TRIGGER_STALE_DATA ||
+                             (f->trigger == HEAL_TRIGGER_ALERT && !f->rule.len)))
             return "a flow needs steps, and a condition that triggers them";
         for (uint32_t k = 0; k < i; k++) {
             if (bytes_equal(flows->flows[k].name, f->name))
@@ -179,9 +180,9 @@ static struct bytes describe_change(const struct put_heal_flows *request, struct
 {
     const struct heal_flows *flows = &request->flows;
 
-    if (!flows->on)
+    if (!flows->enabled)
         return bytes_str("auto-remediation is off");
-    if (request->only_on)
+    if (request->toggle_only)
         return bytes_str("auto-remediation is on: `kith heal flows` shows the workflows");
     return bytes_str(arena_printf(
         mem, "%u workflows from the file, on all hosts; `kith heal flows` shows all workflows",
@@ -193,7 +194,7 @@ static void store_flows(struct turn *t, const struct incoming *in,
 {
     const struct heal_flows *flows = &request->flows;
     uint32_t builtin_n;
-    const struct heal_flow *builtin = flows_builtin(&builtin_n);
+    const struct heal_flow *builtin = flow_set_builtin(&builtin_n);
     struct buf out = {0};
 
     if (alert_row_put(t, bytes_str(HEAL_KEY_FLOWS), &heal_flows_struct, flows, /* keep_us= */ 0)) {
@@ -201,9 +202,9 @@ static void store_flows(struct turn *t, const struct incoming *in,
         return;
     }
     done_encode(&out, &(struct done){.text = describe_change(request, mem),
-                                     .warning = request->only_on
-                                                    ? (struct bytes){0}
-                                                    : misnamed_check_flows(t->state, flows, builtin,
+                                     .warning = request->toggle_only ? (struct bytes){0}
+                                                                     : alert_typos_check_flows(
+                                                                           t->state, flows, builtin,
                                                                            builtin_n, mem)});
     turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
@@ -217,7 +218,7 @@ void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in
     struct wire_error err;
     const char *error = NULL;
 
-    flows_load(&set, t->state);
+    flow_set_load(&set, t->state);
     if (put_heal_flows_decode(&request, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (members_feature_level(c->catalog.members) < FEATURE_ALERTS) {
@@ -226,12 +227,12 @@ void heal_put_flows(struct context *c, struct turn *t, const struct incoming *in
     } else if ((error = validate_flows(&request.flows))) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", error);
     } else {
-        if (request.only_on) {
+        if (request.toggle_only) {
             request.flows.flows = set.flows;
-            request.flows.flows_n = set.applied_n;
+            request.flows.flows_n = set.custom_n;
         }
         store_flows(t, in, &request, &mem);
     }
-    flows_deinit(&set);
+    flow_set_deinit(&set);
     arena_deinit(&mem);
 }

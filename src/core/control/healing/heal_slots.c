@@ -1,5 +1,5 @@
 #include "core/control/healing/heal_pass.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -16,7 +16,7 @@ static bool has_unhealthy_dependency(const struct catalog *c, const struct servi
         for (uint32_t i = 0; i < count[k]; i++) {
             const struct service *s = catalog_find(c, names[k][i]);
 
-            if (s && !s->job && service_wanted_count(c, s) && !service_count_healthy(c, s) &&
+            if (s && !s->is_job && service_desired_count(c, s) && !service_count_healthy(c, s) &&
                 !service_count_done(s, /* succeeded= */ true))
                 return true;
         }
@@ -25,8 +25,8 @@ static bool has_unhealthy_dependency(const struct catalog *c, const struct servi
 }
 
 /* SERVICE/0, or SERVICE/HOST for a service that runs on every host. */
-static struct bytes subject_of(const struct catalog *c, const struct service *s,
-                               const struct slot *slot, struct arena *mem)
+static struct bytes format_slot_name(const struct catalog *c, const struct service *s,
+                                     const struct slot *slot, struct arena *mem)
 {
     struct buf text = {0};
     struct ulid node;
@@ -46,7 +46,7 @@ static struct bytes subject_of(const struct catalog *c, const struct service *s,
 
 static bool is_healthy(const struct catalog *c, const struct instance *i)
 {
-    return (i->state == INSTANCE_STATE_RUNNING && !i->young && instance_is_healthy(c, i)) ||
+    return (i->state == INSTANCE_STATE_RUNNING && !i->warming_up && instance_is_healthy(c, i)) ||
            instance_is_done(i);
 }
 
@@ -60,52 +60,53 @@ static struct slot_sample sample_slot(const struct catalog *c, const struct serv
         .service = s->id,
         .instance = *instance_id(i),
         .slot = *slot,
-        .exits = row->ends,
-        .failed = p && p->row.failed,
+        .exits = row->exits,
+        .previous_failed = p && p->row.failed,
         .state = (enum instance_state)i->state,
         .healthy = is_healthy(c, i),
-        .partitioned = !ulid_is_zero(&row->unreached),
-        .stateful = service_spec(c, s)->data == DATA_KIND_STATE,
-        .blocked = row->waits_n > 0 ||
+        .partitioned = !ulid_is_zero(&row->unreachable_dep),
+        .stateful = service_spec(c, s)->data == DATA_KIND_PERSISTENT,
+        .blocked = row->waiting_for_n > 0 ||
                    (!is_healthy(c, i) && has_unhealthy_dependency(c, service_spec(c, s)))};
 }
 
 /* Prefers the workflow for the specific problem if `is_specific`, unless it is disabled. */
 static const struct heal_flow *pick_flow(const struct heal_pass *pass, bool is_specific,
-                                         enum heal_trouble specific, enum heal_trouble general)
+                                         enum heal_trigger specific, enum heal_trigger general)
 {
-    const struct flow_set *flows = &pass->c->healing.flows;
-    const struct heal_flow *flow = is_specific ? flows_find_by_problem(flows, specific) : NULL;
+    const struct flow_set *flows = &pass->control->remediation.flows;
+    const struct heal_flow *flow = is_specific ? flow_set_find_by_problem(flows, specific) : NULL;
 
-    return flow ? flow : flows_find_by_problem(flows, general);
+    return flow ? flow : flow_set_find_by_problem(flows, general);
 }
 
-static const struct heal_flow *flow_for(const struct heal_pass *pass,
-                                        const struct service_spec *spec, const struct slot_watch *w,
-                                        const struct instance_row *row)
+static const struct heal_flow *choose_slot_flow(const struct heal_pass *pass,
+                                                const struct service_spec *spec,
+                                                const struct slot_monitor *monitor,
+                                                const struct instance_row *row)
 {
-    if (slot_watch_is_crash_looping(w))
-        return pick_flow(pass, spec->data == DATA_KIND_CACHE && hold_tracks_data(spec),
-                         HEAL_TROUBLE_STALE_DATA, HEAL_TROUBLE_CRASH_LOOP);
-    const struct heal_flow *flow = pick_flow(pass, !ulid_is_zero(&row->unreached),
-                                             HEAL_TROUBLE_UNREACHABLE, HEAL_TROUBLE_HUNG);
-    kith_time timeout_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_WATCH_HUNG_AFTER;
+    if (slot_monitor_is_crash_looping(monitor))
+        return pick_flow(pass, spec->data == DATA_KIND_CACHE && slot_data_is_tracked(spec),
+                         HEAL_TRIGGER_STALE_DATA, HEAL_TRIGGER_CRASH_LOOP);
+    const struct heal_flow *flow = pick_flow(pass, !ulid_is_zero(&row->unreachable_dep),
+                                             HEAL_TRIGGER_UNREACHABLE, HEAL_TRIGGER_HUNG);
+    kith_time timeout_us = flow && flow->for_ms ? flow->for_ms * KITH_MS : SLOT_MONITOR_HUNG_AFTER;
 
-    return flow && slot_watch_is_hung(w, timeout_us, pass->t->now_us) ? flow : NULL;
+    return flow && slot_monitor_is_hung(monitor, timeout_us, pass->turn->now_us) ? flow : NULL;
 }
 
 /* Uses the reason that the instance's host reported. */
 static struct bytes describe_problem(struct heal_pass *pass, const struct placement *p,
                                      const struct instance_row *row)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
     const struct service *unreachable =
-        ulid_is_zero(&row->unreached) ? NULL : catalog_get(c, &row->unreached);
+        ulid_is_zero(&row->unreachable_dep) ? NULL : catalog_get(c, &row->unreachable_dep);
     struct buf text = {0};
 
     buf_printf(&text, "on " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(node_name(c, &p->row.node)),
                BYTES_ARG(row->reason));
-    if (unreachable && unreachable->known)
+    if (unreachable && unreachable->has_row)
         buf_printf(&text, "; its host does not reach " BYTES_FMT, BYTES_ARG(unreachable->row.name));
     struct bytes ret = arena_bytes(&pass->mem, wire_text_clip(buf_bytes(&text), HEAL_ROW_TEXT_MAX));
 
@@ -114,15 +115,15 @@ static struct bytes describe_problem(struct heal_pass *pass, const struct placem
 }
 
 static struct heal_target make_target(struct heal_pass *pass, const struct service *s,
-                                      const struct placement *p, const struct slot_watch *w,
+                                      const struct placement *p, const struct slot_monitor *monitor,
                                       const struct instance_row *row)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
     const struct service_spec *spec = service_spec(c, s);
-    struct heal_target ret = {.flow = flow_for(pass, spec, w, row)};
+    struct heal_target ret = {.flow = choose_slot_flow(pass, spec, monitor, row)};
 
     ret.problem = (struct heal_row){
-        .subject = subject_of(c, s, &p->slot, &pass->mem),
+        .subject = format_slot_name(c, s, &p->slot, &pass->mem),
         .service = s->id,
         .slot = arena_bytes(&pass->mem, slot_bytes(&p->slot)),
         .node = p->row.node,
@@ -130,19 +131,21 @@ static struct heal_target make_target(struct heal_pass *pass, const struct servi
     };
     ret.id = heal_id(ret.problem.subject);
     ret.observed = (struct heal_observation){
-        .health = slot_watch_is_healthy(w, pass->t->now_us) ? HEAL_HEALTHY : HEAL_UNHEALTHY,
-        .since_ms = pass->now_ms - (pass->t->now_us - w->healthy_us) / KITH_MS,
-        .blocked = pass->t->now_us < w->blocked_until_us,
+        .health =
+            slot_monitor_is_healthy(monitor, pass->turn->now_us) ? HEAL_HEALTHY : HEAL_UNHEALTHY,
+        .since_ms = pass->now_ms - (pass->turn->now_us - monitor->healthy_since_us) / KITH_MS,
+        .blocked = pass->turn->now_us < monitor->blocked_until_us,
     };
     return ret;
 }
 
-static bool is_open(const struct heal_pass *pass, const struct service *s, const struct slot *slot)
+static bool has_open_remediation(const struct heal_pass *pass, const struct service *s,
+                                 const struct slot *slot)
 {
     for (uint32_t k = 0; k < pass->rows_n; k++) {
         const struct heal_row *row = &pass->rows[k].row;
 
-        if (!row->over_ms && ulid_equal(&row->service, &s->id) &&
+        if (!row->resolved_ms && ulid_equal(&row->service, &s->id) &&
             bytes_equal(row->slot, slot_bytes(slot)))
             return true;
     }
@@ -152,8 +155,8 @@ static bool is_open(const struct heal_pass *pass, const struct service *s, const
 /* Counts the unexpected exits since the last pass. */
 static void record_exits(struct heal_pass *pass)
 {
-    struct recent_exits *exits = &pass->c->context.exits;
-    const struct catalog *c = &pass->c->context.catalog;
+    struct recent_exits *exits = &pass->control->context.recent_exits;
+    const struct catalog *c = &pass->control->context.catalog;
 
     for (uint32_t k = 0; k < exits->count; k++) {
         const struct instance *i = catalog_instance(c, &exits->node[k], &exits->instance[k]);
@@ -166,7 +169,7 @@ static void record_exits(struct heal_pass *pass)
         struct slot_sample sample =
             sample_slot(c, i->service, &slot, i, instance_decode(i, &pass->mem));
 
-        slot_watch_on_exit(&pass->c->healing.watches, &sample, pass->t->now_us);
+        slot_monitor_on_exit(&pass->control->remediation.monitors, &sample, pass->turn->now_us);
     }
     exits->count = 0;
 }
@@ -179,43 +182,44 @@ struct target_list { /* collected before any step runs, because steps change pla
 static void check_slot(struct heal_pass *pass, const struct service *s, const struct placement *p,
                        struct target_list *ret)
 {
-    const struct catalog *c = &pass->c->context.catalog;
-    struct slot_watches *watches = &pass->c->healing.watches;
+    const struct catalog *c = &pass->control->context.catalog;
+    struct slot_monitors *monitors = &pass->control->remediation.monitors;
     const struct instance *i = catalog_placed_instance(c, p);
-    bool open = is_open(pass, s, &p->slot);
+    bool in_remediation = has_open_remediation(pass, s, &p->slot);
 
     if (!i || !node_is_alive(c, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
-        (is_healthy(c, i) && !open && !slot_watch_has(watches, &s->id, &p->slot)))
+        (is_healthy(c, i) && !in_remediation && !slot_monitor_has(monitors, &s->id, &p->slot)))
         return;
     const struct instance_row *row = instance_decode(i, &pass->mem);
     struct slot_sample sample = sample_slot(c, s, &p->slot, i, row);
-    const struct slot_watch *w = slot_watch_update(watches, &sample, open, pass->t->now_us);
+    const struct slot_monitor *monitor =
+        slot_monitor_update(monitors, &sample, in_remediation, pass->turn->now_us);
 
-    if (!w || ret->count == SLOT_WATCH_MAX)
+    if (!monitor || ret->count == SLOT_MONITOR_MAX)
         return;
-    ret->items[ret->count] = make_target(pass, s, p, w, row);
+    ret->items[ret->count] = make_target(pass, s, p, monitor, row);
     /* Keep the target only if its remediation is open, or a workflow applies. */
-    ret->count += open || ret->items[ret->count].flow;
+    ret->count += in_remediation || ret->items[ret->count].flow;
 }
 
 void heal_slots(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
     struct target_list targets = {
-        .items = arena_array(&pass->mem, SLOT_WATCH_MAX, sizeof(*targets.items))};
+        .items = arena_array(&pass->mem, SLOT_MONITOR_MAX, sizeof(*targets.items))};
     const struct service *s;
     struct placement *p;
 
     record_exits(pass);
     SERVICES_FOREACH(s, c)
     {
-        if (s->job || !service_has_spec(s) || !service_is_active(c, s) ||
+        if (s->is_job || !service_has_spec(s) || !service_is_active(c, s) ||
             !coordinator_is_self(c, &s->id))
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         check_slot(pass, s, p, &targets);
     }
-    slot_watch_sweep(&pass->c->healing.watches, pass->t->now_us);
+    slot_monitor_sweep(&pass->control->remediation.monitors, pass->turn->now_us);
     for (uint32_t k = 0; k < targets.count; k++)
         heal_advance(pass, &targets.items[k]);
 }

@@ -2,17 +2,17 @@
 
 #include "core/control/alerts/alert_rows.h"
 #include "core/control/alerts/heal_rows.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command.h"
-#include "core/control/commands/draft.h"
 #include "core/control/control_internal.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/wire/text.h"
 #include "lib/base/duration.h"
 
-#define AUTHOR    "healing"
-#define SPARE_TAG "spare"
+#define COMMAND_AUTHOR "healing"
+#define SPARE_TAG      "spare"
 
-static void refuse_step(struct heal_try *ret, const char *why)
+static void refuse_step(struct heal_attempt *ret, const char *why)
 {
     ret->refused = true;
     ret->text = bytes_str(why);
@@ -20,9 +20,9 @@ static void refuse_step(struct heal_try *ret, const char *why)
 
 /* Submits a command as a user would, and copies its verdict to *ret. */
 static void submit_command(struct control *c, struct turn *t, struct change *request,
-                           struct heal_try *ret, struct arena *mem)
+                           struct heal_attempt *ret, struct arena *mem)
 {
-    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(AUTHOR)}};
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(COMMAND_AUTHOR)}};
     struct command_event_row verdict;
     struct buf payload = {0};
 
@@ -31,16 +31,17 @@ static void submit_command(struct control *c, struct turn *t, struct change *req
     in.payload = buf_bytes(&payload);
     command_change(c, t, &in);
     buf_deinit(&payload);
-    if (!draft_find_verdict(t->state, &request->id, mem, &verdict)) {
+    if (!cmd_txn_find_verdict(t->state, &request->id, mem, &verdict)) {
         refuse_step(ret, "this host accepts no commands now");
         return;
     }
     ret->refused = verdict.state != COMMAND_STATE_ACCEPTED;
-    ret->text = wire_text_clip(arena_bytes(mem, verdict.why), HEAL_TRY_TEXT_MAX);
+    ret->text = wire_text_clip(arena_bytes(mem, verdict.why), HEAL_ATTEMPT_TEXT_MAX);
 }
 
 static void run_slot_step(struct control *c, struct turn *t, enum heal_action action,
-                          const struct heal_row *problem, struct heal_try *ret, struct arena *mem)
+                          const struct heal_row *problem, struct heal_attempt *ret,
+                          struct arena *mem)
 {
     const struct catalog *catalog = &c->context.catalog;
     const struct service *s = catalog_get(catalog, &problem->service);
@@ -63,38 +64,40 @@ static void run_slot_step(struct control *c, struct turn *t, enum heal_action ac
         .why = bytes_str(arena_printf(mem, "healing (" BYTES_FMT ")", BYTES_ARG(problem->flow)))};
 
     buf_deinit(&text);
-    if (action == HEAL_ACTION_MOVE && spec->data == DATA_KIND_STATE) {
+    if (action == HEAL_ACTION_MOVE && spec->data == DATA_KIND_PERSISTENT) {
         refuse_step(ret, "its data is on its host, so it cannot move");
         return;
     }
-    if (action == HEAL_ACTION_FRESH && (spec->data == DATA_KIND_STATE || !hold_tracks_data(spec))) {
+    if (action == HEAL_ACTION_RESTART_EMPTY &&
+        (spec->data == DATA_KIND_PERSISTENT || !slot_data_is_tracked(spec))) {
         refuse_step(ret, "it has no cache data");
         return;
     }
-    request.empty = action == HEAL_ACTION_FRESH;
+    request.empty = action == HEAL_ACTION_RESTART_EMPTY;
     if (action == HEAL_ACTION_MOVE)
-        avoid_host(&c->place.avoids, p, AVOID_FAILED, t->now_us);
+        host_backoff_start(&c->scheduler.host_backoffs, p, HOST_BACKOFF_FAILED, t->now_us);
     submit_command(c, t, &request, ret, mem);
 }
 
 /* The host gets no new instances that could run elsewhere. Its current instances stay. */
 static void quarantine_host(struct control *c, struct turn *t, const struct heal_row *problem,
-                            struct heal_try *ret, struct arena *mem)
+                            struct heal_attempt *ret, struct arena *mem)
 {
     struct bytes key =
         bytes_str(arena_printf(mem, HEAL_PREFIX_QUARANTINE "%s", ulid_text(&problem->node).s));
-    struct heal_rest_row row = {0};
+    struct heal_quarantine_row row = {0};
     struct buf duration = {0};
 
-    (void)alert_row_get(t->state, key, &heal_rest_row_struct, &row, mem);
-    uint32_t times = row.times < HEAL_DOUBLINGS_MAX ? row.times : HEAL_DOUBLINGS_MAX;
-    kith_time duration_us = (kith_time)(HEAL_QUARANTINE_MS * KITH_MS) << times;
+    (void)alert_row_get(t->state, key, &heal_quarantine_row_struct, &row, mem);
+    uint32_t doublings = row.count < HEAL_DOUBLINGS_MAX ? row.count : HEAL_DOUBLINGS_MAX;
+    kith_time duration_us = (kith_time)(HEAL_QUARANTINE_MS * KITH_MS) << doublings;
 
-    row = (struct heal_rest_row){.until_ms = (t->wall_us + duration_us) / KITH_MS,
-                                 .why = wire_text_clip(problem->text, HEAL_REST_ROW_WHY_MAX),
-                                 .times = times + 1};
+    row = (struct heal_quarantine_row){
+        .until_ms = (t->wall_us + duration_us) / KITH_MS,
+        .why = wire_text_clip(problem->text, HEAL_QUARANTINE_ROW_WHY_MAX),
+        .count = doublings + 1};
     /* The row lives twice as long as the quarantine, so that a host that fails again is quarantined longer. */
-    if (alert_row_put(t, key, &heal_rest_row_struct, &row, 2 * duration_us) != 0) {
+    if (alert_row_put(t, key, &heal_quarantine_row_struct, &row, 2 * duration_us) != 0) {
         refuse_step(ret, "this host cannot store the change now");
         return;
     }
@@ -115,7 +118,7 @@ static bool is_spare(const struct context *c, const struct member *m)
     return tagged && m->state == MEMBER_STATE_ALIVE && drains_has(&c->drains, &m->id);
 }
 
-static void activate_spare(struct control *c, struct turn *t, struct heal_try *ret,
+static void activate_spare(struct control *c, struct turn *t, struct heal_attempt *ret,
                            struct arena *mem)
 {
     const struct members *members = c->context.catalog.members;
@@ -135,35 +138,35 @@ static void activate_spare(struct control *c, struct turn *t, struct heal_try *r
 
 /* Runs the step in a helper program on this host, which reports its result when it exits. */
 static void start_local_step(struct turn *t, const struct heal_step *step,
-                             const struct heal_row *problem, struct heal_try *ret,
+                             const struct heal_row *problem, struct heal_attempt *ret,
                              uint64_t *ret_step_id)
 {
     *ret_step_id = rng_u64(t->rng) | 1;
     ret->text = bytes_str("begun");
     effects_add(t->out, &(struct effect){.kind = EFFECT_REMEDIATE,
-                                         .mend = {.number = *ret_step_id,
-                                                  .hook = step->action == HEAL_ACTION_HOOK,
-                                                  .flow = problem->flow,
-                                                  .subject = problem->subject,
-                                                  .timeout_ms = step->within_ms}});
+                                         .remediate = {.number = *ret_step_id,
+                                                       .hook = step->action == HEAL_ACTION_HOOK,
+                                                       .flow = problem->flow,
+                                                       .subject = problem->subject,
+                                                       .timeout_ms = step->timeout_ms}});
 }
 
 void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
-                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_step_id,
+                   const struct heal_row *problem, struct heal_attempt *ret, uint64_t *ret_step_id,
                    struct arena *mem)
 {
-    *ret = (struct heal_try){.action = step->action, .at_ms = t->wall_us / KITH_MS};
+    *ret = (struct heal_attempt){.action = step->action, .at_ms = t->wall_us / KITH_MS};
     *ret_step_id = 0;
     switch (step->action) {
     case HEAL_ACTION_RESTART:
     case HEAL_ACTION_MOVE:
-    case HEAL_ACTION_FRESH:
+    case HEAL_ACTION_RESTART_EMPTY:
         run_slot_step(c, t, step->action, problem, ret, mem);
         return;
-    case HEAL_ACTION_REST:
+    case HEAL_ACTION_QUARANTINE:
         quarantine_host(c, t, problem, ret, mem);
         return;
-    case HEAL_ACTION_SPARE:
+    case HEAL_ACTION_USE_SPARE:
         activate_spare(c, t, ret, mem);
         return;
     case HEAL_ACTION_CLEAN:

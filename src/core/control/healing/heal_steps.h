@@ -16,7 +16,7 @@ struct turn;
 /* Runs a step and describes the result in *ret, with its text in mem. A local step (clean or hook) completes
  * asynchronously, and healing_on_step_done() then receives the id in *ret_step_id. For other steps that id is 0. */
 void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
-                   const struct heal_row *problem, struct heal_try *ret, uint64_t *ret_step_id,
+                   const struct heal_row *problem, struct heal_attempt *ret, uint64_t *ret_step_id,
                    struct arena *mem);
 
 #endif

@@ -11,8 +11,8 @@
 
 void healing_deinit(struct healing *h)
 {
-    flows_deinit(&h->flows);
-    slot_watches_deinit(&h->watches);
+    flow_set_deinit(&h->flows);
+    slot_monitors_deinit(&h->monitors);
 }
 
 /* ---- one remediation ---- */
@@ -27,35 +27,37 @@ static uint32_t budget_spent(const struct heal_pass *pass, const struct heal_flo
 }
 
 /* Remembers a running local step. The oldest entry is evicted: its result is then ignored, and its step times out. */
-static void track_local_step(struct healing *h, uint64_t number, uint64_t heal)
+static void track_local_step(struct healing *h, uint64_t step_id, uint64_t row_id)
 {
-    if (!number)
+    if (!step_id)
         return;
-    memmove(h->local_steps + 1, h->local_steps, (HEALING_LOCAL_MAX - 1) * sizeof(*h->local_steps));
-    h->local_steps[0] = (struct local_step){number, heal};
+    memmove(h->local_steps + 1, h->local_steps,
+            (HEALING_LOCAL_STEPS_MAX - 1) * sizeof(*h->local_steps));
+    h->local_steps[0] = (struct local_step){step_id, row_id};
 }
 
 void healing_on_step_done(struct control *c, struct turn *t, const struct event_remediated *e)
 {
-    struct local_step *steps = c->healing.local_steps;
+    struct local_step *steps = c->remediation.local_steps;
     struct arena mem = {0};
     uint32_t n, k = 0;
 
-    while (k < HEALING_LOCAL_MAX && steps[k].step_id != e->number)
+    while (k < HEALING_LOCAL_STEPS_MAX && steps[k].step_id != e->number)
         k++;
     struct heal *rows = heal_rows_load(t->state, &mem, &n);
-    struct heal *entry = k < HEALING_LOCAL_MAX ? heal_rows_find(rows, n, steps[k].heal_id) : NULL;
+    struct heal *entry =
+        k < HEALING_LOCAL_STEPS_MAX ? heal_rows_find(rows, n, steps[k].heal_id) : NULL;
 
-    if (entry && entry->row.tries_n) {
-        struct heal_try *tries = arena_array(&mem, entry->row.tries_n, sizeof(*tries));
+    if (entry && entry->row.attempts_n) {
+        struct heal_attempt *tries = arena_array(&mem, entry->row.attempts_n, sizeof(*tries));
 
-        memcpy(tries, entry->row.tries, entry->row.tries_n * sizeof(*tries));
-        tries[entry->row.tries_n - 1].text = e->text;
-        tries[entry->row.tries_n - 1].refused = e->refused;
-        entry->row.tries = tries;
+        memcpy(tries, entry->row.attempts, entry->row.attempts_n * sizeof(*tries));
+        tries[entry->row.attempts_n - 1].text = e->text;
+        tries[entry->row.attempts_n - 1].refused = e->refused;
+        entry->row.attempts = tries;
         heal_row_write(t, entry);
     }
-    if (k < HEALING_LOCAL_MAX)
+    if (k < HEALING_LOCAL_STEPS_MAX)
         steps[k] = (struct local_step){0};
     arena_deinit(&mem);
 }
@@ -64,66 +66,68 @@ void healing_on_step_done(struct control *c, struct turn *t, const struct event_
 static void run_steps(struct heal_pass *pass, struct heal *entry, const struct heal_flow *flow,
                       const struct heal_observation *observed, bool changed)
 {
-    enum heal_next next;
-    struct heal_try attempt;
-    uint64_t number;
+    enum heal_decision next;
+    struct heal_attempt attempt;
+    uint64_t step_id;
 
     while ((next = heal_decide(flow, &entry->row, observed, budget_spent(pass, flow),
                                pass->now_ms)) == HEAL_RUN_STEP) {
-        struct heal_try *storage =
-            arena_array(&pass->mem, HEAL_ROW_TRIES_MAX_ITEMS, sizeof(*storage));
+        struct heal_attempt *storage =
+            arena_array(&pass->mem, HEAL_ROW_ATTEMPTS_MAX_ITEMS, sizeof(*storage));
 
-        heal_step_run(pass->c, pass->t, &flow->steps[entry->row.step], &entry->row, &attempt,
-                      &number, &pass->mem);
+        heal_step_run(pass->control, pass->turn, &flow->steps[entry->row.step], &entry->row,
+                      &attempt, &step_id, &pass->mem);
         heal_record_step(&entry->row, &attempt, storage);
-        track_local_step(&pass->c->healing, number, entry->id);
+        track_local_step(&pass->control->remediation, step_id, entry->id);
         changed = true;
     }
     if (changed || next == HEAL_ROW_CHANGED)
-        heal_row_write(pass->t, entry);
+        heal_row_write(pass->turn, entry);
 }
 
 void heal_advance(struct heal_pass *pass, const struct heal_target *target)
 {
-    struct heal *known = heal_rows_find(pass->rows, pass->rows_n, target->id),
-                fresh = {.id = target->id};
-    struct heal *entry = known ? known : &fresh;
+    struct heal *existing = heal_rows_find(pass->rows, pass->rows_n, target->id),
+                created = {.id = target->id};
+    struct heal *entry = existing ? existing : &created;
     const struct heal_flow *flow =
-        known && !known->row.over_ms ? flows_find_by_name(&pass->c->healing.flows, known->row.flow)
-                                     : target->flow;
-    bool begins =
-        target->flow && target->observed.health == HEAL_UNHEALTHY && (!known || known->row.over_ms);
+        existing && !existing->row.resolved_ms
+            ? flow_set_find_by_name(&pass->control->remediation.flows, existing->row.flow)
+            : target->flow;
+    bool is_new_problem = target->flow && target->observed.health == HEAL_UNHEALTHY &&
+                          (!existing || existing->row.resolved_ms);
 
-    if (!flow || (!begins && (!known || known->row.over_ms)))
+    if (!flow || (!is_new_problem && (!existing || existing->row.resolved_ms)))
         return;
-    if (begins) {
+    if (is_new_problem) {
         /* Keep the previous remediation's history, for relapse detection and the step budget. */
         struct heal_row problem = target->problem;
 
         problem.flow = entry->row.flow;
         problem.state = entry->row.state;
-        problem.over_ms = entry->row.over_ms;
+        problem.resolved_ms = entry->row.resolved_ms;
         problem.step = entry->row.step;
-        problem.tries = entry->row.tries;
-        problem.tries_n = entry->row.tries_n;
+        problem.attempts = entry->row.attempts;
+        problem.attempts_n = entry->row.attempts_n;
         entry->row = problem;
         heal_begin(&entry->row, flow, pass->now_ms);
     } else if (target->observed.health == HEAL_UNHEALTHY) {
         entry->row.node = target->problem.node; /* the slot may have moved */
         entry->row.text = target->problem.text;
     }
-    run_steps(pass, entry, flow, &target->observed, begins);
+    run_steps(pass, entry, flow, &target->observed, is_new_problem);
 }
 
 /* Whether a user removed or disabled the workflow, or removed the alert's rule. Nothing else would close the row. */
 static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
                         const struct alert *alerts, uint32_t alerts_n)
 {
-    const struct heal_flow *flow = flows_find_by_name(&pass->c->healing.flows, entry->row.flow);
+    const struct heal_flow *flow =
+        flow_set_find_by_name(&pass->control->remediation.flows, entry->row.flow);
     uint32_t i = 0;
 
-    if (!flow || flow->off || flow->trouble != HEAL_TROUBLE_ALERT)
-        return !flow || flow->off;
+    if (!flow || flow->disabled || flow->trigger != HEAL_TRIGGER_ALERT)
+        return !flow || flow->disabled;
     while (i < alerts_n && alerts[i].id != entry->id)
         i++;
     return i == alerts_n && pass->now_ms - entry->row.since_ms > RECENT_MS;
@@ -132,28 +136,28 @@ static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
 /* Closes the remediations that are obsolete, or whose service or slot is no longer wanted. */
 static void close_unwanted(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->c->context.catalog;
+    const struct catalog *c = &pass->control->context.catalog;
     static const struct ulid zero_id;
     uint32_t alerts_n = 0;
     const struct alert *alerts =
-        pass->rows_n ? alert_rows_load(pass->t->state, &pass->mem, &alerts_n) : NULL;
+        pass->rows_n ? alert_rows_load(pass->turn->state, &pass->mem, &alerts_n) : NULL;
 
     for (uint32_t k = 0; k < pass->rows_n; k++) {
         struct heal_row *row = &pass->rows[k].row;
         const struct service *s = catalog_get(c, &row->service);
         struct slot slot;
 
-        if (row->over_ms || !coordinator_is_self(c, s ? &s->id : &zero_id))
+        if (row->resolved_ms || !coordinator_is_self(c, s ? &s->id : &zero_id))
             continue;
-        bool wanted = ulid_is_zero(&row->service) ||
-                      (s && service_is_active(c, s) && slot_parse(&slot, row->slot) &&
-                       service_wants_slot(c, s, &slot));
+        bool target_exists = ulid_is_zero(&row->service) ||
+                             (s && service_is_active(c, s) && slot_parse(&slot, row->slot) &&
+                              service_wants_slot(c, s, &slot));
 
-        if (wanted && !is_obsolete(pass, &pass->rows[k], alerts, alerts_n))
+        if (target_exists && !is_obsolete(pass, &pass->rows[k], alerts, alerts_n))
             continue;
-        row->state = HEAL_STATE_PASSED;
-        row->over_ms = pass->now_ms;
-        heal_row_write(pass->t, &pass->rows[k]);
+        row->state = HEAL_STATE_SELF_RESOLVED;
+        row->resolved_ms = pass->now_ms;
+        heal_row_write(pass->turn, &pass->rows[k]);
     }
 }
 
@@ -161,7 +165,7 @@ static void close_unwanted(struct heal_pass *pass)
 
 void healing_tick(struct control *c, struct turn *t)
 {
-    struct healing *h = &c->healing;
+    struct healing *h = &c->remediation;
     const struct context *ctx = &c->context;
 
     if (t->now_us < h->next_pass_us || ctx->leaving || ctx->halting ||
@@ -169,15 +173,15 @@ void healing_tick(struct control *c, struct turn *t)
         return;
     h->next_pass_us = t->now_us + HEALING_INTERVAL;
     if (!h->flows_loaded)
-        flows_load(&h->flows, t->state);
+        flow_set_load(&h->flows, t->state);
     h->flows_loaded = true;
-    c->context.exits.enabled = h->flows.enabled;
+    c->context.recent_exits.enabled = h->flows.enabled;
     if (!h->flows.enabled)
         return;
-    struct heal_pass pass = {.c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
+    struct heal_pass pass = {.control = c, .turn = t, .now_ms = t->wall_us / KITH_MS};
 
     pass.rows = heal_rows_load(t->state, &pass.mem, &pass.rows_n);
-    reachability_tick(&h->reachability, &c->locals, &c->context, t);
+    reachability_tick(&h->reachability, &c->local_instances, &c->context, t);
     heal_slots(&pass);
     heal_hosts(&pass);
     heal_alerts(&pass);
@@ -189,20 +193,23 @@ void healing_tick(struct control *c, struct turn *t)
 
 static void journal_heal(struct turn *t, const struct row *row)
 {
-    static const char *const names[] = {[HEAL_STATE_WORKING] = "healing",
-                                        [HEAL_STATE_MENDED] = "healed",
-                                        [HEAL_STATE_PASSED] = "healing-over",
+    static const char *const names[] = {[HEAL_STATE_IN_PROGRESS] = "healing",
+                                        [HEAL_STATE_REMEDIATED] = "healed",
+                                        [HEAL_STATE_SELF_RESOLVED] = "healing-over",
                                         [HEAL_STATE_FAILED] = "healing-failed",
-                                        [HEAL_STATE_HELD] = "healing-held"};
+                                        [HEAL_STATE_BLOCKED] = "healing-held"};
     int64_t now_ms = t->wall_us / KITH_MS;
     struct arena mem = {0};
     struct heal_row heal;
     struct wire_error err;
 
-    if (heal_row_decode(&heal, row->value, &mem, &err) == 0 && heal.state <= HEAL_STATE_HELD) {
-        const struct heal_try *last = heal.tries_n ? &heal.tries[heal.tries_n - 1] : NULL;
+    if (heal_row_decode(&heal, row->value, &mem, &err) == 0 && heal.state <= HEAL_STATE_BLOCKED) {
+        const struct heal_attempt *last =
+            heal.attempts_n ? &heal.attempts[heal.attempts_n - 1] : NULL;
         bool has_step = last && last->at_ms >= heal.since_ms;
-        int64_t at_ms = heal.over_ms ? heal.over_ms : has_step ? last->at_ms : heal.since_ms;
+        int64_t at_ms = heal.resolved_ms ? heal.resolved_ms
+                        : has_step       ? last->at_ms
+                                         : heal.since_ms;
 
         if (now_ms - at_ms < RECENT_MS || heal.state == HEAL_STATE_FAILED)
             journal_add(t->journal, now_ms, names[heal.state], heal.subject,
@@ -215,7 +222,7 @@ static void journal_heal(struct turn *t, const struct row *row)
 void healing_on_row(struct control *c, struct turn *t, const struct row *row)
 {
     if (bytes_equal_str(row->key, HEAL_KEY_FLOWS))
-        c->healing.flows_loaded = false;
+        c->remediation.flows_loaded = false;
     else if (bytes_starts(row->key, bytes_str(HEAL_PREFIX)) && !(row->flags & ROW_TOMBSTONE))
         journal_heal(t, row);
     else

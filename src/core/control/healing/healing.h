@@ -14,12 +14,12 @@
  */
 #include "core/control/healing/heal_flows.h"
 #include "core/control/healing/reachability.h"
-#include "core/control/healing/slot_watch.h"
+#include "core/control/healing/slot_monitor.h"
 #include "core/state/turn.h"
 
-#define HEALING_INTERVAL       (1 * KITH_SEC)
-#define HEALING_BAD_HOST_SLOTS 3u
-#define HEALING_SPAN           (1 * KITH_HOUR)
+#define HEALING_INTERVAL        (1 * KITH_SEC)
+#define HEALING_BAD_HOST_SLOTS  3u
+#define HEALING_BAD_HOST_WINDOW (1 * KITH_HOUR)
 
 struct control;
 
@@ -28,14 +28,14 @@ struct local_step {
     uint64_t step_id; /* 0: none */
     uint64_t heal_id; /* id of its remediation row */
 };
-#define HEALING_LOCAL_MAX 8u
+#define HEALING_LOCAL_STEPS_MAX 8u
 
 struct healing { /* valid and empty when zeroed */
     struct flow_set flows;
     bool flows_loaded;
-    struct slot_watches watches;
+    struct slot_monitors monitors;
     struct reachability reachability;
-    struct local_step local_steps[HEALING_LOCAL_MAX];
+    struct local_step local_steps[HEALING_LOCAL_STEPS_MAX];
     kith_time next_pass_us;
 };
 

@@ -5,11 +5,11 @@
 
 #define FAILURE_THRESHOLD 2u /* consecutive failures */
 
-static bool is_unhealthy(const struct local *i)
+static bool is_unhealthy(const struct local_instance *i)
 {
-    return i->phase == PHASE_UP && i->spec && !i->run_ms &&
+    return i->phase == PHASE_UP && i->spec && !i->scheduled_run_ms &&
            (i->state == INSTANCE_STATE_UNHEALTHY ||
-            (i->state == INSTANCE_STATE_STARTING && i->fails));
+            (i->state == INSTANCE_STATE_STARTING && i->failed_checks));
 }
 
 static struct dependency_probe *ensure_probe(struct reachability *r, const struct ulid *instance)
@@ -24,13 +24,13 @@ static struct dependency_probe *ensure_probe(struct reachability *r, const struc
     return &r->items[r->count++];
 }
 
-static void set_unreached(struct context *c, struct turn *t, struct local *i,
-                          const struct ulid *unreached)
+static void set_unreachable_dependency(struct context *c, struct turn *t, struct local_instance *i,
+                                       const struct ulid *dependency)
 {
-    if (ulid_equal(&i->unreached, unreached))
+    if (ulid_equal(&i->unreachable_dep, dependency))
         return;
-    i->unreached = *unreached;
-    local_write(c, t, i);
+    i->unreachable_dep = *dependency;
+    local_instance_publish(c, t, i);
 }
 
 /* Returns the first healthy instance that has a port, or NULL. */
@@ -86,13 +86,13 @@ static void send_probe(struct dependency_probe *probe, const struct context *c, 
     arena_deinit(&mem);
 }
 
-void reachability_tick(struct reachability *r, struct locals *locals, struct context *c,
+void reachability_tick(struct reachability *r, struct local_instances *locals, struct context *c,
                        struct turn *t)
 {
     uint32_t kept = 0;
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         struct dependency_probe *probe = is_unhealthy(i) ? ensure_probe(r, &i->id) : NULL;
 
@@ -100,17 +100,17 @@ void reachability_tick(struct reachability *r, struct locals *locals, struct con
             send_probe(probe, c, t, i->spec);
     }
     for (uint32_t k = 0; k < r->count; k++) {
-        i = local_find(locals, &r->items[k].instance);
+        i = local_instance_find(locals, &r->items[k].instance);
         if (i && is_unhealthy(i))
             r->items[kept++] = r->items[k];
         else if (i)
-            set_unreached(c, t, i, &(struct ulid){0});
+            set_unreachable_dependency(c, t, i, &(struct ulid){0});
     }
     r->count = kept;
 }
 
-bool reachability_on_check_result(struct reachability *r, struct locals *locals, struct context *c,
-                                  struct turn *t, const struct event_checked *e)
+bool reachability_on_check_result(struct reachability *r, struct local_instances *locals,
+                                  struct context *c, struct turn *t, const struct event_checked *e)
 {
     struct dependency_probe *probe = r->items;
 
@@ -118,13 +118,13 @@ bool reachability_on_check_result(struct reachability *r, struct locals *locals,
         probe++;
     if (probe == r->items + r->count || !ulid_is_zero(&e->instance))
         return false;
-    struct local *i = local_find(locals, &probe->instance);
+    struct local_instance *i = local_instance_find(locals, &probe->instance);
 
     probe->check_number = 0;
     probe->fails = e->ok ? 0 : probe->fails + 1;
     if (i && probe->fails >= FAILURE_THRESHOLD)
-        set_unreached(c, t, i, &probe->target);
-    else if (i && e->ok && ulid_equal(&i->unreached, &probe->target))
-        set_unreached(c, t, i, &(struct ulid){0});
+        set_unreachable_dependency(c, t, i, &probe->target);
+    else if (i && e->ok && ulid_equal(&i->unreachable_dep, &probe->target))
+        set_unreachable_dependency(c, t, i, &(struct ulid){0});
     return true;
 }

@@ -5,7 +5,7 @@
  * connects to one healthy instance of each service in `needs` and `wants` in turn; two consecutive failures count. The
  * result is in the instance's row, for the coordinator and `kith why`. It runs only while auto-remediation is on.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 
 #define REACHABILITY_INTERVAL (1 * KITH_SEC)
 #define REACHABILITY_TIMEOUT  (1 * KITH_SEC)
@@ -24,10 +24,10 @@ struct reachability { /* valid and empty when zeroed */
 };
 
 /* Call about once a second. */
-void reachability_tick(struct reachability *r, struct locals *locals, struct context *c,
+void reachability_tick(struct reachability *r, struct local_instances *locals, struct context *c,
                        struct turn *t);
 /* Handles a check result. Returns false if it belongs to none of these probes. */
-bool reachability_on_check_result(struct reachability *r, struct locals *locals, struct context *c,
-                                  struct turn *t, const struct event_checked *e);
+bool reachability_on_check_result(struct reachability *r, struct local_instances *locals,
+                                  struct context *c, struct turn *t, const struct event_checked *e);
 
 #endif

@@ -4,21 +4,24 @@
  * Checks whether an instance (struct local) fits into this host's free capacity. If it does not, the instance's
  * `reason` text names the resource that is short.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 
 struct context;
 
 /* Whether the instance reserves resources on this host. False for `except`. */
-bool admission_is_reserving(const struct local *i, const struct local *except);
-struct resources admission_sum_reserved(const struct locals *locals, const struct local *except);
+bool admission_is_reserving(const struct local_instance *i, const struct local_instance *except);
+struct resources admission_sum_reserved(const struct local_instances *locals,
+                                        const struct local_instance *except);
 
 /* Whether anti-affinity (place.not_with) allows the instance here. Priority does not override this. */
-bool admission_affinity_ok(const struct locals *locals, const struct context *c, struct local *i);
+bool admission_affinity_ok(const struct local_instances *locals, const struct context *c,
+                           struct local_instance *i);
 /* Checks CPU, memory and disk, and assigns devices. Returns false if the instance does not fit. */
-bool admission_admit(const struct locals *locals, const struct context *c, struct local *i);
+bool admission_admit(const struct local_instances *locals, const struct context *c,
+                     struct local_instance *i);
 /* Assigns the requested devices; false if they are not available. Call before each start, since the specification
  * may have changed. */
-bool admission_assign_devices(const struct locals *locals, const struct context *c,
-                              struct local *i);
+bool admission_assign_devices(const struct local_instances *locals, const struct context *c,
+                              struct local_instance *i);
 
 #endif

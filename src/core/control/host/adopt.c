@@ -1,14 +1,14 @@
 #include "core/control/host/adopt.h"
 
-#include "core/control/host/exits.h"
+#include "core/control/host/exit_policy.h"
 
 #include "core/control/catalog/versions.h"
 #include "core/control/host/app_token.h"
-#include "core/control/host/attaching.h"
-#include "core/control/host/checking.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
 #include "core/control/host/lifecycle.h"
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
+#include "core/control/host/net_attach.h"
 #include "core/control/host/rebind.h"
 
 #define SIGNAL_KILL 9
@@ -17,8 +17,8 @@ static bool has_start_intent(const struct event_start *start, const struct ulid 
 {
     struct ulid other;
 
-    for (size_t k = 0; k < start->locals_n; k++) {
-        if (local_parse_intent(start->locals[k].name, &other) && ulid_equal(&other, id))
+    for (size_t k = 0; k < start->local_rows_n; k++) {
+        if (start_intent_parse(start->local_rows[k].name, &other) && ulid_equal(&other, id))
             return true;
     }
     return false;
@@ -35,71 +35,73 @@ static const struct found_instance *find_on_disk(const struct event_start *start
 }
 
 /* The health recorded by the previous daemon holds until the first checks complete. */
-static void adopt_running(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                          const struct found_instance *found, const struct instance_row *row)
+static void adopt_running(struct local_instances *locals, struct context *c, struct turn *t,
+                          struct local_instance *i, const struct found_instance *found,
+                          const struct instance_row *row)
 {
     i->phase = PHASE_UP;
     i->pid = found->pid;
     i->started_ms = found->started_ms;
-    local_set_ports(i, found->ports, found->ports_n);
-    for (uint32_t k = 0; k < i->ports_n && !attaching_has_namespace(i->spec); k++)
+    local_instance_set_ports(i, found->ports, found->ports_n);
+    for (uint32_t k = 0; k < i->ports_n && !net_attach_has_namespace(i->spec); k++)
         (void)ports_reserve(&locals->ports, i->ports[k].port, &i->id, t->now_us);
-    local_set_waits(i, row->waits, row->waits_n);
-    checking_resume(i, t->now_us);
+    local_instance_set_waits(i, row->waiting_for, row->waiting_for_n);
+    health_probes_resume(i, t->now_us);
     rebind_adopt(c, t, i, row);
     launch_resolve(c, i);
     /* `told`: the process has already been sent its stop signal. */
-    if (found->told) {
+    if (found->stop_requested) {
         lifecycle_await_exit(c, t, i);
         return;
     }
-    local_set_reason(i, "adopted by a restarted daemon");
-    local_write(c, t, i);
+    local_instance_set_reason(i, "adopted by a restarted daemon");
+    local_instance_publish(c, t, i);
 }
 
-static void adopt_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                         const struct found_instance *found)
+static void adopt_exited(struct local_instances *locals, struct context *c, struct turn *t,
+                         struct local_instance *i, const struct found_instance *found)
 {
     i->phase = i->state == INSTANCE_STATE_STOPPING ? PHASE_ENDING : PHASE_UP;
     lifecycle_on_exited(locals, c, t, i,
                         &(struct event_exited){.exit_status = found->exit_status,
-                                               .ran_out = found->ran_out,
-                                               .lapsed = found->lapsed});
+                                               .oom_killed = found->oom_killed,
+                                               .lease_expired = found->lease_expired});
 }
 
-static void adopt_missing(struct locals *locals, struct context *c, struct turn *t, struct local *i)
+static void adopt_missing(struct local_instances *locals, struct context *c, struct turn *t,
+                          struct local_instance *i)
 {
-    local_delete_intent(t, i);
+    start_intent_delete(t, i);
     i->exit_status = INT64_MIN;
     if (i->spec && i->spec->on_exit == ON_EXIT_NEVER) {
-        exits_apply_policy(locals, c, t, i, "was gone when the daemon started");
+        exit_policy_apply(locals, c, t, i, "was gone when the daemon started");
         return;
     }
     if (i->state == INSTANCE_STATE_STOPPING) {
-        local_set_reason(i, "was gone when the daemon started");
+        local_instance_set_reason(i, "was gone when the daemon started");
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
         return;
     }
     i->state = INSTANCE_STATE_PENDING;
     i->pid = 0;
-    local_set_reason(i, "was gone when the daemon started; will be restarted");
-    local_write(c, t, i);
+    local_instance_set_reason(i, "was gone when the daemon started; will be restarted");
+    local_instance_publish(c, t, i);
 }
 
-static void adopt_instance(struct locals *locals, struct context *c, struct turn *t,
+static void adopt_instance(struct local_instances *locals, struct context *c, struct turn *t,
                            const struct event_start *start, const struct instance *row)
 {
     const struct ulid *id = instance_id(row);
     const struct found_instance *found =
         has_start_intent(start, id) ? find_on_disk(start, id) : NULL;
-    struct local *i = local_new(locals, id);
-    bool given_up = row->given_up;
+    struct local_instance *i = local_instance_new(locals, id);
+    bool given_up = row->abandoned;
 
-    local_load(i, row, t->state);
+    local_instance_load(i, row, t->state);
     app_token_restore(c, i);
     /* For a job run that has not started: a request for permission to run, sent before the restart, may still be
      * granted. Keep the record, since only it can report the unused grant. */
-    if (i->run_ms && !i->started_ms)
+    if (i->scheduled_run_ms && !i->started_ms)
         i->ended_us = t->now_us;
     if (found && found->running && i->spec)
         adopt_running(locals, c, t, i, found, instance_decode(row, &t->out->mem));
@@ -108,7 +110,7 @@ static void adopt_instance(struct locals *locals, struct context *c, struct turn
     else if (instance_state_has_process(i->state))
         adopt_missing(locals, c, t, i);
     else if (given_up)
-        local_write(c, t, i);
+        local_instance_publish(c, t, i);
 }
 
 static void drop_orphan(struct turn *t, const struct found_instance *found)
@@ -121,7 +123,7 @@ static void drop_orphan(struct turn *t, const struct found_instance *found)
         lifecycle_clean(t, &found->instance);
 }
 
-void adopt_delete_stale_row(const struct locals *locals, struct context *c, struct turn *t,
+void adopt_delete_stale_row(const struct local_instances *locals, struct context *c, struct turn *t,
                             const struct row *row)
 {
     const struct instance *i =
@@ -129,11 +131,11 @@ void adopt_delete_stale_row(const struct locals *locals, struct context *c, stru
             ? NULL
             : catalog_instance_of(&c->catalog, row);
 
-    if (i && !i->done && !local_find(locals, instance_id(i)))
+    if (i && !i->done && !local_instance_find(locals, instance_id(i)))
         (void)context_delete(c, t, TABLE_ID_INSTANCE, row->key, /* major= */ 0);
 }
 
-void adopt_instances(struct locals *locals, struct context *c, struct turn *t,
+void adopt_instances(struct local_instances *locals, struct context *c, struct turn *t,
                      const struct event_start *start)
 {
     struct bytes self = ulid_bytes(&c->self);

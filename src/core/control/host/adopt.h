@@ -12,13 +12,13 @@
  */
 #include "core/control/common/context.h"
 
-struct locals;
+struct local_instances;
 
-void adopt_instances(struct locals *locals, struct context *c, struct turn *t,
+void adopt_instances(struct local_instances *locals, struct context *c, struct turn *t,
                      const struct event_start *start);
 /* Call when a row of table instance has changed. Deletes a row of this host that has no local instance: the host
  * dropped the row when the cluster forgot the host, and other hosts have sent it back. */
-void adopt_delete_stale_row(const struct locals *locals, struct context *c, struct turn *t,
+void adopt_delete_stale_row(const struct local_instances *locals, struct context *c, struct turn *t,
                             const struct row *row);
 
 #endif

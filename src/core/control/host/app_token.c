@@ -15,14 +15,14 @@ void app_token_init_key(struct context *c, const struct event_start *start)
 
 /* After a rename of the service the token has the roles of both names: the process may still use the name in its
  * specification. */
-static void write_token(const struct context *c, struct turn *t, const struct local *i,
+static void write_token(const struct context *c, struct turn *t, const struct local_instance *i,
                         struct bytes key)
 {
     struct ulid_text id = ulid_text(&i->id);
     struct arena mem = {0};
     struct buf value = {0};
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    struct bytes name = s && s->known ? s->row.name : i->spec->name;
+    struct bytes name = s && s->has_row ? s->row.name : i->spec->name;
     struct bytes roles[] = {
         bytes_str(arena_printf(&mem, ROLEBOOK_APP BYTES_FMT, BYTES_ARG(name))),
         bytes_str(arena_printf(&mem, ROLEBOOK_APP BYTES_FMT, BYTES_ARG(i->spec->name)))};
@@ -30,7 +30,7 @@ static void write_token(const struct context *c, struct turn *t, const struct lo
                             .name = roles[0],
                             .roles = roles,
                             .roles_n = bytes_equal(roles[0], roles[1]) ? 1 : 2,
-                            .made_ms = i->token_created_ms};
+                            .created_ms = i->token_created_ms};
 
     token_row_encode(&value, &row);
     (void)state_put(t->state, TABLE_ID_APP_TOKEN, key, buf_bytes(&value), /* major= */ 0,
@@ -39,7 +39,7 @@ static void write_token(const struct context *c, struct turn *t, const struct lo
     arena_deinit(&mem);
 }
 
-static struct token_key key_of(const struct context *c, const struct local *i)
+static struct token_key make_token_key(const struct context *c, const struct local_instance *i)
 {
     struct bearer_secret secret = bearer_derive_secret(&c->token_key, &i->id, i->token_created_ms);
     struct token_key key = {c->self, bearer_hash(&secret)};
@@ -48,16 +48,17 @@ static struct token_key key_of(const struct context *c, const struct local *i)
     return key;
 }
 
-static void revoke_own_token(const struct context *c, struct turn *t, const struct local *i)
+static void revoke_own_token(const struct context *c, struct turn *t,
+                             const struct local_instance *i)
 {
     if (!i->token_created_ms)
         return;
-    struct token_key key = key_of(c, i);
+    struct token_key key = make_token_key(c, i);
 
     (void)state_delete(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key)), /* major= */ 0);
 }
 
-void app_token_renew(const struct context *c, struct turn *t, struct local *i)
+void app_token_renew(const struct context *c, struct turn *t, struct local_instance *i)
 {
     int64_t now_ms = t->wall_us / KITH_MS;
 
@@ -66,21 +67,21 @@ void app_token_renew(const struct context *c, struct turn *t, struct local *i)
         i->token_created_ms = now_ms > i->token_created_ms ? now_ms : i->token_created_ms + 1;
 }
 
-void app_token_restore(const struct context *c, struct local *i)
+void app_token_restore(const struct context *c, struct local_instance *i)
 {
     const struct rolebook_entry *e =
         rolebook_find_accessor(&c->rolebook, bytes_str(ulid_text(&i->id).s));
 
-    i->token_created_ms = e ? e->token.made_ms : 0;
+    i->token_created_ms = e ? e->token.created_ms : 0;
 }
 
-void app_token_sync(const struct context *c, struct turn *t, const struct local *i)
+void app_token_sync(const struct context *c, struct turn *t, const struct local_instance *i)
 {
     if (i->phase == PHASE_IDLE)
         revoke_own_token(c, t, i);
     if (i->phase != PHASE_STARTING || !i->spec || !spec_uses_variable(i->spec, "token"))
         return;
-    struct token_key key = key_of(c, i);
+    struct token_key key = make_token_key(c, i);
 
     if (!state_get(t->state, TABLE_ID_APP_TOKEN, bytes_of(&key, sizeof(key))))
         write_token(c, t, i, bytes_of(&key, sizeof(key)));
@@ -91,31 +92,32 @@ bool app_token_read(const struct row *row, struct ulid *ret_instance, int64_t *r
     struct token_row token;
     struct arena mem = {0};
     struct wire_error err;
-    bool read = token_row_decode(&token, row->value, &mem, &err) == 0 &&
-                ulid_parse(ret_instance, token.accessor) == 0;
+    bool valid = token_row_decode(&token, row->value, &mem, &err) == 0 &&
+                 ulid_parse(ret_instance, token.accessor) == 0;
 
-    *ret_made_ms = read ? token.made_ms : 0;
+    *ret_made_ms = valid ? token.created_ms : 0;
     arena_deinit(&mem);
-    return read;
+    return valid;
 }
 
-static bool has_process(const struct locals *locals, const struct row *row)
+static bool has_process(const struct local_instances *locals, const struct row *row)
 {
     struct ulid id;
     int64_t made_ms;
-    const struct local *i = app_token_read(row, &id, &made_ms) ? local_find(locals, &id) : NULL;
+    const struct local_instance *i =
+        app_token_read(row, &id, &made_ms) ? local_instance_find(locals, &id) : NULL;
 
     return i && i->phase != PHASE_IDLE && i->token_created_ms == made_ms;
 }
 
-void app_token_sweep(const struct locals *locals, const struct context *c, struct turn *t)
+void app_token_sweep(const struct local_instances *locals, const struct context *c, struct turn *t)
 {
-    struct bytes own = ulid_bytes(&c->self);
+    struct bytes own_prefix = ulid_bytes(&c->self);
 
     if (!c->rolebook.app_tokens_n)
         return;
-    for (const struct row *row = state_first(t->state, TABLE_ID_APP_TOKEN, own); row;
-         row = state_next(t->state, row, own)) {
+    for (const struct row *row = state_first(t->state, TABLE_ID_APP_TOKEN, own_prefix); row;
+         row = state_next(t->state, row, own_prefix)) {
         if (!has_process(locals, row))
             (void)state_delete(t->state, TABLE_ID_APP_TOKEN, row->key, /* major= */ 0);
     }

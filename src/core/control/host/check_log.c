@@ -41,7 +41,7 @@ void check_log_deinit(struct check_log *l)
 static const struct check_entry *get_recent_entry(const struct check_log *l, uint32_t back)
 {
     assert(back < l->count);
-    return &l->entries[(l->next + CHECK_LOG_KEPT - 1 - back) % CHECK_LOG_KEPT];
+    return &l->entries[(l->next + CHECK_LOG_CAPACITY - 1 - back) % CHECK_LOG_CAPACITY];
 }
 
 static struct output *intern_output(const struct check_log *l, struct bytes text)
@@ -69,19 +69,19 @@ void check_log_add(struct check_log *l, const struct check_record *record)
         intern_output(l, wire_text_clip(record->output, CHECK_RECORD_OUTPUT_MAX));
 
     if (!l->entries)
-        l->entries = mem_alloc(CHECK_LOG_KEPT * sizeof(*l->entries));
-    assert(l->next < CHECK_LOG_KEPT);
-    assert(l->count == CHECK_LOG_KEPT || l->next == l->count);
+        l->entries = mem_alloc(CHECK_LOG_CAPACITY * sizeof(*l->entries));
+    assert(l->next < CHECK_LOG_CAPACITY);
+    assert(l->count == CHECK_LOG_CAPACITY || l->next == l->count);
     unref_output(l->entries[l->next].output);
     l->entries[l->next] = (struct check_entry){
         .at_ms = record->at_ms,
         .output = output,
-        .took_us = record->took_us < UINT32_MAX ? (uint32_t)record->took_us : UINT32_MAX,
+        .took_us = record->duration_us < UINT32_MAX ? (uint32_t)record->duration_us : UINT32_MAX,
         .role = (uint8_t)record->role,
         .ok = record->ok,
     };
-    l->next = (l->next + 1) % CHECK_LOG_KEPT;
-    l->count += l->count < CHECK_LOG_KEPT;
+    l->next = (l->next + 1) % CHECK_LOG_CAPACITY;
+    l->count += l->count < CHECK_LOG_CAPACITY;
 }
 
 const struct check_record *check_log_read(const struct check_log *l, struct arena *mem)
@@ -95,7 +95,7 @@ const struct check_record *check_log_read(const struct check_log *l, struct aren
             .at_ms = e->at_ms,
             .role = (enum check_role)e->role,
             .ok = e->ok,
-            .took_us = e->took_us,
+            .duration_us = e->took_us,
             .output = wire_text_sanitize(mem, bytes_of(e->output->data, e->output->len),
                                          CHECK_RECORD_OUTPUT_MAX),
         };

@@ -6,7 +6,7 @@
  */
 #include "core/wire/gen/health.h"
 
-#define CHECK_LOG_KEPT HEALTH_REPORT_RESULTS_MAX_ITEMS
+#define CHECK_LOG_CAPACITY HEALTH_REPORT_RESULTS_MAX_ITEMS
 
 struct check_log { /* valid and empty when zeroed */
     struct check_entry *entries;

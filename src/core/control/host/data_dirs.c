@@ -1,7 +1,7 @@
 #include "core/control/host/data_dirs.h"
 
 #include "core/control/common/context.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
 
@@ -11,13 +11,13 @@
 #define PUBLISH_RETRY    (1 * KITH_MIN) /* while some members lack that table */
 
 /* The host's id followed by the lineage, 16 bytes each. */
-struct key {
+struct data_row_key {
     uint8_t b[32];
 };
 
-static struct key key_of(const struct context *c, const struct ulid *data)
+static struct data_row_key make_row_key(const struct context *c, const struct ulid *data)
 {
-    struct key key;
+    struct data_row_key key;
 
     memcpy(key.b, c->self.b, 16);
     memcpy(key.b + 16, data->b, 16);
@@ -27,17 +27,18 @@ static struct key key_of(const struct context *c, const struct ulid *data)
 bool data_dirs_read(const struct context *c, const struct turn *t, const struct ulid *data,
                     struct data_row *ret, struct arena *mem)
 {
-    struct key key = key_of(c, data);
+    struct data_row_key key = make_row_key(c, data);
     const struct row *row = state_get(t->state, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)));
     struct wire_error err;
 
     return row && data_row_decode(ret, arena_bytes(mem, row->value), mem, &err) == 0;
 }
 
-bool data_dirs_are_elsewhere(const struct context *c, const struct turn *t, const struct ulid *data)
+bool data_dirs_has_remote_copy(const struct context *c, const struct turn *t,
+                               const struct ulid *data)
 {
     const struct members *all = c->catalog.members;
-    struct key key = key_of(c, data);
+    struct data_row_key key = make_row_key(c, data);
 
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
         memcpy(key.b, m->id.b, sizeof(m->id.b));
@@ -51,7 +52,7 @@ bool data_dirs_are_elsewhere(const struct context *c, const struct turn *t, cons
 static void write_row(struct context *c, struct turn *t, const struct ulid *data,
                       const struct data_row *row)
 {
-    struct key key = key_of(c, data);
+    struct data_row_key key = make_row_key(c, data);
     struct buf value = {0};
 
     data_row_encode(&value, row);
@@ -60,30 +61,32 @@ static void write_row(struct context *c, struct turn *t, const struct ulid *data
     buf_deinit(&value);
 }
 
-/* The fields of *run: `data_counts`, the data has a lineage; `data`, the expected lineage; `state`, no other data is
+/* The fields of *run: `has_lineage`, the data has a lineage; `data`, the expected lineage; `state`, no other data is
  * acceptable; `began`, the data must already be here; `anew`, start empty, with `data` as the new lineage. */
-void data_dirs_prepare_start(const struct context *c, const struct local *i,
+void data_dirs_prepare_start(const struct context *c, const struct local_instance *i,
                              struct effect_start *run)
 {
     const struct placement *p = local_own_placement(c, i);
 
-    run->data_counts = hold_tracks_data(i->spec);
-    run->state = i->spec->data == DATA_KIND_STATE;
-    const struct volume *volume = hold_find_volume(&c->catalog, p);
+    run->has_lineage = slot_data_is_tracked(i->spec);
+    run->require_lineage = i->spec->data == DATA_KIND_PERSISTENT;
+    const struct volume *volume = slot_data_find_volume(&c->catalog, p);
 
     if (volume) {
-        run->data_counts = run->state = run->began = true;
-        run->data = volume->id;
+        run->has_lineage = run->require_lineage = run->lineage_created = true;
+        run->lineage = volume->id;
     }
-    if (!p || !run->data_counts || volume)
+    if (!p || !run->has_lineage || volume)
         return;
     /* After a long partition an older placement can win, for an instance whose data was created here. If other data
      * has replaced it meanwhile, a cache continues with that newer data. */
-    run->began = ulid_equal(&p->row.data, &i->id) && ulid_equal(&p->row.data_node, &c->self);
-    if (!run->began || run->state)
-        run->data = p->row.data;
-    run->anew = p->row.again_ms && ulid_is_zero(&p->row.data_node) && !run->state &&
-                !ulid_is_zero(&run->data) && !ulid_equal(&run->data, &i->id);
+    run->lineage_created =
+        ulid_equal(&p->row.lineage, &i->id) && ulid_equal(&p->row.data_node, &c->self);
+    if (!run->lineage_created || run->require_lineage)
+        run->lineage = p->row.lineage;
+    run->start_empty = p->row.restart_started_ms && ulid_is_zero(&p->row.data_node) &&
+                       !run->require_lineage && !ulid_is_zero(&run->lineage) &&
+                       !ulid_equal(&run->lineage, &i->id);
 }
 
 static struct bytes slot_text(const struct slot *slot, struct arena *mem)
@@ -110,9 +113,10 @@ bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes 
         struct data_row data;
         struct wire_error err;
 
-        found = row->key.len == sizeof(struct key) &&
-                data_row_decode(&data, row->value, &mem, &err) == 0 && !data.aside &&
-                !data.arrives && bytes_equal(data.service, service) && bytes_equal(data.slot, name);
+        found = row->key.len == sizeof(struct data_row_key) &&
+                data_row_decode(&data, row->value, &mem, &err) == 0 && !data.retained &&
+                !data.incoming && bytes_equal(data.service, service) &&
+                bytes_equal(data.slot, name);
         if (found)
             memcpy(ret->b, row->key.data + self.len, sizeof(ret->b));
     }
@@ -126,12 +130,12 @@ static void remove_data_dir(struct turn *t, const struct ulid *data, const struc
                                          .move_data = {.pass = DATA_PASS_REMOVE,
                                                        .service = row->service,
                                                        .slot = row->slot,
-                                                       .data = *data}});
+                                                       .lineage = *data}});
 }
 
 void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *data)
 {
-    struct key key = key_of(c, data);
+    struct data_row_key key = make_row_key(c, data);
 
     (void)context_delete(c, t, TABLE_ID_DATA, bytes_of(key.b, sizeof(key.b)), /* major= */ 0);
 }
@@ -142,7 +146,7 @@ bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
 {
     struct buf key = {0};
 
-    buf_printf(&key, DATA_DIRS_DROP "%s", ulid_text(data).s);
+    buf_printf(&key, DATA_DIRS_DROP_PREFIX "%s", ulid_text(data).s);
     bool dropped = state_get(t->state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
 
     buf_deinit(&key);
@@ -150,7 +154,7 @@ bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
 }
 
 /* Only the last directory of a cache is useful, and older ones would fill the disk. */
-static void drop_older(struct context *c, struct turn *t, const struct data_row *last)
+static void drop_older_caches(struct context *c, struct turn *t, const struct data_row *last)
 {
     struct bytes self = ulid_bytes(&c->self);
     struct ulid older[16];
@@ -163,7 +167,7 @@ static void drop_older(struct context *c, struct turn *t, const struct data_row 
         struct wire_error err;
 
         if (row->key.len == 32 && data_row_decode(&other, row->value, &mem, &err) == 0 &&
-            other.aside && other.ended_ms < last->ended_ms &&
+            other.retained && other.superseded_ms < last->superseded_ms &&
             bytes_equal(other.service, last->service) && bytes_equal(other.slot, last->slot))
             memcpy(older[count++].b, row->key.data + 16, 16);
         arena_deinit(&mem);
@@ -174,21 +178,21 @@ static void drop_older(struct context *c, struct turn *t, const struct data_row 
     }
 }
 
-void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
+void data_dirs_retain(struct local_instances *locals, struct context *c, struct turn *t,
                       const struct service_spec *spec, const struct slot *slot,
                       const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row = {0};
 
-    if (data_dirs_read(c, t, data, &row, &mem) && row.aside) {
+    if (data_dirs_read(c, t, data, &row, &mem) && row.retained) {
         arena_deinit(&mem);
         return;
     }
     row = (struct data_row){.service = spec_data_dir(spec),
                             .slot = slot_text(slot, &mem),
-                            .aside = true,
-                            .ended_ms = t->wall_us / KITH_MS};
+                            .retained = true,
+                            .superseded_ms = t->wall_us / KITH_MS};
     journal_add(t->journal, t->wall_us / KITH_MS, "data-aside", row.service,
                 "slot " BYTES_FMT " continues without %s, which " BYTES_FMT " retains",
                 BYTES_ARG(row.slot), ulid_text(data).s,
@@ -199,88 +203,89 @@ void data_dirs_retain(struct locals *locals, struct context *c, struct turn *t,
     if (members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, data, &row);
         if (spec->data == DATA_KIND_CACHE)
-            drop_older(c, t, &row);
+            drop_older_caches(c, t, &row);
         if (data_dirs_are_dropped(t, data)) /* dropped while this host still considered it in use */
             data_dirs_drop(locals, c, t, data);
     }
     arena_deinit(&mem);
 }
 
-void data_dirs_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                          const struct event_started *e)
+void data_dirs_on_started(struct local_instances *locals, struct context *c, struct turn *t,
+                          struct local_instance *i, const struct event_started *e)
 {
-    if (!ulid_equal(&i->data, &e->data))
+    if (!ulid_equal(&i->data_lineage, &e->lineage))
         i->publish_data_us = 0;
-    i->data = e->data;
-    if (!ulid_is_zero(&e->aside))
-        data_dirs_retain(locals, c, t, i->spec, &i->slot, &e->aside);
+    i->data_lineage = e->lineage;
+    if (!ulid_is_zero(&e->retained_lineage))
+        data_dirs_retain(locals, c, t, i->spec, &i->slot, &e->retained_lineage);
 }
 
 /* ---- publishing ---- */
 
 /* Whether the slot's placement moved on to other data while this host was down or partitioned. */
-static bool is_outdated(const struct context *c, const struct local *i)
+static bool is_data_superseded(const struct context *c, const struct local_instance *i)
 {
-    const struct placement *p = local_placement(c, i);
-    struct data_location location = hold_locate(&c->catalog, p);
+    const struct placement *p = local_slot_placement(c, i);
+    struct data_location location = slot_data_locate(&c->catalog, p);
 
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&location.node) &&
            !ulid_equal(&location.node, &c->self) && !ulid_is_zero(&location.lineage) &&
-           !ulid_equal(&location.lineage, &i->data);
+           !ulid_equal(&location.lineage, &i->data_lineage);
 }
 
 /* Whether the slot has moved to another host with a copy of this data, and is healthy there. */
-static bool is_copied(const struct context *c, const struct local *i)
+static bool is_data_migrated(const struct context *c, const struct local_instance *i)
 {
-    const struct placement *p = local_placement(c, i);
+    const struct placement *p = local_slot_placement(c, i);
     const struct instance *successor = p ? catalog_placed_instance(&c->catalog, p) : NULL;
-    struct data_location location = hold_locate(&c->catalog, p);
+    struct data_location location = slot_data_locate(&c->catalog, p);
 
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && successor &&
-           !ulid_equal(&location.node, &c->self) && ulid_equal(&location.lineage, &i->data) &&
+           !ulid_equal(&location.node, &c->self) &&
+           ulid_equal(&location.lineage, &i->data_lineage) &&
            instance_is_healthy(&c->catalog, successor);
 }
 
-static void drop_copy(struct context *c, struct turn *t, struct local *i)
+static void drop_migrated_data(struct context *c, struct turn *t, struct local_instance *i)
 {
     struct arena mem = {0};
     struct data_row row = {.service = spec_data_dir(i->spec), .slot = slot_text(&i->slot, &mem)};
     struct data_row stored;
 
-    /* If the slot is moving back, its directory may have the latest data already (arrival.h). */
-    if (!data_dirs_read(c, t, &i->data, &stored, &mem) || !stored.arrives) {
-        remove_data_dir(t, &i->data, &row);
-        data_dirs_delete_row(c, t, &i->data);
+    /* If the slot is moving back, its directory may have the latest data already (slot_migration.h). */
+    if (!data_dirs_read(c, t, &i->data_lineage, &stored, &mem) || !stored.incoming) {
+        remove_data_dir(t, &i->data_lineage, &row);
+        data_dirs_delete_row(c, t, &i->data_lineage);
     }
-    i->data = (struct ulid){0};
+    i->data_lineage = (struct ulid){0};
     i->publish_data_us = KITH_NEVER;
     arena_deinit(&mem);
 }
 
-void data_dirs_tick(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                    kith_time *at_us)
+void data_dirs_tick(struct local_instances *locals, struct context *c, struct turn *t,
+                    struct local_instance *i, kith_time *at_us)
 {
     struct arena mem = {0};
 
-    if (ulid_is_zero(&i->data) || !i->spec)
+    if (ulid_is_zero(&i->data_lineage) || !i->spec)
         return;
-    const struct volume *volume = volumes_get(&c->catalog.volumes, &i->data);
+    const struct volume *volume = volumes_get(&c->catalog.volumes, &i->data_lineage);
 
     /* For a volume, storage/directory_volumes.h writes the row and deletes leftover data. */
     if (volume) {
         if (i->phase == PHASE_IDLE && !ulid_equal(&volume->home, &c->self))
-            i->data = (struct ulid){0};
+            i->data_lineage = (struct ulid){0};
         return;
     }
-    if (is_copied(c, i) && !data_dirs_are_used(locals, &i->service, &i->slot)) {
-        drop_copy(c, t, i);
-    } else if (is_outdated(c, i)) {
-        data_dirs_retain(locals, c, t, i->spec, &i->slot, &i->data);
-        i->data = (struct ulid){0};
+    if (is_data_migrated(c, i) && !data_dirs_are_used(locals, &i->service, &i->slot)) {
+        drop_migrated_data(c, t, i);
+    } else if (is_data_superseded(c, i)) {
+        data_dirs_retain(locals, c, t, i->spec, &i->slot, &i->data_lineage);
+        i->data_lineage = (struct ulid){0};
         i->publish_data_us = KITH_NEVER;
     } else if (t->now_us >= i->publish_data_us &&
                members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
-        write_row(c, t, &i->data,
+        write_row(c, t, &i->data_lineage,
                   &(struct data_row){.service = spec_data_dir(i->spec),
                                      .slot = slot_text(&i->slot, &mem)});
         i->publish_data_us = KITH_NEVER;
@@ -295,7 +300,7 @@ void data_dirs_report_transfer(struct context *c, struct turn *t, struct bytes s
                                const struct slot *slot, const struct ulid *data, struct bytes note)
 {
     struct arena mem = {0};
-    struct data_row row = {.service = service, .arrives = true};
+    struct data_row row = {.service = service, .incoming = true};
 
     row.slot = slot_text(slot, &mem);
     row.note = wire_text_sanitize(&mem, note, DATA_ROW_NOTE_MAX);
@@ -303,8 +308,8 @@ void data_dirs_report_transfer(struct context *c, struct turn *t, struct bytes s
     arena_deinit(&mem);
 }
 
-void data_dirs_finish_arrival(struct context *c, struct turn *t, struct bytes service,
-                              const struct slot *slot, const struct ulid *data)
+void data_dirs_finish_transfer(struct context *c, struct turn *t, struct bytes service,
+                               const struct slot *slot, const struct ulid *data)
 {
     struct arena mem = {0};
 
@@ -312,24 +317,24 @@ void data_dirs_finish_arrival(struct context *c, struct turn *t, struct bytes se
     arena_deinit(&mem);
 }
 
-void data_dirs_cancel_arrival(struct context *c, struct turn *t, const struct ulid *data)
+void data_dirs_cancel_transfer(struct context *c, struct turn *t, const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row;
 
-    if (data_dirs_read(c, t, data, &row, &mem) && row.arrives) {
+    if (data_dirs_read(c, t, data, &row, &mem) && row.incoming) {
         effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                              .move_data = {.pass = DATA_PASS_GIVE_UP,
                                                            .service = row.service,
                                                            .slot = row.slot,
-                                                           .data = *data}});
+                                                           .lineage = *data}});
         remove_data_dir(t, data, &row);
         data_dirs_delete_row(c, t, data);
     }
     arena_deinit(&mem);
 }
 
-uint32_t data_dirs_list_arriving(const struct context *c, const struct turn *t, struct ulid **ret,
+uint32_t data_dirs_list_incoming(const struct context *c, const struct turn *t, struct ulid **ret,
                                  struct arena *mem)
 {
     struct bytes self = ulid_bytes(&c->self);
@@ -345,7 +350,7 @@ uint32_t data_dirs_list_arriving(const struct context *c, const struct turn *t, 
         struct wire_error err;
 
         if (row->key.len == 32 && data_row_decode(&data, row->value, mem, &err) == 0 &&
-            data.arrives)
+            data.incoming)
             memcpy((*ret)[count++].b, row->key.data + 16, 16);
     }
     return count;
@@ -353,25 +358,27 @@ uint32_t data_dirs_list_arriving(const struct context *c, const struct turn *t, 
 
 /* ---- dropped data ---- */
 
-static bool is_used(const struct locals *locals, const struct context *c, const struct ulid *data)
+static bool is_data_in_use(const struct local_instances *locals, const struct context *c,
+                           const struct ulid *data)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
-        if (ulid_equal(&i->data, data) && (i->phase != PHASE_IDLE || local_own_placement(c, i)))
+        if (ulid_equal(&i->data_lineage, data) &&
+            (i->phase != PHASE_IDLE || local_own_placement(c, i)))
             return true;
     }
     return false;
 }
 
-void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
+void data_dirs_drop(struct local_instances *locals, struct context *c, struct turn *t,
                     const struct ulid *data)
 {
     struct arena mem = {0};
     struct data_row row;
 
-    if (data_dirs_read(c, t, data, &row, &mem) && !is_used(locals, c, data) &&
+    if (data_dirs_read(c, t, data, &row, &mem) && !is_data_in_use(locals, c, data) &&
         !volumes_get(&c->catalog.volumes, data)) {
         remove_data_dir(t, data, &row);
         data_dirs_delete_row(c, t, data);
@@ -381,19 +388,19 @@ void data_dirs_drop(struct locals *locals, struct context *c, struct turn *t,
     arena_deinit(&mem);
 }
 
-void data_dirs_retire(struct locals *locals, struct context *c, struct turn *t,
-                      const struct local *i)
+void data_dirs_retire(struct local_instances *locals, struct context *c, struct turn *t,
+                      const struct local_instance *i)
 {
-    if (!ulid_is_zero(&i->data) && data_dirs_are_dropped(t, &i->data))
-        data_dirs_drop(locals, c, t, &i->data);
+    if (!ulid_is_zero(&i->data_lineage) && data_dirs_are_dropped(t, &i->data_lineage))
+        data_dirs_drop(locals, c, t, &i->data_lineage);
 }
 
-bool data_dirs_are_used(const struct locals *locals, const struct ulid *service,
+bool data_dirs_are_used(const struct local_instances *locals, const struct ulid *service,
                         const struct slot *slot)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->phase != PHASE_IDLE && ulid_equal(&i->service, service) &&
             slot_compare(&i->slot, slot) == 0)
@@ -402,9 +409,10 @@ bool data_dirs_are_used(const struct locals *locals, const struct ulid *service,
     return false;
 }
 
-bool data_dirs_are_shared(const struct local *other, const struct local *i)
+bool data_dirs_are_shared(const struct local_instance *other, const struct local_instance *i)
 {
     return ulid_equal(&other->service, &i->service) ||
-           (other->phase == PHASE_ENDING && other->spec && i->spec && hold_tracks_data(i->spec) &&
+           (other->phase == PHASE_ENDING && other->spec && i->spec &&
+            slot_data_is_tracked(i->spec) &&
             bytes_equal(spec_data_dir(other->spec), spec_data_dir(i->spec)));
 }

@@ -10,17 +10,18 @@
  */
 #include "core/control/common/context.h"
 
-struct local;
+struct local_instance;
 
-#define DISK_LIMIT_FIRST_DELAY (5 * KITH_SEC) /* after the instance's start */
-#define DISK_LIMIT_INTERVAL    (3 * KITH_MIN)
-#define DISK_LIMIT_NEAR        (20 * KITH_SEC) /* the interval once half of the limit is used */
-#define DISK_LIMIT_SHARE       20
-#define DISK_LIMIT_WARN        90
+#define DISK_LIMIT_FIRST_DELAY   (5 * KITH_SEC) /* after the instance's start */
+#define DISK_LIMIT_INTERVAL      (3 * KITH_MIN)
+#define DISK_LIMIT_FAST_INTERVAL (20 * KITH_SEC) /* the interval once half of the limit is used */
+#define DISK_LIMIT_PAUSE_FACTOR  20
+#define DISK_LIMIT_WARN_PERCENT  90
 
 /* For PHASE_UP. Requests a measurement of the directory when one is due. Returns when to call again, or KITH_NEVER. */
-kith_time disk_limit_tick(struct turn *t, struct local *i);
+kith_time disk_limit_tick(struct turn *t, struct local_instance *i);
 /* Handles the result of a measurement. */
-void disk_limit_on_measured(struct context *c, struct turn *t, struct local *i, uint64_t bytes);
+void disk_limit_on_measured(struct context *c, struct turn *t, struct local_instance *i,
+                            uint64_t bytes);
 
 #endif

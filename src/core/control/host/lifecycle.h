@@ -13,39 +13,42 @@
  */
 #include "core/control/common/context.h"
 
-struct local;
-struct locals;
+struct local_instance;
+struct local_instances;
 
 /* SIGKILL is repeated at this interval until the process exits. */
-#define LIFECYCLE_KILL_AGAIN (5 * KITH_SEC)
+#define LIFECYCLE_KILL_INTERVAL (5 * KITH_SEC)
 
 /* For PHASE_IDLE, when all preconditions are met. Assigns devices and ports, and starts the instance. */
-void lifecycle_begin(struct locals *locals, struct context *c, struct turn *t, struct local *i);
-void lifecycle_on_ports_checked(struct locals *locals, struct context *c, struct turn *t,
-                                struct local *i, const struct event_claimed *e);
-void lifecycle_on_started(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                          const struct event_started *e);
-void lifecycle_on_exited(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                         const struct event_exited *e);
+void lifecycle_start(struct local_instances *locals, struct context *c, struct turn *t,
+                     struct local_instance *i);
+void lifecycle_on_ports_checked(struct local_instances *locals, struct context *c, struct turn *t,
+                                struct local_instance *i, const struct event_ports_probed *e);
+void lifecycle_on_started(struct local_instances *locals, struct context *c, struct turn *t,
+                          struct local_instance *i, const struct event_started *e);
+void lifecycle_on_exited(struct local_instances *locals, struct context *c, struct turn *t,
+                         struct local_instance *i, const struct event_exited *e);
 
 /* For PHASE_UP. Stops the instance; with `restart` it is started again afterwards. Its row shows `stopping`
- * immediately. The stop signal is delayed while another instance serves (draining.h). */
-void lifecycle_stop(struct context *c, struct turn *t, struct local *i, bool restart,
+ * immediately. The stop signal is delayed while another instance serves (request_drain.h). */
+void lifecycle_stop(struct context *c, struct turn *t, struct local_instance *i, bool restart,
                     const char *why);
 /* Stops an instance that is no longer wanted. lifecycle_cancel_stop() can undo this. */
-void lifecycle_stop_unwanted(struct context *c, struct turn *t, struct local *i, const char *why);
+void lifecycle_stop_unwanted(struct context *c, struct turn *t, struct local_instance *i,
+                             const char *why);
 /* Restarts without draining, so the restart cannot be cancelled. */
-void lifecycle_restart_now(struct context *c, struct turn *t, struct local *i, const char *why);
+void lifecycle_restart_now(struct context *c, struct turn *t, struct local_instance *i,
+                           const char *why);
 /* Cancels lifecycle_stop_unwanted() if the stop signal has not been sent and the instance is up to date. */
-void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local *i);
+void lifecycle_cancel_stop(struct context *c, struct turn *t, struct local_instance *i);
 /* Waits for the exit of a process that the previous daemon signalled to stop. */
-void lifecycle_await_exit(struct context *c, struct turn *t, struct local *i);
+void lifecycle_await_exit(struct context *c, struct turn *t, struct local_instance *i);
 /* Puts an instance that has no process into PHASE_IDLE with the final `state`, and releases its ports. */
-void lifecycle_set_idle(struct locals *locals, struct context *c, struct turn *t, struct local *i,
-                        enum instance_state state);
-/* Runs the checks (checking.h) and sends the signals that are due. */
-void lifecycle_tick(struct context *c, struct turn *t, struct local *i);
-kith_time lifecycle_deadline(const struct local *i);
+void lifecycle_set_idle(struct local_instances *locals, struct context *c, struct turn *t,
+                        struct local_instance *i, enum instance_state state);
+/* Runs the checks (health_probes.h) and sends the signals that are due. */
+void lifecycle_tick(struct context *c, struct turn *t, struct local_instance *i);
+kith_time lifecycle_deadline(const struct local_instance *i);
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal);
 /* Requests the cleanup of an exited instance's runtime files, once this turn's writes are stored. */
 void lifecycle_clean(struct turn *t, const struct ulid *id);
@@ -57,11 +60,11 @@ void lifecycle_clean(struct turn *t, const struct ulid *id);
  * minutes. So it reports its progress, and can be cancelled.
  */
 
-struct local;
+struct local_instance;
 
 /* Cancels the fetch. The start is then reported as failed in the usual way. */
-void fetching_cancel(struct turn *t, struct local *i);
+void lifecycle_cancel_fetch(struct turn *t, struct local_instance *i);
 /* Cancels the fetch if the service now specifies another image or artifact. */
-void fetching_cancel_if_stale(struct context *c, struct turn *t, struct local *i);
+void lifecycle_cancel_stale_fetch(struct context *c, struct turn *t, struct local_instance *i);
 
 #endif

@@ -1,18 +1,18 @@
 #include "core/control/host/log_source.h"
 
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 #include "core/state/hash.h"
 
-static const struct service *known_service(const struct context *c, const struct local *i)
+static const struct service *known_service(const struct context *c, const struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
-    return s && s->known ? s : NULL;
+    return s && s->has_row ? s : NULL;
 }
 
 /* The result has no slot yet, and borrows its strings. */
-static struct run_source source_of(const struct context *c, const struct local *i)
+static struct run_source source_of(const struct context *c, const struct local_instance *i)
 {
     const struct service *s = known_service(c, i);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
@@ -31,25 +31,25 @@ static uint64_t source_hash(const struct run_source *source)
     return hash64_pair(source->service, bytes_of(policy, sizeof(policy)));
 }
 
-void log_source_prepare_start(const struct context *c, struct local *i)
+void log_source_prepare_start(const struct context *c, struct local_instance *i)
 {
     struct run_source source = source_of(c, i);
 
-    i->source_hash = source_hash(&source);
-    source.service = arena_bytes(&i->run_mem, source.service);
-    source.stack = arena_bytes(&i->run_mem, source.stack);
-    source.slot = i->run.slot;
-    i->run.source = source;
+    i->log_source_hash = source_hash(&source);
+    source.service = arena_bytes(&i->launch_mem, source.service);
+    source.stack = arena_bytes(&i->launch_mem, source.stack);
+    source.slot = i->launch.slot;
+    i->launch.source = source;
 }
 
-void log_source_reconcile(const struct context *c, struct turn *t, struct local *i)
+void log_source_reconcile(const struct context *c, struct turn *t, struct local_instance *i)
 {
     struct run_source source = source_of(c, i);
     struct buf slot = {0};
 
-    if (!known_service(c, i) || i->source_hash == source_hash(&source))
+    if (!known_service(c, i) || i->log_source_hash == source_hash(&source))
         return;
-    i->source_hash = source_hash(&source);
+    i->log_source_hash = source_hash(&source);
     slot_print(&slot, &i->slot);
     source.slot = buf_bytes(&slot);
     effects_add(t->out, &(struct effect){.kind = EFFECT_LOG_SOURCE, .log_source = {i->id, source}});

@@ -6,11 +6,11 @@
  */
 #include "core/control/common/context.h"
 
-struct local;
+struct local_instance;
 
 /* Fills in i->launch.source for a start, after launch_resolve(). */
-void log_source_prepare_start(const struct context *c, struct local *i);
+void log_source_prepare_start(const struct context *c, struct local_instance *i);
 /* Updates the label of a running instance if it has changed. */
-void log_source_reconcile(const struct context *c, struct turn *t, struct local *i);
+void log_source_reconcile(const struct context *c, struct turn *t, struct local_instance *i);
 
 #endif

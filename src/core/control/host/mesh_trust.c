@@ -19,10 +19,10 @@ void mesh_trust_start(struct mesh_trust *m, const struct event_start *start)
 
 bool mesh_trust_on_row(struct mesh_trust *m, const struct row *row)
 {
-    if (row->table == TABLE_ID_MESH_AUTHORITY || row->table == TABLE_ID_ADMISSION ||
+    if (row->table == TABLE_ID_MESH_CA || row->table == TABLE_ID_ADMISSION ||
         row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
-        m->changed = true;
-    return m->sent && row->table == TABLE_ID_MESH_AUTHORITY;
+        m->cas_changed = true;
+    return m->cas_sent && row->table == TABLE_ID_MESH_CA;
 }
 
 /* ---- this host's CA ---- */
@@ -34,18 +34,18 @@ static void derive_own_ca(struct mesh_trust *m, const struct context *c, const s
     /* The secret key begins with its seed (keys.h). */
     memcpy(seed.b, m->identity.secret, sizeof(seed.b));
     mesh_authority_derive(&m->authority, &c->self, &seed);
-    mesh_authority_make_row(&m->own, &m->authority, &t->post->cluster, &m->identity, &m->mem);
+    mesh_authority_make_row(&m->own_row, &m->authority, &t->post->cluster, &m->identity, &m->mem);
     keys_wipe(&seed, sizeof(seed));
-    m->derived = true;
+    m->has_authority = true;
 }
 
 static void publish_own_ca(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
 {
     struct buf value = {0};
 
-    m->own.shut = shut;
-    mesh_authority_row_encode(&value, &m->own);
-    (void)context_put(c, t, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self), buf_bytes(&value),
+    m->own_row.outbound_only = shut;
+    mesh_ca_row_encode(&value, &m->own_row);
+    (void)context_put(c, t, TABLE_ID_MESH_CA, ulid_bytes(&c->self), buf_bytes(&value),
                       /* major= */ 0);
     buf_deinit(&value);
 }
@@ -109,17 +109,15 @@ static void emit_trusted_cas(const struct mesh_trust *m, const struct context *c
                      *peers = arena_array(&mem, n, sizeof(*peers));
 
     for (uint32_t k = 0; k < n; k++) {
-        const struct row *row =
-            state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&all[k].node));
+        const struct row *row = state_get(t->state, TABLE_ID_MESH_CA, ulid_bytes(&all[k].node));
         struct wire_error err;
 
         if (!has_unique_key(all, n, k))
             continue;
         peers[kept] = all[k];
         if (ulid_equal(&all[k].node, &c->self))
-            peers[kept++].authority = m->own;
-        else if (row &&
-                 mesh_authority_row_decode(&peers[kept].authority, row->value, &mem, &err) == 0)
+            peers[kept++].ca = m->own_row;
+        else if (row && mesh_ca_row_decode(&peers[kept].ca, row->value, &mem, &err) == 0)
             kept++;
     }
     effect.mesh_trust = (struct effect_mesh_trust){
@@ -127,10 +125,10 @@ static void emit_trusted_cas(const struct mesh_trust *m, const struct context *c
         .self = c->self,
         .secret = m->authority.seed,
         .bind = bytes_str(c->host.bind),
-        .here = hostaddr_local(&c->host),
+        .local_addr = hostaddr_local(&c->host),
         .peers = peers,
         .peers_n = kept,
-        .notice_ms = is_new && kept > 1 ? MESH_TRUST_NOTICE_MS : 0,
+        .start_delay_ms = is_new && kept > 1 ? MESH_TRUST_NOTICE_MS : 0,
     };
     effects_add(t->out, &effect);
     arena_deinit(&mem);
@@ -140,22 +138,22 @@ void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bo
                      enum mesh_trust_status status)
 {
     if (!m->has_keys || !used || members_feature_level(c->catalog.members) < FEATURE_MESH) {
-        m->sent = false;
+        m->cas_sent = false;
         return;
     }
-    if (!m->derived)
+    if (!m->has_authority)
         derive_own_ca(m, c, t);
-    bool is_new = !state_get(t->state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&c->self));
+    bool is_new = !state_get(t->state, TABLE_ID_MESH_CA, ulid_bytes(&c->self));
 
     if (status == MESH_TRUST_WORKS)
         publish_own_ca(m, c, t, /* shut= */ false);
     else if (status == MESH_TRUST_NO_INBOUND || is_new || m->failures >= MESH_TRUST_FAILURES_MAX)
         publish_own_ca(m, c, t, /* shut= */ true);
-    if (m->sent && !m->changed)
+    if (m->cas_sent && !m->cas_changed)
         return;
-    emit_trusted_cas(m, c, t, is_new && !m->sent);
-    m->changed = false;
-    m->sent = true;
+    emit_trusted_cas(m, c, t, is_new && !m->cas_sent);
+    m->cas_changed = false;
+    m->cas_sent = true;
 }
 
 void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,

@@ -20,12 +20,12 @@
 struct mesh_trust { /* valid when zeroed, with no keys */
     struct sign_pair identity;
     bool has_keys;
-    bool derived;      /* `authority` and `own_row` are set */
-    bool sent;         /* the daemon has received the list of CAs */
-    bool changed;      /* a CA, member or key has changed since then */
-    unsigned failures; /* consecutive MESH_TRUST_FAILS */
+    bool has_authority; /* `authority` and `own_row` are set */
+    bool cas_sent;      /* the daemon has received the list of CAs */
+    bool cas_changed;   /* a CA, member or key has changed since then */
+    unsigned failures;  /* consecutive MESH_TRUST_FAILS */
     struct mesh_authority authority;
-    struct mesh_authority_row own;
+    struct mesh_ca_row own_row;
     struct arena mem; /* backs `own_row` */
 };
 

@@ -1,8 +1,8 @@
 #include "core/control/host/mesh_use.h"
 
 #include "core/control/common/context.h"
+#include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/endpoints/endpoint_set.h"
-#include "core/control/endpoints/lookups_mesh.h"
 #include "core/control/network/network.h"
 
 #include <string.h>
@@ -19,11 +19,11 @@ static bool any_is_meshed(const struct catalog *c, const struct bytes *names, ui
     return false;
 }
 
-static bool is_used(const struct context *c, const struct locals *locals)
+static bool any_instance_uses_mesh(const struct context *c, const struct local_instances *locals)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->spec && (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING) &&
             (i->spec->mesh.kind != MESH_KIND_NONE || spec_uses_variable(i->spec, "mesh") ||
@@ -34,30 +34,31 @@ static bool is_used(const struct context *c, const struct locals *locals)
     return false;
 }
 
-void mesh_use_update(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
-                     kith_time now_us)
+void mesh_use_update(struct endpoint_set *ep, const struct context *c,
+                     const struct local_instances *locals, kith_time now_us)
 {
-    struct lookups *l = &ep->lookups;
-    struct bytes name = mesh_addresses_next(c->mesh, (struct bytes){0});
+    struct discovery *l = &ep->discovery;
+    struct bytes name = mesh_addresses_next(c->mesh_addrs, (struct bytes){0});
 
-    bool relays = ep->relayed.is_relay;
+    bool relays = ep->remote_mesh.is_relay;
 
-    lookups_recheck_allow(l, &c->catalog);
+    discovery_mesh_recheck_allow(l, &c->catalog);
 
     if (!name.len && !relays) /* no service has an address */
         return;
-    bool used = l->ingress || relays || c->network->uses_mesh || is_used(c, locals);
+    bool used = l->ingress_listening || relays || c->network->uses_mesh ||
+                any_instance_uses_mesh(c, locals);
 
     if (used)
         l->mesh_used_us = now_us;
     if (used == l->mesh_used || (!used && now_us < l->mesh_used_us + MESH_UNUSED_TIMEOUT))
         return;
     l->mesh_used = used;
-    for (; name.len; name = mesh_addresses_next(c->mesh, name))
+    for (; name.len; name = mesh_addresses_next(c->mesh_addrs, name))
         /* Skip the per-caller addresses. */
-        if (!memchr(name.data, MESH_CALLED_BY, name.len))
+        if (!memchr(name.data, MESH_CALLER_SEPARATOR, name.len))
             lookup_changes_add_name(&l->changes, name);
-    relayed_touch(ep, c);
+    remote_mesh_republish_all(ep, c);
 }
 
 /* Returns the first of `names` that is in the mesh but not yet reachable at its mesh address; empty if there is
@@ -71,14 +72,15 @@ static struct bytes first_unrouted(const struct context *c, struct bytes caller,
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE)
             continue;
-        (void)mesh_number_for_caller(c->mesh, spec, caller);
-        if (!mesh_address_is_ready(c->mesh, names[k]))
+        (void)mesh_number_for_caller(c->mesh_addrs, spec, caller);
+        if (!mesh_address_is_ready(c->mesh_addrs, names[k]))
             return names[k];
     }
     return (struct bytes){0};
 }
 
-bool mesh_use_must_wait(struct context *c, struct turn *t, struct local *i, kith_time *at_us)
+bool mesh_use_must_wait(struct context *c, struct turn *t, struct local_instance *i,
+                        kith_time *at_us)
 {
     struct bytes name = first_unrouted(c, i->spec->name, i->spec->needs, i->spec->needs_n);
 
@@ -92,7 +94,8 @@ bool mesh_use_must_wait(struct context *c, struct turn *t, struct local *i, kith
         return false;
     *at_us = kith_time_min(*at_us, i->mesh_deadline_us);
     c->mesh_check_due = true;
-    local_set_reason(i, "waits until the mesh of its host routes to " BYTES_FMT, BYTES_ARG(name));
-    local_write(c, t, i);
+    local_instance_set_reason(i, "waits until the mesh of its host routes to " BYTES_FMT,
+                              BYTES_ARG(name));
+    local_instance_publish(c, t, i);
     return true;
 }

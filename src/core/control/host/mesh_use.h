@@ -5,7 +5,7 @@
  * `mesh:` (which it may look up in DNS), or that belongs to such a service. Only then does the daemon receive the mesh
  * configuration and run HAProxy. HAProxy stops after MESH_UNUSED_TIMEOUT without use.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 
 #define MESH_UNUSED_TIMEOUT (60 * KITH_SEC)
 
@@ -15,11 +15,12 @@
 struct endpoint_set;
 
 /* Call once a second, and when an instance is about to start. */
-void mesh_use_update(struct endpoint_set *ep, const struct context *c, const struct locals *locals,
-                     kith_time now_us);
+void mesh_use_update(struct endpoint_set *ep, const struct context *c,
+                     const struct local_instances *locals, kith_time now_us);
 
 /* Whether the start must wait, because nothing listens yet at the mesh address of a service that the instance needs
  * or wants. */
-bool mesh_use_must_wait(struct context *c, struct turn *t, struct local *i, kith_time *at_us);
+bool mesh_use_must_wait(struct context *c, struct turn *t, struct local_instance *i,
+                        kith_time *at_us);
 
 #endif

@@ -3,7 +3,7 @@
 /*
  * Allocates ports to this host's instances: sequentially from a range, and never one that an instance still has. A port
  * that another process turns out to use is skipped for a while. The daemon checks that a port can be bound
- * (EFFECT_CLAIM) before a process gets it.
+ * (EFFECT_PROBE_PORTS) before a process gets it.
  */
 #include "lib/base/time.h"
 #include "lib/base/ulid.h"

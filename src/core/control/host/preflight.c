@@ -3,11 +3,11 @@
 #include "core/control/common/context.h"
 #include "core/control/network/network.h"
 #include "core/control/secrets/sealing.h"
-#include "core/control/services/own_users.h"
+#include "core/control/services/dedicated_uid.h"
 #include "core/network/ruleset.h"
 
 /* Whether the service's sockets need a firewall mark. A host without cgroup2 or BPF refuses such a service. */
-static bool needs_mark(const struct context *c, const struct service_spec *spec)
+static bool needs_firewall_mark(const struct context *c, const struct service_spec *spec)
 {
     return spec->network.confined && c->network->active;
 }
@@ -24,12 +24,12 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
             &encoded,
             &(struct run_intent){.argv = spec->argv,
                                  .argv_n = spec->argv_n ? 1 : 0,
-                                 .user = own_users_format(spec, &t->out->mem),
+                                 .user = dedicated_uid_format_user(spec, &t->out->mem),
                                  .container = spec->container,
                                  .login = login,
                                  .artifact = spec->artifact,
                                  .network.mark = spec->network.confined ? RULESET_CONFINED : 0,
-                                 .network.mark_required = needs_mark(c, spec)});
+                                 .network.mark_required = needs_firewall_mark(c, spec)});
     /* The check is carried by the effect for data moves, as a pass of kind DATA_PASS_PROBE. */
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .wait = state_unstored_token(t->state),
@@ -43,7 +43,7 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
     return c->last_transfer_id;
 }
 
-static bool must_pass(const struct service_spec *next)
+static bool needs_strict_check(const struct service_spec *next)
 {
     return next->stack.name.len || spec_has_volumes(next);
 }
@@ -56,17 +56,18 @@ static bool has_other_image(const struct service_spec *current, const struct ser
             !bytes_equal(current->container.login, next->container.login));
 }
 
-bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
-                      kith_time *at_us)
+bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
+                      const struct service *s, kith_time *at_us)
 {
     const struct service_spec *next = service_spec(&c->catalog, s);
     struct preflight_state *p = &i->preflight;
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||
-        (!must_pass(next) && !has_other_image(i->spec, next) && !needs_mark(c, next)))
+        (!needs_strict_check(next) && !has_other_image(i->spec, next) &&
+         !needs_firewall_mark(c, next)))
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
-        *p = (struct preflight_state){.version = s->row.spec, .strict = must_pass(next)};
+        *p = (struct preflight_state){.version = s->row.spec, .strict = needs_strict_check(next)};
     if (!p->passed && !p->probe_id && t->now_us >= p->retry_us)
         p->probe_id = preflight_start(c, t, next);
     if (!p->passed && !p->probe_id)
@@ -74,24 +75,24 @@ bool preflight_allows(struct context *c, struct turn *t, struct local *i, const 
     return p->passed;
 }
 
-void preflight_on_result(struct locals *locals, struct context *c, struct turn *t,
+void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,
                          const struct event_data_moved *e)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->preflight.probe_id != e->number)
             continue;
         i->preflight.probe_id = 0;
         /* Unless the check is strict, a version that can start nowhere passes, so that its start fails and it is
          * rolled back. */
-        i->preflight.passed = !e->why.len || (!i->preflight.strict && !e->by_host);
+        i->preflight.passed = !e->why.len || (!i->preflight.strict && !e->host_fault);
         i->preflight.retry_us = t->now_us + PREFLIGHT_RETRY;
         if (!i->preflight.passed) {
-            local_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT,
-                             ulid_text(&i->preflight.version).s, BYTES_ARG(e->why));
-            local_write(c, t, i);
+            local_instance_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT,
+                                      ulid_text(&i->preflight.version).s, BYTES_ARG(e->why));
+            local_instance_publish(c, t, i);
         }
     }
 }

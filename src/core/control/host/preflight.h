@@ -5,7 +5,7 @@
  * runs whenever a healthy instance must stop before its successor can start: in a move with data, and in an update that
  * cannot run both versions side by side.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 
 #define PREFLIGHT_RETRY (10 * KITH_SEC)
 /* The prefix of the old instance's reason. The id shows readers whether it concerns the current version. */
@@ -19,9 +19,9 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
 
 /* Whether the running instance may be stopped for the service's current version. Starts the check if needed. After a
  * failure, lowers *at_us to the time of the retry. */
-bool preflight_allows(struct context *c, struct turn *t, struct local *i, const struct service *s,
-                      kith_time *at_us);
-void preflight_on_result(struct locals *locals, struct context *c, struct turn *t,
+bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
+                      const struct service *s, kith_time *at_us);
+void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,
                          const struct event_data_moved *e);
 
 #endif

@@ -11,29 +11,29 @@
  */
 #include "core/control/common/context.h"
 
-struct local;
+struct local_instance;
 
 /* Call for a process that was found running at daemon start. `row` is its stored row. */
-void rebind_adopt(struct context *c, struct turn *t, struct local *i,
+void rebind_adopt(struct context *c, struct turn *t, struct local_instance *i,
                   const struct instance_row *row);
 /* Handles the result of the port test that rebind_adopt() started. Returns false if no such test is pending. */
-bool rebind_on_ports_checked(struct context *c, struct turn *t, struct local *i,
-                             const struct event_claimed *e);
+bool rebind_on_ports_checked(struct context *c, struct turn *t, struct local_instance *i,
+                             const struct event_ports_probed *e);
 /* Switches the instance to the host's current address, as for a new start. */
-void rebind_use_current_addr(struct local *i);
+void rebind_use_current_addr(struct local_instance *i);
 
 /* The address that the process was given as ${addr}. */
-struct bytes rebind_bound_addr(const struct context *c, const struct local *i);
+struct bytes rebind_bound_addr(const struct context *c, const struct local_instance *i);
 /* The address at which this host reaches the instance, for checks. */
-struct bytes rebind_local_addr(const struct context *c, const struct local *i);
+struct bytes rebind_local_addr(const struct context *c, const struct local_instance *i);
 /* The address at which other hosts reach the instance. */
-struct bytes rebind_advertised_addr(const struct context *c, const struct local *i);
+struct bytes rebind_advertised_addr(const struct context *c, const struct local_instance *i);
 
 /* Whether the instance is unreachable, and must be restarted immediately. */
-bool rebind_is_lost(const struct local *i);
+bool rebind_is_lost(const struct local_instance *i);
 /* Whether the instance needs a rolling restart. False until HOST_RESTART_DELAY after the daemon's start, so that
  * other hosts can report their affected instances; *at_us is lowered to that time. */
-bool rebind_is_stale(const struct context *c, const struct turn *t, const struct local *i,
+bool rebind_is_stale(const struct context *c, const struct turn *t, const struct local_instance *i,
                      kith_time *at_us);
 
 #endif

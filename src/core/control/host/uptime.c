@@ -25,8 +25,8 @@ void uptime_record(struct uptime *u, bool ready, kith_time now_us)
 {
     bool in_outage = u->count && u->outages[u->count - 1].until_us == KITH_NEVER;
 
-    if (!u->began) {
-        u->began = ready;
+    if (!u->was_ever_ready) {
+        u->was_ever_ready = ready;
         u->since_us = now_us;
     } else if (ready && in_outage) {
         u->outages[u->count - 1].until_us = now_us;
@@ -37,7 +37,7 @@ void uptime_record(struct uptime *u, bool ready, kith_time now_us)
 
 struct uptime_share uptime_of(const struct uptime *u, kith_time window_us, kith_time now_us)
 {
-    kith_time observed_us = u->began ? kith_time_min(window_us, now_us - u->since_us) : 0;
+    kith_time observed_us = u->was_ever_ready ? kith_time_min(window_us, now_us - u->since_us) : 0;
     kith_time begin_us = now_us - observed_us, ready_us = observed_us;
 
     for (uint32_t k = 0; k < u->count; k++) {

@@ -16,7 +16,7 @@ struct outage {
 };
 
 struct uptime { /* valid when zeroed: never ready so far */
-    bool began;
+    bool was_ever_ready;
     kith_time since_us;
     struct outage *outages; /* owned, the oldest first */
     uint32_t count;

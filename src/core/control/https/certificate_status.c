@@ -1,8 +1,8 @@
 #include "core/control/https/certificate_status.h"
 
+#include "core/control/https/acme_orders.h"
 #include "core/control/https/certificate_store.h"
 #include "core/control/https/order_policy.h"
-#include "core/control/https/ordering.h"
 #include "core/wire/text.h"
 
 bool certificate_status_is_failing(const struct site_certificate *cert, int64_t now_ms)
@@ -26,7 +26,7 @@ const char *certificate_find_obstacle(const struct context *c, const struct stat
         return "some hosts run a version without automatic HTTPS: upgrade them";
     if (!quorum_has_majority(quorum_of(&c->catalog)))
         return "nothing is ordered without a majority of the voters: bring back the missing hosts";
-    if (ordering_lacks_lego(c, state))
+    if (acme_orders_lack_lego(c, state))
         return "lego is not installed on any host: run `apt install lego` on the ingress hosts";
     if (all->account.row.account == all->settings.account &&
         certificate_store_check(c, state, &all->account))
@@ -83,7 +83,7 @@ static void add_explanation(struct buf *out, const struct site_certificate *cert
 static const char *state_of(const struct context *c, const struct site_certificate *cert,
                             bool blocked, int64_t now_ms)
 {
-    const struct observed_lease *lease = ordering_find_unfinished(&c->catalog, cert);
+    const struct observed_lease *lease = acme_orders_find_unfinished(&c->catalog, cert);
     bool served = certificate_is_served(cert, now_ms);
 
     if (served && now_ms >= cert->row.not_after_ms)

@@ -53,7 +53,7 @@ static int store_sealed(const struct context *c, struct turn *t, struct bytes na
 {
     struct key32 key;
 
-    keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
+    keys_mac(&key, bytes_of(c->host_key_pair.secret.b, sizeof(c->host_key_pair.secret.b)),
              "kith certificate's key", name);
     struct secret_row secret = {.value = sealed_value_make(name, value, &key, mem),
                                 .set_ms = t->wall_us / KITH_MS};
@@ -66,15 +66,15 @@ static int store_sealed(const struct context *c, struct turn *t, struct bytes na
 int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
                               struct certificate_row row, const struct acme_result *result)
 {
-    struct ulid previous = row.stored;
+    struct ulid previous = row.secret_id;
     struct arena mem = {0};
 
-    row.stored = turn_ulid(t);
+    row.secret_id = turn_ulid(t);
     row.not_before_ms = result->not_before_ms;
     row.not_after_ms = result->not_after_ms;
     row.issuer = result->issuer;
     row.thumbprint = result->thumbprint;
-    int r = store_sealed(c, t, secret_name(id, &row.stored, &mem), result->pem, &mem);
+    int r = store_sealed(c, t, secret_name(id, &row.secret_id, &mem), result->pem, &mem);
 
     r = r ? r : certificate_store_put(t, id, row);
     if (r == 0)
@@ -85,7 +85,7 @@ int certificate_store_replace(const struct context *c, struct turn *t, const str
 
 int certificate_store_clear(struct turn *t, const struct ulid *id, struct certificate_row row)
 {
-    delete_secrets(t, id, &row.stored);
+    delete_secrets(t, id, &row.secret_id);
     return certificate_store_put(t, id,
                                  (struct certificate_row){.name = row.name, .fence = row.fence});
 }
@@ -94,7 +94,7 @@ const char *certificate_store_open(struct bytes *ret, const struct context *c,
                                    const struct state *state, const struct site_certificate *cert,
                                    struct arena *mem)
 {
-    return sealing_open(ret, c, state, secret_name(&cert->id, &cert->row.stored, mem), mem);
+    return sealing_open(ret, c, state, secret_name(&cert->id, &cert->row.secret_id, mem), mem);
 }
 
 void certificate_store_wipe(struct bytes value)
@@ -151,7 +151,7 @@ void certificate_store_prune(struct context *c, struct turn *t, struct certifica
         const struct site_certificate *cert = certificates_find(all, &id);
 
         if (!cert || cert->source == CERTIFICATE_NONE)
-            delete_all(c, t, &id, &row.stored);
+            delete_all(c, t, &id, &row.secret_id);
     }
     arena_deinit(&mem);
 }

@@ -5,7 +5,7 @@
 
 void https_deinit(struct https *h)
 {
-    serving_deinit(&h->serving);
+    served_certs_deinit(&h->served);
 }
 
 static void schedule_now(struct https *h, struct context *c, const struct turn *t)
@@ -23,21 +23,21 @@ static bool is_relevant(const struct row *row)
 
 void https_on_row(struct https *h, struct context *c, const struct turn *t, const struct row *row)
 {
-    if (is_relevant(row) && (h->used || certificates_are_used(&c->catalog, t->state)))
+    if (is_relevant(row) && (h->has_certificates || certificates_are_used(&c->catalog, t->state)))
         schedule_now(h, c, t);
 }
 
 void https_set_listening(struct https *h, const struct context *c, struct turn *t, bool listens)
 {
-    bool changed = listens != h->listens;
+    bool changed = listens != h->ingress_listens;
     struct arena mem = {0};
 
-    h->listens = listens;
+    h->ingress_listens = listens;
     if (!changed || !certificates_are_used(&c->catalog, t->state))
         return;
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
-    serving_update(&h->serving, c, t, &all, listens);
+    served_certs_update(&h->served, c, t, &all, listens);
     arena_deinit(&mem);
 }
 
@@ -47,7 +47,7 @@ void https_on_result(struct https *h, struct context *c, struct turn *t,
     struct arena mem = {0};
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
-    ordering_on_result(&h->ordering, c, t, &all, result);
+    acme_orders_on_result(&h->orders, c, t, &all, result);
     arena_deinit(&mem);
     schedule_now(h, c, t);
 }
@@ -72,21 +72,21 @@ static struct https_totals count_totals(const struct certificates *all, int64_t 
 kith_time https_reconcile(struct https *h, struct key_store *store, struct context *c,
                           struct turn *t)
 {
-    bool was_used = h->used;
+    bool was_used = h->has_certificates;
     struct arena mem = {0};
 
     if (t->now_us < h->deadline_us)
         return h->deadline_us;
-    h->used = certificates_are_used(&c->catalog, t->state);
-    h->deadline_us = h->used ? t->now_us + HTTPS_POLL : KITH_NEVER;
-    if (!h->used && !was_used)
+    h->has_certificates = certificates_are_used(&c->catalog, t->state);
+    h->deadline_us = h->has_certificates ? t->now_us + HTTPS_POLL : KITH_NEVER;
+    if (!h->has_certificates && !was_used)
         return h->deadline_us;
     struct certificates all = certificates_list(&c->catalog, t->state, &mem);
 
-    serving_update(&h->serving, c, t, &all, h->listens);
+    served_certs_update(&h->served, c, t, &all, h->ingress_listens);
     h->totals = count_totals(&all, t->wall_us / KITH_MS);
     h->deadline_us =
-        kith_time_min(h->deadline_us, ordering_reconcile(&h->ordering, store, c, t, &all));
+        kith_time_min(h->deadline_us, acme_orders_reconcile(&h->orders, store, c, t, &all));
     arena_deinit(&mem);
     return h->deadline_us;
 }

@@ -1,18 +1,18 @@
 #ifndef KITH_CONTROL_HTTPS_H
 #define KITH_CONTROL_HTTPS_H
 /*
- * Automatic HTTPS on this host: it calls ordering.h and serving.h when a row that concerns them changes, when one of
+ * Automatic HTTPS on this host: it calls acme_orders.h and served_certs.h when a row that concerns them changes, when one of
  * their timers expires, and every HTTPS_POLL. In a cluster without certificates it has no timer and no memory.
  */
-#include "core/control/https/ordering.h"
-#include "core/control/https/serving.h"
+#include "core/control/https/acme_orders.h"
+#include "core/control/https/served_certs.h"
 
 #define HTTPS_POLL (1 * KITH_MIN) /* the wall clock may have been set */
 
 struct https { /* valid when zeroed */
-    struct ordering ordering;
-    struct serving serving;
-    bool used, listens;
+    struct acme_orders orders;
+    struct served_certs served;
+    bool has_certificates, ingress_listens;
     kith_time deadline_us;
     struct https_totals {
         uint32_t valid, failing;

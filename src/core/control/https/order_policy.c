@@ -3,7 +3,7 @@
 #include "core/state/hash.h"
 #include "lib/calendar/civil.h"
 
-#define RECENT_MAX        CERTIFICATE_ROW_ORDERED_MS_MAX_ITEMS
+#define RECENT_ORDERS_MAX CERTIFICATE_ROW_ORDERED_MS_MAX_ITEMS
 #define CLUSTER_WINDOW_MS (3 * ORDER_HOUR_MS)
 
 static int64_t smaller_ms(int64_t a, int64_t b)
@@ -30,10 +30,10 @@ static int64_t renewal_due_ms(const struct site_certificate *cert)
     const struct certificate_row *row = &cert->row;
     int64_t life_ms = larger_ms(row->not_after_ms - row->not_before_ms, 0);
 
-    if (ulid_is_zero(&row->stored) || row->imported || row->issued_by != row->directory)
+    if (ulid_is_zero(&row->secret_id) || row->imported || row->issued_by != row->directory)
         return 0;
     return row->not_before_ms + life_ms * 2 / 3 +
-           (int64_t)(hash64(ulid_bytes(&row->stored)) % (uint64_t)(life_ms / 64 + 1));
+           (int64_t)(hash64(ulid_bytes(&row->secret_id)) % (uint64_t)(life_ms / 64 + 1));
 }
 
 int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s)
@@ -73,15 +73,15 @@ bool order_policy_on_check(struct certificate_row *row, const struct acme_result
 {
     row->problem = result->error;
     if (result->outcome == ACME_OUTCOME_DONE) {
-        row->unreachable_ms = row->unchecked_ms = 0;
+        row->unreachable_ms = row->skip_check_from_ms = 0;
         return true;
     }
     if (!row->unreachable_ms) {
         row->unreachable_ms = now_ms;
-        row->unchecked_ms = now_ms + ORDER_HOUR_MS;
+        row->skip_check_from_ms = now_ms + ORDER_HOUR_MS;
     }
     /* Order anyway from unchecked_ms on, since some hosts cannot reach their own public address. */
-    if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->unchecked_ms)
+    if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->skip_check_from_ms)
         return true;
     int64_t since_ms = now_ms - row->unreachable_ms;
 
@@ -104,7 +104,7 @@ static void count_use(struct budget *b, int64_t until_ms, int64_t now_ms)
 }
 
 struct budgets {
-    struct budget cluster, author, non_admin;
+    struct budget cluster, team, non_admin;
 };
 
 /* Rows outlive their names by a week, so removing a name frees nothing. */
@@ -124,9 +124,9 @@ static struct budgets count_budgets(const struct site_certificate *cert, const s
                       now_ms);
         if (!other.author.len || bytes_equal(other.name, cert->name))
             continue;
-        count_use(&b.non_admin, other.new_ms + ORDER_WEEK_MS, now_ms);
+        count_use(&b.non_admin, other.initial_order_ms + ORDER_WEEK_MS, now_ms);
         if (bytes_equal(other.author, cert->author))
-            count_use(&b.author, other.new_ms + ORDER_WEEK_MS, now_ms);
+            count_use(&b.team, other.initial_order_ms + ORDER_WEEK_MS, now_ms);
     }
     arena_deinit(&mem);
     return b;
@@ -152,9 +152,9 @@ static bool fits_budgets(struct site_certificate *cert, const struct state *stat
     struct certificate_row *row = &cert->row;
 
     if (cert->author.len && !row->issued_by && !row->retry &&
-        (!check_budget(row, b.author, ORDER_AUTHOR_MAX, "new names in a week for one team", advice,
+        (!check_budget(row, b.team, ORDER_TEAM_MAX, "new names in a week for one team", advice,
                        mem) ||
-         !check_budget(row, b.non_admin, ORDER_LIMITED_MAX, "new names in a week for all teams",
+         !check_budget(row, b.non_admin, ORDER_NON_ADMIN_MAX, "new names in a week for all teams",
                        advice, mem)))
         return false;
     return check_budget(row, b.cluster, ORDER_CLUSTER_MAX, "orders in 3 hours",
@@ -168,17 +168,17 @@ bool order_policy_begin(struct site_certificate *cert, const struct state *state
 
     if (!fits_budgets(cert, state, now_ms, mem))
         return false;
-    int64_t *times = arena_array(mem, RECENT_MAX, sizeof(*times));
+    int64_t *times = arena_array(mem, RECENT_ORDERS_MAX, sizeof(*times));
     uint32_t n = 0;
 
     /* If the list is full, drop its oldest entry. */
-    for (uint32_t i = row->ordered_ms_n == RECENT_MAX; i < row->ordered_ms_n; i++)
+    for (uint32_t i = row->ordered_ms_n == RECENT_ORDERS_MAX; i < row->ordered_ms_n; i++)
         times[n++] = row->ordered_ms[i];
     times[n++] = now_ms;
     row->ordered_ms = times;
     row->ordered_ms_n = n;
     if (!row->issued_by) {
-        row->new_ms = now_ms;
+        row->initial_order_ms = now_ms;
         row->author = cert->author;
     }
     return true;
@@ -226,7 +226,7 @@ static void record_failure(struct certificate_row *row, const struct acme_result
     if (!row->unreachable_ms)
         return;
     /* The reachability check continues, so that a corrected DNS record takes effect soon. */
-    row->unchecked_ms = now_ms + larger_ms(wait_ms, ORDER_HOUR_MS);
+    row->skip_check_from_ms = now_ms + larger_ms(wait_ms, ORDER_HOUR_MS);
     if (result->outcome != ACME_OUTCOME_RATE_LIMITED && !issued_wait_ms(result))
         row->next_ms = now_ms + smaller_ms(wait_ms, ORDER_BACKOFF_MS);
 }
@@ -243,7 +243,7 @@ void order_policy_on_result(struct certificate_row *row, const struct acme_resul
     }
     row->failures = 0;
     row->problem = (struct bytes){0};
-    row->unreachable_ms = row->unchecked_ms = 0;
+    row->unreachable_ms = row->skip_check_from_ms = 0;
     row->issued_by = row->directory;
     row->account = s->account;
     /* Bounds the orders of a name whose service switches between its own certificate and none. */
@@ -268,7 +268,7 @@ static const char *check_retry_allowed(const struct site_certificate *cert, bool
 {
     const struct certificate_row *row = &cert->row;
 
-    if (row->ordered_ms_n == RECENT_MAX && row->ordered_ms[0] > now_ms - ORDER_HOUR_MS)
+    if (row->ordered_ms_n == RECENT_ORDERS_MAX && row->ordered_ms[0] > now_ms - ORDER_HOUR_MS)
         return append_timestamp(
             "it was ordered 4 times within an hour, close to the CA's limit: try again after",
             smaller_ms(row->ordered_ms[0], now_ms) + ORDER_HOUR_MS, mem);

@@ -15,10 +15,10 @@
 #define ORDER_DAY_MS    (24 * ORDER_HOUR_MS)
 #define ORDER_WEEK_MS   (7 * ORDER_DAY_MS)
 
-#define ORDER_BACKOFF_MS  (15 * ORDER_MINUTE_MS) /* initial delay; doubles up to a day */
-#define ORDER_CLUSTER_MAX 150u                   /* orders in 3 hours */
-#define ORDER_AUTHOR_MAX  10u /* new names per week for one team (a set of roles) */
-#define ORDER_LIMITED_MAX 25u /* new names per week for all non-administrators together */
+#define ORDER_BACKOFF_MS    (15 * ORDER_MINUTE_MS) /* initial delay; doubles up to a day */
+#define ORDER_CLUSTER_MAX   150u                   /* orders in 3 hours */
+#define ORDER_TEAM_MAX      10u /* new names per week for one team (a set of roles) */
+#define ORDER_NON_ADMIN_MAX 25u /* new names per week for all non-administrators together */
 
 /* The time of the next attempt. It may be in the past. */
 int64_t order_policy_due_ms(const struct site_certificate *cert, const struct https_settings *s);

@@ -1,6 +1,6 @@
 #include "core/control/kv/grants.h"
 
-#include "core/control/services/claims.h"
+#include "core/control/services/run_grants.h"
 #include "core/state/state.h"
 #include "core/wire/gen/batch.h"
 
@@ -16,11 +16,11 @@ static const char *grant_run(struct grants *g, struct turn *t, const struct key_
     if (op->key.len != sizeof(service.b) || job_run_decode(&run, op->value, mem, &err))
         return "that is not a valid job run";
     memcpy(service.b, op->key.data, sizeof(service.b));
-    if (!g->claims_read)
-        g->claims = claims_read(t->state, &service, mem);
-    g->claims_read = true;
-    if (claims_grant(&g->claims, &run, t->wall_us / KITH_MS, mem))
-        g->claims_changed = true;
+    if (!g->job_loaded)
+        g->job = run_grants_read(t->state, &service, mem);
+    g->job_loaded = true;
+    if (run_grants_add(&g->job, &run, t->wall_us / KITH_MS, mem))
+        g->job_changed = true;
     return NULL;
 }
 
@@ -54,7 +54,7 @@ static const char *grant_invitation(struct grants *g, struct turn *t, const stru
     if (bridge_row_decode(&want, op->value, mem, &err))
         return "that is not a valid bridge";
     if (g->bridge_changed || !row || bridge_row_decode(&current, row->value, mem, &err) ||
-        current.ended_ms || !ulid_is_zero(&current.cluster) ||
+        current.removed_ms || !ulid_is_zero(&current.cluster) ||
         key32_compare(&current.invite, &want.invite) != 0)
         return NULL;
     g->bridge = want;
@@ -95,7 +95,7 @@ const char *grants_apply(struct grants *g, struct turn *t, const struct key_op *
 
 uint32_t grants_count_changes(const struct grants *g)
 {
-    return g ? (uint32_t)g->claims_changed + g->lease_changed + g->bridge_changed +
+    return g ? (uint32_t)g->job_changed + g->lease_changed + g->bridge_changed +
                    (g->decision.len > 0)
              : 0;
 }
@@ -105,9 +105,9 @@ uint32_t grants_encode_rows(const struct grants *g, struct grant_row ret[GRANTS_
     uint32_t n = 0;
 
     memset(ret, 0, GRANTS_ROWS * sizeof(*ret));
-    if (g->claims_changed) {
+    if (g->job_changed) {
         ret[n].table = TABLE_ID_JOB;
-        job_row_encode(&ret[n++].value, &g->claims);
+        job_row_encode(&ret[n++].value, &g->job);
     }
     if (g->lease_changed) {
         ret[n].table = TABLE_ID_LEASE;

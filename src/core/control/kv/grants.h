@@ -11,9 +11,9 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/arena.h"
 
-struct grants {                       /* for one key; valid and empty when zeroed */
-    bool claims_read, claims_changed; /* KEY_OP_KIND_CLAIM: the key is a job's id */
-    struct job_row claims;
+struct grants {                   /* for one key; valid and empty when zeroed */
+    bool job_loaded, job_changed; /* KEY_OP_KIND_CLAIM: the key is a job's id */
+    struct job_row job;
     bool lease_changed; /* KEY_OP_KIND_LEASE: the key is a placement's */
     struct lease_row lease;
     bool bridge_changed; /* KEY_OP_KIND_JOIN: the key is the bridge's name */

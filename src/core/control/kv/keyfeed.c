@@ -3,7 +3,7 @@
 #include "core/auth/rolebook.h"
 #include "core/control/common/context.h"
 #include "core/control/kv/key_store.h"
-#include "core/control/kv/keyops.h"
+#include "core/control/kv/kv_txn.h"
 #include "core/state/state.h"
 #include "lib/base/mem.h"
 
@@ -54,14 +54,14 @@ void keyfeed_mark_changed(struct keyfeed *f, enum table_id table, struct bytes k
     TREE_INSERT(keyfeed_names, &f->pending, n);
 }
 
-void keyfeed_begin(struct key_store *store, struct turn *t)
+void keyfeed_queue_snapshot(struct key_store *store, struct turn *t)
 {
     static const enum table_id tables[] = {TABLE_ID_ROLE,      TABLE_ID_TOKEN, TABLE_ID_LOGIN,
                                            TABLE_ID_APP_TOKEN, TABLE_ID_STACK, TABLE_ID_KEY,
                                            TABLE_ID_SESSION};
     struct keyfeed *f = &store->keyfeed;
 
-    f->reset = true;
+    f->starts_snapshot = true;
     f->snapshot_sent = false;
     for (size_t i = 0; i < sizeof(tables) / sizeof(tables[0]); i++) {
         struct row row = {0};
@@ -72,17 +72,18 @@ void keyfeed_begin(struct key_store *store, struct turn *t)
 }
 
 /* The generated told_* structs are the entries of an update. */
-static struct told_key make_key_update(struct turn *t, struct bytes key, struct arena *mem)
+static struct key_update make_key_update(struct turn *t, struct bytes key, struct arena *mem)
 {
     struct key_view v = key_view_read(t, key, mem);
 
-    return (struct told_key){.gone = !v.exists, .info = key_view_info(&v, /* value= */ true)};
+    return (struct key_update){.gone = !v.exists, .info = key_view_info(&v, /* value= */ true)};
 }
 
-static struct told_session make_session_update(struct key_store *store, struct context *c,
-                                               struct turn *t, struct bytes key, struct arena *mem)
+static struct session_update make_session_update(struct key_store *store, struct context *c,
+                                                 struct turn *t, struct bytes key,
+                                                 struct arena *mem)
 {
-    struct told_session s = {.gone = true};
+    struct session_update s = {.gone = true};
 
     memcpy(s.id.b, key.data + sizeof(s.node.b), sizeof(s.id.b));
     if (sessions_read(store, c, t, &s.id, &s.node, &s.session, mem))
@@ -91,8 +92,8 @@ static struct told_session make_session_update(struct key_store *store, struct c
 }
 
 /* The token of an instance on a lost host may be invalid although its row still exists. */
-static struct told_access make_access_update(const struct context *c, const struct turn *t,
-                                             const struct keyfeed_name *n)
+static struct access_update make_access_update(const struct context *c, const struct turn *t,
+                                               const struct keyfeed_name *n)
 {
     size_t node = sizeof(struct ulid);
     struct row row = {0};
@@ -100,7 +101,7 @@ static struct told_access make_access_update(const struct context *c, const stru
     if (n->table != TABLE_ID_APP_TOKEN ||
         rolebook_find(&c->rolebook, n->table, bytes_of(n->key.data + node, n->key.len - node)))
         (void)state_get_into(t->state, n->table, n->key, &row);
-    return (struct told_access){.table = n->table, .key = n->key, .value = row.value};
+    return (struct access_update){.table = n->table, .key = n->key, .value = row.value};
 }
 
 void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
@@ -112,13 +113,13 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
 
     if (!keyfeed_is_due(f))
         return;
-    struct told_key *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
-    struct told_session *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
-    struct told_access *access = NULL;
+    struct key_update *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
+    struct session_update *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
+    struct access_update *access = NULL;
     /* `anew` marks the first update of a snapshot, and `whole` the update that completes it. */
     struct effect e = {.kind = EFFECT_KEYS,
                        .keys = {.number = ++f->sequence,
-                                .anew = f->reset,
+                                .full_begin = f->starts_snapshot,
                                 .keys = keys,
                                 .sessions = sessions,
                                 .cluster = t->post->cluster}};
@@ -136,22 +137,22 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
             access[e.keys.access_n++] = make_access_update(c, t, n);
         }
     }
-    e.keys.whole = !f->snapshot_sent && count <= KEYFEED_BATCH;
+    e.keys.full_end = !f->snapshot_sent && count <= KEYFEED_BATCH;
     effects_add(t->out, &e);
     for (uint32_t i = 0; i < e.keys.keys_n + e.keys.sessions_n + e.keys.access_n; i++)
         remove_name(f, TREE_FIRST(keyfeed_names, &f->pending));
-    f->reset = f->promised = false;
-    f->snapshot_sent = f->snapshot_sent || e.keys.whole;
+    f->starts_snapshot = f->next_reserved = false;
+    f->snapshot_sent = f->snapshot_sent || e.keys.full_end;
     arena_deinit(&mem);
 }
 
 bool keyfeed_is_due(const struct keyfeed *f)
 {
-    return f->enabled && (!f->snapshot_sent || f->promised || !TREE_EMPTY(&f->pending));
+    return f->enabled && (!f->snapshot_sent || f->next_reserved || !TREE_EMPTY(&f->pending));
 }
 
-uint64_t keyfeed_promise_next(struct key_store *store)
+uint64_t keyfeed_reserve_sequence(struct key_store *store)
 {
-    store->keyfeed.promised = store->keyfeed.enabled;
+    store->keyfeed.next_reserved = store->keyfeed.enabled;
     return store->keyfeed.enabled ? store->keyfeed.sequence + 1 : 0;
 }

@@ -17,15 +17,15 @@ struct keyfeed_name;
 TREE_HEAD(keyfeed_names, keyfeed_name);
 
 struct keyfeed { /* valid and off when zeroed */
-    bool enabled, reset, snapshot_sent;
-    bool promised;     /* a client was given the next number, so that update must be sent */
-    uint64_t sequence; /* of the last update sent */
+    bool enabled, starts_snapshot, snapshot_sent;
+    bool next_reserved; /* a client was given the next number, so that update must be sent */
+    uint64_t sequence;  /* of the last update sent */
     struct keyfeed_names pending;
 };
 
 void keyfeed_deinit(struct keyfeed *f);
 /* Queues a full snapshot of the current rows. */
-void keyfeed_begin(struct key_store *store, struct turn *t);
+void keyfeed_queue_snapshot(struct key_store *store, struct turn *t);
 /* Queues an update for a changed key or lock (TABLE_ID_KEY), session (TABLE_ID_SESSION, by its row's key), role or
  * token. */
 void keyfeed_mark_changed(struct keyfeed *f, enum table_id table, struct bytes key);
@@ -34,6 +34,6 @@ bool keyfeed_is_due(const struct keyfeed *f);
 
 /* Returns the number of the next update to the HTTP server, and ensures that it is sent even if empty. Returns 0 if
  * the feed is off. */
-uint64_t keyfeed_promise_next(struct key_store *store);
+uint64_t keyfeed_reserve_sequence(struct key_store *store);
 
 #endif

@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/kv/key_store.h"
-#include "core/control/kv/paxos/proposer_decide.h"
+#include "core/control/kv/paxos/proposer_batch.h"
 #include "core/state/owners.h"
 #include "lib/base/mem.h"
 #include "lib/base/plant.h"
@@ -13,7 +13,7 @@ struct renewal {
     struct ulid session;
     uint64_t route, correlation; /* of the request */
     bool forwarded;
-    uint64_t set;        /* stamp of the voter set that is asked */
+    uint64_t voter_set;  /* stamp of the voter set that is asked */
     struct ulid *voters; /* owned: the voters that have confirmed */
     uint32_t voters_n;
     kith_time next_send_us, deadline_us;
@@ -36,10 +36,10 @@ bool renewals_need_quorum(const struct context *c)
 
 static void track_voter_set(struct renewals *r, const struct context *c, const struct turn *t)
 {
-    if (r->started && r->voter_set == c->catalog.voters.stamp)
+    if (r->started && r->voter_set == c->catalog.voters.version)
         return;
     r->started = true;
-    r->voter_set = c->catalog.voters.stamp;
+    r->voter_set = c->catalog.voters.version;
     r->set_since_us = t->now_us;
 }
 
@@ -55,7 +55,7 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
         const struct row *row = state_get_any(t->state, TABLE_ID_SESSION, record.key);
 
         if (row)
-            session_index_on_row(&store->sessions.places, row);
+            session_index_on_row(&store->sessions.index, row);
     }
     arena_deinit(&mem);
 }
@@ -65,13 +65,13 @@ static void merge_session(struct key_store *store, struct turn *t, struct bytes 
 static bool confirm_as_voter(struct key_store *store, struct context *c, struct turn *t,
                              const struct ulid *session, const struct ulid *node, uint64_t set)
 {
-    struct session_group g = session_index_find(&store->sessions.places, session, &c->self);
-    struct session_place *p = g.winner;
+    struct session_group g = session_index_find(&store->sessions.index, session, &c->self);
+    struct session_entry *p = g.winner;
 
-    if (set != c->catalog.voters.stamp || !voters_can_vote(&c->catalog, &c->self) ||
+    if (set != c->catalog.voters.version || !voters_can_vote(&c->catalog, &c->self) ||
         acceptor_has_pending_set(&store->acceptor) || !p || !ulid_equal(&p->node, node) ||
-        !session_is_alive(c, node,
-                          &(struct session_row){.ended = p->ended, .unwatched = p->unwatched}) ||
+        !session_is_alive(
+            c, node, &(struct session_row){.ended = p->ended, .survives_host = p->unwatched}) ||
         session_takeover_is_void(&g))
         return false;
     p->confirmed_us = t->now_us;
@@ -88,7 +88,7 @@ void renewals_on_request(struct key_store *store, struct context *c, struct turn
 
     if (confirm_renewal_decode(&request, in->payload, &mem, &err) == 0) {
         merge_session(store, t, request.record);
-        if (confirm_as_voter(store, c, t, &request.session, &in->who.id, request.set)) {
+        if (confirm_as_voter(store, c, t, &request.session, &in->who.id, request.voter_set)) {
             renewal_confirmed_encode(&out, &(struct renewal_confirmed){0});
             turn_reply(t, in, WIRE_RENEWAL_CONFIRMED, buf_bytes(&out),
                        state_unstored_token(t->state));
@@ -98,7 +98,7 @@ void renewals_on_request(struct key_store *store, struct context *c, struct turn
     arena_deinit(&mem);
 }
 
-static bool carries_row(const struct keys_ask *ask, const struct row *row)
+static bool carries_row(const struct paxos_request *ask, const struct row *row)
 {
     for (uint32_t i = 0; row && i < ask->records_n; i++) {
         if (bytes_equal(ask->records[i], row->record))
@@ -110,42 +110,43 @@ static bool carries_row(const struct keys_ask *ask, const struct row *row)
 /* Whether this voter must veto the release of the session's locks. If the request lacks the row that ends the
  * session, other voters may not know of the end, and could still confirm a renewal. */
 static bool may_be_in_use(struct key_store *store, struct context *c, struct turn *t,
-                          const struct keys_ask *ask, const struct ulid *session)
+                          const struct paxos_request *ask, const struct ulid *session)
 {
-    struct session_group g = session_index_find(&store->sessions.places, session, &c->self);
+    struct session_group g = session_index_find(&store->sessions.index, session, &c->self);
 
     if (!g.winner || !g.winner->ended)
         return g.winner != NULL;
-    bool all_store_the_end = carries_row(ask, sessions_find(store, c, t, session));
+    bool request_has_end_row = carries_row(ask, sessions_find(store, c, t, session));
 
-    for (struct session_place *p = g.first; p != g.next;
-         p = TREE_NEXT(session_places, /* tree= */ NULL, p)) {
+    for (struct session_entry *p = g.first; p != g.next;
+         p = TREE_NEXT(session_entries, /* tree= */ NULL, p)) {
         kith_time since_us = store->renewals.set_since_us;
 
         since_us = p->confirmed_us > since_us ? p->confirmed_us : since_us;
         bool recent = g.winner->expired && t->now_us < since_us + p->ttl_ms * KITH_MS;
 
-        if (!p->ended && (recent || !all_store_the_end))
+        if (!p->ended && (recent || !request_has_end_row))
             return true;
     }
     return false;
 }
 
 void renewals_check_release(struct key_store *store, struct context *c, struct turn *t,
-                            const struct keys_ask *ask, struct keys_told *ret, struct arena *mem)
+                            const struct paxos_request *ask, struct paxos_response *ret,
+                            struct arena *mem)
 {
-    if (!ask->ending_n)
+    if (!ask->ending_sessions_n)
         return;
-    struct ulid *kept = arena_array(mem, ask->ending_n, sizeof(*kept));
+    struct ulid *vetoed = arena_array(mem, ask->ending_sessions_n, sizeof(*vetoed));
 
     track_voter_set(&store->renewals, c, t);
     for (uint32_t i = 0; i < ask->records_n; i++)
         merge_session(store, t, ask->records[i]);
-    for (uint32_t i = 0; i < ask->ending_n; i++) {
-        if (may_be_in_use(store, c, t, ask, &ask->ending[i]))
-            kept[ret->kept_n++] = ask->ending[i];
+    for (uint32_t i = 0; i < ask->ending_sessions_n; i++) {
+        if (may_be_in_use(store, c, t, ask, &ask->ending_sessions[i]))
+            vetoed[ret->live_sessions_n++] = ask->ending_sessions[i];
     }
-    ret->kept = kept;
+    ret->live_sessions = vetoed;
 }
 
 /* ---- the host of the session ---- */
@@ -164,13 +165,13 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
         r->cap = r->cap ? 2 * r->cap : 4;
         r->items = mem_grow(r->items, r->cap, sizeof(*r->items));
     }
-    r->last_id = r->last_id ? r->last_id + 1 : forwarding_initial_id(t);
+    r->last_id = r->last_id ? r->last_id + 1 : kv_initial_correlation(t);
     r->items[r->count++] = (struct renewal){.id = r->last_id,
                                             .session = *session,
                                             .route = in->route,
                                             .correlation = in->envelope->correlation,
                                             .forwarded = forwarded,
-                                            .set = c->catalog.voters.stamp,
+                                            .voter_set = c->catalog.voters.version,
                                             .deadline_us = t->now_us + RENEWALS_TIMEOUT};
     c->kv_dirty = true;
 }
@@ -204,29 +205,29 @@ void renewals_on_response(struct key_store *store, struct context *c, const stru
     }
 }
 
-static struct session_place *own_entry(struct key_store *store, const struct context *c,
+static struct session_entry *own_entry(struct key_store *store, const struct context *c,
                                        const struct ulid *session)
 {
-    return session_index_find(&store->sessions.places, session, &c->self).own;
+    return session_index_find(&store->sessions.index, session, &c->self).own;
 }
 
-void renewals_mark_proven(struct key_store *store, const struct context *c,
-                          const struct ulid *session)
+void renewals_mark_validated(struct key_store *store, const struct context *c,
+                             const struct ulid *session)
 {
-    struct session_place *own = own_entry(store, c, session);
+    struct session_entry *own = own_entry(store, c, session);
 
     if (own)
-        own->proven_set = c->catalog.voters.stamp;
+        own->validated_set = c->catalog.voters.version;
 }
 
 static bool is_confirmed(struct key_store *store, const struct context *c,
                          const struct renewal *renewal)
 {
-    const struct session_place *own = own_entry(store, c, &renewal->session);
+    const struct session_entry *own = own_entry(store, c, &renewal->session);
     struct quorum q = quorum_of(&c->catalog);
-    bool half_suffices = own && own->proven_set == renewal->set;
+    bool half_suffices = own && own->validated_set == renewal->voter_set;
 
-    return !q.waiting && q.total > 0 && 2 * renewal->voters_n + half_suffices > q.total;
+    return !q.bootstrapping && q.total > 0 && 2 * renewal->voters_n + half_suffices > q.total;
 }
 
 static void request_confirmations(struct key_store *store, struct context *c, struct turn *t,
@@ -235,11 +236,11 @@ static void request_confirmations(struct key_store *store, struct context *c, st
     struct buf payload = {0};
 
     renewal->next_send_us = t->now_us + RENEWALS_RETRY;
-    struct session_place *own = own_entry(store, c, &renewal->session);
+    struct session_entry *own = own_entry(store, c, &renewal->session);
 
-    if (own) /* even on a non-voter, which must keep its row just as long (orphans.c) */
+    if (own) /* even on a non-voter, which must keep its row just as long (orphan_sessions.c) */
         own->confirmed_us = t->now_us;
-    if (confirm_as_voter(store, c, t, &renewal->session, &c->self, renewal->set))
+    if (confirm_as_voter(store, c, t, &renewal->session, &c->self, renewal->voter_set))
         add_confirmation(renewal, &c->self);
     if (is_confirmed(store, c, renewal))
         return;
@@ -249,7 +250,7 @@ static void request_confirmations(struct key_store *store, struct context *c, st
 
     confirm_renewal_encode(&payload, &(struct confirm_renewal){.session = renewal->session,
                                                                .record = row->record,
-                                                               .set = renewal->set});
+                                                               .voter_set = renewal->voter_set});
     for (const struct member *m = members_first(c->catalog.members); m;
          m = members_next(c->catalog.members, m)) {
         struct bytes uri = member_uri(m, ADDR_ROLE_BULK);
@@ -267,7 +268,7 @@ static void request_confirmations(struct key_store *store, struct context *c, st
 static void restart_renewal(struct renewals *r, const struct context *c, struct renewal *renewal)
 {
     renewal->id = ++r->last_id;
-    renewal->set = c->catalog.voters.stamp;
+    renewal->voter_set = c->catalog.voters.version;
     renewal->voters_n = 0;
     renewal->next_send_us = 0;
 }
@@ -281,27 +282,27 @@ static bool advance_renewal(struct key_store *store, struct context *c, struct t
     struct arena mem = {0};
     struct session_row row;
     struct ulid node;
-    bool lives = sessions_read(store, c, t, &renewal->session, &node, &row, &mem) &&
-                 session_is_alive(c, &node, &row);
-    bool own = lives && ulid_equal(&node, &c->self), answered = true;
+    bool is_alive = sessions_read(store, c, t, &renewal->session, &node, &row, &mem) &&
+                    session_is_alive(c, &node, &row);
+    bool own = is_alive && ulid_equal(&node, &c->self), answered = true;
 
-    if (renewal->set != c->catalog.voters.stamp)
+    if (renewal->voter_set != c->catalog.voters.version)
         restart_renewal(&store->renewals, c, renewal);
     if (own && t->now_us >= renewal->next_send_us)
         request_confirmations(store, c, t, renewal);
     bool confirmed = own && is_confirmed(store, c, renewal);
 
     if (confirmed)
-        renewals_mark_proven(store, c, &renewal->session);
-    if (confirmed && !ulid_is_zero(&row.taken_from)) { /* the replaced row can be deleted now */
-        row.taken_from = (struct ulid){0};
+        renewals_mark_validated(store, c, &renewal->session);
+    if (confirmed && !ulid_is_zero(&row.previous_node)) { /* the replaced row can be deleted now */
+        row.previous_node = (struct ulid){0};
         (void)sessions_write(store, c, t, &renewal->session, &row);
     }
     if (!own)
         proposer_reply_error(t, renewal->route, renewal->correlation, renewal->forwarded,
-                             lives ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
-                             lives ? "another host has taken the session over: try again"
-                                   : "there is no such session: it has ended");
+                             is_alive ? FAIL_CODE_NOT_READY : FAIL_CODE_NOT_FOUND,
+                             is_alive ? "another host has taken the session over: try again"
+                                      : "there is no such session: it has ended");
     else if (confirmed)
         sessions_reply(store, c, t, &in, renewal->forwarded, &renewal->session, &row);
     else if (t->now_us >= renewal->deadline_us)

@@ -46,8 +46,8 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *session);
 /* Records that no earlier voter set can have released the locks of this local session, so that half of the current
  * voters suffice to confirm its renewals. */
-void renewals_mark_proven(struct key_store *store, const struct context *c,
-                          const struct ulid *session);
+void renewals_mark_validated(struct key_store *store, const struct context *c,
+                             const struct ulid *session);
 /* Messages confirm_renewal and renewal_confirmed. */
 void renewals_on_request(struct key_store *store, struct context *c, struct turn *t,
                          const struct incoming *in);
@@ -59,6 +59,7 @@ kith_time renewals_reconcile(struct key_store *store, struct context *c, struct 
 /* A voter's part in a lock release: stores ask->records, and lists in ret->kept the sessions whose locks must not be
  * released yet. Allocates in mem. */
 void renewals_check_release(struct key_store *store, struct context *c, struct turn *t,
-                            const struct keys_ask *ask, struct keys_told *ret, struct arena *mem);
+                            const struct paxos_request *ask, struct paxos_response *ret,
+                            struct arena *mem);
 
 #endif

@@ -16,7 +16,7 @@ static int compare_session_id(const void *id, const void *info)
 static void list_sessions(struct key_store *store, struct context *c, struct turn *t,
                           struct session_info *items, struct session_list *ret, struct arena *mem)
 {
-    struct session_place *p = TREE_FIRST(session_places, &store->sessions.places);
+    struct session_entry *p = TREE_FIRST(session_entries, &store->sessions.index);
 
     while (p && ret->sessions_n < SESSION_LIST_SESSIONS_MAX_ITEMS) {
         struct session_row row;
@@ -32,8 +32,8 @@ static void list_sessions(struct key_store *store, struct context *c, struct tur
             .node_name = node_name(&c->catalog, &node),
             .ttl_ms = row.ttl_ms,
             .delay_ms = row.delay_ms,
-            .deletes = row.deletes,
-            .unwatched = row.unwatched,
+            .delete_keys = row.delete_keys,
+            .survives_host = row.survives_host,
             .opened_ms = hlc_wall_us(row.opened) / KITH_MS,
         };
     }
@@ -69,12 +69,12 @@ void session_list_reply(struct key_store *store, struct context *c, struct turn 
                         const struct incoming *in)
 {
     struct session_list list = {0};
-    struct session_place *p;
+    struct session_entry *p;
     struct arena mem = {0};
     struct buf out = {0};
     size_t max = 0;
 
-    TREE_FOREACH (p, session_places, &store->sessions.places)
+    TREE_FOREACH (p, session_entries, &store->sessions.index)
         max++;
     struct session_info *items = arena_array(&mem, max, sizeof(*items));
 

@@ -2,11 +2,11 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
-#include "core/control/kv/forwarding.h"
 #include "core/control/kv/key_store.h"
 #include "core/control/kv/keyfeed.h"
-#include "core/control/kv/orphans.h"
-#include "core/control/kv/paxos/proposer_decide.h"
+#include "core/control/kv/kv_forward.h"
+#include "core/control/kv/orphan_sessions.h"
+#include "core/control/kv/paxos/proposer_batch.h"
 #include "lib/base/mem.h"
 
 #include <assert.h>
@@ -14,8 +14,8 @@
 
 void sessions_deinit(struct sessions *s)
 {
-    mem_free(s->own);
-    session_index_deinit(&s->places);
+    mem_free(s->timers);
+    session_index_deinit(&s->index);
 }
 
 /* ---- lookup ---- */
@@ -43,7 +43,7 @@ static const struct row *find_unindexed(struct turn *t, const struct ulid *id)
 const struct row *sessions_find(struct key_store *store, struct context *c, struct turn *t,
                                 const struct ulid *id)
 {
-    struct session_group g = session_index_find(&store->sessions.places, id, &c->self);
+    struct session_group g = session_index_find(&store->sessions.index, id, &c->self);
 
     if (!g.winner)
         return find_unindexed(t, id);
@@ -57,7 +57,7 @@ const struct row *sessions_find(struct key_store *store, struct context *c, stru
 bool session_is_alive(const struct context *c, const struct ulid *node,
                       const struct session_row *row)
 {
-    return !row->ended && (row->unwatched || node_is_alive(&c->catalog, node) ||
+    return !row->ended && (row->survives_host || node_is_alive(&c->catalog, node) ||
                            node_is_restarting(&c->catalog, node));
 }
 
@@ -88,11 +88,11 @@ bool sessions_read_live(struct key_store *store, struct context *c, struct turn 
 
 /* ---- sessions that this host owns ---- */
 
-static struct session_timer *find_own(struct sessions *s, const struct ulid *id)
+static struct session_timer *find_timer(struct sessions *s, const struct ulid *id)
 {
-    for (uint32_t i = 0; i < s->own_n; i++) {
-        if (ulid_equal(&s->own[i].id, id))
-            return &s->own[i];
+    for (uint32_t i = 0; i < s->timers_n; i++) {
+        if (ulid_equal(&s->timers[i].id, id))
+            return &s->timers[i];
     }
     return NULL;
 }
@@ -101,15 +101,15 @@ static void restart_ttl(struct key_store *store, struct context *c, struct turn 
                         const struct ulid *id, uint32_t ttl_ms)
 {
     struct sessions *s = &store->sessions;
-    struct session_timer *timer = find_own(s, id);
+    struct session_timer *timer = find_timer(s, id);
 
     if (!timer) {
-        if (s->own_n == s->own_cap) {
-            s->own_cap = s->own_cap ? 2 * s->own_cap : 16;
-            s->own = mem_grow(s->own, s->own_cap, sizeof(*s->own));
+        if (s->timers_n == s->timers_cap) {
+            s->timers_cap = s->timers_cap ? 2 * s->timers_cap : 16;
+            s->timers = mem_grow(s->timers, s->timers_cap, sizeof(*s->timers));
         }
-        assert(s->own_n < s->own_cap);
-        timer = &s->own[s->own_n++];
+        assert(s->timers_n < s->timers_cap);
+        timer = &s->timers[s->timers_n++];
         timer->id = *id;
     }
     timer->at_us = ttl_ms ? t->now_us + ttl_ms * KITH_MS : KITH_NEVER;
@@ -118,10 +118,10 @@ static void restart_ttl(struct key_store *store, struct context *c, struct turn 
 
 static void cancel_ttl(struct sessions *s, const struct ulid *id)
 {
-    struct session_timer *timer = find_own(s, id);
+    struct session_timer *timer = find_timer(s, id);
 
     if (timer)
-        *timer = s->own[--s->own_n];
+        *timer = s->timers[--s->timers_n];
 }
 
 static bool is_own(const struct context *c, struct bytes key)
@@ -132,16 +132,16 @@ static bool is_own(const struct context *c, struct bytes key)
 /* A session must not revive when the row that ended it is deleted before its other rows. That happens if the row's
  * host was forgotten, or did not know of them. So every host that sees this writes an ending row of its own. */
 static void keep_ended(struct key_store *store, struct context *c, struct turn *t,
-                       const struct session_place *previous)
+                       const struct session_entry *previous)
 {
     struct arena mem = {0};
     struct session_row row;
     struct ulid node;
 
-    if (session_index_find(&store->sessions.places, &previous->id, &c->self).winner &&
+    if (session_index_find(&store->sessions.index, &previous->id, &c->self).winner &&
         sessions_read(store, c, t, &previous->id, &node, &row, &mem) && !row.ended &&
-        row.moves <= previous->moves) {
-        row.moves = row.moves < previous->moves ? previous->moves : row.moves + 1;
+        row.takeovers <= previous->moves) {
+        row.takeovers = row.takeovers < previous->moves ? previous->moves : row.takeovers + 1;
         row.ended = row.expired = true;
         (void)sessions_write(store, c, t, &previous->id, &row);
     }
@@ -154,11 +154,11 @@ static void index_row(struct key_store *store, struct context *c, struct turn *t
     struct ulid id;
 
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-    const struct session_place *winner =
-        session_index_find(&store->sessions.places, &id, &c->self).winner;
-    struct session_place previous = winner ? *winner : (struct session_place){0};
+    const struct session_entry *winner =
+        session_index_find(&store->sessions.index, &id, &c->self).winner;
+    struct session_entry previous = winner ? *winner : (struct session_entry){0};
 
-    session_index_on_row(&store->sessions.places, row);
+    session_index_on_row(&store->sessions.index, row);
     if (previous.ended && !state_get(t->state, TABLE_ID_SESSION, row->key))
         keep_ended(store, c, t, &previous);
 }
@@ -173,14 +173,14 @@ void sessions_on_row(struct key_store *store, struct context *c, struct turn *t,
 
     keyfeed_mark_changed(&store->keyfeed, TABLE_ID_SESSION, row->key);
     index_row(store, c, t, row);
-    store->sessions.dirty = store->keys.dirty = c->dirty = true;
+    store->sessions.dirty = store->server.dirty = c->dirty = true;
     if (!is_own(c, row->key))
         return;
     memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
     if (row->flags & ROW_TOMBSTONE)
         cancel_ttl(&store->sessions, &id);
     else if (session_row_decode(&value, row->value, &mem, &err) == 0 && !value.ended &&
-             !find_own(&store->sessions, &id))
+             !find_timer(&store->sessions, &id))
         restart_ttl(store, c, t, &id, value.ttl_ms);
     arena_deinit(&mem);
 }
@@ -211,8 +211,8 @@ int sessions_write(struct key_store *store, struct context *c, struct turn *t,
     return r;
 }
 
-void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
-                   const struct ulid *id)
+void sessions_delete_row(struct key_store *store, struct context *c, struct turn *t,
+                         const struct ulid *id)
 {
     struct buf key = key_of(&c->self, id);
 
@@ -227,7 +227,7 @@ void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
 static void end_own_session(struct key_store *store, struct context *c, struct turn *t,
                             const struct ulid *id)
 {
-    struct session_group g = session_index_find(&store->sessions.places, id, &c->self);
+    struct session_group g = session_index_find(&store->sessions.index, id, &c->self);
     struct buf key = key_of(&c->self, id);
     const struct row *own = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
     bool others = g.n > (g.own != NULL);
@@ -236,11 +236,11 @@ static void end_own_session(struct key_store *store, struct context *c, struct t
     struct wire_error err;
 
     if (others && own && session_row_decode(&row, own->value, &mem, &err) == 0 &&
-        row.moves >= g.winner->moves) {
+        row.takeovers >= g.winner->moves) {
         row.ended = true;
         (void)sessions_write(store, c, t, id, &row);
     } else {
-        sessions_drop(store, c, t, id);
+        sessions_delete_row(store, c, t, id);
     }
     buf_deinit(&key);
     arena_deinit(&mem);
@@ -248,18 +248,18 @@ static void end_own_session(struct key_store *store, struct context *c, struct t
 
 /* Ends this host's sessions that depend on its health. Other hosts already consider them ended, so they must not
  * revive. */
-static void end_watched(struct key_store *store, struct context *c, struct turn *t)
+static void end_host_bound_sessions(struct key_store *store, struct context *c, struct turn *t)
 {
     struct session_row value;
 
-    for (uint32_t i = store->sessions.own_n; i-- > 0;) {
-        struct ulid id = store->sessions.own[i].id;
+    for (uint32_t i = store->sessions.timers_n; i-- > 0;) {
+        struct ulid id = store->sessions.timers[i].id;
         struct buf key = key_of(&c->self, &id);
         const struct row *row = state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key));
         struct arena mem = {0};
         struct wire_error err;
 
-        if (row && session_row_decode(&value, row->value, &mem, &err) == 0 && !value.unwatched)
+        if (row && session_row_decode(&value, row->value, &mem, &err) == 0 && !value.survives_host)
             end_own_session(store, c, t, &id);
         arena_deinit(&mem);
         buf_deinit(&key);
@@ -278,13 +278,13 @@ kith_time sessions_reconcile(struct key_store *store, struct context *c, struct 
     struct sessions *s = &store->sessions;
     kith_time at_us = KITH_NEVER;
 
-    if (s->own_n && is_considered_dead(c))
-        end_watched(store, c, t);
-    for (uint32_t i = s->own_n; i-- > 0;) {
-        struct ulid id = s->own[i].id;
+    if (s->timers_n && is_considered_dead(c))
+        end_host_bound_sessions(store, c, t);
+    for (uint32_t i = s->timers_n; i-- > 0;) {
+        struct ulid id = s->timers[i].id;
 
-        if (s->own[i].at_us > t->now_us)
-            at_us = kith_time_min(at_us, s->own[i].at_us);
+        if (s->timers[i].at_us > t->now_us)
+            at_us = kith_time_min(at_us, s->timers[i].at_us);
         else
             end_own_session(store, c, t, &id);
     }
@@ -298,16 +298,17 @@ void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
                     const struct session_row *row)
 {
     /* `told` is the number of the keyfeed update that makes the change visible over HTTP. */
-    struct session_told response = {.id = *id,
-                                    .node = c->self,
-                                    .session = *row,
-                                    .told = forwarded ? 0 : keyfeed_promise_next(store)};
+    struct session_response response = {.id = *id,
+                                        .node = c->self,
+                                        .session = *row,
+                                        .keys_seq =
+                                            forwarded ? 0 : keyfeed_reserve_sequence(store)};
     struct buf payload = {0}, out = {0};
 
-    session_told_encode(&payload, &response);
+    session_response_encode(&payload, &response);
     forwarded_encode(
-        &out, &(struct forwarded){.kind = WIRE_SESSION_TOLD, .payload = buf_bytes(&payload)});
-    turn_reply(t, in, forwarded ? WIRE_FORWARDED : WIRE_SESSION_TOLD,
+        &out, &(struct forwarded){.kind = WIRE_SESSION_RESPONSE, .payload = buf_bytes(&payload)});
+    turn_reply(t, in, forwarded ? WIRE_FORWARDED : WIRE_SESSION_RESPONSE,
                forwarded ? buf_bytes(&out) : buf_bytes(&payload), state_unstored_token(t->state));
     buf_deinit(&payload);
     buf_deinit(&out);
@@ -324,7 +325,7 @@ static const char *validate_open(const struct key_store *store, const struct con
         return "a TTL is 1s to 24h";
     if (row->delay_ms > SESSION_DELAY_MAX_MS)
         return "a LockDelay is 60s at most";
-    if (store->sessions.own_n >= SESSIONS_MAX)
+    if (store->sessions.timers_n >= SESSIONS_MAX)
         return "this host has reached its limit of sessions";
     return NULL;
 }
@@ -335,9 +336,9 @@ static void reply_opened(struct key_store *store, struct context *c, struct turn
 {
     struct buf key = key_of(&c->self, id);
 
-    session_index_on_row(&store->sessions.places,
+    session_index_on_row(&store->sessions.index,
                          state_get(t->state, TABLE_ID_SESSION, buf_bytes(&key)));
-    renewals_mark_proven(store, c, id);
+    renewals_mark_validated(store, c, id);
     sessions_reply(store, c, t, in, /* forwarded= */ false, id, row);
     buf_deinit(&key);
 }
@@ -358,8 +359,8 @@ void sessions_open(struct key_store *store, struct context *c, struct turn *t,
     struct ulid id = turn_ulid(t);
 
     request.session.opened = hlc_from_wall(t->wall_us);
-    request.session.moves = 0;
-    request.session.taken_from = (struct ulid){0};
+    request.session.takeovers = 0;
+    request.session.previous_node = (struct ulid){0};
     request.session.ended = request.session.expired = false;
     if (why)
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s", why);
@@ -389,12 +390,12 @@ static bool find_or_forward(struct key_store *store, struct context *c, struct t
     } else if (ulid_equal(&node, &c->self)) {
         return true;
     } else if (!node_is_alive(&c->catalog, &node)) {
-        return orphans_take_over(store, c, t, in, forwarded, id, ret);
+        return orphan_sessions_take_over(store, c, t, in, forwarded, id, ret);
     } else if (forwarded) {
         fail_request(t, in, forwarded, FAIL_CODE_NOT_READY,
                      "another host owns the session now: try again");
     } else {
-        forwarding_send(store, c, t, in, &node, (enum wire_kind)in->envelope->kind, in->payload);
+        kv_forward_send(store, c, t, in, &node, (enum wire_kind)in->envelope->kind, in->payload);
     }
     return false;
 }
@@ -411,7 +412,7 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (!find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         ; /* already forwarded or refused */
-    } else if (orphans_is_minority_side(c)) {
+    } else if (kv_is_minority_side(c)) {
         fail_request(
             t, in, forwarded, FAIL_CODE_NO_MAJORITY,
             "this host is on the minority side of a partition: the other side may have ended the session");

@@ -3,7 +3,7 @@
 /*
  * Sessions, whose locks are released when they end. Source: Consul's sessions, 1.15. Each has one row (table session),
  * owned by the host where it was opened. That host counts its TTL, and renews or ends it on request; other hosts
- * forward such requests. While that host is down, another one handles the session: orphans.h.
+ * forward such requests. While that host is down, another one handles the session: orphan_sessions.h.
  *
  * A session ends on request, when its TTL expires, and, unless it is `unwatched`, when its node is considered dead and
  * is not restarting. In that case every host treats it as ended, and the node ends it permanently when it learns of
@@ -30,11 +30,11 @@ struct session_timer { /* the expiry of a session that this host owns */
     kith_time at_us; /* KITH_NEVER: without a TTL */
 };
 
-struct sessions {              /* valid and empty when zeroed */
-    struct session_timer *own; /* owned */
-    uint32_t own_n, own_cap;
-    struct session_places places;
-    bool dirty;                   /* rows or members have changed, so orphans.h must rescan */
+struct sessions {                 /* valid and empty when zeroed */
+    struct session_timer *timers; /* owned */
+    uint32_t timers_n, timers_cap;
+    struct session_entries index;
+    bool dirty; /* rows or members have changed, so orphan_sessions.h must rescan */
     kith_time orphan_deadline_us; /* when the next orphaned session expires */
 };
 
@@ -75,12 +75,12 @@ void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *id,
                     const struct session_row *row);
 
-/* ---- this host's own row of a session, for orphans.h ---- */
+/* ---- this host's own row of a session, for orphan_sessions.h ---- */
 
 /* Writes the row, and restarts the TTL unless the session has ended. Returns the result of state_put(). */
 int sessions_write(struct key_store *store, struct context *c, struct turn *t,
                    const struct ulid *id, const struct session_row *row);
-void sessions_drop(struct key_store *store, struct context *c, struct turn *t,
-                   const struct ulid *id);
+void sessions_delete_row(struct key_store *store, struct context *c, struct turn *t,
+                         const struct ulid *id);
 
 #endif

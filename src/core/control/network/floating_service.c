@@ -5,10 +5,10 @@
 
 #include <string.h>
 
-#define GRACE_MS        1000 /* a successor waits that long after the lease has ended */
-#define STARTUP_MS      1000
-#define STARTUP_FAILS   90
-#define RESTARTS_PER_MS 60000
+#define GRACE_MS          1000 /* a successor waits that long after the lease has ended */
+#define STARTUP_MS        1000
+#define STARTUP_FAILS     90
+#define RESTART_WINDOW_MS 60000
 
 static struct bytes make_service_name(const char *address, struct arena *mem)
 {
@@ -72,10 +72,10 @@ void floating_service_fill(struct service_spec *ret, const struct floating_optio
     *startup = (struct check_spec){.kind = CHECK_KIND_EXEC,
                                    .argv = escape_args(is_held, 3, mem),
                                    .argv_n = 3,
-                                   .every_ms = STARTUP_MS,
+                                   .interval_ms = STARTUP_MS,
                                    .timeout_ms = STARTUP_MS,
-                                   .fail = STARTUP_FAILS,
-                                   .pass = 1};
+                                   .failure_threshold = STARTUP_FAILS,
+                                   .success_threshold = 1};
     *ret = (struct service_spec){
         .name = make_service_name(options->address, mem),
         .count = 1,
@@ -88,7 +88,7 @@ void floating_service_fill(struct service_spec *ret, const struct floating_optio
         .partition = PARTITION_QUORUM,
         /* Hosts of an earlier release lack the program, and refuse this key. */
         .order = UPDATE_ORDER_STOP_FIRST,
-        .restart = {.max = 1, .per_ms = RESTARTS_PER_MS},
+        .restart = {.max = 1, .window_ms = RESTART_WINDOW_MS},
         .stop = {.grace_ms = GRACE_MS},
     };
     set_host_constraints(ret, options, mem);

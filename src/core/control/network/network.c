@@ -2,7 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/network/attachment.h"
-#include "core/control/network/planning.h"
+#include "core/control/network/network_planner.h"
 #include "core/network/network_range.h"
 #include "core/state/hash.h"
 #include "core/state/table_schema.h"
@@ -29,8 +29,8 @@ void network_start(struct network *n, struct context *c, const struct turn *t,
         return;
     /* Containers of an earlier version of a service may still have addresses. */
     SERVICES_FOREACH(s, &c->catalog)
-    s->networked = true;
-    c->catalog.networked = true;
+    s->uses_network = true;
+    c->catalog.uses_networks = true;
 }
 
 void network_deinit(struct network *n)
@@ -46,7 +46,7 @@ void network_deinit(struct network *n)
 void network_mark_dirty(struct network *n, struct context *c)
 {
     n->dirty = true;
-    if (n->active || c->catalog.networked)
+    if (n->active || c->catalog.uses_networks)
         c->deadline_us = kith_time_min(c->deadline_us, n->not_before_us);
 }
 
@@ -82,14 +82,14 @@ static bool refresh_networked_flags(struct catalog *c)
 {
     struct service *s;
 
-    c->networked = false;
+    c->uses_networks = false;
     SERVICES_FOREACH(s, c)
     {
-        if (s->networked)
-            s->networked = spec_is_private(service_spec(c, s)) || has_attached_instance(c, s);
-        c->networked = c->networked || s->networked;
+        if (s->uses_network)
+            s->uses_network = spec_is_private(service_spec(c, s)) || has_attached_instance(c, s);
+        c->uses_networks = c->uses_networks || s->uses_network;
     }
-    return c->networked;
+    return c->uses_networks;
 }
 
 /* ---- this host's row ---- */
@@ -131,13 +131,13 @@ static void find_problem(struct network *n, const struct member *conflict, uint3
 /* Hosts with different ranges cannot reach each other. Reports a problem if most live hosts have another range than
  * this one; in a tie, the older claim wins. This lets a changed --network-range take effect. */
 static void compare_ranges(const struct network *n, const struct catalog *c,
-                           const struct host_claims *hosts, int64_t claimed_ms, struct buf *out)
+                           const struct host_subnets *hosts, int64_t claimed_ms, struct buf *out)
 {
-    const struct host_claim *other = NULL;
+    const struct host_subnet *other = NULL;
     uint32_t same = 0, different = 0;
 
     for (uint32_t k = 0; k < hosts->count; k++) {
-        const struct host_claim *h = &hosts->items[k];
+        const struct host_subnet *h = &hosts->items[k];
         bool equal = range_equal(h->row.range, n->range);
 
         if (!h->row.range.bits || ulid_equal(&h->node, &c->self) || !node_is_alive(c, &h->node))
@@ -201,21 +201,21 @@ static void put_row_and_log(struct network *n, struct context *c, struct turn *t
 /* Keeps or claims a block and updates this host's row. Returns the block, or 0 if there is none. */
 static uint32_t claim_block(struct network *n, struct context *c, struct turn *t, struct arena *mem)
 {
-    struct host_claims hosts = host_claims_read(&c->catalog, t->state, n->range, mem);
-    const struct host_claim *own = host_claims_find(&hosts, &c->self);
+    struct host_subnets hosts = host_subnets_read(&c->catalog, t->state, n->range, mem);
+    const struct host_subnet *own = host_subnets_find(&hosts, &c->self);
     const struct member *conflict = find_member_in_range(&c->catalog, n->range);
     struct network_row row = {.range = n->range,
                               .key = n->key.public_key,
                               .port = n->port,
-                              .taken = n->status.taken,
-                              .taken_n = n->status.taken_n};
+                              .ports_in_use = n->status.ports_in_use,
+                              .ports_in_use_n = n->status.ports_in_use_n};
     struct buf problem = {0};
 
     if (own && own->valid && !conflict) {
         row.block = own->row.block;
         row.claimed_ms = own->row.claimed_ms;
     } else if (!conflict) {
-        row.block = host_claims_pick_block(&hosts, &c->catalog, n->range, mem);
+        row.block = host_subnets_pick_block(&hosts, &c->catalog, n->range, mem);
         row.claimed_ms = row.block ? t->wall_us / KITH_MS : 0;
         if (own && own->row.block && range_equal(own->row.range, n->range))
             effect_log(t->out, LOG_WARN_,
@@ -280,7 +280,7 @@ static void derive_key(struct network *n)
     keys_wipe(&secret, sizeof(secret));
 }
 
-static void update_plan(struct network *n, struct planning *p)
+static void update_plan(struct network *n, struct network_planner *p)
 {
     struct context *c = p->context;
     struct network_plan plan = {
@@ -293,7 +293,7 @@ static void update_plan(struct network *n, struct planning *p)
         derive_key(n);
     n->active = true;
     plan.block = claim_block(n, c, p->turn, p->mem);
-    struct host_claims hosts = host_claims_read(&c->catalog, p->turn->state, n->range, p->mem);
+    struct host_subnets hosts = host_subnets_read(&c->catalog, p->turn->state, n->range, p->mem);
     struct private_services services =
         private_services_read(&c->catalog, p->turn, n->range, p->mem);
 
@@ -301,10 +301,10 @@ static void update_plan(struct network *n, struct planning *p)
     p->hosts = &hosts;
     p->services = &services;
     if (plan.block)
-        planning_fill(p, &plan);
+        network_planner_fill(p, &plan);
     p->hosts = NULL;
     p->services = NULL;
-    n->replan_at_us = p->at_us;
+    n->replan_at_us = p->replan_at_us;
     c->mesh_check_due = c->mesh_check_due || p->uses_mesh != n->uses_mesh;
     n->uses_mesh = p->uses_mesh;
     send_plan(n, c, p->turn, &plan);
@@ -322,10 +322,10 @@ static void tear_down_network(struct network *n, struct context *c, struct turn 
     n->active = false;
 }
 
-kith_time network_reconcile(struct network *n, struct lost *lost,
+kith_time network_reconcile(struct network *n, struct lost_hosts *lost_hosts,
                             const struct endpoint_set *endpoints, struct context *c, struct turn *t)
 {
-    if (!n->active && !c->catalog.networked)
+    if (!n->active && !c->catalog.uses_networks)
         return KITH_NEVER;
     if (!n->dirty && t->now_us < n->replan_at_us)
         return n->replan_at_us;
@@ -336,12 +336,12 @@ kith_time network_reconcile(struct network *n, struct lost *lost,
     n->dirty = false;
     n->replan_at_us = KITH_NEVER;
     if (refresh_networked_flags(&c->catalog))
-        update_plan(n, &(struct planning){.context = c,
-                                          .turn = t,
-                                          .lost = lost,
-                                          .endpoints = endpoints,
-                                          .mem = &mem,
-                                          .at_us = KITH_NEVER});
+        update_plan(n, &(struct network_planner){.context = c,
+                                                 .turn = t,
+                                                 .lost_hosts = lost_hosts,
+                                                 .endpoints = endpoints,
+                                                 .mem = &mem,
+                                                 .replan_at_us = KITH_NEVER});
     else if (n->active)
         tear_down_network(n, c, t);
     arena_deinit(&mem);

@@ -2,13 +2,13 @@
 #define KITH_CONTROL_NETWORK_NETWORK_H
 /*
  * Manages this host's side of the private networks. While the cluster has a private service, every host claims an
- * address block (host_blocks.h) and maintains a plan, its desired network configuration (planning.h). A changed plan is
+ * address block (host_subnets.h) and maintains a plan, its desired network configuration (network_planner.h). A changed plan is
  * sent to the daemon whole, as EFFECT_NETWORK, and EVENT_NETWORK reports the result. When the last private container is
  * gone, an empty plan removes everything.
  *
  * Without private services, the cost is one flag test per step.
  */
-#include "core/control/catalog/lost.h"
+#include "core/control/catalog/lost_hosts.h"
 #include "core/control/common/context.h"
 
 /* Minimum interval between plans, plus 1 ms per 100 containers. */
@@ -35,7 +35,7 @@ struct network {
     struct port_listeners listeners; /* this host's listening ports, in listeners_mem */
     struct arena listeners_mem;
     struct buf problem;    /* why containers cannot be attached here; empty if they can */
-    uint32_t last_address; /* the latest address assigned to a container; see attaching.h */
+    uint32_t last_address; /* the latest address assigned to a container; see net_attach.h */
 };
 
 /* Call after the rows are loaded. */
@@ -56,7 +56,7 @@ void network_on_listeners(struct network *n, struct context *c, struct turn *t,
                           const struct port_listeners *listeners);
 
 /* Recomputes the plan if it is due. Returns the next deadline. */
-kith_time network_reconcile(struct network *n, struct lost *lost,
+kith_time network_reconcile(struct network *n, struct lost_hosts *lost_hosts,
                             const struct endpoint_set *endpoints, struct context *c,
                             struct turn *t);
 

@@ -16,8 +16,8 @@ unsigned port_overlap(const struct published_port *a, const struct published_por
 {
     unsigned first = a->port > b->port ? a->port : b->port;
 
-    if (!a->port || !b->port || a->protocol != b->protocol || first > (unsigned)a->port + a->more ||
-        first > (unsigned)b->port + b->more)
+    if (!a->port || !b->port || a->protocol != b->protocol ||
+        first > (unsigned)a->port + a->extra_ports || first > (unsigned)b->port + b->extra_ports)
         return 0;
     return !address_of(a) || !address_of(b) || address_of(a) == address_of(b) ? first : 0;
 }
@@ -45,8 +45,8 @@ struct port_claims port_claims_from_spec(const struct service_spec *spec, struct
 
 struct port_claims port_claims_published(const struct catalog *c, const struct service *s)
 {
-    return s && s->networked && service_exists(c, s) ? published_claims(service_spec(c, s))
-                                                     : (struct port_claims){0};
+    return s && s->uses_network && service_exists(c, s) ? published_claims(service_spec(c, s))
+                                                        : (struct port_claims){0};
 }
 
 struct port_claims port_claims_list_all(const struct catalog *c, const struct state *state,
@@ -69,9 +69,10 @@ struct port_claims port_claims_list_all(const struct catalog *c, const struct st
     for (uint32_t k = 0; k < requested.count; k++)
         all[k] = requested.items[k];
     for (uint32_t k = 0; k < chosen.ports_n; k++)
-        all[requested.count + k] = (struct published_port){.port = chosen.ports[k].port,
-                                                           .more = chosen.ports[k].more,
-                                                           .protocol = chosen.ports[k].protocol};
+        all[requested.count + k] =
+            (struct published_port){.port = chosen.ports[k].port,
+                                    .extra_ports = chosen.ports[k].extra_ports,
+                                    .protocol = chosen.ports[k].protocol};
     return (struct port_claims){all, requested.count + chosen.ports_n};
 }
 
@@ -91,7 +92,7 @@ const struct published_port *port_claims_find_exact(struct port_claims all,
     for (uint32_t k = 0; k < all.count; k++) {
         const struct published_port *q = &all.items[k];
 
-        if (q->port == p->port && q->more == p->more && q->protocol == p->protocol &&
+        if (q->port == p->port && q->extra_ports == p->extra_ports && q->protocol == p->protocol &&
             address_of(q) == address_of(p))
             return q;
     }

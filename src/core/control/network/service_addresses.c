@@ -11,7 +11,7 @@
 
 #define ASSIGNED_PORTS (PORT_PUBLISHED_LAST - PORT_PUBLISHED_FIRST + 1)
 
-struct pool {
+struct address_pool {
     struct network_range range;
     uint8_t *indexes; /* bitmap of the address indexes in use */
     bool ports[2][ASSIGNED_PORTS];
@@ -19,7 +19,7 @@ struct pool {
     struct arena *mem;
 };
 
-static bool reserve_index(struct pool *p, uint32_t index)
+static bool reserve_index(struct address_pool *p, uint32_t index)
 {
     if (!range_is_service_index(p->range, index) || p->indexes[index / 8] >> index % 8 & 1)
         return false;
@@ -28,19 +28,20 @@ static bool reserve_index(struct pool *p, uint32_t index)
 }
 
 /* Marks ports as used. `more` is the number of consecutive ports after the first. */
-static void mark_ports(struct pool *p, const struct published_port *want, uint32_t first)
+static void mark_ports(struct address_pool *p, const struct published_port *want, uint32_t first)
 {
-    for (uint32_t port = first; port <= first + want->more && port <= PORT_PUBLISHED_LAST; port++) {
+    for (uint32_t port = first; port <= first + want->extra_ports && port <= PORT_PUBLISHED_LAST;
+         port++) {
         if (port >= PORT_PUBLISHED_FIRST)
             p->ports[want->protocol][port - PORT_PUBLISHED_FIRST] = true;
     }
 }
 
-static bool reserve_ports(struct pool *p, const struct published_port *want, uint32_t first)
+static bool reserve_ports(struct address_pool *p, const struct published_port *want, uint32_t first)
 {
-    if (first < PORT_PUBLISHED_FIRST || first + want->more > PORT_PUBLISHED_LAST)
+    if (first < PORT_PUBLISHED_FIRST || first + want->extra_ports > PORT_PUBLISHED_LAST)
         return false;
-    for (uint32_t port = first; port <= first + want->more; port++) {
+    for (uint32_t port = first; port <= first + want->extra_ports; port++) {
         if (p->ports[want->protocol][port - PORT_PUBLISHED_FIRST])
             return false;
     }
@@ -49,7 +50,7 @@ static bool reserve_ports(struct pool *p, const struct published_port *want, uin
 }
 
 /* Reserves the address and ports recorded in the service's row, unless they are already reserved. */
-static void keep_claims(struct pool *p, struct private_service *s, uint16_t *ports)
+static void reserve_recorded(struct address_pool *p, struct private_service *s, uint16_t *ports)
 {
     if (!reserve_index(p, s->row.index))
         s->row.index = 0;
@@ -59,8 +60,8 @@ static void keep_claims(struct pool *p, struct private_service *s, uint16_t *por
         for (uint32_t j = 0; j < s->row.ports_n && !ports[k]; j++) {
             const struct assigned_port *recorded = &s->row.ports[j];
 
-            if (recorded->inside == want->inside && recorded->protocol == want->protocol &&
-                reserve_ports(p, want, recorded->port))
+            if (recorded->container_port == want->container_port &&
+                recorded->protocol == want->protocol && reserve_ports(p, want, recorded->port))
                 ports[k] = recorded->port;
         }
     }
@@ -68,7 +69,7 @@ static void keep_claims(struct pool *p, struct private_service *s, uint16_t *por
 
 /* Assigns the address and ports that are still missing. A new address claim gets the current time, so it never wins
  * against one that this host has not received yet. */
-static void claim_missing(struct pool *p, struct private_service *s, uint16_t *ports)
+static void assign_missing(struct address_pool *p, struct private_service *s, uint16_t *ports)
 {
     const struct network_spec *spec = &s->spec->network;
     struct assigned_port *assigned = arena_array(p->mem, spec->publish_n, sizeof(*assigned));
@@ -93,8 +94,8 @@ static void claim_missing(struct pool *p, struct private_service *s, uint16_t *p
             ports[k] = reserve_ports(p, want, port) ? (uint16_t)port : 0;
         }
         if (!want->port && ports[k])
-            assigned[s->row.ports_n++] =
-                (struct assigned_port){want->inside, want->more, want->protocol, ports[k]};
+            assigned[s->row.ports_n++] = (struct assigned_port){
+                want->container_port, want->extra_ports, want->protocol, ports[k]};
     }
 }
 
@@ -113,7 +114,7 @@ static int compare_claim_age(const void *a, const void *b)
     return ulid_compare(&x->service->id, &y->service->id);
 }
 
-static void assign_addresses(struct pool *p, const struct private_services *all)
+static void assign_addresses(struct address_pool *p, const struct private_services *all)
 {
     struct claim *claims = arena_array(p->mem, all->count, sizeof(*claims));
 
@@ -132,9 +133,9 @@ static void assign_addresses(struct pool *p, const struct private_services *all)
     if (all->count > 1)
         qsort(claims, all->count, sizeof(*claims), compare_claim_age);
     for (uint32_t k = 0; k < all->count; k++)
-        keep_claims(p, claims[k].service, claims[k].ports);
+        reserve_recorded(p, claims[k].service, claims[k].ports);
     for (uint32_t k = 0; k < all->count; k++)
-        claim_missing(p, claims[k].service, claims[k].ports);
+        assign_missing(p, claims[k].service, claims[k].ports);
 }
 
 struct private_services private_services_read(const struct catalog *c, const struct turn *t,
@@ -145,11 +146,11 @@ struct private_services private_services_read(const struct catalog *c, const str
     uint32_t capacity = 0;
 
     SERVICES_FOREACH(s, c)
-    capacity += s->networked;
+    capacity += s->uses_network;
     all.items = arena_array(mem, capacity, sizeof(*all.items));
     SERVICES_FOREACH(s, c)
     {
-        if (!s->networked || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
             continue;
         struct private_service *one = &all.items[all.count++];
         struct wire_error err;
@@ -162,10 +163,10 @@ struct private_services private_services_read(const struct catalog *c, const str
             service_address_row_decode(&one->row, row.value, mem, &err) != 0)
             one->row = (struct service_address_row){0};
     }
-    struct pool pool = {.range = range,
-                        .indexes = arena_alloc(mem, range_service_count(range) / 8),
-                        .now_ms = t->wall_us / KITH_MS,
-                        .mem = mem};
+    struct address_pool pool = {.range = range,
+                                .indexes = arena_alloc(mem, range_service_count(range) / 8),
+                                .now_ms = t->wall_us / KITH_MS,
+                                .mem = mem};
 
     assign_addresses(&pool, &all);
     return all;

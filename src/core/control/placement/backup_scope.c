@@ -1,6 +1,6 @@
 #include "core/control/placement/backup_scope.h"
 
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 
 static struct backup_scope make_scope(const struct slot *slot, struct backup_part *parts,
                                       struct arena *mem)
@@ -21,15 +21,15 @@ static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct catalog *c, const struct service_spec *spec,
                           const struct placement *p)
 {
-    const struct volume *v = hold_find_volume(c, p);
-    struct data_location data = hold_locate(c, p);
+    const struct volume *v = slot_data_find_volume(c, p);
+    struct data_location data = slot_data_locate(c, p);
 
     if (ulid_is_zero(&data.node) || ulid_is_zero(&data.lineage) ||
         (v && v->state == VOLUME_STATE_CREATING))
         return false;
     scope->node = data.node;
     scope->moving = v ? volume_is_moving(v) || v->state == VOLUME_STATE_SWITCHING
-                      : !ulid_is_zero(&p->row.to) && !ulid_equal(&p->row.to, &data.node);
+                      : !ulid_is_zero(&p->row.move_to) && !ulid_equal(&p->row.move_to, &data.node);
     parts[scope->parts_n++] = (struct backup_part){
         .name = bytes_str("data"), .id = data.lineage, .directory = spec_data_dir(spec)};
     return true;

@@ -9,17 +9,17 @@
  *
  * Two coordinators may choose the same host concurrently. The host has the final decision (host/admission.h).
  */
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 
-/* Called by tally_select_service(). Sets `conflict` and `blockers` of each host, adds to its `preferences`, and sets
+/* Called by ranking_select_service(). Sets `conflict` and `blockers` of each host, adds to its `preferences`, and sets
  * t->awaits_other. */
-void colocation_apply_rules(struct tally *t, const struct catalog *c, const struct service *s);
+void colocation_apply_rules(struct ranking *t, const struct catalog *c, const struct service *s);
 
 /* For dry runs: assumes that an instance of `spec` is on `node`. Borrows `spec`. */
-void colocation_assume(struct tally *t, const struct service_spec *spec, const struct ulid *node);
+void colocation_assume(struct ranking *t, const struct service_spec *spec, const struct ulid *node);
 
 /* Prints why the `place` rules exclude hosts: "h1 (and 2 more) has no cache, ...; h4 lacks a tag ...". */
-void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct tally *t);
+void colocation_print_hosts(struct buf *out, const struct catalog *c, const struct ranking *t);
 /* Prints a conflict, to follow a host's name: "has no cache, which place.with names". */
 void colocation_print(struct buf *out, const struct affinity_exclusion *o);
 

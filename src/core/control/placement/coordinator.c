@@ -1,7 +1,7 @@
 #include "core/control/placement/coordinator.h"
 
 #include "core/control/catalog/stalled_nodes.h"
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 
 /* Other hosts consider this one dead, and decide without it until it is alive again. */
 static bool is_declared_dead(const struct catalog *c)
@@ -14,13 +14,13 @@ static bool is_declared_dead(const struct catalog *c)
 /* Whether the node may be a coordinator. */
 static bool is_eligible(const struct catalog *c, const struct ulid *node)
 {
-    return node_is_alive(c, node) && !stalled_nodes_has(&c->stalled, c->members, node) &&
+    return node_is_alive(c, node) && !stalled_nodes_has(&c->stalled_nodes, c->members, node) &&
            !(ulid_equal(node, &c->self) && is_declared_dead(c));
 }
 
 static uint64_t score_of(const struct ulid *service, const struct member *m)
 {
-    return rank_score(service, &m->id, rank_weight(m));
+    return rendezvous_score(service, &m->id, rendezvous_weight(m));
 }
 
 static bool is_among(const struct ulid *node, const struct ulid *all, uint32_t n)
@@ -66,11 +66,12 @@ static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct
                                const struct member *m)
 {
     struct voter_score *cached = (struct voter_score *)(uintptr_t)&c->voters.scores[i];
-    uint32_t weight = rank_weight(m);
+    uint32_t weight = rendezvous_weight(m);
 
     if (cached->weight != weight || !ulid_equal(&cached->election, service))
-        *cached = (struct voter_score){
-            .election = *service, .score = rank_score(service, &m->id, weight), .weight = weight};
+        *cached = (struct voter_score){.election = *service,
+                                       .score = rendezvous_score(service, &m->id, weight),
+                                       .weight = weight};
     return cached->score;
 }
 
@@ -78,14 +79,14 @@ bool coordinator_find_voter(const struct catalog *c, const struct ulid *service,
 {
     struct election e = {0};
 
-    if (!c->voters.stamp)
+    if (!c->voters.version)
         return coordinator_find(c, service, ret);
     for (uint32_t i = 0; i < c->voters.n; i++) {
         const struct member *m = members_get(c->members, &c->voters.list[i].node);
 
         /* Skip hosts of an older version that returned after the voter set was created. They would propose without
          * the set, and every voter would reject that. */
-        if (m && m->row && m->row->feature >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
+        if (m && m->row && m->row->feature_level >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
             voters_can_vote(c, &m->id))
             consider_candidate(&e, m, score_of_voter(c, i, service, m), ret);
     }

@@ -150,7 +150,7 @@ struct failover_prediction data_risks_predict_failover(const struct catalog *c,
         if (!is_among(&v->pool.standbys[k], lost, lost_n))
             survivors[after.pool.standbys_n++] = v->pool.standbys[k];
     }
-    prediction.obstacle = copy_status_find_obstacle(c, t, &after, &prediction.standby, mem);
+    prediction.obstacle = copy_status_why_no_failover(c, t, &after, &prediction.standby, mem);
     if (!prediction.obstacle && !keeps_majority(c, lost, lost_n))
         prediction.obstacle = "no majority of the voters would be left";
     prediction.has_copy = copy_status_find_best(c, t, &after, &prediction.standby);

@@ -27,7 +27,7 @@ struct free_resources devices_from_capacity(struct device_kinds *kinds,
     struct free_resources ret = {
         .cpu_millis = capacity->cpu_millis ? capacity->cpu_millis : UINT64_MAX / 2,
         .memory_bytes = capacity->memory_bytes ? capacity->memory_bytes : UINT64_MAX / 2,
-        .units_n = (uint8_t)(units < FRAGMENT_UNITS_MAX ? units : FRAGMENT_UNITS_MAX),
+        .units_n = (uint8_t)(units < DEVICES_PER_HOST_MAX ? units : DEVICES_PER_HOST_MAX),
     };
 
     for (uint32_t k = 0; k < ret.units_n; k++)
@@ -70,8 +70,8 @@ uint32_t devices_choose(const struct free_resources *left, const struct device_d
     struct device_demand devices = {.devices = want->devices, .models = want->models};
     uint32_t units = 0;
 
-    if (want->devices && fragment_demand_fits(&copy, &devices))
-        (void)fragment_reserve(&copy, &devices, &none, &units);
+    if (want->devices && device_packing_fits(&copy, &devices))
+        (void)device_packing_reserve(&copy, &devices, &none, &units);
     return units;
 }
 

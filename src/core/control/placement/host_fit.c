@@ -1,10 +1,10 @@
 #include "core/control/placement/host_fit.h"
 
 #include "core/control/catalog/tags.h"
-#include "core/control/placement/choice.h"
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/devices.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/host_select.h"
+#include "core/control/placement/slot_data.h"
 
 /* Returns UINT64_MAX if the capacity is unknown. */
 static uint64_t free_amount(uint64_t capacity, uint64_t used)
@@ -70,34 +70,35 @@ static void print_wrong_arch(struct buf *out, const struct catalog *c,
 }
 
 void host_fit_explain(struct buf *out, const struct catalog *c, const struct service *s,
-                      struct tally *tally)
+                      struct ranking *ranking)
 {
     const struct service_spec *spec = service_spec(c, s);
     const struct resources *needs = &spec->resources;
-    const struct tally_host *most_cpu = NULL, *most_memory = NULL, *most_disk = NULL;
+    const struct ranked_host *most_cpu = NULL, *most_memory = NULL, *most_disk = NULL;
     uint64_t cpu = 0, memory = 0, disk = 0;
     bool fits = false, all_lack_devices = true;
-    bool one_per_host = choice_is_one_per_host(spec), all_occupied = true;
+    bool one_per_host = spec_is_one_per_host(spec), all_occupied = true;
     bool all_barred = true, any_excluded = false, any_conflict = false, runs_image = false;
 
-    tally_select_service(tally, c, s);
-    for (size_t k = 0; k < tally->count; k++) {
-        const struct tally_host *h = &tally->hosts[k];
+    ranking_select_service(ranking, c, s);
+    for (size_t k = 0; k < ranking->count; k++) {
+        const struct ranked_host *h = &ranking->hosts[k];
         uint64_t host_cpu = free_amount(h->allocatable.cpu_millis, h->used.cpu_millis);
         uint64_t host_memory = free_amount(h->allocatable.memory_bytes, h->used.memory_bytes);
 
         uint64_t host_disk = free_amount(h->allocatable.disk_bytes, h->used.disk_bytes);
 
-        fits = fits || tally_fits(h, spec);
-        all_occupied = all_occupied && (h->service_count || !tally_fits(h, spec));
-        all_barred = all_barred && h->barred;
+        fits = fits || ranking_host_fits(h, spec);
+        all_occupied = all_occupied && (h->service_count || !ranking_host_fits(h, spec));
+        all_barred = all_barred && h->fails_constraints;
         runs_image = runs_image || tags_allow_image(members_get(c->members, &h->node), spec);
         any_conflict = any_conflict || h->conflict.other.len;
-        if (h->barred || h->conflict.other.len) { /* excluded, so its capacity is irrelevant */
+        if (h->fails_constraints ||
+            h->conflict.other.len) { /* excluded, so its capacity is irrelevant */
             any_excluded = true;
             continue;
         }
-        all_lack_devices = all_lack_devices && (h->no_devices || !h->capacity.devices);
+        all_lack_devices = all_lack_devices && (h->lacks_devices || !h->capacity.devices);
         if (!most_cpu || host_cpu > cpu) {
             most_cpu = h;
             cpu = host_cpu;
@@ -111,22 +112,22 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
             disk = host_disk;
         }
     }
-    if (!tally->count)
+    if (!ranking->count)
         buf_str(out, "no host is alive");
     else if (fits && one_per_host && all_occupied)
         buf_printf(out,
                    "every eligible host already has an instance, and %s: %s, or lower the count",
-                   spec->apart ? "`place: {apart: true}` allows only one per host"
-                               : "its fixed port allows only one per host",
+                   spec->distinct_hosts ? "`place: {apart: true}` allows only one per host"
+                                        : "its fixed port allows only one per host",
                    any_conflict ? "fix the hosts that are ruled out" : "add a host");
-    else if (fits && any_conflict && (spec->every_host || hold_is_stateful(spec)))
+    else if (fits && any_conflict && (spec->every_host || spec_is_stateful(spec)))
         buf_str(out, "a slot has no host yet, and is bound to one host");
     else if (fits)
         buf_str(
             out,
             "a slot has no host yet: it is being placed, or the hosts with capacity have refused it");
     else if (all_barred && !runs_image)
-        print_wrong_arch(out, c, spec, &tally->hosts[0].node);
+        print_wrong_arch(out, c, spec, &ranking->hosts[0].node);
     else if (all_barred)
         buf_str(out, "no host has the tags that place.require names (`kithd --tag`)");
     else if (!most_cpu)
@@ -143,16 +144,16 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
         buf_str(out, "no host has room: those with enough CPU have too little free memory or disk");
     if (any_excluded && !all_barred) {
         buf_str(out, most_cpu ? ". Ruled out: " : ": ");
-        colocation_print_hosts(out, c, tally);
+        colocation_print_hosts(out, c, ranking);
     }
 }
 
-bool host_fit_exists(const struct catalog *c, const struct service *s, struct tally *tally)
+bool host_fit_exists(const struct catalog *c, const struct service *s, struct ranking *ranking)
 {
     size_t k = 0;
 
-    tally_select_service(tally, c, s);
-    while (k < tally->count && !tally_fits(&tally->hosts[k], service_spec(c, s)))
+    ranking_select_service(ranking, c, s);
+    while (k < ranking->count && !ranking_host_fits(&ranking->hosts[k], service_spec(c, s)))
         k++;
-    return k < tally->count;
+    return k < ranking->count;
 }

@@ -19,9 +19,9 @@ struct impact_node { /* a service and its result in the current query */
     enum impact_effect baseline;     /* only more severe effects are reported */
     const struct impact_node *cause; /* the dependency that causes the effect; NULL if direct */
     const struct reverse_edge *via_edge;
-    uint32_t lost, moving; /* slots on lost hosts that cannot move, and that can */
-    uint32_t running;      /* slots on lost hosts whose instance is running */
-    bool needs_cold_start; /* no running instance survives */
+    uint32_t lost_slots, moving_slots; /* slots on lost hosts that cannot move, and that can */
+    uint32_t running_slots;            /* slots on lost hosts whose instance is running */
+    bool needs_cold_start;             /* no running instance survives */
     bool queued;
     struct impact_node *next; /* in the queue */
 };
@@ -40,21 +40,22 @@ static int compare_service_id(const void *key, const void *element)
     return ulid_compare(key, &node->service->id);
 }
 
-static struct impact_node *find_impact_node(const struct impact *all, const struct service *s)
+static struct impact_node *find_impact_node(const struct impact *graph, const struct service *s)
 {
-    return bsearch(&s->id, all->nodes, all->count, sizeof(*all->nodes), compare_service_id);
+    return bsearch(&s->id, graph->nodes, graph->count, sizeof(*graph->nodes), compare_service_id);
 }
 
-static void add_reverse_edges(struct impact *all, struct impact_node *dependent, struct arena *mem)
+static void add_reverse_edges(struct impact *graph, struct impact_node *dependent,
+                              struct arena *mem)
 {
-    const struct service_spec *spec = service_spec(all->catalog, dependent->service);
+    const struct service_spec *spec = service_spec(graph->catalog, dependent->service);
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
-        struct edge_view e = edges_at(all->catalog, dependent->service, spec, k);
+        struct edge_view e = edges_at(graph->catalog, dependent->service, spec, k);
 
-        if (!e.to || e.ignored || !service_must_keep_serving(all->catalog, e.to))
+        if (!e.to || e.ignored || !service_must_keep_serving(graph->catalog, e.to))
             continue;
-        struct impact_node *to = find_impact_node(all, e.to);
+        struct impact_node *to = find_impact_node(graph, e.to);
         struct reverse_edge *edge = arena_alloc(mem, sizeof(*edge));
 
         *edge = (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional};
@@ -64,31 +65,31 @@ static void add_reverse_edges(struct impact *all, struct impact_node *dependent,
 
 struct impact *impact_new(const struct catalog *c, struct arena *mem)
 {
-    struct impact *all = arena_alloc(mem, sizeof(*all));
+    struct impact *graph = arena_alloc(mem, sizeof(*graph));
     const struct service *s;
 
-    all->catalog = c;
-    all->nodes = arena_array(mem, c->services.count + 1, sizeof(*all->nodes));
+    graph->catalog = c;
+    graph->nodes = arena_array(mem, c->services.count + 1, sizeof(*graph->nodes));
     SERVICES_FOREACH(s, c)
-    all->nodes[all->count++].service = s;
-    for (uint32_t k = 0; k < all->count; k++) {
-        if (service_is_active(c, all->nodes[k].service))
-            add_reverse_edges(all, &all->nodes[k], mem);
+    graph->nodes[graph->count++].service = s;
+    for (uint32_t k = 0; k < graph->count; k++) {
+        if (service_is_active(c, graph->nodes[k].service))
+            add_reverse_edges(graph, &graph->nodes[k], mem);
     }
-    return all;
+    return graph;
 }
 
 /* ---- propagation ---- */
 
-static void reset_effects(struct impact *all)
+static void reset_effects(struct impact *graph)
 {
-    for (uint32_t k = 0; k < all->count; k++)
-        all->nodes[k] = (struct impact_node){.service = all->nodes[k].service,
-                                             .dependents = all->nodes[k].dependents};
+    for (uint32_t k = 0; k < graph->count; k++)
+        graph->nodes[k] = (struct impact_node){.service = graph->nodes[k].service,
+                                               .dependents = graph->nodes[k].dependents};
 }
 
 /* Effects only increase, so each service is queued a bounded number of times, even if `wants` edges form a cycle. */
-static void raise_effect(struct impact *all, struct impact_node *node, enum impact_effect effect,
+static void raise_effect(struct impact *graph, struct impact_node *node, enum impact_effect effect,
                          const struct impact_node *cause, const struct reverse_edge *via_edge)
 {
     if (effect <= node->effect)
@@ -100,51 +101,51 @@ static void raise_effect(struct impact *all, struct impact_node *node, enum impa
         return;
     node->queued = true;
     node->next = NULL;
-    *(all->first ? &all->last->next : &all->first) = node;
-    all->last = node;
+    *(graph->first ? &graph->last->next : &graph->first) = node;
+    graph->last = node;
 }
 
 static bool is_unavailable(const struct impact_node *node)
 {
-    return node->effect >= IMPACT_EFFECT_WAITS;
+    return node->effect >= IMPACT_EFFECT_UNREADY;
 }
 
 static enum impact_effect effect_of(const struct impact_node *dependency,
                                     const struct reverse_edge *edge)
 {
     static const enum impact_effect effects[] = {[ON_LOSS_IGNORE] = IMPACT_EFFECT_DEGRADES,
-                                                 [ON_LOSS_WAIT] = IMPACT_EFFECT_WAITS,
+                                                 [ON_LOSS_WAIT] = IMPACT_EFFECT_UNREADY,
                                                  [ON_LOSS_RESTART] = IMPACT_EFFECT_RESTARTS,
                                                  [ON_LOSS_STOP] = IMPACT_EFFECT_STOPS};
 
     if (edge->optional || !is_unavailable(dependency))
         return IMPACT_EFFECT_DEGRADES;
-    return edge->dependent->needs_cold_start || edge->dependent->service->job
+    return edge->dependent->needs_cold_start || edge->dependent->service->is_job
                ? IMPACT_EFFECT_DOWN
                : effects[edge->on_loss];
 }
 
-static void propagate_effects(struct impact *all)
+static void propagate_effects(struct impact *graph)
 {
-    while (all->first) {
-        struct impact_node *node = all->first;
+    while (graph->first) {
+        struct impact_node *node = graph->first;
 
-        all->first = node->next;
+        graph->first = node->next;
         node->queued = false;
         for (const struct reverse_edge *edge = node->dependents; edge; edge = edge->next)
-            raise_effect(all, edge->dependent, effect_of(node, edge), node, edge);
+            raise_effect(graph, edge->dependent, effect_of(node, edge), node, edge);
     }
 }
 
 /* ---- results ---- */
 
-static const char *explain_direct(const struct impact *all, const struct impact_node *node,
+static const char *explain_direct(const struct impact *graph, const struct impact_node *node,
                                   struct arena *mem)
 {
     if (node->effect == IMPACT_EFFECT_DOWN)
         return "no instance is serving";
-    return arena_printf(mem, "it lacks %u of its %u instances", node->lost,
-                        service_wanted_count(all->catalog, node->service));
+    return arena_printf(mem, "it lacks %u of its %u instances", node->lost_slots,
+                        service_desired_count(graph->catalog, node->service));
 }
 
 static const char *explain_indirect(const struct impact_node *node, struct arena *mem)
@@ -152,7 +153,7 @@ static const char *explain_indirect(const struct impact_node *node, struct arena
     static const char *const consequences[] = {
         [IMPACT_EFFECT_DEGRADES] = "keeps running without it, but no instance can start",
         [IMPACT_EFFECT_RESTARTS] = "is restarted when that is back",
-        [IMPACT_EFFECT_WAITS] = "is excluded from lookups until that is back",
+        [IMPACT_EFFECT_UNREADY] = "is excluded from lookups until that is back",
         [IMPACT_EFFECT_STOPS] = "starts again when that is back",
         [IMPACT_EFFECT_DOWN] = "cannot start without it"};
     const char *verb = node->via_edge->optional ? "wants" : "needs";
@@ -176,14 +177,14 @@ static int compare_severity(const void *a, const void *b)
     return bytes_compare(x->service, y->service);
 }
 
-static struct impact_list build_impact_list(struct impact *all, struct arena *mem)
+static struct impact_list build_impact_list(struct impact *graph, struct arena *mem)
 {
-    struct impact_info *items = arena_array(mem, all->count + 1, sizeof(*items));
+    struct impact_info *items = arena_array(mem, graph->count + 1, sizeof(*items));
     uint32_t n = 0;
 
-    propagate_effects(all);
-    for (uint32_t k = 0; k < all->count; k++) {
-        const struct impact_node *node = &all->nodes[k];
+    propagate_effects(graph);
+    for (uint32_t k = 0; k < graph->count; k++) {
+        const struct impact_node *node = &graph->nodes[k];
 
         if (node->effect > node->baseline)
             items[n++] = (struct impact_info){
@@ -191,7 +192,7 @@ static struct impact_list build_impact_list(struct impact *all, struct arena *me
                 .effect = node->effect,
                 .through = node->cause ? node->cause->service->row.name : (struct bytes){0},
                 .why = bytes_str(node->cause ? explain_indirect(node, mem)
-                                             : explain_direct(all, node, mem)),
+                                             : explain_direct(graph, node, mem)),
             };
     }
     qsort(items, n, sizeof(*items), compare_severity);
@@ -200,12 +201,12 @@ static struct impact_list build_impact_list(struct impact *all, struct arena *me
         .services_n = n < IMPACT_LIST_SERVICES_MAX_ITEMS ? n : IMPACT_LIST_SERVICES_MAX_ITEMS};
 }
 
-struct impact_list impact_of_service(struct impact *all, const struct service *lost,
+struct impact_list impact_of_service(struct impact *graph, const struct service *lost,
                                      struct arena *mem)
 {
-    reset_effects(all);
-    raise_effect(all, find_impact_node(all, lost), IMPACT_EFFECT_DOWN, NULL, NULL);
-    return build_impact_list(all, mem);
+    reset_effects(graph);
+    raise_effect(graph, find_impact_node(graph, lost), IMPACT_EFFECT_DOWN, NULL, NULL);
+    return build_impact_list(graph, mem);
 }
 
 /* Without a quorum no leases are renewed, so a `partition: quorum` service also stops on the surviving hosts. */
@@ -214,7 +215,7 @@ static bool loses_quorum(const struct catalog *c, const struct service *s,
 {
     const struct service_spec *spec = quorum_has_majority(loss->votes) ? NULL : service_spec(c, s);
 
-    return spec && spec->partition == PARTITION_QUORUM && service_wanted_count(c, s);
+    return spec && spec->partition == PARTITION_QUORUM && service_desired_count(c, s);
 }
 
 static bool is_slot_running(const struct catalog *c, const struct placement *p)
@@ -239,62 +240,62 @@ static uint32_t count_placed(const struct catalog *c, const struct service *s, b
 
 /* A service without a host is already down, and its dependents cannot start. These effects are not caused by the
  * loss, so they are not reported. */
-static void compute_baseline(struct impact *all)
+static void compute_baseline(struct impact *graph)
 {
-    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
-        node->needs_cold_start = !count_placed(all->catalog, node->service, /* running= */ true);
-        if (node->dependents && !node->lost && !node->moving &&
-            !service_count_serving(all->catalog, node->service) &&
-            !count_placed(all->catalog, node->service, /* running= */ false))
-            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
+    for (struct impact_node *node = graph->nodes; node < graph->nodes + graph->count; node++) {
+        node->needs_cold_start = !count_placed(graph->catalog, node->service, /* running= */ true);
+        if (node->dependents && !node->lost_slots && !node->moving_slots &&
+            !service_count_serving(graph->catalog, node->service) &&
+            !count_placed(graph->catalog, node->service, /* running= */ false))
+            raise_effect(graph, node, IMPACT_EFFECT_DOWN, NULL, NULL);
     }
-    propagate_effects(all);
-    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++)
+    propagate_effects(graph);
+    for (struct impact_node *node = graph->nodes; node < graph->nodes + graph->count; node++)
         node->baseline = node->effect;
 }
 
 /* Revisits all affected services: a dependent that now needs a cold start may be affected more severely. */
-static void repropagate_effects(struct impact *all)
+static void repropagate_effects(struct impact *graph)
 {
-    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
+    for (struct impact_node *node = graph->nodes; node < graph->nodes + graph->count; node++) {
         for (const struct reverse_edge *edge = node->effect ? node->dependents : NULL; edge;
              edge = edge->next)
-            raise_effect(all, edge->dependent, effect_of(node, edge), node, edge);
+            raise_effect(graph, edge->dependent, effect_of(node, edge), node, edge);
     }
-    propagate_effects(all);
+    propagate_effects(graph);
 }
 
-struct impact_list impact_of_hosts(struct impact *all, const struct what_if *loss, bool transient,
+struct impact_list impact_of_hosts(struct impact *graph, const struct what_if *loss, bool transient,
                                    struct arena *mem)
 {
-    reset_effects(all);
+    reset_effects(graph);
     for (uint32_t k = 0; k < loss->count; k++) {
-        struct impact_node *node = find_impact_node(all, loss->slots[k].service);
+        struct impact_node *node = find_impact_node(graph, loss->slots[k].service);
 
-        node->lost += loss->slots[k].outcome != WHAT_IF_MOVES;
-        node->moving += loss->slots[k].outcome == WHAT_IF_MOVES;
-        node->running +=
-            is_slot_running(all->catalog, catalog_placement(node->service, &loss->slots[k].slot));
+        node->lost_slots += loss->slots[k].outcome != WHAT_IF_MOVES;
+        node->moving_slots += loss->slots[k].outcome == WHAT_IF_MOVES;
+        node->running_slots +=
+            is_slot_running(graph->catalog, catalog_placement(node->service, &loss->slots[k].slot));
     }
-    compute_baseline(all);
-    for (struct impact_node *node = all->nodes; node < all->nodes + all->count; node++) {
-        uint32_t gone = node->lost + node->moving;
+    compute_baseline(graph);
+    for (struct impact_node *node = graph->nodes; node < graph->nodes + graph->count; node++) {
+        uint32_t gone = node->lost_slots + node->moving_slots;
         bool all_gone =
-            gone && gone >= count_placed(all->catalog, node->service, /* running= */ false);
+            gone && gone >= count_placed(graph->catalog, node->service, /* running= */ false);
 
         node->needs_cold_start =
-            node->running >= count_placed(all->catalog, node->service, /* running= */ true);
-        if ((all_gone && !node->moving) || loses_quorum(all->catalog, node->service, loss))
-            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
-        else if (node->lost && !service_is_per_host(node->service))
-            raise_effect(all, node, IMPACT_EFFECT_DEGRADES, NULL, NULL);
+            node->running_slots >= count_placed(graph->catalog, node->service, /* running= */ true);
+        if ((all_gone && !node->moving_slots) || loses_quorum(graph->catalog, node->service, loss))
+            raise_effect(graph, node, IMPACT_EFFECT_DOWN, NULL, NULL);
+        else if (node->lost_slots && !service_is_per_host(node->service))
+            raise_effect(graph, node, IMPACT_EFFECT_DEGRADES, NULL, NULL);
     }
-    repropagate_effects(all);
-    for (struct impact_node *node = all->nodes; transient && node < all->nodes + all->count;
+    repropagate_effects(graph);
+    for (struct impact_node *node = graph->nodes; transient && node < graph->nodes + graph->count;
          node++) {
         node->baseline = node->effect;
-        if (node->needs_cold_start && node->lost + node->moving)
-            raise_effect(all, node, IMPACT_EFFECT_DOWN, NULL, NULL);
+        if (node->needs_cold_start && node->lost_slots + node->moving_slots)
+            raise_effect(graph, node, IMPACT_EFFECT_DOWN, NULL, NULL);
     }
-    return build_impact_list(all, mem);
+    return build_impact_list(graph, mem);
 }

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_IMPACT_H
 /*
  * Predicts which services stop or degrade when others are lost, by following dependency edges under the rules of
- * host/host_needs.h. `kith impact`, `kith what-if` and `kith exposure` all use it.
+ * host/instance_deps.h. `kith impact`, `kith what-if` and `kith exposure` all use it.
  *
  * If a `needs` dependency is down, the dependent reacts as the edge specifies. If a `wants` dependency is down, or any
  * dependency is degraded, the dependent degrades. The most severe effect applies. Ignored edges and stopped services
@@ -17,11 +17,11 @@ struct impact *impact_new(const struct catalog *c, struct arena *mem);
 
 /* The impact of losing one service. Queries are independent of each other. Results are allocated in `mem`, most
  * severe first. */
-struct impact_list impact_of_service(struct impact *all, const struct service *lost,
+struct impact_list impact_of_service(struct impact *graph, const struct service *lost,
                                      struct arena *mem);
 /* The permanent impact of `loss`. With `transient`, lists instead the services that are affected more severely until
  * the moved slots have started elsewhere. */
-struct impact_list impact_of_hosts(struct impact *all, const struct what_if *loss, bool transient,
+struct impact_list impact_of_hosts(struct impact *graph, const struct what_if *loss, bool transient,
                                    struct arena *mem);
 
 #endif

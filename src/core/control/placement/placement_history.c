@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-static void add_starts(struct tally_host *h, uint32_t starts, uint32_t bad)
+static void add_starts(struct ranked_host *h, uint32_t starts, uint32_t bad)
 {
     if (!h)
         return;
@@ -10,7 +10,7 @@ static void add_starts(struct tally_host *h, uint32_t starts, uint32_t bad)
     h->bad_starts += bad;
 }
 
-static void count_instance(struct tally *t, const struct instance *i)
+static void count_instance(struct ranking *t, const struct instance *i)
 {
     struct arena mem = {0};
     uint32_t restarts = instance_decode(i, &mem)->restarts;
@@ -20,10 +20,10 @@ static void count_instance(struct tally *t, const struct instance *i)
     arena_deinit(&mem);
     if (restarts > HISTORY_STARTS_MAX)
         restarts = HISTORY_STARTS_MAX;
-    add_starts(tally_find(t, instance_node(i)), 1 + restarts, restarts + is_bad);
+    add_starts(ranking_find_host(t, instance_node(i)), 1 + restarts, restarts + is_bad);
 }
 
-void placement_history_count(struct tally *t, const struct service *s)
+void placement_history_count(struct ranking *t, const struct service *s)
 {
     struct placement *p;
     const struct instance *i;
@@ -32,9 +32,9 @@ void placement_history_count(struct tally *t, const struct service *s)
     t->uses_history = true;
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
-        for (uint32_t k = 0; k < p->row.fared_n; k++)
-            add_starts(tally_find(t, &p->row.fared[k].node), p->row.fared[k].starts,
-                       p->row.fared[k].bad);
+        for (uint32_t k = 0; k < p->row.host_history_n; k++)
+            add_starts(ranking_find_host(t, &p->row.host_history[k].node),
+                       p->row.host_history[k].starts, p->row.host_history[k].bad_starts);
     }
     INSTANCES_FOREACH (i, service_instances(s))
         count_instance(t, i);
@@ -52,38 +52,39 @@ static bool was_bad_start(const struct catalog *c, const struct placement *previ
 
     if (i && (i->state == INSTANCE_STATE_REFUSED || i->state == INSTANCE_STATE_FAILED))
         return true;
-    return !(i && i->given_up) && !node_is_alive(c, &previous->row.node);
+    return !(i && i->abandoned) && !node_is_alive(c, &previous->row.node);
 }
 
 uint32_t placement_history_next(const struct catalog *c, const struct placement *previous,
                                 const struct ulid *node,
-                                struct fared ret[PLACEMENT_ROW_FARED_MAX_ITEMS])
+                                struct slot_host_history ret[PLACEMENT_ROW_HOST_HISTORY_MAX_ITEMS])
 {
-    uint32_t n = previous ? previous->row.fared_n : 0, k = 0;
+    uint32_t n = previous ? previous->row.host_history_n : 0, k = 0;
 
     if (n)
-        memcpy(ret, previous->row.fared, n * sizeof(*ret));
+        memcpy(ret, previous->row.host_history, n * sizeof(*ret));
     if (!previous || ulid_is_zero(&previous->row.node) || ulid_equal(&previous->row.node, node))
         return n;
     while (k < n && !ulid_equal(&ret[k].node, &previous->row.node))
         k++;
-    if (k == PLACEMENT_ROW_FARED_MAX_ITEMS) { /* evict the oldest entry */
+    if (k == PLACEMENT_ROW_HOST_HISTORY_MAX_ITEMS) { /* evict the oldest entry */
         memmove(ret, ret + 1, --k * sizeof(*ret));
         n--;
     }
     if (k == n)
-        ret[n++] = (struct fared){.node = previous->row.node};
+        ret[n++] = (struct slot_host_history){.node = previous->row.node};
     if (ret[k].starts >= HISTORY_STARTS_MAX) {
         ret[k].starts /= 2;
-        ret[k].bad /= 2;
+        ret[k].bad_starts /= 2;
     }
     ret[k].starts++;
-    ret[k].bad += was_bad_start(c, previous);
+    ret[k].bad_starts += was_bad_start(c, previous);
     return n;
 }
 
-uint32_t placement_history_explain(const struct service_spec *spec, const struct tally *tally,
-                                   const struct tally_host *h, struct arena *mem, struct bytes *ret)
+uint32_t placement_history_explain(const struct service_spec *spec, const struct ranking *ranking,
+                                   const struct ranked_host *h, struct arena *mem,
+                                   struct bytes *ret)
 {
     if (spec->strategy == STRATEGY_CHEAP && h->price == INT64_MAX)
         *ret = bytes_str("no eligible host has a cost: set one with `kithd --tag cost=1`");
@@ -91,10 +92,10 @@ uint32_t placement_history_explain(const struct service_spec *spec, const struct
         *ret = bytes_str(arena_printf(mem, "it costs %lld.%06lld, and no eligible host costs less",
                                       (long long)(h->price / 1000000),
                                       (long long)(h->price % 1000000)));
-    else if (spec->strategy == STRATEGY_ADAPTIVE && tally->starts < HISTORY_STARTS_MIN)
+    else if (spec->strategy == STRATEGY_ADAPTIVE && ranking->starts < HISTORY_STARTS_MIN)
         *ret = bytes_str(arena_printf(mem,
                                       "too little history, %u starts of %u: placed as with spread",
-                                      tally->starts, HISTORY_STARTS_MIN));
+                                      ranking->starts, HISTORY_STARTS_MIN));
     else if (spec->strategy == STRATEGY_ADAPTIVE)
         *ret =
             bytes_str(arena_printf(mem, "%u of %u starts there failed", h->bad_starts, h->starts));

@@ -11,23 +11,23 @@
  * its fraction of bad starts, in quarters, so that one accident does not decide. With fewer than HISTORY_STARTS_MIN
  * starts in total, the service is placed as with `spread`.
  */
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 
 #define HISTORY_STARTS_MIN 10u
 #define HISTORY_STARTS_MAX                                                                         \
     32u /* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
 
 /* Adds the service's start history to each host of `t`. */
-void placement_history_count(struct tally *t, const struct service *s);
+void placement_history_count(struct ranking *t, const struct service *s);
 /* Computes the per-host start counts (`struct fared`) for a slot's next placement, on `node`. Returns the number of
  * entries. */
 uint32_t placement_history_next(const struct catalog *c, const struct placement *previous,
                                 const struct ulid *node,
-                                struct fared ret[PLACEMENT_ROW_FARED_MAX_ITEMS]);
+                                struct slot_host_history ret[PLACEMENT_ROW_HOST_HISTORY_MAX_ITEMS]);
 /* Explains the choice of `h` by the adaptive or cheap strategy, in at most PLACEMENT_ROW_REASONS_MAX bytes. Returns
  * the number of lines stored: 0 or 1. */
-uint32_t placement_history_explain(const struct service_spec *spec, const struct tally *tally,
-                                   const struct tally_host *h, struct arena *mem,
+uint32_t placement_history_explain(const struct service_spec *spec, const struct ranking *ranking,
+                                   const struct ranked_host *h, struct arena *mem,
                                    struct bytes *ret);
 
 #endif

@@ -1,7 +1,7 @@
 #include "core/control/placement/preempt.h"
 
 #include "core/control/common/context.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/affinity.h"
 
 #include <stdlib.h>
@@ -97,18 +97,19 @@ static int compare_by_host(const void *a, const void *b)
     return ulid_compare(&x->candidate.id, &y->candidate.id);
 }
 
-static size_t find_host_index(const struct tally *tally, const struct ulid *node)
+static size_t find_host_index(const struct ranking *ranking, const struct ulid *node)
 {
     size_t k = 0;
 
-    while (k < tally->count && !ulid_equal(&tally->hosts[k].node, node))
+    while (k < ranking->count && !ulid_equal(&ranking->hosts[k].node, node))
         k++;
     return k;
 }
 
 /* Lists the instances with a lower priority than `own`, sorted by host. Omits jobs and services that `own` must run
  * with. */
-static struct placed_candidate *list_candidates(const struct catalog *c, const struct tally *tally,
+static struct placed_candidate *list_candidates(const struct catalog *c,
+                                                const struct ranking *ranking,
                                                 const struct service_spec *own, uint32_t *ret_n,
                                                 struct arena *mem)
 {
@@ -121,7 +122,7 @@ static struct placed_candidate *list_candidates(const struct catalog *c, const s
 
     SERVICES_FOREACH(s, c)
     {
-        if (service_is_active(c, s) && !s->job && service_spec(c, s)->priority < priority)
+        if (service_is_active(c, s) && !s->is_job && service_spec(c, s)->priority < priority)
             TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s)) n++;
     }
     all = arena_array(mem, n, sizeof(*all));
@@ -130,19 +131,19 @@ static struct placed_candidate *list_candidates(const struct catalog *c, const s
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            service_is_active(c, s) && !s->job ? service_spec(c, s) : NULL;
+            service_is_active(c, s) && !s->is_job ? service_spec(c, s) : NULL;
 
         if (!spec || spec->priority >= priority || affinity_group_has(c, &group, s->row.name))
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         {
-            size_t host = find_host_index(tally, &p->row.node);
+            size_t host = find_host_index(ranking, &p->row.node);
 
-            if (host < tally->count && service_wants_slot(c, s, &p->slot))
+            if (host < ranking->count && service_wants_slot(c, s, &p->slot))
                 all[(*ret_n)++] = (struct placed_candidate){host,
                                                             {.id = p->row.instance,
                                                              .priority = spec->priority,
-                                                             .stateful = hold_is_stateful(spec),
+                                                             .stateful = spec_is_stateful(spec),
                                                              .uses = spec->resources}};
         }
     }
@@ -169,20 +170,21 @@ static bool has_pending_slot(const struct catalog *c, const struct service *s)
 }
 
 /* Whether the host would be eligible without the chosen victims. */
-static bool would_fit(struct place *place, const struct context *c, const struct turn *t,
-                      const struct vacancy *v, const struct tally_host *h,
+static bool would_fit(struct scheduler *scheduler, const struct context *c, const struct turn *t,
+                      const struct slot_eval *v, const struct ranked_host *h,
                       const struct preempt_candidate *all, uint32_t n)
 {
-    struct tally_host without = *h;
-    struct ulid holder;
-    bool bound = hold_find_bound_host(&c->catalog, &place->lost, t, v->service, v->previous,
-                                      &holder, &place->recheck_us);
+    struct ranked_host without = *h;
+    struct ulid data_host;
+    bool bound = slot_data_find_bound_host(&c->catalog, &scheduler->lost_hosts, t, v->service,
+                                           v->previous, &data_host, &scheduler->recheck_us);
 
     for (uint32_t k = 0; k < n; k++) {
         if (all[k].chosen)
             adjust_resources(&without.used, &all[k].uses, /* add= */ false);
     }
-    return choice_evaluate(place, c, t, v, &without, bound ? &holder : NULL) == CHOICE_FITS;
+    return host_select_evaluate(scheduler, c, t, v, &without, bound ? &data_host : NULL) ==
+           HOST_ELIGIBLE;
 }
 
 /* Ranks a set of victims by its most important member, then by its size. */
@@ -199,12 +201,12 @@ static uint64_t cost_of(const struct preempt_candidate *all, uint32_t n, uint32_
     return highest * (PREEMPT_VICTIMS_MAX + 1) + chosen;
 }
 
-const struct tally_host *preempt_find_host(struct place *place, const struct context *c,
-                                           const struct turn *t, const struct vacancy *v,
-                                           const struct tally *tally, uint32_t *ret_n)
+const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const struct context *c,
+                                            const struct turn *t, const struct slot_eval *v,
+                                            const struct ranking *ranking, uint32_t *ret_n)
 {
     const struct service_spec *spec = service_spec(&c->catalog, v->service);
-    const struct tally_host *best = NULL;
+    const struct ranked_host *best = NULL;
     uint64_t min_cost = UINT64_MAX;
     uint32_t n;
 
@@ -212,11 +214,11 @@ const struct tally_host *preempt_find_host(struct place *place, const struct con
         return NULL;
     /* A temporary arena: the scheduler's own lives as long as the slot waits. */
     struct arena mem = {0};
-    struct placed_candidate *all = list_candidates(&c->catalog, tally, spec, &n, &mem);
+    struct placed_candidate *all = list_candidates(&c->catalog, ranking, spec, &n, &mem);
     struct preempt_candidate *here = arena_array(&mem, n, sizeof(*here));
 
     for (uint32_t k = 0; k < n;) {
-        const struct tally_host *h = &tally->hosts[all[k].host];
+        const struct ranked_host *h = &ranking->hosts[all[k].host];
         struct resources shortfall = preempt_shortfall(&h->allocatable, &h->used, &spec->resources);
         uint32_t count = 0;
 
@@ -225,7 +227,7 @@ const struct tally_host *preempt_find_host(struct place *place, const struct con
         uint32_t chosen = preempt_choose(here, count, &shortfall);
         uint64_t cost = chosen ? cost_of(here, count, chosen) : UINT64_MAX;
 
-        if (cost >= min_cost || !would_fit(place, c, t, v, h, here, count))
+        if (cost >= min_cost || !would_fit(scheduler, c, t, v, h, here, count))
             continue;
         best = h;
         min_cost = cost;

@@ -9,7 +9,7 @@
  * Runs of jobs are never preempted, since they are not repeated. Neither are services that the slot must be `with`, and
  * devices are not taken. Instances with local data are preempted last.
  */
-#include "core/control/placement/choice.h"
+#include "core/control/placement/host_select.h"
 
 #define PREEMPT_VICTIMS_MAX 4u /* instances preempted for one slot */
 
@@ -33,8 +33,8 @@ struct resources preempt_shortfall(const struct resources *limit, const struct r
 
 /* Picks the host where preemption for the slot costs least, and stores the number of victims in *ret_n. Returns NULL
  * if there is none, or while another slot of the service is starting. */
-const struct tally_host *preempt_find_host(struct place *place, const struct context *c,
-                                           const struct turn *t, const struct vacancy *v,
-                                           const struct tally *tally, uint32_t *ret_n);
+const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const struct context *c,
+                                            const struct turn *t, const struct slot_eval *v,
+                                            const struct ranking *ranking, uint32_t *ret_n);
 
 #endif

@@ -1,7 +1,7 @@
 #include "core/control/placement/removal.h"
 
-#include "core/control/catalog/names.h"
-#include "core/control/placement/place.h"
+#include "core/control/catalog/service_names.h"
+#include "core/control/placement/scheduler.h"
 #include "core/control/services/edge_history.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/state/journal.h"
@@ -46,7 +46,7 @@ static void delete_child_rows(struct context *c, struct turn *t, struct bytes id
     delete_rows(c, t, TABLE_ID_VERSION, id);
     delete_rows(c, t, TABLE_ID_JOB, id);
     delete_rows(c, t, TABLE_ID_LEASE, id);
-    delete_rows(c, t, TABLE_ID_TRIAL, id);
+    delete_rows(c, t, TABLE_ID_CANARY, id);
     delete_rows(c, t, TABLE_ID_SERVICE_ADDRESS, id);
 }
 
@@ -54,7 +54,7 @@ static void delete_name(struct context *c, struct turn *t, const struct ulid *id
 {
     struct ulid named;
 
-    if (names_find(&c->catalog.names, name, &named) && ulid_equal(&named, id))
+    if (service_names_find(&c->catalog.names, name, &named) && ulid_equal(&named, id))
         (void)context_delete(c, t, TABLE_ID_NAME, name, /* major= */ 0);
 }
 
@@ -65,12 +65,12 @@ void removal_delete_service(struct context *c, struct turn *t, const struct ulid
     struct bytes old_name = {0};
     struct arena mem = {0};
 
-    if (s && s->known)
+    if (s && s->has_row)
         edge_history_archive(&c->catalog, t, s);
     if (s && catalog_find_current(&c->catalog, name) == s)
         stack_row_delete(c, t, STACK_SERVICE, name);
     delete_name(c, t, id, name);
-    while (names_next_of_renamed(&c->catalog, id, &old_name)) {
+    while (service_names_next(&c->catalog, id, &old_name)) {
         old_name = arena_bytes(&mem, old_name);
         delete_name(c, t, id, old_name);
     }
@@ -79,7 +79,7 @@ void removal_delete_service(struct context *c, struct turn *t, const struct ulid
     arena_deinit(&mem);
 }
 
-static void remove_all(struct context *c, struct turn *t, struct service *s)
+static void finish_removal(struct context *c, struct turn *t, struct service *s)
 {
     struct ulid id = s->id;
     struct arena mem = {0};
@@ -92,7 +92,7 @@ static void remove_all(struct context *c, struct turn *t, struct service *s)
 }
 
 /* Whether the service row was written concurrently with a removal, which deleted its specification. */
-static bool is_remnant(const struct turn *t, const struct service *s)
+static bool is_spec_deleted(const struct turn *t, const struct service *s)
 {
     uint8_t key[2 * sizeof(s->id.b)];
 
@@ -129,23 +129,24 @@ static void restore_name(struct context *c, struct turn *t, const struct service
     buf_deinit(&value);
 }
 
-bool removal_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s)
+bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
+                       struct service *s)
 {
     struct ulid id = s->id;
 
-    if (!s->known) {
+    if (!s->has_row) {
         if (state_is_deleted(t->state, TABLE_ID_SERVICE, ulid_bytes(&id)))
             delete_child_rows(c, t, ulid_bytes(&id));
         return true;
     }
-    if (s->row.desired != DESIRED_REMOVED && !is_remnant(t, s)) {
+    if (s->row.desired != DESIRED_REMOVED && !is_spec_deleted(t, s)) {
         restore_name(c, t, s);
         return false;
     }
     if (state_is_clock_ahead(t->state)) /* nothing can be deleted yet */
-        place->recheck_us = kith_time_min(place->recheck_us, t->now_us + PLACE_RETRY);
+        scheduler->recheck_us = kith_time_min(scheduler->recheck_us, t->now_us + SCHEDULER_RETRY);
     else if (!service_count_running(&c->catalog, s))
-        remove_all(c, t, s);
+        finish_removal(c, t, s);
     else if (s->row.desired != DESIRED_REMOVED)
         mark_removed(c, t, s);
     return true;

@@ -13,11 +13,12 @@
  */
 #include "core/control/common/context.h"
 
-struct place;
+struct scheduler;
 
 /* Called by the coordinator, even for a service known only from references in other rows. Returns true if the
  * service is unknown, removed or being removed; `s` may then have been freed. */
-bool removal_reconcile(struct place *place, struct context *c, struct turn *t, struct service *s);
+bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
+                       struct service *s);
 
 /* Deletes all rows and names of a service, even if instances still run. `id` and `name` must not point into the
  * catalog. */

@@ -1,12 +1,12 @@
 #include "core/control/placement/service_health.h"
 
-#include "core/control/catalog/mentions.h"
+#include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/placement/runs.h"
+#include "core/control/placement/job_runs.h"
 
 uint32_t service_count_missing(const struct catalog *c, const struct service *s)
 {
-    uint32_t wanted = service_wanted_count(c, s);
+    uint32_t wanted = service_desired_count(c, s);
     uint32_t filled = service_count_serving(c, s) + service_count_done(s, /* succeeded= */ true);
 
     return filled < wanted ? wanted - filled : 0;
@@ -25,8 +25,8 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
         bool lost = instance_state_has_process(reported->state) &&
                     !node_is_alive(c, instance_node(i)) && !node_is_restarting(c, instance_node(i));
 
-        if (reported->run_ms > last_ms && (reported->done || lost)) {
-            last_ms = reported->run_ms;
+        if (reported->scheduled_ms > last_ms && (reported->done || lost)) {
+            last_ms = reported->scheduled_ms;
             failed = lost || reported->exit_status != 0;
         }
         arena_deinit(&mem);
@@ -36,8 +36,9 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
 
 static bool has_active_dependent(const struct catalog *c, const struct service *s)
 {
-    for (const struct mention *m = mentions_first(c, s->row.name); m; m = mentions_next(m)) {
-        if (m->service != s && service_is_active(c, m->service) && service_needs(c, m->service, s))
+    for (const struct name_ref *m = name_refs_first(c, s->row.name); m; m = name_refs_next(m)) {
+        if (m->service != s && service_is_active(c, m->service) &&
+            service_depends_on(c, m->service, s))
             return true;
     }
     return false;
@@ -45,17 +46,17 @@ static bool has_active_dependent(const struct catalog *c, const struct service *
 
 enum service_condition service_health_condition(const struct catalog *c, const struct service *s)
 {
-    struct ulid holder;
+    struct ulid data_host;
 
     if (s->row.desired == DESIRED_REMOVED)
         return SERVICE_CONDITION_REMOVING;
     if (!service_is_active(c, s))
         return service_count_running(c, s) ? SERVICE_CONDITION_STOPPING : SERVICE_CONDITION_STOPPED;
-    if (s->job)
-        return last_run_failed(c, s) || runs_is_waiting_for_data(c, s, &holder)
+    if (s->is_job)
+        return last_run_failed(c, s) || job_runs_is_waiting_for_data(c, s, &data_host)
                    ? SERVICE_CONDITION_FAILED
                    : SERVICE_CONDITION_HEALTHY;
-    uint32_t wanted = service_wanted_count(c, s), missing = service_count_missing(c, s);
+    uint32_t wanted = service_desired_count(c, s), missing = service_count_missing(c, s);
 
     if (missing)
         return missing < wanted ? SERVICE_CONDITION_DEGRADED : SERVICE_CONDITION_DOWN;

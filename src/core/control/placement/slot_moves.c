@@ -27,9 +27,9 @@ static struct ulid find_drain_command(const struct state *state, const struct ul
     struct arena mem = {0};
     const char *key = arena_printf(&mem, DRAINED_PREFIX "%s", ulid_text(node).s);
     const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(key));
-    struct stay_row drain;
+    struct relocation_row drain;
     struct wire_error err;
-    bool found = row && !stay_row_decode(&drain, row->value, &mem, &err);
+    bool found = row && !relocation_row_decode(&drain, row->value, &mem, &err);
 
     arena_deinit(&mem);
     return found ? drain.command : (struct ulid){0};
@@ -49,7 +49,7 @@ static struct ulid cause_of(const struct context *c, const struct turn *t, const
         return previous->row.cause;
     const struct instance *i = catalog_placed_instance(&c->catalog, previous);
     struct arena mem = {0};
-    bool renews = i && instance_decode(i, &mem)->renews;
+    bool renews = i && instance_decode(i, &mem)->being_replaced;
 
     arena_deinit(&mem);
     return renews ? s->row.command : (struct ulid){0};
@@ -60,8 +60,8 @@ void slot_moves_update(const struct context *c, const struct turn *t, const stru
                        struct placement_move storage[PLACEMENT_ROW_MOVES_MAX_ITEMS])
 {
     if (ulid_is_zero(&row->cause))
-        row->cause = s->job ? s->row.command : cause_of(c, t, s, previous, row);
-    if (!previous || s->job)
+        row->cause = s->is_job ? s->row.command : cause_of(c, t, s, previous, row);
+    if (!previous || s->is_job)
         return;
     const struct placement_row *old = &previous->row;
     bool stays = ulid_equal(&old->node, &row->node);

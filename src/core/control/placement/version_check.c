@@ -3,7 +3,7 @@
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
-#include "core/control/placement/vacancy.h"
+#include "core/control/placement/slot_eval.h"
 #include "core/control/services/progress.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
@@ -13,52 +13,52 @@
 /* While partitioned, or while a member lacks the version table. */
 #define RECHECK_INTERVAL (10 * KITH_SEC)
 
-void canaries_deinit(struct canaries *all)
+void rollback_timers_deinit(struct rollback_timers *timers)
 {
-    mem_free(all->items);
+    mem_free(timers->items);
 }
 
-static struct version_canary *find_canary(const struct canaries *all, const struct service *s)
+static struct rollback_timer *find_timer(const struct rollback_timers *timers,
+                                         const struct service *s)
 {
-    for (uint32_t k = 0; k < all->count; k++) {
-        if (ulid_equal(&all->items[k].service, &s->id))
-            return &all->items[k];
+    for (uint32_t k = 0; k < timers->count; k++) {
+        if (ulid_equal(&timers->items[k].service, &s->id))
+            return &timers->items[k];
     }
     return NULL;
 }
 
 /* No instance is trying the version. Drops the timer if `final`; otherwise only marks it idle, since the slot may be
  * moving. */
-static void suspend_canary(struct canaries *all, const struct service *s, bool final,
-                           kith_time now_us)
+static void suspend_timer(struct rollback_timers *timers, const struct service *s, bool final,
+                          kith_time now_us)
 {
-    struct version_canary *canary = find_canary(all, s);
+    struct rollback_timer *timer = find_timer(timers, s);
 
-    if (canary && final)
-        *canary = all->items[--all->count];
-    else if (canary && !canary->idle_since_us)
-        canary->idle_since_us = now_us;
+    if (timer && final)
+        *timer = timers->items[--timers->count];
+    else if (timer && !timer->idle_since_us)
+        timer->idle_since_us = now_us;
 }
 
 /* Finds or starts the timer of the service's current version. Returns NULL if the table is full. */
-static struct version_canary *ensure_canary(struct canaries *all, const struct service *s,
-                                            kith_time now_us)
+static struct rollback_timer *ensure_timer(struct rollback_timers *timers, const struct service *s,
+                                           kith_time now_us)
 {
-    struct version_canary *canary = find_canary(all, s);
+    struct rollback_timer *timer = find_timer(timers, s);
 
-    if (!canary) {
-        if (all->count == CANARIES_MAX)
+    if (!timer) {
+        if (timers->count == ROLLBACK_TIMERS_MAX)
             return NULL;
-        all->items = mem_grow(all->items, all->count + 1, sizeof(*all->items));
-        canary = &all->items[all->count++];
-        *canary = (struct version_canary){.service = s->id};
+        timers->items = mem_grow(timers->items, timers->count + 1, sizeof(*timers->items));
+        timer = &timers->items[timers->count++];
+        *timer = (struct rollback_timer){.service = s->id};
     }
-    if (!ulid_equal(&canary->spec, &s->row.spec) ||
-        (canary->idle_since_us && now_us > canary->idle_since_us + CANARY_IDLE_RESET))
-        *canary =
-            (struct version_canary){.service = s->id, .spec = s->row.spec, .since_us = now_us};
-    canary->idle_since_us = 0;
-    return canary;
+    if (!ulid_equal(&timer->spec, &s->row.spec) ||
+        (timer->idle_since_us && now_us > timer->idle_since_us + ROLLBACK_IDLE_RESET))
+        *timer = (struct rollback_timer){.service = s->id, .spec = s->row.spec, .since_us = now_us};
+    timer->idle_since_us = 0;
+    return timer;
 }
 
 static void write_verdict(struct context *c, struct turn *t, const struct service *s,
@@ -98,52 +98,52 @@ static void roll_back_version(struct context *c, struct turn *t, const struct se
 static bool is_good(const struct service *s, const struct progress *p)
 {
     /* `served` is 1 + the number of slots that were healthy when the version was applied. */
-    uint32_t before = s->row.served - 1;
+    uint32_t before = s->row.healthy_baseline - 1;
 
-    return p->updated && !p->next &&
-           p->updated + p->lost >= (before < p->wanted ? before : p->wanted);
+    return p->updated_count && !p->next_to_update &&
+           p->updated_count + p->lost_count >=
+               (before < p->desired_count ? before : p->desired_count);
 }
 
 /* The program or user does not exist, or the instance has exited and will not restart. Waiting cannot help. */
 static bool is_permanent_failure(const struct instance *i)
 {
     struct arena mem = {0};
-    bool ret = instance_decode(i, &mem)->impossible || i->done;
+    bool ret = instance_decode(i, &mem)->config_error || i->done;
 
     arena_deinit(&mem);
     return ret;
 }
 
 /* In a stack the old instance may already be stopped, so a crash loop does not wait for the full rollback timeout. */
-static bool is_crash_looping(const struct service_spec *spec, struct version_canary *canary,
+static bool is_crash_looping(const struct service_spec *spec, struct rollback_timer *timer,
                              const struct instance *i)
 {
     struct arena mem = {0};
-    uint32_t exits = instance_decode(i, &mem)->ends;
+    uint32_t exits = instance_decode(i, &mem)->exits;
 
     arena_deinit(&mem);
-    if (!ulid_equal(&canary->instance, instance_id(i)) || exits < canary->initial_exits) {
-        canary->instance = *instance_id(i);
-        canary->initial_exits = exits;
+    if (!ulid_equal(&timer->instance, instance_id(i)) || exits < timer->initial_exits) {
+        timer->instance = *instance_id(i);
+        timer->initial_exits = exits;
     }
-    return spec->stack.name.len && exits - canary->initial_exits >= VERSION_CHECK_EXITS;
+    return spec->stack.name.len && exits - timer->initial_exits >= ROLLBACK_CRASH_EXITS;
 }
 
 static kith_time rollback_timeout_us(const struct service_spec *spec)
 {
-    return spec->rollback_ms ? spec->rollback_ms * KITH_MS : VERSION_CHECK_ROLLBACK;
+    return spec->rollback_ms ? spec->rollback_ms * KITH_MS : ROLLBACK_DEFAULT_TIMEOUT;
 }
 
-static kith_time rollback_deadline_us(const struct service_spec *spec,
-                                      struct version_canary *canary,
+static kith_time rollback_deadline_us(const struct service_spec *spec, struct rollback_timer *timer,
                                       const struct instance *candidate)
 {
     if (spec->rollback_ms == UINT32_MAX)
         return KITH_NEVER;
-    if (!canary->max_healthy &&
-        (is_permanent_failure(candidate) || is_crash_looping(spec, canary, candidate)))
-        return canary->since_us;
-    return canary->since_us + rollback_timeout_us(spec);
+    if (!timer->max_healthy &&
+        (is_permanent_failure(candidate) || is_crash_looping(spec, timer, candidate)))
+        return timer->since_us;
+    return timer->since_us + rollback_timeout_us(spec);
 }
 
 /* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy
@@ -152,7 +152,7 @@ static bool needs_verdict(const struct turn *t, const struct service *s)
 {
     struct ulid before;
 
-    return s->row.served && !s->has_verdict &&
+    return s->row.healthy_baseline && !s->has_verdict &&
            version_find_previous(t->state, &s->id, &s->row.spec, &before);
 }
 
@@ -180,46 +180,47 @@ static kith_time applied_at(const struct turn *t, const struct service *s,
     return t->now_us - (t->wall_us - version_applied_us(t->state, &s->id, version));
 }
 
-static bool is_in_minority(const struct place *place, const struct context *c, const struct turn *t,
-                           const struct service *s)
+static bool is_in_minority(const struct scheduler *scheduler, const struct context *c,
+                           const struct turn *t, const struct service *s)
 {
-    return lost_count_since(&place->lost, applied_at(t, s, &s->row.spec)) >
+    return lost_hosts_count_since(&scheduler->lost_hosts, applied_at(t, s, &s->row.spec)) >
            members_alive_count(c->catalog.members);
 }
 
-void version_check_reconcile(struct place *place, struct context *c, struct turn *t,
+void version_check_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                              const struct service *s, kith_time *at_us)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    struct canaries *all = &place->canaries;
-    struct version_canary *canary = NULL;
+    struct rollback_timers *timers = &scheduler->rollback_timers;
+    struct rollback_timer *timer = NULL;
     struct progress p = {0};
     bool undecided = spec && needs_verdict(t, s);
 
     if (undecided)
         progress_compute(&c->catalog, s, &p);
     bool good = is_good(s, &p) || (undecided && is_known_good(t, s));
-    bool in_minority = !good && p.unhealthy_new && is_in_minority(place, c, t, s);
+    bool in_minority = !good && p.unhealthy_new && is_in_minority(scheduler, c, t, s);
 
     if (in_minority) /* the timer restarts after the partition */
         *at_us = kith_time_min(*at_us, t->now_us + RECHECK_INTERVAL);
     if (!good && p.unhealthy_new && !in_minority)
-        canary = ensure_canary(all, s, t->now_us);
+        timer = ensure_timer(timers, s, t->now_us);
     else
-        suspend_canary(all, s, good || in_minority || p.updated >= p.wanted, t->now_us);
-    if (canary && p.updated > canary->max_healthy) {
-        canary->max_healthy = p.updated;
-        canary->since_us = t->now_us;
+        suspend_timer(timers, s, good || in_minority || p.updated_count >= p.desired_count,
+                      t->now_us);
+    if (timer && p.updated_count > timer->max_healthy) {
+        timer->max_healthy = p.updated_count;
+        timer->since_us = t->now_us;
     }
-    kith_time deadline_us = canary ? rollback_deadline_us(spec, canary, p.unhealthy_new) : 0;
+    kith_time deadline_us = timer ? rollback_deadline_us(spec, timer, p.unhealthy_new) : 0;
 
-    if (canary && t->now_us < deadline_us)
+    if (timer && t->now_us < deadline_us)
         *at_us = kith_time_min(*at_us, deadline_us);
-    else if ((good || canary) && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
+    else if ((good || timer) && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         *at_us = kith_time_min(*at_us, t->now_us + RECHECK_INTERVAL);
     else if (good)
         write_verdict(c, t, s, (struct version_row){.bad = false});
-    else if (canary)
+    else if (timer)
         roll_back_version(c, t, s, p.unhealthy_new);
 }
 
@@ -246,22 +247,22 @@ static bool was_down(const struct catalog *c, struct bytes name, int64_t since_m
     const struct service *s = catalog_find(c, name);
     const struct instance *i;
     struct arena mem = {0};
-    bool stayed = !s;
+    bool stayed_up = !s;
 
     INSTANCES_FOREACH (i, service_instances(s))
-        stayed = stayed || i->succeeded ||
-                 (instance_is_healthy(c, i) && instance_decode(i, &mem)->started_ms <= since_ms);
+        stayed_up = stayed_up || i->succeeded ||
+                    (instance_is_healthy(c, i) && instance_decode(i, &mem)->started_ms <= since_ms);
     arena_deinit(&mem);
-    return !stayed;
+    return !stayed_up;
 }
 
-static bool had_unrelated_outage(const struct lost *lost, const struct catalog *c,
+static bool had_unrelated_outage(const struct lost_hosts *lost, const struct catalog *c,
                                  const struct turn *t, const struct service *s,
                                  const struct service_spec *spec)
 {
     kith_time since_us = applied_at(t, s, &s->row.spec);
     int64_t since_ms = version_applied_us(t->state, &s->id, &s->row.spec) / KITH_MS;
-    bool disturbed = lost_count_since(lost, since_us) ||
+    bool disturbed = lost_hosts_count_since(lost, since_us) ||
                      (lost->last_return_us && lost->last_return_us > since_us);
 
     for (uint32_t k = 0; !disturbed && k < spec->needs_n; k++)
@@ -271,7 +272,7 @@ static bool had_unrelated_outage(const struct lost *lost, const struct catalog *
     return disturbed;
 }
 
-static void handle_bad_version(const struct place *place, struct context *c, struct turn *t,
+static void handle_bad_version(const struct scheduler *scheduler, struct context *c, struct turn *t,
                                const struct mesh_info *info)
 {
     const struct service *s = catalog_find(&c->catalog, info->service);
@@ -280,7 +281,7 @@ static void handle_bad_version(const struct place *place, struct context *c, str
 
     if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) ||
         !is_in_rollback_window(t, s, spec) ||
-        had_unrelated_outage(&place->lost, &c->catalog, t, s, spec))
+        had_unrelated_outage(&scheduler->lost_hosts, &c->catalog, t, s, spec))
         return;
     const char *why = arena_printf(
         &mem,
@@ -293,13 +294,13 @@ static void handle_bad_version(const struct place *place, struct context *c, str
     arena_deinit(&mem);
 }
 
-void version_check_on_mesh_status(const struct place *place, struct context *c, struct turn *t,
-                                  const struct mesh_status *status)
+void version_check_on_mesh_status(const struct scheduler *scheduler, struct context *c,
+                                  struct turn *t, const struct mesh_status *status)
 {
     if (members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         return;
     for (uint32_t i = 0; i < status->services_n; i++) {
         if (!ulid_is_zero(&status->services[i].bad_version))
-            handle_bad_version(place, c, t, &status->services[i]);
+            handle_bad_version(scheduler, c, t, &status->services[i]);
     }
 }

@@ -7,7 +7,7 @@
  *   good   as many slots are healthy with it as before, and none runs another version
  *   bad    an instance of it was unhealthy, and no further one became healthy, for the specification's `rollback`;
  *          immediately when no instance of it is healthy and it could not be started or, in a stack, exited
- *          VERSION_CHECK_EXITS times
+ *          ROLLBACK_CRASH_EXITS times
  *
  * A check may pass while every call fails. So, whatever was decided, a version is also bad when the mesh of any host
  * finds within `rollback` that calls to it fail much more often than calls to the previous version
@@ -30,22 +30,22 @@
 #include "core/wire/gen/client.h"
 #include "lib/base/time.h"
 
-#define VERSION_CHECK_ROLLBACK (5 * KITH_MIN) /* default of `rollback` */
-#define CANARY_IDLE_RESET                                                                          \
+#define ROLLBACK_DEFAULT_TIMEOUT (5 * KITH_MIN) /* default of `rollback` */
+#define ROLLBACK_IDLE_RESET                                                                        \
     (10 *                                                                                          \
      KITH_SEC) /* If no instance tries the version for this long, its rollback timer restarts. */
-#define VERSION_CHECK_EXITS 7u /* about 10 s with the backoff of Compose services */
-#define CANARIES_MAX        1024u
+#define ROLLBACK_CRASH_EXITS 7u /* about 10 s with the backoff of Compose services */
+#define ROLLBACK_TIMERS_MAX  1024u
 
 /* Starts the suffix of an instance's reason while it waits for a restart. A rollback strips the suffix, since no
  * restart will follow. */
 #define VERSION_CHECK_RESTART_TEXT "; starts again in "
 
 struct context;
-struct place;
+struct scheduler;
 
 /* The rollback timer of a version that an instance runs without being healthy. */
-struct version_canary {
+struct rollback_timer {
     struct ulid service, spec;
     uint32_t max_healthy;   /* the most slots that have been healthy with this version */
     struct ulid instance;   /* the instance that is trying the version */
@@ -54,17 +54,17 @@ struct version_canary {
     kith_time idle_since_us; /* since when no instance tries the version; 0 while one does */
 };
 
-struct canaries { /* zero-initialize for an empty set */
-    struct version_canary *items;
+struct rollback_timers { /* zero-initialize for an empty set */
+    struct rollback_timer *items;
     uint32_t count;
 };
 
-void canaries_deinit(struct canaries *all);
+void rollback_timers_deinit(struct rollback_timers *timers);
 /* Called by the coordinator of an active service. Lowers *at_us to the next deadline. */
-void version_check_reconcile(struct place *place, struct context *c, struct turn *t,
+void version_check_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                              const struct service *s, kith_time *at_us);
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
-void version_check_on_mesh_status(const struct place *place, struct context *c, struct turn *t,
-                                  const struct mesh_status *status);
+void version_check_on_mesh_status(const struct scheduler *scheduler, struct context *c,
+                                  struct turn *t, const struct mesh_status *status);
 
 #endif

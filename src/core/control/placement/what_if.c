@@ -3,29 +3,29 @@
 #include "core/control/common/context.h"
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/data_risks.h"
-#include "core/control/placement/hold.h"
-#include "core/control/placement/place.h"
 #include "core/control/placement/preempt.h"
-#include "core/control/placement/rank_internal.h"
+#include "core/control/placement/ranking_internal.h"
+#include "core/control/placement/scheduler.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/affinity.h"
 
 #include <stdlib.h>
 
 /* A service and its coordinator after the loss. */
-struct decision {
+struct service_entry {
     struct ulid coordinator;
     struct service *service;
     uint64_t rank; /* affinity_rank(); 0 if no affinity rule involves the service */
 };
 
 struct loss_simulation {
-    struct place *place;
+    struct scheduler *scheduler;
     struct context *context;
     const struct turn *turn;
     const struct ulid *lost;
     uint32_t lost_n;
-    struct tally tally;
-    uint32_t first_own; /* index of the current coordinator's first entry in ret->slots */
+    struct ranking ranking;
+    uint32_t first_to_undo; /* index of the current coordinator's first entry in ret->slots */
     struct what_if *ret;
 };
 
@@ -46,7 +46,7 @@ static bool is_lost(const struct loss_simulation *sim, const struct ulid *node)
 static void exclude_lost_hosts(struct loss_simulation *sim)
 {
     for (uint32_t k = 0; k < sim->lost_n; k++)
-        tally_exclude_host(&sim->tally, &sim->lost[k]);
+        ranking_exclude_host(&sim->ranking, &sim->lost[k]);
 }
 
 /* Whether the service is bound only by volumes, and those would fail over automatically. */
@@ -55,13 +55,13 @@ static bool would_fail_over(const struct loss_simulation *sim, const struct serv
 {
     const struct catalog *c = &sim->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
-    const struct volume *anchor = c->volumes.pooled_n ? volumes_find_anchor(c, spec) : NULL;
+    const struct volume *volume = c->volumes.pooled_n ? volumes_find_pinning(c, spec) : NULL;
 
-    if (!anchor || (!volume_is_directory(anchor->name) &&
-                    (spec->data == DATA_KIND_STATE || spec->partition == PARTITION_OWNER)))
+    if (!volume || (!volume_is_directory(volume->name) &&
+                    (spec->data == DATA_KIND_PERSISTENT || spec->partition == PARTITION_OWNER)))
         return false;
     struct failover_prediction prediction =
-        data_risks_predict_failover(c, sim->turn, anchor, sim->lost, sim->lost_n, sim->tally.mem);
+        data_risks_predict_failover(c, sim->turn, volume, sim->lost, sim->lost_n, sim->ranking.mem);
 
     *ret_to = prediction.standby;
     return !prediction.obstacle;
@@ -72,8 +72,8 @@ static enum what_if_outcome move_to(struct loss_simulation *sim, const struct se
 {
     const struct service_spec *spec = service_spec(&sim->context->catalog, s);
 
-    tally_add(&sim->tally, node, spec);
-    colocation_assume(&sim->tally, spec, node);
+    ranking_reserve(&sim->ranking, node, spec);
+    colocation_assume(&sim->ranking, spec, node);
     return WHAT_IF_MOVES;
 }
 
@@ -81,8 +81,8 @@ static enum what_if_outcome predict_outcome(struct loss_simulation *sim, struct 
                                             const struct placement *p, struct ulid *ret_to)
 {
     const struct catalog *c = &sim->context->catalog;
-    struct vacancy v = {.service = s, .slot = p->slot, .previous = p};
-    struct ulid holder;
+    struct slot_eval v = {.service = s, .slot = p->slot, .previous = p};
+    struct ulid data_host;
     uint32_t fitting, victims;
 
     if (p->slot.len == SLOT_NODE_LEN)
@@ -90,17 +90,17 @@ static enum what_if_outcome predict_outcome(struct loss_simulation *sim, struct 
     if (!quorum_has_majority(sim->ret->votes) && service_spec(c, s) &&
         service_spec(c, s)->partition == PARTITION_QUORUM)
         return WHAT_IF_NO_QUORUM;
-    if (hold_find_bound_host(c, &sim->place->lost, sim->turn, s, p, &holder,
-                             &sim->place->recheck_us) &&
-        is_lost(sim, &holder))
+    if (slot_data_find_bound_host(c, &sim->scheduler->lost_hosts, sim->turn, s, p, &data_host,
+                                  &sim->scheduler->recheck_us) &&
+        is_lost(sim, &data_host))
         return would_fail_over(sim, s, ret_to) ? move_to(sim, s, ret_to) : WHAT_IF_WAITS;
     if (service_spec(c, s) && service_spec(c, s)->partition == PARTITION_OWNER)
         return WHAT_IF_WAITS;
-    const struct tally_host *h =
-        choice_find_best(sim->place, sim->context, sim->turn, &v, &sim->tally, &fitting);
+    const struct ranked_host *h =
+        host_select_best(sim->scheduler, sim->context, sim->turn, &v, &sim->ranking, &fitting);
 
     if (!h)
-        h = preempt_find_host(sim->place, sim->context, sim->turn, &v, &sim->tally, &victims);
+        h = preempt_find_host(sim->scheduler, sim->context, sim->turn, &v, &sim->ranking, &victims);
     if (!h)
         return WHAT_IF_NO_HOST;
     *ret_to = h->node;
@@ -113,9 +113,9 @@ static struct ulid find_job_data_host(const struct catalog *c, const struct serv
                                       const struct placement *p)
 {
     bool stateful =
-        s->job && service_is_active(c, s) && service_spec(c, s)->data == DATA_KIND_STATE;
+        s->is_job && service_is_active(c, s) && service_spec(c, s)->data == DATA_KIND_PERSISTENT;
 
-    return stateful ? hold_locate(c, p).node : (struct ulid){0};
+    return stateful ? slot_data_locate(c, p).node : (struct ulid){0};
 }
 
 static uint32_t count_slots(const struct loss_simulation *sim)
@@ -128,7 +128,7 @@ static uint32_t count_slots(const struct loss_simulation *sim)
     SERVICES_FOREACH(s, c)
     {
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
-        count += s->job || is_lost(sim, &p->row.node);
+        count += s->is_job || is_lost(sim, &p->row.node);
     }
     return count;
 }
@@ -136,18 +136,18 @@ static uint32_t count_slots(const struct loss_simulation *sim)
 /* Removes the current coordinator's placements from the ranking, since the next coordinator would not know them yet. */
 static void undo_placements(struct loss_simulation *sim)
 {
-    for (; sim->first_own < sim->ret->count; sim->first_own++) {
-        const struct what_if_slot *slot = &sim->ret->slots[sim->first_own];
+    for (; sim->first_to_undo < sim->ret->count; sim->first_to_undo++) {
+        const struct what_if_slot *slot = &sim->ret->slots[sim->first_to_undo];
 
         if (slot->outcome == WHAT_IF_MOVES)
-            tally_remove(&sim->tally, &slot->to,
-                         service_spec(&sim->context->catalog, slot->service));
+            ranking_release(&sim->ranking, &slot->to,
+                            service_spec(&sim->context->catalog, slot->service));
     }
 }
 
-static int compare_decisions(const void *a, const void *b)
+static int compare_services(const void *a, const void *b)
 {
-    const struct decision *x = a, *y = b;
+    const struct service_entry *x = a, *y = b;
     int order = x->rank ? 0 : ulid_compare(&x->coordinator, &y->coordinator);
 
     if (x->rank != y->rank)
@@ -160,16 +160,16 @@ static uint64_t rank_of(const struct catalog *c, const struct service *s)
     if (!affinity_concerns(c, s))
         return 0;
     return affinity_rank(&(struct affinity_view){.catalog = c}, service_spec(c, s),
-                         service_wanted_count(c, s));
+                         service_desired_count(c, s));
 }
 
 /* Lists the active services, grouped by coordinator. Services with affinity rules wait for each other, so they come
  * last, in rank order. */
-static struct decision *list_decisions(const struct loss_simulation *sim, uint32_t *ret_n,
-                                       struct arena *mem)
+static struct service_entry *list_services(const struct loss_simulation *sim, uint32_t *ret_n,
+                                           struct arena *mem)
 {
     const struct catalog *c = &sim->context->catalog;
-    struct decision *all;
+    struct service_entry *all;
     struct service *s;
     uint32_t n = 0;
 
@@ -179,7 +179,7 @@ static struct decision *list_decisions(const struct loss_simulation *sim, uint32
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
-        struct decision *d = &all[*ret_n];
+        struct service_entry *d = &all[*ret_n];
 
         if (service_is_active(c, s) &&
             coordinator_find_next(c, &s->id, sim->lost, sim->lost_n, &d->coordinator)) {
@@ -189,34 +189,34 @@ static struct decision *list_decisions(const struct loss_simulation *sim, uint32
         }
     }
     if (*ret_n)
-        qsort(all, *ret_n, sizeof(*all), compare_decisions);
+        qsort(all, *ret_n, sizeof(*all), compare_services);
     return all;
 }
 
 static void simulate_service(struct loss_simulation *sim, struct service *s)
 {
     const struct catalog *c = &sim->context->catalog;
-    bool counted = false;
+    bool is_selected = false;
     struct placement *p;
 
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct instance *i = catalog_placed_instance(c, p);
-        struct ulid holder = find_job_data_host(c, s, p);
+        struct ulid data_host = find_job_data_host(c, s, p);
 
-        if (is_lost(sim, &holder)) {
+        if (is_lost(sim, &data_host)) {
             sim->ret->slots[sim->ret->count++] = (struct what_if_slot){
-                .service = s, .slot = p->slot, .from = holder, .outcome = WHAT_IF_WAITS};
+                .service = s, .slot = p->slot, .from = data_host, .outcome = WHAT_IF_WAITS};
             sim->ret->outcomes[WHAT_IF_WAITS]++;
             continue;
         }
         if (!is_lost(sim, &p->row.node) || !service_wants_slot(c, s, &p->slot) ||
             (i && instance_is_done(i)))
             continue;
-        if (!counted) {
-            tally_select_service(&sim->tally, c, s);
+        if (!is_selected) {
+            ranking_select_service(&sim->ranking, c, s);
             exclude_lost_hosts(sim);
-            counted = true;
+            is_selected = true;
         }
         struct what_if_slot *slot = &sim->ret->slots[sim->ret->count++];
 
@@ -226,18 +226,19 @@ static void simulate_service(struct loss_simulation *sim, struct service *s)
     }
 }
 
-void what_if_simulate_loss(struct place *place, struct context *c, const struct turn *t,
+void what_if_simulate_loss(struct scheduler *scheduler, struct context *c, const struct turn *t,
                            const struct ulid *lost, uint32_t lost_n, struct what_if *ret,
                            struct arena *mem)
 {
-    struct loss_simulation sim = {.place = place,
+    struct loss_simulation sim = {.scheduler = scheduler,
                                   .context = c,
                                   .turn = t,
                                   .lost = lost,
                                   .lost_n = lost_n,
-                                  .tally.mem = mem,
+                                  .ranking.mem = mem,
                                   .ret = ret};
-    kith_time at_us = place->recheck_us; /* a simulation must not change the scheduler's deadline */
+    kith_time at_us =
+        scheduler->recheck_us; /* a simulation must not change the scheduler's deadline */
     uint32_t n;
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};
@@ -246,12 +247,12 @@ void what_if_simulate_loss(struct place *place, struct context *c, const struct 
                             voters_can_vote(&c->catalog, &lost[k]) &&
                             node_is_alive(&c->catalog, &lost[k]);
     ret->slots = arena_array(mem, count_slots(&sim), sizeof(*ret->slots));
-    const struct decision *all = list_decisions(&sim, &n, mem);
+    const struct service_entry *all = list_services(&sim, &n, mem);
 
     for (uint32_t k = 0; k < n; k++) {
         if (k && !all[k - 1].rank && !ulid_equal(&all[k].coordinator, &all[k - 1].coordinator))
             undo_placements(&sim);
         simulate_service(&sim, all[k].service);
     }
-    place->recheck_us = at_us;
+    scheduler->recheck_us = at_us;
 }

@@ -2,10 +2,10 @@
 #define KITH_CONTROL_WHAT_IF_H
 /*
  * Predicts what would happen to the slots of some hosts if those hosts were lost now, by the real placement rules
- * (choice.h). The coordinators of the services would decide concurrently: each knows its own new placements, but not
+ * (host_select.h). The coordinators of the services would decide concurrently: each knows its own new placements, but not
  * yet those of the others.
  */
-#include "core/control/placement/choice.h"
+#include "core/control/placement/host_select.h"
 
 enum what_if_outcome {
     WHAT_IF_MOVES,     /* moves to another host */
@@ -30,7 +30,7 @@ struct what_if {
 };
 
 /* Simulates the simultaneous and permanent loss of the `lost` hosts. */
-void what_if_simulate_loss(struct place *place, struct context *c, const struct turn *t,
+void what_if_simulate_loss(struct scheduler *scheduler, struct context *c, const struct turn *t,
                            const struct ulid *lost, uint32_t lost_n, struct what_if *ret,
                            struct arena *mem);
 

@@ -8,11 +8,11 @@
 
 static const struct {
     const char *name;
-    enum figure_unit unit;
+    enum metric_unit unit;
 } series_defs[APP_METRICS_SERIES] = {
-    {"requests", FIGURE_UNIT_PER_SECOND}, {"errors", FIGURE_UNIT_PERCENT},
-    {"latency_p50", FIGURE_UNIT_MS},      {"latency_p95", FIGURE_UNIT_MS},
-    {"latency_p99", FIGURE_UNIT_MS},
+    {"requests", METRIC_UNIT_PER_SECOND}, {"errors", METRIC_UNIT_PERCENT},
+    {"latency_p50", METRIC_UNIT_MS},      {"latency_p95", METRIC_UNIT_MS},
+    {"latency_p99", METRIC_UNIT_MS},
 };
 
 #define P95 3 /* index of latency_p95 */
@@ -33,16 +33,16 @@ void app_metrics_deinit(struct app_metrics *a)
 
 /* Prints the slot of the local instance that sent the report. Returns false if several instances match, or none has
  * the given id. */
-static bool find_slot(const struct locals *locals, const struct catalog *c,
-                      const struct give_figures *report, struct buf *ret)
+static bool find_slot(const struct local_instances *locals, const struct catalog *c,
+                      const struct report_app_metrics *report, struct buf *ret)
 {
     const struct service *s = catalog_find(c, report->service);
-    const struct local *found = NULL;
+    const struct local_instance *found = NULL;
     struct ulid id;
     bool by_id = ulid_parse(&id, report->instance) == 0;
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->phase == PHASE_IDLE || !s || !ulid_equal(&i->service, &s->id) ||
             (by_id && !ulid_equal(&i->id, &id)))
@@ -77,7 +77,7 @@ static struct app_metric *find_or_add_app(struct app_metrics *a, struct bytes pr
 /* ---- reports ---- */
 
 /* Stores each value in thousandths of its unit, in the order of series_defs. */
-static void record_report(struct app_metric *app, const struct give_figures *report,
+static void record_report(struct app_metric *app, const struct report_app_metrics *report,
                           kith_time now_us)
 {
     uint64_t interval_us = now_us > app->reported_us ? (uint64_t)(now_us - app->reported_us) : 1;
@@ -107,8 +107,8 @@ static bool is_series_component(struct bytes text)
 }
 
 static const char *accept_report(struct app_metrics *a, const struct context *c,
-                                 const struct locals *locals, const struct turn *t,
-                                 const struct give_figures *report, struct arena *mem)
+                                 const struct local_instances *locals, const struct turn *t,
+                                 const struct report_app_metrics *report, struct arena *mem)
 {
     struct buf slot = {0};
     struct app_metric *app = NULL;
@@ -132,14 +132,15 @@ static const char *accept_report(struct app_metrics *a, const struct context *c,
 }
 
 void app_metrics_receive(struct app_metrics *a, const struct context *c,
-                         const struct locals *locals, struct turn *t, const struct incoming *in)
+                         const struct local_instances *locals, struct turn *t,
+                         const struct incoming *in)
 {
     struct arena mem = {0};
-    struct give_figures report;
+    struct report_app_metrics report;
     struct wire_error err;
     struct buf out = {0};
 
-    if (give_figures_decode(&report, in->payload, &mem, &err)) {
+    if (report_app_metrics_decode(&report, in->payload, &mem, &err)) {
         turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else {
         const char *why = accept_report(a, c, locals, t, &report, &mem);

@@ -8,7 +8,7 @@
  * An application may report at any interval. Its last report stays valid until somewhat after the next one is due. At
  * most APP_METRICS_MAX applications can report on one host.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 #include "core/wire/wire_metric.h"
 
 #define APP_METRICS_MAX    64u
@@ -33,7 +33,8 @@ struct app_metrics { /* zero-initialize for an empty set */
 void app_metrics_deinit(struct app_metrics *a);
 
 void app_metrics_receive(struct app_metrics *a, const struct context *c,
-                         const struct locals *locals, struct turn *t, const struct incoming *in);
+                         const struct local_instances *locals, struct turn *t,
+                         const struct incoming *in);
 /* Writes the current values to `ret`, which must hold APP_METRICS_MAX * APP_METRICS_SERIES entries, and drops
  * expired applications. Allocates names in `mem`. Returns the count. */
 uint32_t app_metrics_collect(struct app_metrics *a, kith_time now_us, struct metric_value *ret,

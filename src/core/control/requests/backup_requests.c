@@ -18,173 +18,176 @@
 #define READERS_MAX 4u /* restic needs about 100 MiB to derive its key */
 
 struct request_ctx {
-    struct reads *reads;
+    struct host_queries *queries;
     struct context *c;
     struct turn *t;
     const struct incoming *in;
-    struct read_wait wait;
+    struct host_query query;
     struct arena mem;
 };
 
 /* Fails the request, and evaluates to false. */
-#define REFUSE(a, code, ...) (reads_fail((a)->t, &(a)->wait, FAIL_CODE_##code, __VA_ARGS__), false)
+#define REFUSE(a, code, ...)                                                                       \
+    (host_query_fail((a)->t, &(a)->query, FAIL_CODE_##code, __VA_ARGS__), false)
 
-static bool find_service(struct request_ctx *a, struct bytes name, const struct service **ret)
+static bool find_service(struct request_ctx *req, struct bytes name, const struct service **ret)
 {
-    *ret = catalog_find(&a->c->catalog, name);
-    return (*ret && service_exists(&a->c->catalog, *ret)) ||
-           REFUSE(a, NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
+    *ret = catalog_find(&req->c->catalog, name);
+    return (*ret && service_exists(&req->c->catalog, *ret)) ||
+           REFUSE(req, NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
 }
 
-static bool fail_no_backups(struct request_ctx *a, const struct service *s)
+static bool fail_no_backups(struct request_ctx *req, const struct service *s)
 {
-    return REFUSE(a, REJECTED, BYTES_FMT " has no backups: add `backup: {to: URL}` to it",
+    return REFUSE(req, REJECTED, BYTES_FMT " has no backups: add `backup: {to: URL}` to it",
                   BYTES_ARG(s->row.name));
 }
 
 /* Locates the repository of `from`, by default that of `s`. For a removed service it uses the backup settings of `s`
  * or, if `s` is a restore drill, of the drill's original service. */
-static bool find_source(struct request_ctx *a, const struct service *s, struct bytes from,
+static bool find_source(struct request_ctx *req, const struct service *s, struct bytes from,
                         struct backup_source *ret)
 {
-    const struct service *owner = from.len ? catalog_find_current(&a->c->catalog, from) : s;
-    struct bytes origin = restore_drill_origin(service_spec(&a->c->catalog, s));
+    const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : s;
+    struct bytes origin = restore_drill_origin(service_spec(&req->c->catalog, s));
     const struct service *drilled =
-        origin.len && from.len ? catalog_find_current(&a->c->catalog, origin) : NULL;
-    const struct service *configured = owner && owner->backed_up ? owner : drilled ? drilled : s;
+        origin.len && from.len ? catalog_find_current(&req->c->catalog, origin) : NULL;
+    const struct service *configured = owner && owner->has_backup ? owner : drilled ? drilled : s;
 
     if (from.len && !label_is_valid(from))
-        return REFUSE(a, REJECTED, "\"" BYTES_FMT "\" is not the name of a service",
+        return REFUSE(req, REJECTED, "\"" BYTES_FMT "\" is not the name of a service",
                       BYTES_ARG(from));
-    if (!configured->backed_up)
-        return fail_no_backups(a, owner ? owner : s);
-    *ret = backup_source_of(service_spec(&a->c->catalog, configured)->backup,
-                            from.len ? from : s->row.name, &a->mem);
+    if (!configured->has_backup)
+        return fail_no_backups(req, owner ? owner : s);
+    *ret = backup_source_of(service_spec(&req->c->catalog, configured)->backup,
+                            from.len ? from : s->row.name, &req->mem);
     return true;
 }
 
 /* ---- backups and restores ---- */
 
-static bool check_slot_ready(struct request_ctx *a, const struct service *s,
+static bool check_slot_ready(struct request_ctx *req, const struct service *s,
                              const struct backup_scope *scope, const struct ulid *id)
 {
-    struct backup_status_row status = backup_status_of(a->t->state, &s->id, &scope->slot, &a->mem);
+    struct backup_status_row status =
+        backup_status_of(req->t->state, &s->id, &scope->slot, &req->mem);
     struct backup_request_row other;
 
     if (ulid_equal(&status.request, id))
         return true;
-    if (!node_is_alive(&a->c->catalog, &scope->node))
-        return REFUSE(a, REJECTED,
+    if (!node_is_alive(&req->c->catalog, &scope->node))
+        return REFUSE(req, REJECTED,
                       "the data of " BYTES_FMT "/" BYTES_FMT " is on " BYTES_FMT
                       ", which is down. To restore it on another host, first run `kith %s --empty`",
                       BYTES_ARG(s->row.name), BYTES_ARG(scope->slot_name),
-                      BYTES_ARG(node_display_name(&a->c->catalog, &scope->node)),
+                      BYTES_ARG(node_display_name(&req->c->catalog, &scope->node)),
                       scope->parts[0].directory.len ? "move SERVICE/SLOT" : "volume move VOLUME");
     if (scope->moving)
-        return REFUSE(a, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
+        return REFUSE(req, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
                       BYTES_ARG(s->row.name));
     if (status.activity >= BACKUP_ACTIVITY_FETCHING ||
-        (backup_find_request(&other, a->t, &s->id, &scope->slot, &status, &a->mem) &&
+        (backup_find_request(&other, req->t, &s->id, &scope->slot, &status, &req->mem) &&
          !ulid_equal(&other.id, id)))
-        return REFUSE(a, REJECTED,
+        return REFUSE(req, REJECTED,
                       "another request for " BYTES_FMT " is under way: `kith backups " BYTES_FMT
                       "` shows it",
                       BYTES_ARG(s->row.name), BYTES_ARG(s->row.name));
     return true;
 }
 
-static bool put_request(struct request_ctx *a, const struct service *s, const struct slot *slot,
+static bool put_request(struct request_ctx *req, const struct service *s, const struct slot *slot,
                         const struct backup_request_row *request)
 {
-    struct backup_key key = backup_key(BACKUP_REQUEST, &s->id, slot);
+    struct backup_key key = backup_key(BACKUP_KEY_REQUEST, &s->id, slot);
     struct buf value = {0};
 
     backup_request_row_encode(&value, request);
-    int r = state_put(a->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
+    int r = state_put(req->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
                       /* major= */ 0, request->until_ms);
 
     buf_deinit(&value);
-    return r == 0 || REFUSE(a, NOT_READY, "this host cannot write now: check its clock");
+    return r == 0 || REFUSE(req, NOT_READY, "this host cannot write now: check its clock");
 }
 
 /* Clients retry after NOT_READY, which covers the moment in which a service starts on a new host. */
-static bool fail_no_data(struct request_ctx *a, const struct service *s, struct bytes slot,
+static bool fail_no_data(struct request_ctx *req, const struct service *s, struct bytes slot,
                          uint32_t slots_n)
 {
-    const struct service_spec *spec = service_spec(&a->c->catalog, s);
+    const struct service_spec *spec = service_spec(&req->c->catalog, s);
     struct bytes names[BACKUP_PARTS_MAX];
 
     if (slots_n)
-        return REFUSE(a, REJECTED,
+        return REFUSE(req, REJECTED,
                       BYTES_FMT " has no slot " BYTES_FMT " with data: `kith backups " BYTES_FMT
                                 "` lists them",
                       BYTES_ARG(s->row.name), BYTES_ARG(slot), BYTES_ARG(s->row.name));
     if (!backup_has_directory(spec) && !backup_list_volumes(spec, names))
-        return REFUSE(a, REJECTED, BYTES_FMT " has no data directory and no writable volume",
+        return REFUSE(req, REJECTED, BYTES_FMT " has no data directory and no writable volume",
                       BYTES_ARG(s->row.name));
-    return REFUSE(a, NOT_READY,
+    return REFUSE(req, NOT_READY,
                   BYTES_FMT " has not started on any host yet, so its data has no location",
                   BYTES_ARG(s->row.name));
 }
 
 /* Checks all selected slots before it writes a request row for any of them. */
-static bool submit_requests(struct request_ctx *a, const struct service *s, struct bytes slot,
+static bool submit_requests(struct request_ctx *req, const struct service *s, struct bytes slot,
                             struct backup_request_row request)
 {
     const struct backup_scope *all;
-    uint32_t n = backup_list_scopes(&all, &a->c->catalog, s, &a->mem), first = 0;
+    uint32_t n = backup_list_scopes(&all, &req->c->catalog, s, &req->mem), first = 0;
 
     if (ulid_is_zero(&request.id))
-        request.id = turn_ulid(a->t);
-    request.node = a->c->self;
-    request.until_ms = a->t->wall_us / KITH_MS + BACKUP_REQUEST_TTL_MS;
+        request.id = turn_ulid(req->t);
+    request.node = req->c->self;
+    request.until_ms = req->t->wall_us / KITH_MS + BACKUP_REQUEST_TTL_MS;
     while (slot.len && first < n && !bytes_equal(all[first].slot_name, slot))
         first++;
     if (first == n)
-        return fail_no_data(a, s, slot, n);
+        return fail_no_data(req, s, slot, n);
     if (slot.len)
         n = first + 1;
     if (request.snapshot.len && n - first > 1)
-        return REFUSE(a, REJECTED, "a snapshot has the data of one slot: write " BYTES_FMT "/SLOT",
+        return REFUSE(req, REJECTED,
+                      "a snapshot has the data of one slot: write " BYTES_FMT "/SLOT",
                       BYTES_ARG(s->row.name));
     for (uint32_t k = first; k < n; k++) {
-        if (!check_slot_ready(a, s, &all[k], &request.id))
+        if (!check_slot_ready(req, s, &all[k], &request.id))
             return false;
     }
     for (uint32_t k = first; k < n; k++) {
-        if (!put_request(a, s, &all[k].slot, &request))
+        if (!put_request(req, s, &all[k].slot, &request))
             return false;
     }
-    struct waiter client = waiter_of(a->in);
+    struct waiter client = waiter_of(req->in);
 
-    waiter_respond_done(&client, a->t,
-                        bytes_str(arena_printf(&a->mem, "the %s of " BYTES_FMT " is request %s",
+    waiter_respond_done(&client, req->t,
+                        bytes_str(arena_printf(&req->mem, "the %s of " BYTES_FMT " is request %s",
                                                request.restore ? "restore" : "backup",
                                                BYTES_ARG(s->row.name), ulid_text(&request.id).s)));
     return true;
 }
 
-static bool handle_start_backup(struct request_ctx *a, const struct start_backup *r)
+static bool handle_start_backup(struct request_ctx *req, const struct start_backup *r)
 {
     const struct service *s;
 
-    return find_service(a, r->service, &s) && (s->backed_up || fail_no_backups(a, s)) &&
-           submit_requests(a, s, r->slot,
+    return find_service(req, r->service, &s) && (s->has_backup || fail_no_backups(req, s)) &&
+           submit_requests(req, s, r->slot,
                            (struct backup_request_row){.id = r->id, .force = r->force});
 }
 
 /* Restoring into a copy of a service must not overwrite a volume that the original uses. */
-static bool check_no_shared_volume(struct request_ctx *a, const struct service *s,
+static bool check_no_shared_volume(struct request_ctx *req, const struct service *s,
                                    struct bytes from)
 {
-    const struct service *owner = from.len ? catalog_find_current(&a->c->catalog, from) : NULL;
+    const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : NULL;
     struct bytes names[BACKUP_PARTS_MAX];
-    uint32_t n = backup_list_volumes(service_spec(&a->c->catalog, s), names);
+    uint32_t n = backup_list_volumes(service_spec(&req->c->catalog, s), names);
 
-    for (uint32_t k = 0; owner && owner != s && service_exists(&a->c->catalog, owner) && k < n;
+    for (uint32_t k = 0; owner && owner != s && service_exists(&req->c->catalog, owner) && k < n;
          k++) {
-        if (spec_mounts_volume(service_spec(&a->c->catalog, owner), names[k]))
-            return REFUSE(a, REJECTED,
+        if (spec_mounts_volume(service_spec(&req->c->catalog, owner), names[k]))
+            return REFUSE(req, REJECTED,
                           "the restore would replace the volume " BYTES_FMT ", which " BYTES_FMT
                           " uses too: give " BYTES_FMT " a volume of its own",
                           BYTES_ARG(names[k]), BYTES_ARG(from), BYTES_ARG(s->row.name));
@@ -192,60 +195,60 @@ static bool check_no_shared_volume(struct request_ctx *a, const struct service *
     return true;
 }
 
-static bool handle_restore(struct request_ctx *a, const struct restore_backup *r)
+static bool handle_restore(struct request_ctx *req, const struct restore_backup *r)
 {
     struct backup_request_row request = {
         .id = r->id, .restore = true, .snapshot = r->snapshot, .at_ms = r->at_ms};
     const struct service *s;
 
     if (r->snapshot.len && r->at_ms)
-        return REFUSE(a, REJECTED, "give a snapshot or a time, not both");
-    return find_service(a, r->service, &s) && find_source(a, s, r->from, &request.source) &&
-           check_no_shared_volume(a, s, r->from) && submit_requests(a, s, r->slot, request);
+        return REFUSE(req, REJECTED, "give a snapshot or a time, not both");
+    return find_service(req, r->service, &s) && find_source(req, s, r->from, &request.source) &&
+           check_no_shared_volume(req, s, r->from) && submit_requests(req, s, r->slot, request);
 }
 
 /* ---- reading a repository ---- */
 
-static bool read_repository(struct request_ctx *a, enum backup_task task,
+static bool read_repository(struct request_ctx *req, enum backup_task task,
                             const struct backup_source *source)
 {
     struct backup_order order = {.task = task};
     /* Local repository reads are recognized by their timeout. */
     uint32_t readers = 0;
 
-    for (uint32_t k = 0; k < a->reads->count; k++)
-        readers += a->reads->waits[k].timeout_us == BACKUP_READ_TIMEOUT &&
-                   ulid_is_zero(&a->reads->waits[k].node);
+    for (uint32_t k = 0; k < req->queries->count; k++)
+        readers += req->queries->pending[k].timeout_us == BACKUP_READ_TIMEOUT &&
+                   ulid_is_zero(&req->queries->pending[k].node);
     if (readers >= READERS_MAX)
-        return REFUSE(a, BUSY, "this host is reading too many repositories: try again");
-    const char *error = backup_order_set_source(&order, a->c, a->t, source, &a->mem);
+        return REFUSE(req, BUSY, "this host is reading too many repositories: try again");
+    const char *error = backup_order_set_source(&order, req->c, req->t, source, &req->mem);
 
-    if (!error && reads_add(a->reads, a->c, a->t, &a->wait))
-        backup_order_send(a->t, &order,
-                          a->wait.id |
+    if (!error && host_query_register(req->queries, req->c, req->t, &req->query))
+        backup_order_send(req->t, &order,
+                          req->query.id |
                               (task == BACKUP_TASK_LIST ? LISTS_SNAPSHOTS : READS_SECRETS));
     backup_order_wipe(&order);
-    return !error || REFUSE(a, REJECTED, "cannot open the repository: %s", error);
+    return !error || REFUSE(req, REJECTED, "cannot open the repository: %s", error);
 }
 
 /* Prefers the host that has the data, since a repository in a local directory may exist only there. */
-static bool list_snapshots(struct request_ctx *a, const struct get_snapshots *r)
+static bool list_snapshots(struct request_ctx *req, const struct get_snapshots *r)
 {
     const struct backup_scope *scopes;
     struct backup_source source;
     const struct service *s;
 
-    if (!find_service(a, r->service, &s) || !find_source(a, s, r->from, &source))
+    if (!find_service(req, r->service, &s) || !find_source(req, s, r->from, &source))
         return false;
-    if (a->wait.forwarded || !backup_list_scopes(&scopes, &a->c->catalog, s, &a->mem) ||
-        ulid_equal(&scopes->node, &a->c->self) || !node_is_alive(&a->c->catalog, &scopes->node))
-        return read_repository(a, BACKUP_TASK_LIST, &source);
-    a->wait.node = scopes->node;
-    reads_forward(a->reads, a->c, a->t, a->in, &a->wait, WIRE_GET_SNAPSHOTS);
+    if (req->query.forwarded || !backup_list_scopes(&scopes, &req->c->catalog, s, &req->mem) ||
+        ulid_equal(&scopes->node, &req->c->self) || !node_is_alive(&req->c->catalog, &scopes->node))
+        return read_repository(req, BACKUP_TASK_LIST, &source);
+    req->query.node = scopes->node;
+    host_query_forward(req->queries, req->c, req->t, req->in, &req->query, WIRE_GET_SNAPSHOTS);
     return true;
 }
 
-static bool read_secrets(struct request_ctx *a, const struct restore_secrets *r)
+static bool read_secrets(struct request_ctx *req, const struct restore_secrets *r)
 {
     struct backup_source source = {
         r->repository, r->password.len ? r->password : bytes_str(BACKUP_PASSWORD_SECRET),
@@ -254,36 +257,36 @@ static bool read_secrets(struct request_ctx *a, const struct restore_secrets *r)
     const char *error = backup_target_parse(&target, r->repository);
 
     if (error)
-        return REFUSE(a, REJECTED, "the repository %s", error);
-    return read_repository(a, BACKUP_TASK_SECRETS, &source);
+        return REFUSE(req, REJECTED, "the repository %s", error);
+    return read_repository(req, BACKUP_TASK_SECRETS, &source);
 }
 
-void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
+void backup_request_receive(struct host_queries *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind)
 {
-    struct request_ctx a = {r,  c, t, in, reads_begin(r, in, in->envelope->kind == WIRE_FORWARD),
-                            {0}};
+    struct request_ctx req = {
+        r, c, t, in, host_query_begin(r, in, in->envelope->kind == WIRE_FORWARD), {0}};
     const struct wire_struct *type = frame_kind((enum wire_kind)kind)->type;
-    void *request = arena_alloc(&a.mem, type->size);
+    void *request = arena_alloc(&req.mem, type->size);
     struct wire_error err;
 
-    a.wait.timeout_us = BACKUP_READ_TIMEOUT;
+    req.query.timeout_us = BACKUP_READ_TIMEOUT;
     if (kind == WIRE_GET_BACKUPS)
         backup_list_respond(c, t, in);
-    else if (wire_decode(request, type, in->payload, &a.mem, &err) != 0)
-        reads_fail(t, &a.wait, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (wire_decode(request, type, in->payload, &req.mem, &err) != 0)
+        host_query_fail(t, &req.query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (members_feature_level(c->catalog.members) < FEATURE_BACKUPS)
-        reads_fail(t, &a.wait, FAIL_CODE_REJECTED,
-                   "some hosts run a version without backups: upgrade them first");
+        host_query_fail(t, &req.query, FAIL_CODE_REJECTED,
+                        "some hosts run a version without backups: upgrade them first");
     else if (kind == WIRE_START_BACKUP)
-        (void)handle_start_backup(&a, request);
+        (void)handle_start_backup(&req, request);
     else if (kind == WIRE_RESTORE_BACKUP)
-        (void)handle_restore(&a, request);
+        (void)handle_restore(&req, request);
     else if (kind == WIRE_GET_SNAPSHOTS)
-        (void)list_snapshots(&a, request);
+        (void)list_snapshots(&req, request);
     else
-        (void)read_secrets(&a, request);
-    arena_deinit(&a.mem);
+        (void)read_secrets(&req, request);
+    arena_deinit(&req.mem);
 }
 
 /* ---- responses ---- */
@@ -294,7 +297,7 @@ static bool set_secret(const struct context *c, struct turn *t, const struct bac
     struct ulid nonce = turn_ulid(t);
     struct key32 key;
 
-    keys_mac(&key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)),
+    keys_mac(&key, bytes_of(c->host_key_pair.secret.b, sizeof(c->host_key_pair.secret.b)),
              "kith restored secret", ulid_bytes(&nonce));
     struct secret_row row = {.value = sealed_value_make(secret->name, secret->value, &key, mem),
                              .set_ms = t->wall_us / KITH_MS,
@@ -305,7 +308,7 @@ static bool set_secret(const struct context *c, struct turn *t, const struct bac
     return r == 0;
 }
 
-static void set_secrets(const struct context *c, struct turn *t, const struct read_wait *w,
+static void set_secrets(const struct context *c, struct turn *t, const struct host_query *query,
                         struct bytes encoded)
 {
     struct buf set = {0}, kept = {0};
@@ -327,29 +330,29 @@ static void set_secrets(const struct context *c, struct turn *t, const struct re
                      kept.len ? "; already set, and unchanged: " : "", buf_cstr(&kept));
 
     if (ok)
-        waiter_respond_done(&(struct waiter){w->route, w->correlation}, t,
+        waiter_respond_done(&(struct waiter){query->route, query->correlation}, t,
                             wire_text_sanitize(&mem, bytes_str(text), DONE_TEXT_MAX));
     else
-        reads_fail(t, w, FAIL_CODE_REJECTED,
-                   "not all secrets could be stored: see `kith secret list`");
+        host_query_fail(t, query, FAIL_CODE_REJECTED,
+                        "not all secrets could be stored: see `kith secret list`");
     buf_deinit(&set);
     buf_deinit(&kept);
     arena_deinit(&mem);
 }
 
-bool backup_request_complete(struct reads *r, struct context *c, struct turn *t,
+bool backup_request_complete(struct host_queries *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e)
 {
     const uint64_t flags = LISTS_SNAPSHOTS | READS_SECRETS;
-    struct read_wait w;
+    struct host_query query;
 
-    if (!(e->number & flags) || !reads_take(r, e->number & ~flags, &w))
+    if (!(e->number & flags) || !host_query_take(r, e->number & ~flags, &query))
         return false;
     if (e->why.len)
-        reads_fail(t, &w, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
+        host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
     else if (e->number & LISTS_SNAPSHOTS)
-        reads_reply(t, &w, WIRE_SNAPSHOT_LIST, e->result);
+        host_query_reply(t, &query, WIRE_SNAPSHOT_LIST, e->result);
     else
-        set_secrets(c, t, &w, e->result);
+        set_secrets(c, t, &query, e->result);
     return true;
 }

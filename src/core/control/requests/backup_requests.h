@@ -5,15 +5,15 @@
  * acts on (storage/backup_runs.h). Snapshots and secrets are read from the repository while the client waits.
  */
 #include "core/control/common/context.h"
-#include "core/control/requests/reads.h"
+#include "core/control/requests/host_query.h"
 
 #define BACKUP_READ_TIMEOUT (100 * KITH_SEC)
 
 /* `kind` is that of the message, which may be inside a `forward`. */
-void backup_request_receive(struct reads *r, struct context *c, struct turn *t,
+void backup_request_receive(struct host_queries *r, struct context *c, struct turn *t,
                             const struct incoming *in, uint32_t kind);
 /* Returns false if the event does not belong to a pending repository read. */
-bool backup_request_complete(struct reads *r, struct context *c, struct turn *t,
+bool backup_request_complete(struct host_queries *r, struct context *c, struct turn *t,
                              const struct event_data_moved *e);
 
 #endif

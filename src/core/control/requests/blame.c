@@ -2,8 +2,8 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
-#include "core/control/commands/altered.h"
 #include "core/control/commands/command_history.h"
+#include "core/control/commands/undo_log.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/slot_moves.h"
 #include "core/wire/gen/batch.h"
@@ -15,7 +15,7 @@
 
 #define DEFAULT_LIMIT 100u
 
-struct finding {
+struct stamped_entry {
     struct blame_entry entry;
     uint64_t stamp; /* the row's HLC timestamp; orders entries within one millisecond */
 };
@@ -24,21 +24,21 @@ struct blame_query {
     const struct context *context;
     const struct state *state;
     struct ulid service;
-    struct finding *found;
+    struct stamped_entry *entries;
     size_t count;
     struct arena *mem;
 };
 
-static void add_finding(struct blame_query *q, const struct blame_entry *entry, uint64_t stamp)
+static void add_entry(struct blame_query *q, const struct blame_entry *entry, uint64_t stamp)
 {
     if (!(q->count & (q->count - 1))) /* double the capacity at each power of two */
-        q->found = mem_grow(q->found, q->count ? 2 * q->count : 1, sizeof(*q->found));
-    q->found[q->count++] = (struct finding){*entry, stamp};
+        q->entries = mem_grow(q->entries, q->count ? 2 * q->count : 1, sizeof(*q->entries));
+    q->entries[q->count++] = (struct stamped_entry){*entry, stamp};
 }
 
 static struct bytes move_to_arena(struct blame_query *q, struct buf *text)
 {
-    struct bytes ret = wire_text_sanitize(q->mem, buf_bytes(text), BLAME_ENTRY_WHAT_MAX);
+    struct bytes ret = wire_text_sanitize(q->mem, buf_bytes(text), BLAME_ENTRY_DESCRIPTION_MAX);
 
     buf_deinit(text);
     return ret;
@@ -55,19 +55,19 @@ static bool names_service(const struct command_row *command, const struct ulid *
     return k < command->services_n;
 }
 
-static void print_alteration(struct buf *out, const struct alteration *a)
+static void print_alteration(struct buf *out, const struct property_change *a)
 {
     buf_str(out, out->len ? ", " : "");
-    if (a->aspect == ASPECT_CREATED)
+    if (a->property == PROPERTY_KIND_CREATED)
         buf_str(out, "created");
-    else if (a->aspect == ASPECT_VERSION)
+    else if (a->property == PROPERTY_KIND_VERSION)
         buf_str(out, "a new version");
-    else if (a->aspect == ASPECT_COUNT && a->to.number == ALTERED_EVERY_HOST)
+    else if (a->property == PROPERTY_KIND_COUNT && a->to.number == UNDO_LOG_EVERY_HOST)
         buf_str(out, "one on every host");
-    else if (a->aspect == ASPECT_COUNT)
+    else if (a->property == PROPERTY_KIND_COUNT)
         buf_printf(out, "count %u", a->to.number);
     else
-        buf_printf(out, "another %s", aspect_name(a->aspect));
+        buf_printf(out, "another %s", property_kind_name(a->property));
 }
 
 /* Describes what the command did to this service. Empty if it did nothing. */
@@ -78,17 +78,17 @@ static struct bytes describe_change(struct blame_query *q, const struct command_
 
     /* An apply of several services has only one generic summary, so list this service's alterations instead. */
     bool itemize =
-        command->kind == COMMAND_KIND_APPLY && command->altered_n && command->services_n > 1;
+        command->kind == COMMAND_KIND_APPLY && command->changes_n && command->services_n > 1;
 
-    for (uint32_t k = 0; itemize && k < command->altered_n; k++) {
-        if (ulid_equal(&command->altered[k].of, &q->service))
-            print_alteration(&text, &command->altered[k]);
+    for (uint32_t k = 0; itemize && k < command->changes_n; k++) {
+        if (ulid_equal(&command->changes[k].subject, &q->service))
+            print_alteration(&text, &command->changes[k]);
     }
     for (uint32_t k = 0; !itemize && k < info->history_n && !text.len; k++) {
         struct bytes why = info->history[k].why;
 
         if (info->history[k].state == COMMAND_STATE_ACCEPTED &&
-            (command->altered_n || !bytes_starts(why, bytes_str("unchanged"))))
+            (command->changes_n || !bytes_starts(why, bytes_str("unchanged"))))
             buf_append(&text, why.data, why.len);
     }
     if (!info->history_n) /* the history was deleted when its host was forgotten */
@@ -109,12 +109,12 @@ static void add_command(struct blame_query *q, const struct row *row, struct are
     struct blame_entry entry = {.at_ms = command.at_ms,
                                 .by = arena_bytes(q->mem, command.author),
                                 .kind = bytes_str(command_kind_name(command.kind)),
-                                .what = describe_change(q, &command, &info),
+                                .description = describe_change(q, &command, &info),
                                 .command = id,
                                 .cause = command.cause};
 
-    if (entry.what.len)
-        add_finding(q, &entry, /* stamp= */ row->version.minor);
+    if (entry.description.len)
+        add_entry(q, &entry, /* stamp= */ row->version.minor);
 }
 
 static void add_commands(struct blame_query *q)
@@ -146,13 +146,13 @@ static void add_rollbacks(struct blame_query *q)
             continue;
         buf_printf(&text, "rolled back to the previous version: " BYTES_FMT,
                    BYTES_ARG(verdict.why));
-        add_finding(q,
-                    &(struct blame_entry){.at_ms = verdict.at_ms,
-                                          .by = bytes_str("rollback"),
-                                          .kind = bytes_str("rollback"),
-                                          .what = move_to_arena(q, &text),
-                                          .cause = version_command(q->state, &q->service, &spec)},
-                    row->version.minor);
+        add_entry(q,
+                  &(struct blame_entry){.at_ms = verdict.at_ms,
+                                        .by = bytes_str("rollback"),
+                                        .kind = bytes_str("rollback"),
+                                        .description = move_to_arena(q, &text),
+                                        .cause = version_command(q->state, &q->service, &spec)},
+                  row->version.minor);
     }
 }
 
@@ -170,13 +170,13 @@ static void add_move(struct blame_query *q, const struct placement *p,
                    BYTES_ARG(node_display_name(&q->context->catalog, &move->node)));
     buf_printf(&text, ": " BYTES_FMT, BYTES_ARG(move->why));
     /* This stamp sorts the move after the commands of the same millisecond, in insertion order. */
-    add_finding(q,
-                &(struct blame_entry){.at_ms = move->at_ms,
-                                      .by = bytes_str("placement"),
-                                      .kind = bytes_str("placement"),
-                                      .what = move_to_arena(q, &text),
-                                      .cause = move->cause},
-                /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count));
+    add_entry(q,
+              &(struct blame_entry){.at_ms = move->at_ms,
+                                    .by = bytes_str("placement"),
+                                    .kind = bytes_str("placement"),
+                                    .description = move_to_arena(q, &text),
+                                    .cause = move->cause},
+              /* stamp= */ UINT64_MAX - (UINT32_MAX - q->count));
 }
 
 static void add_placements(struct blame_query *q, const struct service *s)
@@ -221,7 +221,7 @@ static void add_cause_chain(struct blame_query *q, struct blame_entry *entry)
 
 static int compare_by_time(const void *a, const void *b)
 {
-    const struct finding *x = a, *y = b;
+    const struct stamped_entry *x = a, *y = b;
 
     if (x->entry.at_ms != y->entry.at_ms)
         return x->entry.at_ms < y->entry.at_ms ? -1 : 1;
@@ -229,17 +229,17 @@ static int compare_by_time(const void *a, const void *b)
                                 : ulid_compare(&x->entry.command, &y->entry.command);
 }
 
-static void send_findings(struct blame_query *q, struct turn *t, const struct incoming *in,
-                          uint32_t limit)
+static void send_entries(struct blame_query *q, struct turn *t, const struct incoming *in,
+                         uint32_t limit)
 {
     uint32_t n = q->count < limit ? (uint32_t)q->count : limit;
     struct blame_entry *entries = arena_array(q->mem, n, sizeof(*entries));
     struct buf out = {0};
 
     if (q->count)
-        qsort(q->found, q->count, sizeof(*q->found), compare_by_time);
+        qsort(q->entries, q->count, sizeof(*q->entries), compare_by_time);
     for (uint32_t k = 0; k < n; k++) {
-        entries[k] = q->found[q->count - n + k].entry;
+        entries[k] = q->entries[q->count - n + k].entry;
         add_cause_chain(q, &entries[k]);
     }
     blame_encode(&out, &(struct blame){.entries = entries, .entries_n = n});
@@ -261,11 +261,11 @@ static bool find_removed(const struct state *state, struct bytes name, struct ul
         arena_reset(&scratch);
         if (command_row_decode(&command, row.value, &scratch, &err))
             continue;
-        for (uint32_t k = 0; k < command.altered_n; k++) {
-            const struct alteration *a = &command.altered[k];
+        for (uint32_t k = 0; k < command.changes_n; k++) {
+            const struct property_change *a = &command.changes[k];
 
-            if (a->aspect == ASPECT_DESIRED && bytes_equal(a->from.text, name)) {
-                *ret = a->of;
+            if (a->property == PROPERTY_KIND_DESIRED && bytes_equal(a->from.text, name)) {
+                *ret = a->subject;
                 found = true;
             }
         }
@@ -291,10 +291,10 @@ static void run_blame_query(struct blame_query *q, struct turn *t, const struct 
     add_rollbacks(q);
     if (s)
         add_placements(q, s);
-    send_findings(q, t, in, limit < BLAME_ENTRIES_MAX_ITEMS ? limit : BLAME_ENTRIES_MAX_ITEMS);
+    send_entries(q, t, in, limit < BLAME_ENTRIES_MAX_ITEMS ? limit : BLAME_ENTRIES_MAX_ITEMS);
 }
 
-void blame_answer(const struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_blame(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct blame_query q = {.context = c, .state = t->state, .mem = &mem};
@@ -305,6 +305,6 @@ void blame_answer(const struct context *c, struct turn *t, const struct incoming
         reply_malformed(t, in, &err);
     else
         run_blame_query(&q, t, in, &request);
-    mem_free(q.found);
+    mem_free(q.entries);
     arena_deinit(&mem);
 }

@@ -14,6 +14,6 @@
 
 #define BLAME_SLOTS 32u
 
-void blame_answer(const struct context *c, struct turn *t, const struct incoming *in);
+void handle_get_blame(const struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

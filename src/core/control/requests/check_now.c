@@ -2,7 +2,7 @@
 
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/registrar.h"
-#include "core/control/host/checking.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/requests/find_instance.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
@@ -38,7 +38,7 @@ static void send_response(struct turn *t, const struct check_request *req, enum 
                           struct bytes payload)
 {
     struct forwarded wrapped = {.kind = (uint16_t)kind, .payload = payload};
-    uint64_t before = effects_wait(t->out, state_unstored_token(t->state));
+    uint64_t previous_wait = effects_wait(t->out, state_unstored_token(t->state));
     struct buf out = {0};
 
     if (req->forwarded) {
@@ -47,7 +47,7 @@ static void send_response(struct turn *t, const struct check_request *req, enum 
     } else {
         post_reply(t->post, t->out, req->route, kind, payload, req->correlation);
     }
-    effects_wait(t->out, before);
+    effects_wait(t->out, previous_wait);
     buf_deinit(&out);
 }
 
@@ -126,11 +126,11 @@ static void flush_completed(struct check_requests *requests, struct turn *t)
 
 /* ---- starting checks ---- */
 
-static void start_local_check(struct locals *locals, struct context *c, struct turn *t,
+static void start_local_check(struct local_instances *locals, struct context *c, struct turn *t,
                               struct check_request *req, uint32_t k)
 {
     struct check_result *result = &req->results[k];
-    struct local *i = local_find(locals, &result->instance);
+    struct local_instance *i = local_instance_find(locals, &result->instance);
 
     if (!i || i->phase != PHASE_UP)
         fail_target(req, k, FAIL_CODE_REJECTED, "it does not run here now: " BYTES_FMT,
@@ -142,7 +142,7 @@ static void start_local_check(struct locals *locals, struct context *c, struct t
     else if (i->in_startup)
         fail_target(req, k, FAIL_CODE_REJECTED, "it has not passed its startup check yet");
     else
-        req->targets[k].id = checking_run_now(c, t, i, &result->shared);
+        req->targets[k].id = health_probes_run_now(c, t, i, &result->shared);
 }
 
 /* The check's timeout, plus the time to detect a lost result, plus the round trip. */
@@ -151,7 +151,7 @@ static kith_time remote_timeout_us(struct context *c, const struct instance *i)
     const struct service_spec *spec = service_spec(&c->catalog, i->service);
     static const struct check_spec unknown;
 
-    return health_timeout_ms(spec ? &spec->check : &unknown) * KITH_MS + HEALTH_LOST +
+    return health_timeout_ms(spec ? &spec->check : &unknown) * KITH_MS + HEALTH_RESULT_GRACE +
            CHECK_NOW_ROUND_TRIP;
 }
 
@@ -164,7 +164,7 @@ static void forward_check(struct check_requests *requests, struct context *c, st
     const struct member *m = members_get(c->catalog.members, &result->node);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
     struct ulid_text id = ulid_text(&result->instance);
-    struct check_now check = {.what = bytes_str(id.s)};
+    struct check_now check = {.target = bytes_str(id.s)};
     struct buf inner = {0}, out = {0};
 
     if (!uri.len || !node_is_alive(&c->catalog, &result->node)) {
@@ -188,9 +188,9 @@ static void forward_check(struct check_requests *requests, struct context *c, st
     buf_deinit(&out);
 }
 
-static void start_target(struct locals *locals, struct check_requests *requests, struct context *c,
-                         struct turn *t, const struct incoming *in, struct check_request *req,
-                         const struct instance *i)
+static void start_target(struct local_instances *locals, struct check_requests *requests,
+                         struct context *c, struct turn *t, const struct incoming *in,
+                         struct check_request *req, const struct instance *i)
 {
     uint32_t k = req->count++;
     const struct ulid *node = instance_node(i);
@@ -227,7 +227,7 @@ static uint32_t count_placed(const struct context *c, const struct service *s)
 static void refuse_unknown(const struct endpoint_set *ep, const struct context *c, struct turn *t,
                            const struct check_request *req, struct bytes what)
 {
-    struct ulid id = registrar_id(what);
+    struct ulid id = registrar_id_of_name(what);
     struct arena mem = {0};
 
     if (registrations_has_any(ep, c, what) || registrations_find(ep, c, &id))
@@ -267,8 +267,8 @@ static uint32_t count_targets(const struct endpoint_set *ep, const struct check_
     return 0;
 }
 
-static void start_request(struct locals *locals, struct check_requests *requests, struct context *c,
-                          struct turn *t, const struct incoming *in,
+static void start_request(struct local_instances *locals, struct check_requests *requests,
+                          struct context *c, struct turn *t, const struct incoming *in,
                           const struct check_request *requester, struct bytes what, uint32_t count)
 {
     const struct service *s = catalog_find(&c->catalog, what);
@@ -276,7 +276,7 @@ static void start_request(struct locals *locals, struct check_requests *requests
 
     if (!requests->items) {
         requests->items = mem_alloc(CHECK_REQUESTS_MAX * sizeof(*requests->items));
-        requests->last_id = forwarding_initial_id(t);
+        requests->last_id = kv_initial_correlation(t);
     }
     struct check_request *req = &requests->items[requests->count++];
 
@@ -306,18 +306,18 @@ void check_now_on_request(struct control *c, struct turn *t, const struct incomi
     if (check_now_decode(&request, in->payload, &mem, &err))
         fail_request(t, &requester, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if ((count = count_targets(&c->endpoints, &c->check_waiters, &c->context, t, &requester,
-                                    request.what)) > 0)
-        start_request(&c->locals, &c->check_waiters, &c->context, t, in, &requester, request.what,
-                      count);
+                                    request.target)) > 0)
+        start_request(&c->local_instances, &c->check_waiters, &c->context, t, in, &requester,
+                      request.target, count);
     arena_deinit(&mem);
 }
 
 /* ---- results ---- */
 
-void check_now_on_result(struct locals *locals, struct check_requests *requests, struct turn *t,
-                         const struct event_checked *e)
+void check_now_on_result(struct local_instances *locals, struct check_requests *requests,
+                         struct turn *t, const struct event_checked *e)
 {
-    const struct local *i = local_find(locals, &e->instance);
+    const struct local_instance *i = local_instance_find(locals, &e->instance);
 
     for (uint32_t k = 0; i && k < requests->count; k++) {
         struct check_request *req = &requests->items[k];
@@ -330,7 +330,7 @@ void check_now_on_result(struct locals *locals, struct check_requests *requests,
             result->ok = e->ok;
             result->state = i->state;
             result->output = wire_text_sanitize(&req->mem, e->text, CHECK_RESULT_OUTPUT_MAX);
-            result->took_us = e->took_us > 0 ? (uint64_t)e->took_us : 0;
+            result->duration_us = e->duration_us > 0 ? (uint64_t)e->duration_us : 0;
             finish_target(req, n);
         }
     }
@@ -355,7 +355,7 @@ static void apply_remote_result(struct check_request *req, uint32_t k,
         result->ok = remote.results[0].ok;
         result->state = remote.results[0].state;
         result->output = arena_bytes(&req->mem, remote.results[0].output);
-        result->took_us = remote.results[0].took_us;
+        result->duration_us = remote.results[0].duration_us;
         result->shared = remote.results[0].shared;
         finish_target(req, k);
     } else {
@@ -395,14 +395,15 @@ bool check_now_on_response(struct check_requests *requests, struct turn *t,
 
 /* ---- timeouts ---- */
 
-static void expire_local_check(const struct locals *locals, struct check_request *req, uint32_t k)
+static void expire_local_check(const struct local_instances *locals, struct check_request *req,
+                               uint32_t k)
 {
-    const struct local *i = local_find(locals, &req->results[k].instance);
+    const struct local_instance *i = local_instance_find(locals, &req->results[k].instance);
 
     if (!i || i->phase != PHASE_UP)
         fail_target(req, k, FAIL_CODE_REJECTED,
                     "it was stopped, or exited, before its check finished");
-    else if (!i->health.pending || i->health.number != req->targets[k].id)
+    else if (!i->health.in_flight || i->health.check_number != req->targets[k].id)
         fail_target(req, k, FAIL_CODE_NOT_READY, "the result of its check was lost: try again");
 }
 
@@ -422,7 +423,7 @@ static kith_time expire_remote_check(const struct context *c, const struct turn 
     return KITH_NEVER;
 }
 
-kith_time check_now_reconcile(struct locals *locals, struct check_requests *requests,
+kith_time check_now_reconcile(struct local_instances *locals, struct check_requests *requests,
                               struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;

@@ -7,7 +7,7 @@
  * request goes to its host by `forward`.
  *
  * The response is sent when every check has finished and their changes are on this host's disk. A local check finishes
- * when it has run, is lost (HEALTH_LOST), or its process is gone. A remote check finishes when its host has responded,
+ * when it has run, is lost (HEALTH_RESULT_GRACE), or its process is gone. A remote check finishes when its host has responded,
  * is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_ROUND_TRIP. So no request
  * waits forever. At most CHECK_REQUESTS_MAX requests wait at a time.
  */
@@ -17,12 +17,12 @@
 /* Checks per request; the limit of check_results in proto/client.toml. */
 #define CHECK_TARGETS_MAX    256u
 #define CHECK_NOW_ROUND_TRIP (2 * KITH_SEC)
-/* Base of the correlation ids of forwarded checks. forwarding.h uses higher ids, and reads.h lower ones. */
+/* Base of the correlation ids of forwarded checks. kv_forward.h uses higher ids, and host_query.h lower ones. */
 #define CHECK_NOW_ID_BASE (UINT64_C(1) << 61)
 
 struct context;
 struct control;
-struct locals;
+struct local_instances;
 struct check_request;
 
 struct check_requests {          /* zero-initialize for an empty set */
@@ -37,13 +37,13 @@ void check_requests_deinit(struct check_requests *req);
 void check_now_on_request(struct control *c, struct turn *t, const struct incoming *in,
                           bool forwarded);
 /* Call when a local check has finished, after its result has been applied to the instance. */
-void check_now_on_result(struct locals *locals, struct check_requests *requests, struct turn *t,
-                         const struct event_checked *e);
+void check_now_on_result(struct local_instances *locals, struct check_requests *requests,
+                         struct turn *t, const struct event_checked *e);
 /* Handles a `forwarded` response. Returns false if the correlation id is below this module's range. */
 bool check_now_on_response(struct check_requests *requests, struct turn *t,
                            const struct incoming *in);
 /* Fails the checks that can no longer finish. Returns the next deadline. */
-kith_time check_now_reconcile(struct locals *locals, struct check_requests *requests,
+kith_time check_now_reconcile(struct local_instances *locals, struct check_requests *requests,
                               struct context *c, struct turn *t);
 
 #endif

@@ -3,9 +3,9 @@
 #include "core/control/alerts/alerts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
-#include "core/control/host/local.h"
-#include "core/control/scaling/resizing.h"
-#include "core/control/scaling/scaling.h"
+#include "core/control/host/local_instance.h"
+#include "core/control/scaling/autoscaler.h"
+#include "core/control/scaling/vertical_scale.h"
 #include "core/control/services/bus_series.h"
 
 #include <string.h>
@@ -19,7 +19,7 @@
 
 struct collector {
     const struct context *c;
-    const struct locals *locals;
+    const struct local_instances *locals;
     struct arena mem;
     struct metric_value *metrics;
     struct metric_process *processes;
@@ -30,13 +30,13 @@ struct collector {
 
 /* `value` is in thousandths for counts, percentages and milliseconds. */
 static void add_metric(struct collector *col, const char *series, uint64_t value,
-                       enum figure_unit unit, bool additive)
+                       enum metric_unit unit, bool additive)
 {
     col->metrics[col->metrics_n++] = (struct metric_value){
-        .series = bytes_str(series), .value = value, .unit = unit, .adds_up = additive};
+        .series = bytes_str(series), .value = value, .unit = unit, .is_delta = additive};
 }
 
-static struct bytes instance_prefix(struct collector *col, const struct local *i,
+static struct bytes instance_prefix(struct collector *col, const struct local_instance *i,
                                     const struct service *s)
 {
     struct buf slot = {0};
@@ -62,7 +62,7 @@ static void add_latency_slo(struct collector *col, const struct service *s, stru
     if (p95_us != METRIC_UNKNOWN)
         p95_us = p95_us <= spec->sla.latency_p95_ms * 1000ull ? HUNDRED_PERCENT : 0;
     add_metric(col, arena_printf(&col->mem, BYTES_FMT "/in_time", BYTES_ARG(name)), p95_us,
-               FIGURE_UNIT_PERCENT, /* additive= */ false);
+               METRIC_UNIT_PERCENT, /* additive= */ false);
 }
 
 static void count_starting(struct collector *col, const struct service *s)
@@ -76,41 +76,42 @@ static void count_starting(struct collector *col, const struct service *s)
             return;
         }
     }
-    add_metric(col, series, 1000, FIGURE_UNIT_COUNT, /* additive= */ false);
+    add_metric(col, series, 1000, METRIC_UNIT_COUNT, /* additive= */ false);
 }
 
-static void collect_instance(struct collector *col, struct local *i, const struct service *s)
+static void collect_instance(struct collector *col, struct local_instance *i,
+                             const struct service *s)
 {
-    struct control_metrics_since *since = &i->metrics;
+    struct instance_counters *since = &i->metrics;
     struct bytes name = instance_prefix(col, i, s);
     uint64_t none = UINT64_MAX;
 
     add_metric(col, arena_printf(&col->mem, BYTES_FMT "/restarts", BYTES_ARG(name)),
-               1000ull * (i->restarts - since->restarts), FIGURE_UNIT_COUNT, /* additive= */ true);
+               1000ull * (i->restarts - since->restarts), METRIC_UNIT_COUNT, /* additive= */ true);
     add_metric(col, arena_printf(&col->mem, BYTES_FMT "/checks", BYTES_ARG(name)),
-               since->checks ? 100000ull * since->passed / since->checks : none,
-               FIGURE_UNIT_PERCENT,
+               since->checks ? 100000ull * since->checks_passed / since->checks : none,
+               METRIC_UNIT_PERCENT,
                /* additive= */ false);
     add_metric(col, arena_printf(&col->mem, BYTES_FMT "/check_latency", BYTES_ARG(name)),
-               since->checks ? since->took_us / since->checks : none, FIGURE_UNIT_MS,
+               since->checks ? since->check_time_us / since->checks : none, METRIC_UNIT_MS,
                /* additive= */ false);
-    add_latency_slo(col, s, name, since->checks ? since->took_us / since->checks : none);
+    add_latency_slo(col, s, name, since->checks ? since->check_time_us / since->checks : none);
     bool starting =
-        !i->run_ms && (!i->started_ok || since->ready_pid != i->pid); /* never for jobs */
+        !i->scheduled_run_ms && (!i->started_ok || since->ready_pid != i->pid); /* never for jobs */
 
-    col->processes[col->processes_n++] =
-        (struct metric_process){.of = name, .pid = i->pid, .instance = i->id, .starting = starting};
+    col->processes[col->processes_n++] = (struct metric_process){
+        .series_prefix = name, .pid = i->pid, .instance = i->id, .starting = starting};
     if (starting)
         count_starting(col, s);
-    *since = (struct control_metrics_since){.restarts = i->restarts,
-                                            .ready_pid = i->started_ok ? i->pid : 0};
+    *since = (struct instance_counters){.restarts = i->restarts,
+                                        .ready_pid = i->started_ok ? i->pid : 0};
 }
 
 static void collect_instances(struct collector *col)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(col->locals))
     {
         const struct service *s = catalog_get(&col->c->catalog, &i->service);
 
@@ -121,9 +122,9 @@ static void collect_instances(struct collector *col)
 
 static bool runs_here(const struct collector *col, const struct service *s)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(col->locals))
     {
         if (i->phase != PHASE_IDLE && ulid_equal(&i->service, &s->id))
             return true;
@@ -136,10 +137,10 @@ static void add_availability(struct collector *col, const struct service *s)
     const struct catalog *c = &col->c->catalog;
     const struct service_spec *spec = service_spec(c, s);
 
-    if (spec && spec->sla.available_ppm && service_wanted_count(c, s))
+    if (spec && spec->sla.available_ppm && service_desired_count(c, s))
         add_metric(
             col, arena_printf(&col->mem, "service/" BYTES_FMT "/available", BYTES_ARG(s->row.name)),
-            service_count_healthy(c, s) ? HUNDRED_PERCENT : 0, FIGURE_UNIT_PERCENT,
+            service_count_healthy(c, s) ? HUNDRED_PERCENT : 0, METRIC_UNIT_PERCENT,
             /* additive= */ false);
 }
 
@@ -155,11 +156,11 @@ static void collect_services(struct collector *col, bool here, uint32_t *left)
         (*left)--;
         add_metric(col,
                    arena_printf(&col->mem, "service/" BYTES_FMT "/healthy", BYTES_ARG(s->row.name)),
-                   1000ull * service_count_healthy(&c->catalog, s), FIGURE_UNIT_COUNT,
+                   1000ull * service_count_healthy(&c->catalog, s), METRIC_UNIT_COUNT,
                    /* additive= */ false);
         add_metric(col,
                    arena_printf(&col->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(s->row.name)),
-                   1000ull * service_wanted_count(&c->catalog, s), FIGURE_UNIT_COUNT,
+                   1000ull * service_desired_count(&c->catalog, s), METRIC_UNIT_COUNT,
                    /* additive= */ false);
         add_availability(col, s);
     }
@@ -170,7 +171,7 @@ static const struct bytes *list_resize_patterns(struct collector *col, uint32_t 
 {
     struct bytes *ret =
         col->c->catalog.autoscaled_n
-            ? arena_array(&col->mem, 2 * (size_t)col->c->catalog.known_n, sizeof(*ret))
+            ? arena_array(&col->mem, 2 * (size_t)col->c->catalog.with_row_n, sizeof(*ret))
             : NULL;
     const struct service *s;
 
@@ -181,7 +182,7 @@ static const struct bytes *list_resize_patterns(struct collector *col, uint32_t 
     {
         const struct scale_spec *scale = demand_scale_spec(&col->c->catalog, s);
 
-        if (!scale || !resizing_is_enabled(scale) || !runs_here(col, s) ||
+        if (!scale || !vertical_scale_is_enabled(scale) || !runs_here(col, s) ||
             *ret_n + 2 > RESIZE_PATTERNS_MAX)
             continue;
         ret[(*ret_n)++] = bytes_str(
@@ -192,57 +193,58 @@ static const struct bytes *list_resize_patterns(struct collector *col, uint32_t 
     return ret;
 }
 
-static uint32_t count_locals(const struct collector *col)
+static uint32_t count_local_instances(const struct collector *col)
 {
-    struct local *i;
+    struct local_instance *i;
     uint32_t n = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(col->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(col->locals))
     n++;
     return n;
 }
 
 void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mesh,
-                             struct context *c, const struct locals *all, struct alerts *alerts,
-                             struct scaling *scaling, struct turn *t)
+                             struct context *c, const struct local_instances *all,
+                             struct alerts *alerts, struct autoscaler *scaling, struct turn *t)
 {
     struct collector col = {.c = c, .locals = all, .apps = &cm->apps, .now_us = t->now_us};
-    uint32_t locals = count_locals(&col), left = CONTROL_METRICS_SERVICES_MAX;
-    uint64_t commands = c->counts.commands_accepted + c->counts.commands_rejected;
+    uint32_t locals = count_local_instances(&col), left = CONTROL_METRICS_SERVICES_MAX;
+    uint64_t commands = c->counters.commands_accepted + c->counters.commands_rejected;
     uint32_t anomaly_series_n;
     const struct bytes *anomaly_series =
-        rules_anomaly_series(&alerts->rules, &col.mem, &anomaly_series_n);
+        rule_set_anomaly_series(&alerts->rules, &col.mem, &anomaly_series_n);
     uint32_t resize_series_n;
     const struct bytes *resize_series = list_resize_patterns(&col, &resize_series_n);
 
-    col.metrics = arena_array(&col.mem,
-                              1 + locals * (INSTANCE_SERIES + 1) +
-                                  APP_METRICS_MAX * APP_METRICS_SERIES + SERVICE_SERIES * left +
-                                  MESH_REPORT_SERVICES * MESH_REPORT_SERIES + SCALING_MAX,
-                              sizeof(*col.metrics));
+    col.metrics =
+        arena_array(&col.mem,
+                    1 + locals * (INSTANCE_SERIES + 1) + APP_METRICS_MAX * APP_METRICS_SERIES +
+                        SERVICE_SERIES * left + MESH_REPORT_SERVICES * MESH_REPORT_SERIES +
+                        AUTOSCALER_SERVICES_MAX,
+                    sizeof(*col.metrics));
     col.processes = arena_array(&col.mem, locals, sizeof(*col.processes));
-    add_metric(&col, "kith/commands", 1000 * (commands - cm->commands_reported), FIGURE_UNIT_COUNT,
+    add_metric(&col, "kith/commands", 1000 * (commands - cm->commands_reported), METRIC_UNIT_COUNT,
                /* additive= */ true);
     cm->commands_reported = commands;
     collect_instances(&col);
     col.metrics_n +=
         app_metrics_collect(&cm->apps, t->now_us, col.metrics + col.metrics_n, &col.mem);
     col.metrics_n += mesh_report_sample(mesh, t->now_us, col.metrics + col.metrics_n, &col.mem);
-    facts_add(&alerts->facts, col.metrics, col.metrics_n);
-    demand_measure(&scaling->demand, c, &alerts->facts, &mesh->status, t);
+    alert_inputs_add(&alerts->inputs, col.metrics, col.metrics_n);
+    demand_measure(&scaling->demand, c, &alerts->inputs, &mesh->status, t);
     col.metrics_n +=
-        scaling_collect_metrics(scaling, c, t->now_us, col.metrics + col.metrics_n, &col.mem);
+        autoscaler_collect_metrics(scaling, c, t->now_us, col.metrics + col.metrics_n, &col.mem);
     collect_services(&col, /* here= */ true, &left);
     collect_services(&col, /* here= */ false, &left);
     effects_add(t->out, &(struct effect){.kind = EFFECT_METRICS,
-                                         .figures = {.figures = col.metrics,
-                                                     .figures_n = col.metrics_n,
+                                         .metrics = {.metrics = col.metrics,
+                                                     .metrics_n = col.metrics_n,
                                                      .processes = col.processes,
                                                      .processes_n = col.processes_n,
-                                                     .odd = anomaly_series,
-                                                     .odd_n = anomaly_series_n,
-                                                     .needs = resize_series,
-                                                     .needs_n = resize_series_n}});
+                                                     .anomaly_series = anomaly_series,
+                                                     .anomaly_series_n = anomaly_series_n,
+                                                     .recommend_series = resize_series,
+                                                     .recommend_series_n = resize_series_n}});
     arena_deinit(&col.mem);
 }
 
@@ -317,58 +319,61 @@ static bool has_history(const struct context *c, const struct ulid *node)
 {
     const struct member *m = members_get(c->catalog.members, node);
 
-    return !m || !m->row || m->row->feature >= FEATURE_HISTORY;
+    return !m || !m->row || m->row->feature_level >= FEATURE_HISTORY;
 }
 
-static void read_locally(const struct control_metrics *cm, struct reads *r, struct context *c,
-                         struct turn *t, const struct incoming *in, struct read_wait *w)
+static void read_locally(const struct control_metrics *cm, struct host_queries *r,
+                         struct context *c, struct turn *t, const struct incoming *in,
+                         struct host_query *query)
 {
     if (!cm->enabled)
-        reads_fail(t, w, FAIL_CODE_NOT_FOUND,
-                   "this host keeps no history: it was started with --history off");
-    else if (reads_add(r, c, t, w))
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND,
+                        "this host keeps no history: it was started with --history off");
+    else if (host_query_register(r, c, t, query))
         effects_add(t->out, &(struct effect){
                                 .kind = EFFECT_READ_HISTORY,
-                                .read_history = {.request = w->id, .question = in->payload},
+                                .read_history = {.request = query->id, .query = in->payload},
                             });
 }
 
-void control_metrics_get(const struct control_metrics *cm, struct reads *r, struct context *c,
-                         struct turn *t, const struct incoming *in, bool forwarded)
+void control_metrics_get(const struct control_metrics *cm, struct host_queries *r,
+                         struct context *c, struct turn *t, const struct incoming *in,
+                         bool forwarded)
 {
-    struct read_wait w = reads_begin(r, in, forwarded);
+    struct host_query query = host_query_begin(r, in, forwarded);
     struct get_history request;
     struct arena mem = {0};
     struct wire_error err;
     struct ulid node;
 
     if (get_history_decode(&request, in->payload, &mem, &err)) {
-        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (forwarded) {
-        read_locally(cm, r, c, t, in, &w);
+        read_locally(cm, r, c, t, in, &query);
     } else if (!choose_node(c, &request, &node)) {
-        reads_fail(t, &w, FAIL_CODE_NOT_FOUND,
-                   "there is no host \"" BYTES_FMT "\", or the name is ambiguous: give its id",
-                   BYTES_ARG(request.node));
+        host_query_fail(t, &query, FAIL_CODE_NOT_FOUND,
+                        "there is no host \"" BYTES_FMT "\", or the name is ambiguous: give its id",
+                        BYTES_ARG(request.node));
     } else if (ulid_equal(&node, &c->self)) {
-        read_locally(cm, r, c, t, in, &w);
+        read_locally(cm, r, c, t, in, &query);
     } else if (!has_history(c, &node)) {
-        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "its version of kithd keeps no history");
+        host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, "its version of kithd keeps no history");
     } else {
-        w.node = node;
-        reads_forward(r, c, t, in, &w, WIRE_GET_HISTORY);
+        query.node = node;
+        host_query_forward(r, c, t, in, &query, WIRE_GET_HISTORY);
     }
     arena_deinit(&mem);
 }
 
-void control_metrics_on_read(struct reads *r, struct turn *t, const struct event_history_read *e)
+void control_metrics_on_read(struct host_queries *r, struct turn *t,
+                             const struct event_history_read *e)
 {
-    struct read_wait w;
+    struct host_query query;
 
-    if (!reads_take(r, e->request, &w))
+    if (!host_query_take(r, e->request, &query))
         return;
     if (e->why.len)
-        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
     else
-        reads_reply(t, &w, WIRE_HISTORY_VALUES, e->answer);
+        host_query_reply(t, &query, WIRE_HISTORY_VALUES, e->response);
 }

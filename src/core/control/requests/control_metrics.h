@@ -5,10 +5,10 @@
  * (docs/guides/operate/monitoring.md), and handles the requests that read the history. The daemon owns the store: after
  * each sampling interval it requests these metrics by EVENT_MEASURE, and adds its own measurements.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 #include "core/control/requests/app_metrics.h"
+#include "core/control/requests/host_query.h"
 #include "core/control/requests/mesh_report.h"
-#include "core/control/requests/reads.h"
 
 /* Limits the services in the history, since each uses at least two of the file's 500 series. Services that run on
  * this host have priority. */
@@ -21,17 +21,19 @@ struct control_metrics {        /* valid when zeroed */
 };
 
 struct alerts;
-struct scaling;
+struct autoscaler;
 
 /* Emits EFFECT_METRICS. The host-local metrics also feed the alert rules and autoscaling. */
 void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mesh,
-                             struct context *c, const struct locals *locals, struct alerts *alerts,
-                             struct scaling *scaling, struct turn *t);
+                             struct context *c, const struct local_instances *locals,
+                             struct alerts *alerts, struct autoscaler *scaling, struct turn *t);
 
 /* Handles an authorized get_history. `forwarded` is set if it arrived inside a `forward` message. */
-void control_metrics_get(const struct control_metrics *cm, struct reads *r, struct context *c,
-                         struct turn *t, const struct incoming *in, bool forwarded);
+void control_metrics_get(const struct control_metrics *cm, struct host_queries *r,
+                         struct context *c, struct turn *t, const struct incoming *in,
+                         bool forwarded);
 /* Responds to the get_history request that waited for this read. */
-void control_metrics_on_read(struct reads *r, struct turn *t, const struct event_history_read *e);
+void control_metrics_on_read(struct host_queries *r, struct turn *t,
+                             const struct event_history_read *e);
 
 #endif

@@ -8,11 +8,11 @@
  * The instance's name is resolved for a session's first request only. Later requests name the session's host, so that
  * scaling, an update or a move does not end a session whose instance still runs.
  */
-#include "core/control/requests/reads.h"
+#include "core/control/requests/host_query.h"
 
-void exec_on_request(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
-                     bool forwarded);
+void exec_on_request(struct host_queries *r, struct context *c, struct turn *t,
+                     const struct incoming *in, bool forwarded);
 /* Relays a session's output, or its error, to the waiting client. */
-void exec_relay_output(struct reads *r, struct turn *t, const struct event_exec_said *e);
+void exec_relay_output(struct host_queries *r, struct turn *t, const struct event_exec_response *e);
 
 #endif

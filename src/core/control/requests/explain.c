@@ -1,26 +1,26 @@
 #include "core/control/requests/explain.h"
 
 #include "core/control/catalog/realm_rows.h"
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/common/image_rows.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/healing/heal_requests.h"
 #include "core/control/placement/colocation.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/descheduler.h"
 #include "core/control/placement/host_fit.h"
-#include "core/control/placement/place.h"
-#include "core/control/placement/regroup.h"
+#include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/requests/https_requests.h"
 #include "core/control/requests/ingress_requests.h"
 #include "core/control/requests/jobs.h"
-#include "core/control/requests/lines.h"
 #include "core/control/requests/mesh_report.h"
 #include "core/control/requests/rollout.h"
-#include "core/control/requests/why_claims.h"
-#include "core/control/scaling/scaling.h"
+#include "core/control/requests/text_reply.h"
+#include "core/control/requests/why_conflicts.h"
+#include "core/control/scaling/autoscaler.h"
 #include "core/control/services/affinity.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/edges.h"
@@ -44,15 +44,15 @@ static bool is_mounted(const struct container_spec *container, struct bytes path
     bool found = false;
 
     for (uint32_t k = 0; k < container->volumes_n; k++)
-        found = found || contains_path(container->volumes[k].at, path);
+        found = found || contains_path(container->volumes[k].target, path);
     for (uint32_t k = 0; k < container->mounts_n; k++)
-        found = found || contains_path(container->mounts[k].at, path);
+        found = found || contains_path(container->mounts[k].target, path);
     return found;
 }
 
 /* Warns of each VOLUME of the image that no mount covers, once a host has pulled the image. Compose services get
  * such volumes automatically. */
-static void add_image_warnings(struct lines *l, const struct context *c, const struct turn *t,
+static void add_image_warnings(struct text_reply *l, const struct context *c, const struct turn *t,
                                const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -64,7 +64,7 @@ static void add_image_warnings(struct lines *l, const struct context *c, const s
         return;
     for (uint32_t k = 0; k < image.volumes_n; k++) {
         if (!is_mounted(&spec->container, image.volumes[k]))
-            lines_add(
+            text_reply_add(
                 l,
                 "warning: its image declares the VOLUME " BYTES_FMT
                 ", which no mount covers, so data there is lost with the container: add `volumes: [{data: " BYTES_FMT
@@ -92,44 +92,46 @@ static const struct placement *find_unhealthy_slot(const struct context *c, cons
 }
 
 /* Explains a slot that is bound to a host that is down. Returns false for any other slot. */
-static bool explain_data(struct buf *text, const struct place *place, const struct context *c,
-                         const struct service *s, const struct placement *p)
+static bool explain_data(struct buf *text, const struct scheduler *scheduler,
+                         const struct context *c, const struct service *s,
+                         const struct placement *p)
 {
     struct turn now = {0};
-    struct ulid holder;
+    struct ulid data_host;
     kith_time at_us = KITH_NEVER;
 
-    if (!hold_find_bound_host(&c->catalog, &place->lost, &now, s, p, &holder, &at_us) ||
-        node_is_alive(&c->catalog, &holder))
+    if (!slot_data_find_bound_host(&c->catalog, &scheduler->lost_hosts, &now, s, p, &data_host,
+                                   &at_us) ||
+        node_is_alive(&c->catalog, &data_host))
         return false;
-    const struct volume *volume = volumes_find_anchor(&c->catalog, service_spec(&c->catalog, s));
+    const struct volume *volume = volumes_find_pinning(&c->catalog, service_spec(&c->catalog, s));
     struct buf slot = {0};
 
-    if (volume && ulid_equal(&volume->home, &holder) && volume->pool.standbys_n) {
+    if (volume && ulid_equal(&volume->home, &data_host) && volume->pool.standbys_n) {
         buf_printf(
             text,
             "the volume " BYTES_FMT " is on " BYTES_FMT ", which is down: `kith volumes` shows "
             "whether a standby takes over, and what its copy lacks. If none does, `kith volume promote " BYTES_FMT
             "` continues with the newest copy",
-            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &holder)),
+            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
             BYTES_ARG(volume->name));
         return true;
     }
-    if (volume && ulid_equal(&volume->home, &holder)) {
+    if (volume && ulid_equal(&volume->home, &data_host)) {
         buf_printf(text,
                    "the volume " BYTES_FMT " is on " BYTES_FMT
                    ", which is down: it waits for that host. `kith volume move " BYTES_FMT
                    " --empty` starts it elsewhere with an empty volume",
-                   BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &holder)),
+                   BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
                    BYTES_ARG(volume->name));
         return true;
     }
-    if (service_spec(&c->catalog, s)->data != DATA_KIND_STATE) {
+    if (service_spec(&c->catalog, s)->data != DATA_KIND_PERSISTENT) {
         buf_printf(
             text,
             "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith forget " BYTES_FMT
             "` starts it elsewhere",
-            BYTES_ARG(node_name(&c->catalog, &holder)));
+            BYTES_ARG(node_name(&c->catalog, &data_host)));
         return true;
     }
     slot_print(&slot, &p->slot);
@@ -137,7 +139,7 @@ static bool explain_data(struct buf *text, const struct place *place, const stru
                "its data is on " BYTES_FMT
                ", which is down: it waits for that host. `kith move " BYTES_FMT
                "/%s --empty` starts it elsewhere without the data",
-               BYTES_ARG(node_display_name(&c->catalog, &holder)), BYTES_ARG(s->row.name),
+               BYTES_ARG(node_display_name(&c->catalog, &data_host)), BYTES_ARG(s->row.name),
                buf_cstr(&slot));
     buf_deinit(&slot);
     return true;
@@ -159,45 +161,45 @@ static void explain_host(struct buf *text, const struct context *c, const struct
         buf_printf(
             text,
             "the host does not respond: another host takes the slot once this one is confirmed dead, or in %d s at the latest",
-            (int)(VACANCY_RETURN_WAIT / KITH_SEC));
+            (int)(SLOT_HOST_RETURN_WAIT / KITH_SEC));
     } else {
         buf_str(text, "the host is gone: another host is about to take the slot");
     }
 }
 
 static void explain_no_other_host(struct buf *text, const struct catalog *c,
-                                  const struct service *s, struct tally *tally)
+                                  const struct service *s, struct ranking *ranking)
 {
     buf_str(text, "the host does not respond, and ");
-    host_fit_explain(text, c, s, tally);
+    host_fit_explain(text, c, s, ranking);
 }
 
 /* Explains why no host can run a job; empty if one can. A job wants no slot between runs, so nothing else would
  * reveal this. */
 static struct bytes explain_job(const struct catalog *c, const struct service *s,
-                                struct tally *tally)
+                                struct ranking *ranking)
 {
     struct slot slot = slot_ordinal(0);
     const struct placement *p = catalog_placement(s, &slot);
     struct buf text = {0};
 
     if (!service_is_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
-        (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.waits_ms) ||
-        host_fit_exists(c, s, tally))
+        (service_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.pending_run_ms) ||
+        host_fit_exists(c, s, ranking))
         return (struct bytes){0};
     buf_str(&text, "no run can start: ");
-    host_fit_explain(&text, c, s, tally);
+    host_fit_explain(&text, c, s, ranking);
     struct bytes ret =
-        arena_bytes(tally->mem, wire_text_clip(buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX));
+        arena_bytes(ranking->mem, wire_text_clip(buf_bytes(&text), SERVICE_INFO_PROBLEM_MAX));
 
     buf_deinit(&text);
     return ret;
 }
 
-struct bytes explain_problem(const struct place *place, const struct context *c,
-                             const struct service *s, struct tally *tally)
+struct bytes explain_problem(const struct scheduler *scheduler, const struct context *c,
+                             const struct service *s, struct ranking *ranking)
 {
-    struct arena *mem = tally->mem;
+    struct arena *mem = ranking->mem;
     const struct instance *i = NULL;
     const struct placement *p;
     struct buf text = {0}, slot = {0};
@@ -205,21 +207,21 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
     if (s->row.desired == DESIRED_REMOVED)
         return bytes_str("is being removed");
     if (!service_count_missing(&c->catalog, s))
-        return s->job ? explain_job(&c->catalog, s, tally) : (struct bytes){0};
+        return s->is_job ? explain_job(&c->catalog, s, ranking) : (struct bytes){0};
     p = find_unhealthy_slot(c, s, &i);
     if (!p) {
-        host_fit_explain(&text, &c->catalog, s, tally);
+        host_fit_explain(&text, &c->catalog, s, ranking);
     } else {
         slot_print(&slot, &p->slot);
         buf_printf(&text, "slot %s on " BYTES_FMT ": ", buf_cstr(&slot),
                    BYTES_ARG(node_display_name(&c->catalog, &p->row.node)));
         if (placement_is_responding(&c->catalog, p))
             buf_str(&text, "responds, but its host's daemon is down");
-        else if (explain_data(&text, place, c, s, p))
+        else if (explain_data(&text, scheduler, c, s, p))
             ;
         else if (!node_is_alive(&c->catalog, &p->row.node) &&
-                 !host_fit_exists(&c->catalog, s, tally))
-            explain_no_other_host(&text, &c->catalog, s, tally);
+                 !host_fit_exists(&c->catalog, s, ranking))
+            explain_no_other_host(&text, &c->catalog, s, ranking);
         else if (!node_is_alive(&c->catalog, &p->row.node))
             explain_host(&text, c, p);
         else if (!i)
@@ -236,17 +238,17 @@ struct bytes explain_problem(const struct place *place, const struct context *c,
 }
 
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
-                                 struct tally *tally)
+                                 struct ranking *ranking)
 {
     struct placement *p;
     struct buf text = {0};
 
     if (!affinity_concerns(c, s) || !service_is_active(c, s))
         return (struct bytes){0};
-    tally_select_service(tally, c, s);
+    ranking_select_service(ranking, c, s);
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
-        const struct tally_host *h = tally_find(tally, &p->row.node);
+        const struct ranked_host *h = ranking_find_host(ranking, &p->row.node);
 
         if (text.len || !h || !h->conflict.other.len || !service_wants_slot(c, s, &p->slot))
             continue;
@@ -254,29 +256,29 @@ struct bytes explain_broken_rule(const struct catalog *c, const struct service *
                    BYTES_ARG(node_name(c, &h->node)));
         colocation_print(&text, &h->conflict);
     }
-    struct bytes ret = arena_bytes(tally->mem, buf_bytes(&text));
+    struct bytes ret = arena_bytes(ranking->mem, buf_bytes(&text));
 
     buf_deinit(&text);
     return ret;
 }
 
-static void add_placement(struct lines *l, const struct context *c, const struct placement *p)
+static void add_placement(struct text_reply *l, const struct context *c, const struct placement *p)
 {
     struct buf slot = {0};
 
     slot_print(&slot, &p->slot);
     if (ulid_is_zero(&p->row.node))
-        lines_add(l, "slot %s is withdrawn, epoch %llu", buf_cstr(&slot),
-                  (unsigned long long)p->epoch);
+        text_reply_add(l, "slot %s is withdrawn, epoch %llu", buf_cstr(&slot),
+                       (unsigned long long)p->epoch);
     else
-        lines_add(l, "slot %s is placed on " BYTES_FMT " by " BYTES_FMT ", epoch %llu",
-                  buf_cstr(&slot), BYTES_ARG(node_display_name(&c->catalog, &p->row.node)),
-                  BYTES_ARG(node_display_name(&c->catalog, &p->row.coordinator)),
-                  (unsigned long long)p->epoch);
+        text_reply_add(l, "slot %s is placed on " BYTES_FMT " by " BYTES_FMT ", epoch %llu",
+                       buf_cstr(&slot), BYTES_ARG(node_display_name(&c->catalog, &p->row.node)),
+                       BYTES_ARG(node_display_name(&c->catalog, &p->row.coordinator)),
+                       (unsigned long long)p->epoch);
     for (uint32_t k = 0; k < p->row.reasons_n; k++)
-        lines_add(l, "  because: " BYTES_FMT, BYTES_ARG(p->row.reasons[k]));
+        text_reply_add(l, "  because: " BYTES_FMT, BYTES_ARG(p->row.reasons[k]));
     if (!ulid_is_zero(&p->row.cause))
-        lines_add(l, "  caused by command %s", ulid_text(&p->row.cause).s);
+        text_reply_add(l, "  caused by command %s", ulid_text(&p->row.cause).s);
     buf_deinit(&slot);
 }
 
@@ -293,7 +295,8 @@ static const char *state_text(const struct catalog *c, const struct instance *i)
                                 : instance_state_name((enum instance_state)i->state);
 }
 
-static const char *reason_text(struct lines *l, const struct catalog *c, const struct instance *i)
+static const char *reason_text(struct text_reply *l, const struct catalog *c,
+                               const struct instance *i)
 {
     struct bytes reason = instance_decode(i, &l->mem)->reason;
 
@@ -305,52 +308,53 @@ static const char *reason_text(struct lines *l, const struct catalog *c, const s
                         instance_state_name((enum instance_state)i->state), BYTES_ARG(reason));
 }
 
-static void add_instance(struct lines *l, const struct context *c, const struct instance *i)
+static void add_instance(struct text_reply *l, const struct context *c, const struct instance *i)
 {
     const struct instance_row *reported = instance_decode(i, &l->mem);
     const struct service *s = i->service;
     struct slot slot = instance_slot(i);
     const struct placement *p = catalog_placement(s, &slot);
 
-    lines_add(l, "instance %s of " BYTES_FMT " on " BYTES_FMT " is %s", ulid_text(instance_id(i)).s,
-              BYTES_ARG(s && s->known ? s->row.name : bytes_str("?")),
-              BYTES_ARG(node_display_name(&c->catalog, instance_node(i))),
-              state_text(&c->catalog, i));
+    text_reply_add(
+        l, "instance %s of " BYTES_FMT " on " BYTES_FMT " is %s", ulid_text(instance_id(i)).s,
+        BYTES_ARG(s && s->has_row ? s->row.name : bytes_str("?")),
+        BYTES_ARG(node_display_name(&c->catalog, instance_node(i))), state_text(&c->catalog, i));
     if (is_unconfirmed(&c->catalog, i))
-        lines_add(l, "%s", reason_text(l, &c->catalog, i));
+        text_reply_add(l, "%s", reason_text(l, &c->catalog, i));
     else if (!node_is_alive(&c->catalog, instance_node(i)))
-        lines_add(l, instance_is_healthy(&c->catalog, i)
-                         ? "its host's daemon is down, but the instance responds"
-                         : "its host does not respond, so it does not count as healthy");
+        text_reply_add(l, instance_is_healthy(&c->catalog, i)
+                              ? "its host's daemon is down, but the instance responds"
+                              : "its host does not respond, so it does not count as healthy");
     if (!is_unconfirmed(&c->catalog, i))
-        lines_add(l, "its host reports: " BYTES_FMT, BYTES_ARG(reported->reason));
-    else if (s && s->known)
-        lines_add(l,
-                  "it does not count as healthy: `kith why " BYTES_FMT "` shows what happens next",
-                  BYTES_ARG(s->row.name));
-    for (uint32_t k = 0; k < reported->waits_n; k++)
-        lines_add(l, "it waits for " BYTES_FMT, BYTES_ARG(reported->waits[k]));
+        text_reply_add(l, "its host reports: " BYTES_FMT, BYTES_ARG(reported->reason));
+    else if (s && s->has_row)
+        text_reply_add(
+            l, "it does not count as healthy: `kith why " BYTES_FMT "` shows what happens next",
+            BYTES_ARG(s->row.name));
+    for (uint32_t k = 0; k < reported->waiting_for_n; k++)
+        text_reply_add(l, "it waits for " BYTES_FMT, BYTES_ARG(reported->waiting_for[k]));
     if (reported->restarts)
-        lines_add(l, "it was restarted %u times", reported->restarts);
+        text_reply_add(l, "it was restarted %u times", reported->restarts);
     if (p && !instance_is_placed(&c->catalog, i))
-        lines_add(l, "its slot was reassigned:");
+        text_reply_add(l, "its slot was reassigned:");
     if (p)
         add_placement(l, c, p);
     else
-        lines_add(l, "it no longer has a placement");
+        text_reply_add(l, "it no longer has a placement");
 }
 
-static void add_ignored_need(struct lines *l, const struct catalog *c, const struct service *s,
+static void add_ignored_need(struct text_reply *l, const struct catalog *c, const struct service *s,
                              const struct service *need)
 {
     struct buf why = {0};
 
     edges_explain_ignored(&why, c, s, need);
-    lines_add(l, "needs " BYTES_FMT ": ignored, %s", BYTES_ARG(need->row.name), buf_cstr(&why));
+    text_reply_add(l, "needs " BYTES_FMT ": ignored, %s", BYTES_ARG(need->row.name),
+                   buf_cstr(&why));
     buf_deinit(&why);
 }
 
-static void add_needs(struct lines *l, const struct context *c, const struct service *s)
+static void add_needs(struct text_reply *l, const struct context *c, const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
@@ -358,92 +362,99 @@ static void add_needs(struct lines *l, const struct context *c, const struct ser
         const struct service *need = catalog_find(&c->catalog, spec->needs[k]);
 
         if (!need)
-            lines_add(l, "needs " BYTES_FMT ", which does not exist", BYTES_ARG(spec->needs[k]));
+            text_reply_add(l, "needs " BYTES_FMT ", which does not exist",
+                           BYTES_ARG(spec->needs[k]));
         else if (graph_edge_state(c->catalog.graph, &s->id, &need->id) == GRAPH_HELD)
             add_ignored_need(l, &c->catalog, s, need);
-        else if (need->job)
-            lines_add(l, "needs a successful run of " BYTES_FMT ": %s", BYTES_ARG(need->row.name),
-                      service_has_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
+        else if (need->is_job)
+            text_reply_add(
+                l, "needs a successful run of " BYTES_FMT ": %s", BYTES_ARG(need->row.name),
+                service_has_succeeded(need) ? "one has succeeded" : "none has succeeded yet");
         else
-            lines_add(l, "needs " BYTES_FMT ": %u of %u healthy", BYTES_ARG(need->row.name),
-                      service_count_healthy(&c->catalog, need),
-                      service_wanted_count(&c->catalog, need));
+            text_reply_add(l, "needs " BYTES_FMT ": %u of %u healthy", BYTES_ARG(need->row.name),
+                           service_count_healthy(&c->catalog, need),
+                           service_desired_count(&c->catalog, need));
     }
 }
 
 /* Warns of unknown names in mesh.allow. Apply accepts them, since the service may be created later, but a typo would
  * lock out the intended caller. */
-static void add_allow_warnings(struct lines *l, const struct context *c, const struct service *s)
+static void add_allow_warnings(struct text_reply *l, const struct context *c,
+                               const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
     for (uint32_t k = 0; spec && k < spec->mesh.allow_n; k++) {
         if (!catalog_find(&c->catalog, spec->mesh.allow[k]))
-            lines_add(l, "allow: names " BYTES_FMT ", which does not exist",
-                      BYTES_ARG(spec->mesh.allow[k]));
+            text_reply_add(l, "allow: names " BYTES_FMT ", which does not exist",
+                           BYTES_ARG(spec->mesh.allow[k]));
     }
 }
 
-static void add_summary(struct lines *l, struct context *c, struct turn *t, const struct service *s)
+static void add_summary(struct text_reply *l, struct context *c, struct turn *t,
+                        const struct service *s)
 {
     struct arena mem = {0};
     struct realm realm;
 
     if (realm_is_standby_service(t->state, s->row.name, &realm, &mem))
-        lines_add(l,
-                  "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
-                  " (`kith standby`)",
-                  BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
+        text_reply_add(l,
+                       "it belongs to the realm " BYTES_FMT ", which runs in " BYTES_FMT
+                       " (`kith standby`)",
+                       BYTES_ARG(realm.name), BYTES_ARG(realm.row.bridge));
     arena_deinit(&mem);
-    if (s->job) {
-        lines_add(l, "job " BYTES_FMT " should be %s", BYTES_ARG(s->row.name),
-                  desired_name(s->row.desired));
+    if (s->is_job) {
+        text_reply_add(l, "job " BYTES_FMT " should be %s", BYTES_ARG(s->row.name),
+                       desired_name(s->row.desired));
         jobs_explain(l, c, t, s);
     } else {
-        lines_add(l, "service " BYTES_FMT " should be %s: %u of %u healthy", BYTES_ARG(s->row.name),
-                  desired_name(s->row.desired), service_count_healthy(&c->catalog, s),
-                  service_wanted_count(&c->catalog, s));
+        text_reply_add(l, "service " BYTES_FMT " should be %s: %u of %u healthy",
+                       BYTES_ARG(s->row.name), desired_name(s->row.desired),
+                       service_count_healthy(&c->catalog, s),
+                       service_desired_count(&c->catalog, s));
     }
 }
 
 /* Adds a line if the placement violates an affinity rule. */
-static void add_rule_violation(struct lines *l, const struct catalog *c, const struct service *s,
-                               const struct placement *p, struct tally *tally)
+static void add_rule_violation(struct text_reply *l, const struct catalog *c,
+                               const struct service *s, const struct placement *p,
+                               struct ranking *ranking)
 {
     if (!affinity_concerns(c, s) || !service_wants_slot(c, s, &p->slot) || placement_is_moving(p))
         return;
-    tally_select_service(tally, c, s);
-    const struct tally_host *h = tally_find(tally, &p->row.node);
+    ranking_select_service(ranking, c, s);
+    const struct ranked_host *h = ranking_find_host(ranking, &p->row.node);
     struct buf why = {0};
 
     if (!h || !h->conflict.other.len)
         return;
     colocation_print(&why, &h->conflict);
-    lines_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
-              regroup_can_move(service_spec(c, s)) ? "it moves as soon as another host can run it"
-                                                   : "it stays until `kith move` moves it");
+    text_reply_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
+                   descheduler_can_move(service_spec(c, s))
+                       ? "it moves as soon as another host can run it"
+                       : "it stays until `kith move` moves it");
     buf_deinit(&why);
 }
 
 /* Warns if a host of the service has more memory reserved than it can allocate. An update can cause this, since it
  * keeps an instance on its host without checking the capacity. */
-static void add_overcommit_warning(struct lines *l, const struct catalog *c,
-                                   const struct service *s, struct tally *tally)
+static void add_overcommit_warning(struct text_reply *l, const struct catalog *c,
+                                   const struct service *s, struct ranking *ranking)
 {
     const struct service_spec *spec = service_spec(c, s);
     struct placement *p;
 
     if (!spec || !spec->resources.memory_bytes || !service_is_active(c, s))
         return;
-    tally_select_service(tally, c, s);
+    ranking_select_service(ranking, c, s);
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
-        const struct tally_host *h = tally_find(tally, &p->row.node);
+        const struct ranked_host *h = ranking_find_host(ranking, &p->row.node);
 
         if (!h || !h->allocatable.memory_bytes ||
             h->used.memory_bytes <= h->allocatable.memory_bytes)
             continue;
-        lines_add(
+        text_reply_add(
             l,
             "warning: " BYTES_FMT " has %llu MiB of memory, and %llu MiB are reserved there; "
             "an instance that stops may not start again: lower a reservation, or move a service",
@@ -454,12 +465,12 @@ static void add_overcommit_warning(struct lines *l, const struct catalog *c,
     }
 }
 
-static void add_service(struct lines *l, const struct place *place, struct context *c,
+static void add_service(struct text_reply *l, const struct scheduler *scheduler, struct context *c,
                         struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
-    struct tally tally = {.mem = &mem};
-    struct bytes problem = explain_problem(place, c, s, &tally);
+    struct ranking ranking = {.mem = &mem};
+    struct bytes problem = explain_problem(scheduler, c, s, &ranking);
     struct bytes rollback = rollout_rollback_reason(t->state, s, &mem);
     struct placement *p;
     struct ulid coordinator;
@@ -467,17 +478,18 @@ static void add_service(struct lines *l, const struct place *place, struct conte
 
     add_summary(l, c, t, s);
     if (rollback.len)
-        lines_add(l, "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
-                  BYTES_ARG(rollback));
+        text_reply_add(l,
+                       "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
+                       BYTES_ARG(rollback));
     if (problem.len)
-        lines_add(l, "%s" BYTES_FMT,
-                  s->job ? "" : "not at its desired count: ", BYTES_ARG(problem));
+        text_reply_add(l, "%s" BYTES_FMT,
+                       s->is_job ? "" : "not at its desired count: ", BYTES_ARG(problem));
     if (coordinator_find(&c->catalog, &s->id, &coordinator))
-        lines_add(l, BYTES_FMT " decides its placement",
-                  BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
+        text_reply_add(l, BYTES_FMT " decides its placement",
+                       BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
     if (!ulid_is_zero(&s->row.command))
-        lines_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
-    add_overcommit_warning(l, &c->catalog, s, &tally);
+        text_reply_add(l, "last changed by command %s", ulid_text(&s->row.command).s);
+    add_overcommit_warning(l, &c->catalog, s, &ranking);
     add_needs(l, c, s);
     add_allow_warnings(l, c, s);
     add_image_warnings(l, c, t, s);
@@ -486,16 +498,16 @@ static void add_service(struct lines *l, const struct place *place, struct conte
         const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
         /* A job's slot is empty between runs. */
-        if (ulid_is_zero(&p->row.node) && (s->job || withdrawn++))
+        if (ulid_is_zero(&p->row.node) && (s->is_job || withdrawn++))
             continue;
         add_placement(l, c, p);
-        add_rule_violation(l, &c->catalog, s, p, &tally);
+        add_rule_violation(l, &c->catalog, s, p, &ranking);
         if (i)
-            lines_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s, state_text(&c->catalog, i),
-                      reason_text(l, &c->catalog, i));
+            text_reply_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s,
+                           state_text(&c->catalog, i), reason_text(l, &c->catalog, i));
     }
     if (withdrawn > 1)
-        lines_add(l, "%u more slots are withdrawn", withdrawn - 1);
+        text_reply_add(l, "%u more slots are withdrawn", withdrawn - 1);
     arena_deinit(&mem);
 }
 
@@ -508,67 +520,68 @@ static bool read_count_verdict(const struct state *state, const struct service *
     struct wire_error err;
 
     return row && !count_row_decode(&count, row->value, mem, &err) &&
-           draft_find_verdict(state, &count.command, mem, ret);
+           cmd_txn_find_verdict(state, &count.command, mem, ret);
 }
 
 /* Shows the autoscaling policy, the last decision with its inputs, and the last change of the count, manual or
  * automatic. */
-static void add_autoscaling(struct lines *l, const struct scaling *scaling, const struct context *c,
-                            const struct turn *t, const struct service *s)
+static void add_autoscaling(struct text_reply *l, const struct autoscaler *scaling,
+                            const struct context *c, const struct turn *t, const struct service *s)
 {
     const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
-    const struct scaled_service *known = spec ? scaling_find(scaling, &s->id) : NULL;
+    const struct scaled_service *scaled = spec ? autoscaler_find(scaling, &s->id) : NULL;
     struct command_event_row verdict;
     struct buf text = {0};
     struct ulid coordinator;
 
     if (!spec)
         return;
-    lines_add(l, "it autoscales from %u to %u instances, by %s", spec->min, spec->max,
-              scale_by_name(spec->by));
-    if (known) {
-        scaling_print(&text, known, spec);
-        lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
+    text_reply_add(l, "it autoscales from %u to %u instances, by %s", spec->min, spec->max,
+                   scale_by_name(spec->metric));
+    if (scaled) {
+        autoscaler_print(&text, scaled, spec);
+        text_reply_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     } else if (coordinator_is_self(&c->catalog, &s->id)) {
-        lines_add(l, "  its load is not known yet");
+        text_reply_add(l, "  its load is not known yet");
     } else if (coordinator_find(&c->catalog, &s->id, &coordinator)) {
-        lines_add(l,
-                  "  " BYTES_FMT " makes the scaling decisions: run `kith why` there for details",
-                  BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
+        text_reply_add(
+            l, "  " BYTES_FMT " makes the scaling decisions: run `kith why` there for details",
+            BYTES_ARG(node_display_name(&c->catalog, &coordinator)));
     }
-    if (resizing_is_enabled(spec)) {
+    if (vertical_scale_is_enabled(spec)) {
         buf_reset(&text);
-        scaling_print_size(&text, known, service_spec(&c->catalog, s));
-        lines_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
+        autoscaler_print_size(&text, scaled, service_spec(&c->catalog, s));
+        text_reply_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     }
     if (read_count_verdict(t->state, s, &l->mem, &verdict))
-        lines_add(l, "  last: " BYTES_FMT, BYTES_ARG(verdict.why));
+        text_reply_add(l, "  last: " BYTES_FMT, BYTES_ARG(verdict.why));
     buf_deinit(&text);
 }
 
 /* Shows the actions of auto-remediation. */
-static void add_remediation(struct lines *l, const struct turn *t, const struct service *s)
+static void add_remediation(struct text_reply *l, const struct turn *t, const struct service *s)
 {
     struct bytes lines[REMEDIATION_LINES_MAX];
     uint32_t n = heal_explain(t, &s->id, lines, REMEDIATION_LINES_MAX, &l->mem);
 
     for (uint32_t i = 0; i < n; i++)
-        lines_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
+        text_reply_add(l, BYTES_FMT, BYTES_ARG(lines[i]));
 }
 
-static void add_bus_exclusion(struct lines *l, const struct catalog *c, const struct service *s)
+static void add_bus_exclusion(struct text_reply *l, const struct catalog *c,
+                              const struct service *s)
 {
     struct buf why = {0};
 
     if (bus_is_excluded(c, s, &why))
-        lines_add(l, "it has no access to the message bus: %s", buf_cstr(&why));
+        text_reply_add(l, "it has no access to the message bus: %s", buf_cstr(&why));
     buf_deinit(&why);
 }
 
 void explain_why(struct control *control, struct turn *t, const struct incoming *in)
 {
     struct context *c = &control->context;
-    struct lines l = {0};
+    struct text_reply l = {0};
     struct get_why request;
     struct arena mem = {0};
     struct wire_error err;
@@ -578,16 +591,16 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
         arena_deinit(&mem);
         return;
     }
-    const struct service *s = catalog_find(&c->catalog, request.what);
-    const struct instance *i = s ? NULL : find_instance(c, request.what);
+    const struct service *s = catalog_find(&c->catalog, request.target);
+    const struct instance *i = s ? NULL : find_instance(c, request.target);
 
     if (s) {
-        add_service(&l, &control->place, c, t, s);
-        why_claims_explain(&l, &c->catalog, in->permissions, s);
-        add_autoscaling(&l, &control->scaling, c, t, s);
+        add_service(&l, &control->scheduler, c, t, s);
+        why_conflicts_explain(&l, &c->catalog, in->permissions, s);
+        add_autoscaling(&l, &control->autoscaler, c, t, s);
         add_remediation(&l, t, s);
         add_bus_exclusion(&l, &c->catalog, s);
-        mesh_report_explain(&l, &control->mesh, c, t->state, service_spec(&c->catalog, s));
+        mesh_report_explain(&l, &control->mesh_report, c, t->state, service_spec(&c->catalog, s));
         ingress_explain(&l, c, t->state, service_spec(&c->catalog, s));
         https_explain(&l, c, t, s);
     } else if (i) {
@@ -595,10 +608,10 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
     }
     if (!s && !i) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s",
-                  find_instance_error_text(c, request.what, &mem));
+                  find_instance_error_text(c, request.target, &mem));
     } else {
         why_output_respond(control, t, in, &l, s, i);
     }
-    lines_deinit(&l);
+    text_reply_deinit(&l);
     arena_deinit(&mem);
 }

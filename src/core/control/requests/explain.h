@@ -5,19 +5,19 @@
  * from the general to the specific.
  */
 #include "core/control/common/context.h"
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 
 struct control;
-struct place;
+struct scheduler;
 
 void explain_why(struct control *control, struct turn *t, const struct incoming *in);
 /* Explains why a service is below its desired count; empty if it is not. `ranking` is scratch space for per-host
  * usage, reusable across calls. The text is allocated in the ranking's arena. */
-struct bytes explain_problem(const struct place *place, const struct context *c,
-                             const struct service *s, struct tally *tally);
+struct bytes explain_problem(const struct scheduler *scheduler, const struct context *c,
+                             const struct service *s, struct ranking *ranking);
 /* Describes the first placement that violates place.with or place.not_with; empty if none does. Allocates in the
  * ranking's arena. */
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
-                                 struct tally *tally);
+                                 struct ranking *ranking);
 
 #endif

@@ -47,7 +47,7 @@ static struct node_info describe_node(const struct catalog *c, const struct serv
     return (struct node_info){.name = s->row.name,
                               .layer = at ? at->layer : 0,
                               .healthy = service_count_healthy(c, s),
-                              .count = service_wanted_count(c, s)};
+                              .count = service_desired_count(c, s)};
 }
 
 /* Describes the service's k-th dependency. In edge_info, `held` means that the graph ignores the edge. */
@@ -57,8 +57,8 @@ static struct edge_info describe_edge(const struct catalog *c, const struct serv
     struct edge_view e = edges_at(c, s, service_spec(c, s), k);
     struct edge_info info = {.from = s->row.name,
                              .to = e.to ? e.to->row.name : e.name,
-                             .wants = e.optional,
-                             .held = e.ignored,
+                             .optional = e.optional,
+                             .cyclic = e.ignored,
                              .missing = !e.to,
                              .on_loss = e.on_loss};
     struct buf why = {0};
@@ -252,7 +252,7 @@ static void handle_get_diff(struct context *c, struct turn *t, const struct inco
 
 /* ---- impact analysis ---- */
 
-static void handle_get_impact(struct place *place, struct context *c, struct turn *t,
+static void handle_get_impact(struct scheduler *scheduler, struct context *c, struct turn *t,
                               const struct incoming *in)
 {
     struct get_impact request;
@@ -276,7 +276,7 @@ static void handle_get_impact(struct place *place, struct context *c, struct tur
     struct what_if loss;
 
     if (!s)
-        what_if_simulate_loss(place, c, t, &m->id, 1, &loss, &mem);
+        what_if_simulate_loss(scheduler, c, t, &m->id, 1, &loss, &mem);
     struct impact_list response =
         s ? impact_of_service(analysis, s, &mem)
           : impact_of_hosts(analysis, &loss, /* transient= */ false, &mem);
@@ -287,7 +287,8 @@ static void handle_get_impact(struct place *place, struct context *c, struct tur
     arena_deinit(&mem);
 }
 
-void graph_answer(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
+void handle_graph_request(struct scheduler *scheduler, struct context *c, struct turn *t,
+                          const struct incoming *in)
 {
     if (in->envelope->kind == WIRE_GET_GRAPH)
         handle_get_graph(c, t, in);
@@ -296,5 +297,5 @@ void graph_answer(struct place *place, struct context *c, struct turn *t, const 
     else if (in->envelope->kind == WIRE_GET_GRAPH_DIFF)
         handle_get_diff(c, t, in);
     else
-        handle_get_impact(place, c, t, in);
+        handle_get_impact(scheduler, c, t, in);
 }

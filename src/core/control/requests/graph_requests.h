@@ -3,9 +3,9 @@
 /* Requests about the dependency graph: its current state, its history, and the impact of a loss. */
 #include "core/control/common/context.h"
 
-struct place;
+struct scheduler;
 
-void graph_answer(struct place *place, struct context *c, struct turn *t,
-                  const struct incoming *in);
+void handle_graph_request(struct scheduler *scheduler, struct context *c, struct turn *t,
+                          const struct incoming *in);
 
 #endif

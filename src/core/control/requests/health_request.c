@@ -37,7 +37,7 @@ static struct bytes format_instance_name(const struct instance *i, struct arena 
     struct buf text = {0};
 
     buf_printf(&text, BYTES_FMT "/",
-               BYTES_ARG(i->service->known ? i->service->row.name : bytes_str("?")));
+               BYTES_ARG(i->service->has_row ? i->service->row.name : bytes_str("?")));
     slot_print(&text, &slot);
     struct bytes name = arena_bytes(mem, buf_bytes(&text));
 
@@ -93,7 +93,7 @@ static void report_host(struct report *r, const struct member *m)
     r->score = score_host(&r->inputs, m);
 }
 
-static void add_uptime(struct report *r, const struct local *local)
+static void add_uptime(struct report *r, const struct local_instance *local)
 {
     static const kith_time windows_us[] = {5 * KITH_MIN, KITH_HOUR, 24 * KITH_HOUR,
                                            24 * KITH_HOUR * 7};
@@ -113,15 +113,16 @@ static void add_uptime(struct report *r, const struct local *local)
 }
 
 /* `local` is NULL if the instance's host cannot be queried. The report then uses only the replicated rows. */
-static void report_instance(struct report *r, const struct instance *i, const struct local *local)
+static void report_instance(struct report *r, const struct instance *i,
+                            const struct local_instance *local)
 {
     init_report(r, HEALTH_SUBJECT_INSTANCE, format_instance_name(i, r->inputs.mem), 0);
     r->score = score_instance(&r->inputs, i);
     if (!local)
         return;
     add_uptime(r, local);
-    r->response.results = check_log_read(&local->results, r->inputs.mem);
-    r->response.results_n = local->results.count;
+    r->response.results = check_log_read(&local->check_log, r->inputs.mem);
+    r->response.results_n = local->check_log.count;
 }
 
 static int compare_worst_first(const void *a, const void *b)
@@ -135,21 +136,21 @@ static int compare_worst_first(const void *a, const void *b)
     return x->kind != y->kind ? (int)x->kind - (int)y->kind : bytes_compare(x->name, y->name);
 }
 
-static void send_report(struct turn *t, const struct read_wait *w, struct report *r)
+static void send_report(struct turn *t, const struct host_query *query, struct report *r)
 {
     struct health_report *response = &r->response;
     struct buf out = {0};
 
     qsort(r->items, response->items_n, sizeof(*r->items), compare_worst_first);
     if (response->items_n > HEALTH_REPORT_ITEMS_MAX_ITEMS)
-        response->more = response->items_n - HEALTH_REPORT_ITEMS_MAX_ITEMS;
-    response->items_n -= response->more;
+        response->omitted = response->items_n - HEALTH_REPORT_ITEMS_MAX_ITEMS;
+    response->items_n -= response->omitted;
     response->state = r->score.state;
     response->score = r->score.points;
     response->parts = r->score.parts;
     response->parts_n = r->score.parts_n;
     health_report_encode(&out, response);
-    reads_reply(t, w, WIRE_HEALTH_REPORT, buf_bytes(&out));
+    host_query_reply(t, query, WIRE_HEALTH_REPORT, buf_bytes(&out));
     buf_deinit(&out);
 }
 
@@ -158,62 +159,61 @@ static bool can_forward_to(const struct context *c, const struct ulid *node)
     const struct member *m = members_get(c->catalog.members, node);
 
     return !ulid_equal(node, &c->self) && node_is_alive(&c->catalog, node) && m->row &&
-           m->row->feature >= FEATURE_HEALTH;
+           m->row->feature_level >= FEATURE_HEALTH;
 }
 
-/* Shorter than READS_TIMEOUT: no file is read, and `kith` should get the error before its own timeout. */
+/* Shorter than HOST_QUERY_TIMEOUT: no file is read, and `kith` should get the error before its own timeout. */
 #define HEALTH_FORWARD_TIMEOUT (4 * KITH_SEC)
 
 /* Returns false if the request has been forwarded or failed instead. */
 static bool report_or_forward(struct control *c, struct turn *t, const struct incoming *in,
-                              struct read_wait *w, struct bytes what, struct report *r)
+                              struct host_query *query, struct bytes what, struct report *r)
 {
     const struct instance *i = find_instance(&c->context, what);
 
-    w->hides_output = i && !check_text_may_read(in, i->service->row.name);
-    if (i && !w->forwarded && can_forward_to(&c->context, instance_node(i))) {
-        w->node = *instance_node(i);
-        w->timeout_us = HEALTH_FORWARD_TIMEOUT;
-        reads_forward(&c->reads, &c->context, t, in, w, WIRE_GET_HEALTH);
+    query->hides_output = i && !check_text_may_read(in, i->service->row.name);
+    if (i && !query->forwarded && can_forward_to(&c->context, instance_node(i))) {
+        query->node = *instance_node(i);
+        query->timeout_us = HEALTH_FORWARD_TIMEOUT;
+        host_query_forward(&c->pending_reads, &c->context, t, in, query, WIRE_GET_HEALTH);
         return false;
     }
     if (i)
-        report_instance(r, i, local_find(&c->locals, instance_id(i)));
+        report_instance(r, i, local_instance_find(&c->local_instances, instance_id(i)));
     else if (memchr(what.data, '/', what.len))
-        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "%s",
-                   find_instance_error_text(&c->context, what, r->inputs.mem));
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND, "%s",
+                        find_instance_error_text(&c->context, what, r->inputs.mem));
     else
-        reads_fail(t, w, FAIL_CODE_NOT_FOUND, "there is no service, host or instance " BYTES_FMT,
-                   BYTES_ARG(what));
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND,
+                        "there is no service, host or instance " BYTES_FMT, BYTES_ARG(what));
     return i != NULL;
 }
 
-void health_request_answer(struct control *c, struct turn *t, const struct incoming *in,
-                           bool forwarded)
+void handle_get_health(struct control *c, struct turn *t, const struct incoming *in, bool forwarded)
 {
-    struct read_wait w = reads_begin(&c->reads, in, forwarded);
+    struct host_query query = host_query_begin(&c->pending_reads, in, forwarded);
     struct arena mem = {0};
     struct report r = {.inputs = {&c->context, &c->endpoints, t, &mem}};
     struct get_health request;
     struct wire_error err;
 
     if (get_health_decode(&request, in->payload, &t->out->mem, &err)) {
-        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
         return;
     }
-    const struct service *s = catalog_find(&c->context.catalog, request.of);
-    const struct member *m = members_find(c->context.catalog.members, request.of);
+    const struct service *s = catalog_find(&c->context.catalog, request.subject);
+    const struct member *m = members_find(c->context.catalog.members, request.subject);
     bool found = true;
 
-    if (!request.of.len)
+    if (!request.subject.len)
         report_cluster(&r);
     else if (s)
         report_service(&r, s);
     else if (m)
         report_host(&r, m);
     else
-        found = report_or_forward(c, t, in, &w, request.of, &r);
+        found = report_or_forward(c, t, in, &query, request.subject, &r);
     if (found)
-        send_report(t, &w, &r);
+        send_report(t, &query, &r);
     arena_deinit(&mem);
 }

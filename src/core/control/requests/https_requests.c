@@ -56,7 +56,7 @@ static void show_settings(struct call *call)
     buf_deinit(&out);
 }
 
-void https_explain(struct lines *l, const struct context *c, const struct turn *t,
+void https_explain(struct text_reply *l, const struct context *c, const struct turn *t,
                    const struct service *s)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -75,9 +75,9 @@ void https_explain(struct lines *l, const struct context *c, const struct turn *
         struct certificate_info info = certificate_describe(c, t, &all, cert, obstacle, &l->mem);
 
         if (info.message.len || !info.expires_ms)
-            lines_add(l, "HTTPS for " BYTES_FMT " is " BYTES_FMT "%s" BYTES_FMT,
-                      BYTES_ARG(info.name), BYTES_ARG(info.state), info.message.len ? ": " : "",
-                      BYTES_ARG(info.message));
+            text_reply_add(l, "HTTPS for " BYTES_FMT " is " BYTES_FMT "%s" BYTES_FMT,
+                           BYTES_ARG(info.name), BYTES_ARG(info.state),
+                           info.message.len ? ": " : "", BYTES_ARG(info.message));
     }
 }
 
@@ -200,7 +200,7 @@ static void handle_disable(struct call *call)
         call->certs.settings.account = 0;
         r = store_settings(call);
     }
-    if (r == 0 && !ulid_is_zero(&account->row.stored))
+    if (r == 0 && !ulid_is_zero(&account->row.secret_id))
         r = certificate_store_clear(call->t, &account->id, account->row);
     reply_after_write(
         call, r,
@@ -345,7 +345,7 @@ static void dispatch_request(struct call *call, uint32_t kind, const void *reque
         handle_retry(call, request);
 }
 
-void https_answer(struct context *c, struct turn *t, const struct incoming *in)
+void handle_https_request(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct call call = {.c = c, .t = t, .in = in};
     const struct wire_struct *type = frame_kind(in->envelope->kind)->type;

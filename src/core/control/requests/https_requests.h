@@ -2,12 +2,12 @@
 #define KITH_CONTROL_HTTPS_REQUESTS_H
 /* Handles the requests of `kith certs`, and describes certificates in `kith why`. No response contains a private
  * key. */
-#include "core/control/requests/lines.h"
+#include "core/control/requests/text_reply.h"
 
-void https_answer(struct context *c, struct turn *t, const struct incoming *in);
+void handle_https_request(struct context *c, struct turn *t, const struct incoming *in);
 
 /* A line for each name of the service whose certificate is missing or has a problem. */
-void https_explain(struct lines *l, const struct context *c, const struct turn *t,
+void https_explain(struct text_reply *l, const struct context *c, const struct turn *t,
                    const struct service *s);
 
 #endif

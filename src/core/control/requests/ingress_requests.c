@@ -27,7 +27,7 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
             continue;
         struct bytes problem = ingress_read_problem(state, m, mem);
 
-        if (ingress_selects(&s, m) && info.selected_n < INGRESS_INFO_SELECTED_MAX_ITEMS)
+        if (ingress_selects_host(&s, m) && info.selected_n < INGRESS_INFO_SELECTED_MAX_ITEMS)
             selected[info.selected_n++] = m->row->name;
         if (problem.len && info.problems_n < INGRESS_INFO_PROBLEMS_MAX_ITEMS)
             problems[info.problems_n++] = bytes_str(arena_printf(
@@ -36,7 +36,7 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
     return info;
 }
 
-void ingress_answer_get(const struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_ingress(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct ingress_info info = describe_ingress(c, t->state, &mem);
@@ -48,7 +48,7 @@ void ingress_answer_get(const struct context *c, struct turn *t, const struct in
     arena_deinit(&mem);
 }
 
-void ingress_explain(struct lines *l, const struct context *c, const struct state *state,
+void ingress_explain(struct text_reply *l, const struct context *c, const struct state *state,
                      const struct service_spec *spec)
 {
     if (!spec || !spec->mesh.host.len)
@@ -56,12 +56,12 @@ void ingress_explain(struct lines *l, const struct context *c, const struct stat
     struct ingress_info info = describe_ingress(c, state, &l->mem);
 
     if (!info.selected_n)
-        lines_add(l,
-                  "only hosts that were started with --ingress accept requests for " BYTES_FMT
-                  "; `kith ingress set --hosts all` selects every host",
-                  BYTES_ARG(spec->mesh.host));
+        text_reply_add(l,
+                       "only hosts that were started with --ingress accept requests for " BYTES_FMT
+                       "; `kith ingress set --hosts all` selects every host",
+                       BYTES_ARG(spec->mesh.host));
     for (uint32_t i = 0; i < info.problems_n; i++)
-        lines_add(l, "the ingress of " BYTES_FMT, BYTES_ARG(info.problems[i]));
+        text_reply_add(l, "the ingress of " BYTES_FMT, BYTES_ARG(info.problems[i]));
 }
 
 /* ---- changes ---- */
@@ -138,7 +138,7 @@ static void reply_settings_stored(struct context *c, struct turn *t, const struc
                      members_alive_count(c->catalog.members));
 
     done_encode(&out, &(struct done){.text = bytes_str(text)});
-    if (ack->kind != ACK_KIND_HERE)
+    if (ack->kind != ACK_KIND_LOCAL)
         confirm_add_local_writes(&rows, t);
     confirm_respond(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
@@ -164,7 +164,7 @@ static void put_settings(struct context *c, struct turn *t, const struct incomin
     buf_deinit(&value);
 }
 
-void ingress_answer_put(struct context *c, struct turn *t, const struct incoming *in)
+void handle_put_ingress(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct put_ingress request;

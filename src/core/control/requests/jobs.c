@@ -2,8 +2,8 @@
 
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
-#include "core/control/placement/runs.h"
-#include "core/control/requests/lines.h"
+#include "core/control/placement/job_runs.h"
+#include "core/control/requests/text_reply.h"
 #include "lib/calendar/civil.h"
 
 #include <stdlib.h>
@@ -13,7 +13,7 @@ static struct job_info describe_job(struct context *c, struct turn *t, const str
     return (struct job_info){.service = s->row.name,
                              .job = service_spec(&c->catalog, s)->job,
                              .desired = s->row.desired,
-                             .next_ms = runs_next_ms(c, t, s)};
+                             .next_ms = job_runs_next_ms(c, t, s)};
 }
 
 static void add_run(const struct context *c, const struct instance *i, struct arena *mem,
@@ -25,7 +25,7 @@ static void add_run(const struct context *c, const struct instance *i, struct ar
     ret->id = *instance_id(i);
     ret->node = *node;
     ret->node_name = node_name(&c->catalog, node);
-    ret->run_ms = reported->run_ms;
+    ret->scheduled_ms = reported->scheduled_ms;
     ret->started_ms = reported->started_ms;
     ret->ended_ms = reported->ended_ms;
     ret->state = reported->state;
@@ -40,8 +40,8 @@ static bool is_actual_run(const struct instance *i)
 {
     struct arena mem = {0};
     const struct instance_row *reported = instance_decode(i, &mem);
-    bool result =
-        reported->run_ms && (reported->started_ms || reported->state == INSTANCE_STATE_PENDING);
+    bool result = reported->scheduled_ms &&
+                  (reported->started_ms || reported->state == INSTANCE_STATE_PENDING);
 
     arena_deinit(&mem);
     return result;
@@ -51,8 +51,8 @@ static int compare_newest_first(const void *a, const void *b)
 {
     const struct job_info *x = a, *y = b;
 
-    if (x->run_ms != y->run_ms)
-        return x->run_ms > y->run_ms ? -1 : 1;
+    if (x->scheduled_ms != y->scheduled_ms)
+        return x->scheduled_ms > y->scheduled_ms ? -1 : 1;
     return -ulid_compare(&x->node, &y->node);
 }
 
@@ -117,67 +117,69 @@ static const char *format_time(int64_t ms, struct arena *mem)
     return ret;
 }
 
-static void explain_run(struct lines *l, const struct job_info *run, struct arena *mem)
+static void explain_run(struct text_reply *l, const struct job_info *run, struct arena *mem)
 {
-    const char *at = format_time(run->run_ms, mem);
+    const char *at = format_time(run->scheduled_ms, mem);
 
     if (run->lost)
-        lines_add(l, "its last run, of %s, was lost with its host, " BYTES_FMT, at,
-                  BYTES_ARG(run->node_name));
+        text_reply_add(l, "its last run, of %s, was lost with its host, " BYTES_FMT, at,
+                       BYTES_ARG(run->node_name));
     else if (run->ended_ms)
-        lines_add(l, "its last run, of %s on " BYTES_FMT ", %s: " BYTES_FMT, at,
-                  BYTES_ARG(run->node_name), run->exit_status == 0 ? "succeeded" : "failed",
-                  BYTES_ARG(run->reason));
+        text_reply_add(l, "its last run, of %s on " BYTES_FMT ", %s: " BYTES_FMT, at,
+                       BYTES_ARG(run->node_name), run->exit_status == 0 ? "succeeded" : "failed",
+                       BYTES_ARG(run->reason));
     else
-        lines_add(l, "its run of %s on " BYTES_FMT " has not finished: " BYTES_FMT, at,
-                  BYTES_ARG(run->node_name), BYTES_ARG(run->reason));
+        text_reply_add(l, "its run of %s on " BYTES_FMT " has not finished: " BYTES_FMT, at,
+                       BYTES_ARG(run->node_name), BYTES_ARG(run->reason));
 }
 
 /* Explains why no run is scheduled. For a cron job, the cause is an unknown time zone. */
-static void explain_unscheduled(struct lines *l, struct context *c, struct turn *t,
+static void explain_unscheduled(struct text_reply *l, struct context *c, struct turn *t,
                                 const struct job_info *job)
 {
     struct bytes zone = job->job.zone;
     const struct tz *tz;
 
-    switch (zones_get(&c->zones, t, zone, &tz)) {
-    case ZONES_NONE:
-        lines_add(l,
-                  "no run is scheduled: this host has no time zone " BYTES_FMT
-                  " (install tzdata, and use a name such as Europe/Berlin)",
-                  BYTES_ARG(zone));
+    switch (tz_cache_get(&c->time_zones, t, zone, &tz)) {
+    case TZ_CACHE_NOT_FOUND:
+        text_reply_add(l,
+                       "no run is scheduled: this host has no time zone " BYTES_FMT
+                       " (install tzdata, and use a name such as Europe/Berlin)",
+                       BYTES_ARG(zone));
         break;
-    case ZONES_PENDING:
-        lines_add(l, "its next run is not known yet: the time zone " BYTES_FMT " is being loaded",
-                  BYTES_ARG(zone));
+    case TZ_CACHE_PENDING:
+        text_reply_add(l,
+                       "its next run is not known yet: the time zone " BYTES_FMT " is being loaded",
+                       BYTES_ARG(zone));
         break;
-    case ZONES_KNOWN:
-        lines_add(l, "no run is scheduled: `kith run " BYTES_FMT "` runs it",
-                  BYTES_ARG(job->service));
+    case TZ_CACHE_FOUND:
+        text_reply_add(l, "no run is scheduled: `kith run " BYTES_FMT "` runs it",
+                       BYTES_ARG(job->service));
         break;
     }
 }
 
-void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s)
+void jobs_explain(struct text_reply *l, struct context *c, struct turn *t, const struct service *s)
 {
     struct arena mem = {0};
     struct job_info *runs;
-    struct ulid holder;
+    struct ulid data_host;
 
     (void)list_runs(c, t, s, &mem, &runs);
     if (ulid_is_zero(&runs[0].id))
-        lines_add(l, "it has not run yet");
+        text_reply_add(l, "it has not run yet");
     else
         explain_run(l, &runs[0], &mem);
-    if (runs_is_waiting_for_data(&c->catalog, s, &holder))
-        lines_add(l,
-                  "no run can start: its data is on " BYTES_FMT
-                  ", which is down; `kith move " BYTES_FMT " --empty` continues without the data",
-                  BYTES_ARG(node_display_name(&c->catalog, &holder)), BYTES_ARG(s->row.name));
+    if (job_runs_is_waiting_for_data(&c->catalog, s, &data_host))
+        text_reply_add(
+            l,
+            "no run can start: its data is on " BYTES_FMT ", which is down; `kith move " BYTES_FMT
+            " --empty` continues without the data",
+            BYTES_ARG(node_display_name(&c->catalog, &data_host)), BYTES_ARG(s->row.name));
     else if (s->row.desired != DESIRED_RUNNING)
-        lines_add(l, "no run starts while it is stopped");
+        text_reply_add(l, "no run starts while it is stopped");
     else if (runs[0].next_ms)
-        lines_add(l, "its next run is at %s", format_time(runs[0].next_ms, &mem));
+        text_reply_add(l, "its next run is at %s", format_time(runs[0].next_ms, &mem));
     else
         explain_unscheduled(l, c, t, &runs[0]);
     arena_deinit(&mem);
@@ -199,7 +201,8 @@ static struct job_list list_all(struct context *c, struct turn *t, struct arena 
     {
         const struct service *s = catalog_find_current(&c->catalog, content_key(n));
 
-        if (s && s->job && ret.jobs_n < JOB_LIST_JOBS_MAX_ITEMS && list_runs(c, t, s, mem, &runs))
+        if (s && s->is_job && ret.jobs_n < JOB_LIST_JOBS_MAX_ITEMS &&
+            list_runs(c, t, s, mem, &runs))
             items[ret.jobs_n++] = runs[0];
     }
     ret.jobs = items;
@@ -214,16 +217,16 @@ static struct service *find_job(struct context *c, struct turn *t, const struct 
 
     if (!s)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT, BYTES_ARG(name));
-    else if (!s->job)
+    else if (!s->is_job)
         turn_fail(
             t, in, FAIL_CODE_REJECTED,
             BYTES_FMT
             " is not a job (`job: manual` in its file makes it one); `kith run SERVICE -- COMMAND` runs a one-off command for a service",
             BYTES_ARG(name));
-    return s && s->job ? s : NULL;
+    return s && s->is_job ? s : NULL;
 }
 
-void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_jobs(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_jobs request;
     struct arena mem = {0};
@@ -252,10 +255,10 @@ void jobs_answer(struct context *c, struct turn *t, const struct incoming *in)
     arena_deinit(&mem);
 }
 
-static void start_manual_run(struct place *place, struct context *c, struct turn *t,
+static void start_manual_run(struct scheduler *scheduler, struct context *c, struct turn *t,
                              const struct incoming *in, struct service *s)
 {
-    struct job_begun response = {.service = s->row.name};
+    struct job_started response = {.service = s->row.name};
     struct buf out = {0};
 
     if (!service_is_active(&c->catalog, s)) {
@@ -263,18 +266,19 @@ static void start_manual_run(struct place *place, struct context *c, struct turn
                   BYTES_ARG(s->row.name));
         return;
     }
-    const char *why = runs_start(place, c, t, s, &response.id);
+    const char *why = job_runs_start(scheduler, c, t, s, &response.id);
 
     if (why) {
         turn_fail(t, in, FAIL_CODE_BUSY, "%s", why);
         return;
     }
-    job_begun_encode(&out, &response);
-    turn_reply(t, in, WIRE_JOB_BEGUN, buf_bytes(&out), state_unstored_token(t->state));
+    job_started_encode(&out, &response);
+    turn_reply(t, in, WIRE_JOB_STARTED, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
 }
 
-void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in)
+void jobs_run(struct scheduler *scheduler, struct context *c, struct turn *t,
+              const struct incoming *in)
 {
     struct run_job request;
     struct arena mem = {0};
@@ -286,7 +290,7 @@ void jobs_run(struct place *place, struct context *c, struct turn *t, const stru
         struct service *s = find_job(c, t, in, request.service);
 
         if (s)
-            start_manual_run(place, c, t, in, s);
+            start_manual_run(scheduler, c, t, in, s);
     }
     arena_deinit(&mem);
 }

@@ -8,14 +8,15 @@
 #include "core/wire/gen/metrics.h"
 
 struct context;
-struct lines;
-struct place;
+struct text_reply;
+struct scheduler;
 struct service;
 
-void jobs_answer(struct context *c, struct turn *t, const struct incoming *in);
+void handle_get_jobs(struct context *c, struct turn *t, const struct incoming *in);
 /* Adds the result of the last run and the time of the next one to the output of `kith why`. */
-void jobs_explain(struct lines *l, struct context *c, struct turn *t, const struct service *s);
-void jobs_run(struct place *place, struct context *c, struct turn *t, const struct incoming *in);
+void jobs_explain(struct text_reply *l, struct context *c, struct turn *t, const struct service *s);
+void jobs_run(struct scheduler *scheduler, struct context *c, struct turn *t,
+              const struct incoming *in);
 
 /* Leaves the result's `stack` empty. */
 struct job_metrics jobs_collect_metrics(struct context *c, struct turn *t, const struct service *s);

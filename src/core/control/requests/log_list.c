@@ -10,38 +10,38 @@
 
 #define OLDER_RELEASE "runs a release that cannot list former instances"
 
-struct surveyed_host {
+struct searched_host {
     struct ulid node;
     uint64_t query_id; /* correlation id of the query; 0 until sent */
     bool done;
 };
 
 /* One pending search. */
-struct log_survey {
-    struct log_survey *next;
-    struct read_wait client;
+struct host_log_search {
+    struct host_log_search *next;
+    struct host_query client;
     enum principal_kind principal;
     struct arena mem;
     struct bytes payload; /* the encoded request */
     struct bytes service, slot;
     struct ulid instance;
-    struct surveyed_host *hosts;
-    uint32_t hosts_n, queried, done;
+    struct searched_host *hosts;
+    uint32_t hosts_n, queried_n, done_n;
     struct buf logs; /* array of struct log_info */
     struct pair missing[LOG_LIST_MISSING_MAX_ITEMS];
     uint32_t missing_hosts, omitted;
 };
 
-static void survey_free(struct log_survey *s)
+static void free_search(struct host_log_search *s)
 {
     buf_deinit(&s->logs);
     arena_deinit(&s->mem);
     mem_free(s);
 }
 
-void log_lists_deinit(struct log_lists *l)
+void log_searches_deinit(struct log_searches *l)
 {
-    for (struct log_survey *s; (s = l->first) != NULL; survey_free(s))
+    for (struct host_log_search *s; (s = l->first) != NULL; free_search(s))
         l->first = s->next;
 }
 
@@ -60,7 +60,7 @@ struct bytes log_list_parse_target(const struct context *c, struct bytes of, str
 
 /* ---- results ---- */
 
-static void add_missing(struct log_survey *s, const struct context *c, const struct ulid *node,
+static void add_missing(struct host_log_search *s, const struct context *c, const struct ulid *node,
                         const char *why)
 {
     if (s->missing_hosts < LOG_LIST_MISSING_MAX_ITEMS)
@@ -69,7 +69,7 @@ static void add_missing(struct log_survey *s, const struct context *c, const str
     s->missing_hosts++;
 }
 
-static void add_log(struct log_survey *s, const struct context *c, const struct ulid *node,
+static void add_log(struct host_log_search *s, const struct context *c, const struct ulid *node,
                     struct log_info log)
 {
     log.service = arena_bytes(&s->mem, log.service);
@@ -79,21 +79,21 @@ static void add_log(struct log_survey *s, const struct context *c, const struct 
     buf_append(&s->logs, &log, sizeof(log));
 }
 
-static struct surveyed_host *finish_host(struct log_survey *s, struct context *c, uint64_t number,
-                                         const struct ulid *node)
+static struct searched_host *finish_host(struct host_log_search *s, struct context *c,
+                                         uint64_t number, const struct ulid *node)
 {
-    for (struct surveyed_host *h = s->hosts; h < s->hosts + s->queried; h++) {
+    for (struct searched_host *h = s->hosts; h < s->hosts + s->queried_n; h++) {
         if (h->done || h->query_id != number || !ulid_equal(&h->node, node))
             continue;
         h->done = true;
-        s->done++;
+        s->done_n++;
         c->dirty = true;
         return h;
     }
     return NULL;
 }
 
-static void add_own_log(struct log_survey *s, const struct context *c, struct log_info log)
+static void add_own_log(struct host_log_search *s, const struct context *c, struct log_info log)
 {
     const struct instance *i = catalog_instance(&c->catalog, &c->self, &log.instance);
     struct buf slot = {0};
@@ -111,9 +111,9 @@ static void add_own_log(struct log_survey *s, const struct context *c, struct lo
     buf_deinit(&slot);
 }
 
-bool log_list_on_read(struct log_lists *l, struct context *c, const struct event_log_read *e)
+bool log_list_on_read(struct log_searches *l, struct context *c, const struct event_log_read *e)
 {
-    struct log_survey *s = l->first;
+    struct host_log_search *s = l->first;
 
     while (s && !finish_host(s, c, e->request, &c->self))
         s = s->next;
@@ -134,9 +134,9 @@ static const char *refusal_reason(const struct forwarded *response, struct arena
                : OLDER_RELEASE;
 }
 
-bool log_list_on_response(struct log_lists *l, struct context *c, const struct incoming *in)
+bool log_list_on_response(struct log_searches *l, struct context *c, const struct incoming *in)
 {
-    struct log_survey *s = in->who.kind == PRINCIPAL_KIND_NODE ? l->first : NULL;
+    struct host_log_search *s = in->who.kind == PRINCIPAL_KIND_NODE ? l->first : NULL;
     struct forwarded response = {0};
     struct log_list list = {0};
     struct arena mem = {0};
@@ -170,7 +170,7 @@ static int compare_newest_first(const void *a, const void *b)
                                                   : ulid_compare(&y->instance, &x->instance);
 }
 
-static void respond_with_list(struct log_survey *s, const struct context *c, struct turn *t)
+static void respond_with_list(struct host_log_search *s, const struct context *c, struct turn *t)
 {
     uint32_t count = (uint32_t)(s->logs.len / sizeof(struct log_info));
     struct buf out = {0};
@@ -191,13 +191,13 @@ static void respond_with_list(struct log_survey *s, const struct context *c, str
 
     list.omitted = s->omitted + count - list.logs_n;
     log_list_encode(&out, &list);
-    reads_reply(t, &s->client, WIRE_LOG_LIST, buf_bytes(&out));
+    host_query_reply(t, &s->client, WIRE_LOG_LIST, buf_bytes(&out));
     buf_deinit(&out);
 }
 
 /* ---- queries ---- */
 
-static void query_host(struct log_survey *s, struct surveyed_host *h, const struct context *c,
+static void query_host(struct host_log_search *s, struct searched_host *h, const struct context *c,
                        struct turn *t)
 {
     const struct member *m = members_get(c->catalog.members, &h->node);
@@ -221,7 +221,7 @@ static void query_host(struct log_survey *s, struct surveyed_host *h, const stru
     buf_deinit(&out);
 }
 
-static void choose_hosts(struct log_survey *s, const struct context *c)
+static void choose_hosts(struct host_log_search *s, const struct context *c)
 {
     const struct members *all = c->catalog.members;
     size_t capacity = members_alive_count(all) + 1;
@@ -232,7 +232,7 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
          m = members_next(all, m)) {
         if (ulid_equal(&m->id, &c->self) || m->forgotten)
             continue;
-        if (m->state == MEMBER_STATE_ALIVE && m->row && m->row->feature < FEATURE_LOG_LISTS)
+        if (m->state == MEMBER_STATE_ALIVE && m->row && m->row->feature_level < FEATURE_LOG_LISTS)
             add_missing(s, c, &m->id, OLDER_RELEASE);
         else if (m->state == MEMBER_STATE_ALIVE && s->hosts_n < capacity)
             s->hosts[s->hosts_n++].node = m->id;
@@ -244,24 +244,25 @@ static void choose_hosts(struct log_survey *s, const struct context *c)
     }
 }
 
-void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c, struct turn *t,
-                         const struct incoming *in, bool forwarded)
+void log_list_on_request(struct log_searches *l, struct host_queries *r, struct context *c,
+                         struct turn *t, const struct incoming *in, bool forwarded)
 {
-    struct log_survey *s = mem_alloc(sizeof(*s));
+    struct host_log_search *s = mem_alloc(sizeof(*s));
     struct list_logs request;
     struct wire_error err;
 
-    s->client = reads_begin(r, in, forwarded);
+    s->client = host_query_begin(r, in, forwarded);
     s->client.deadline_us = t->now_us + LOG_LIST_TIMEOUT;
     s->principal = in->who.kind;
     s->payload = arena_bytes(&s->mem, in->payload);
     if (list_logs_decode(&request, s->payload, &s->mem, &err)) {
-        reads_fail(t, &s->client, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        host_query_fail(t, &s->client, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     } else if (l->count == LOG_LIST_SEARCHES_MAX) {
-        reads_fail(t, &s->client, FAIL_CODE_BUSY, "too many log searches are in flight: try again");
+        host_query_fail(t, &s->client, FAIL_CODE_BUSY,
+                        "too many log searches are in flight: try again");
     } else {
         s->service =
-            arena_bytes(&s->mem, log_list_parse_target(c, request.of, &s->slot, &s->instance));
+            arena_bytes(&s->mem, log_list_parse_target(c, request.target, &s->slot, &s->instance));
         choose_hosts(s, c);
         s->next = l->first;
         l->first = s;
@@ -269,26 +270,27 @@ void log_list_on_request(struct log_lists *l, struct reads *r, struct context *c
         c->dirty = true;
         return;
     }
-    survey_free(s);
+    free_search(s);
 }
 
-kith_time log_list_reconcile(struct log_lists *l, struct reads *r, const struct context *c,
-                             struct turn *t)
+kith_time log_list_reconcile(struct log_searches *l, struct host_queries *r,
+                             const struct context *c, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (struct log_survey **link = &l->first, *s; (s = *link) != NULL;) {
-        if (s->done == s->hosts_n || t->now_us >= s->client.deadline_us) {
+    for (struct host_log_search **link = &l->first, *s; (s = *link) != NULL;) {
+        if (s->done_n == s->hosts_n || t->now_us >= s->client.deadline_us) {
             respond_with_list(s, c, t);
             *link = s->next;
             l->count--;
-            survey_free(s);
+            free_search(s);
             continue;
         }
-        for (; s->queried < s->hosts_n && s->queried - s->done < LOG_LIST_WINDOW; s->queried++) {
-            /* Shares the id space of reads.h, whose requests also get `forwarded` responses. */
-            s->hosts[s->queried].query_id = ++r->last_id;
-            query_host(s, &s->hosts[s->queried], c, t);
+        for (; s->queried_n < s->hosts_n && s->queried_n - s->done_n < LOG_LIST_WINDOW;
+             s->queried_n++) {
+            /* Shares the id space of host_query.h, whose requests also get `forwarded` responses. */
+            s->hosts[s->queried_n].query_id = ++r->last_id;
+            query_host(s, &s->hosts[s->queried_n], c, t);
         }
         at_us = kith_time_min(at_us, s->client.deadline_us);
         link = &s->next;

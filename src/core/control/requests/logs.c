@@ -18,16 +18,16 @@ struct bytes logs_owner(const struct context *c, const struct ulid *instance,
     const struct instance *i = catalog_instance(&c->catalog, &c->self, instance);
     const struct service *s = i && i->service ? i->service : catalog_get(&c->catalog, service_id);
 
-    return s && s->known ? s->row.name : stored_name;
+    return s && s->has_row ? s->row.name : stored_name;
 }
 
-static void read_locally(struct reads *r, struct context *c, struct turn *t, struct read_wait *w,
-                         const struct get_logs *request)
+static void read_locally(struct host_queries *r, struct context *c, struct turn *t,
+                         struct host_query *query, const struct get_logs *request)
 {
     uint32_t tail = request->tail_bytes ? request->tail_bytes : LOGS_DEFAULT_TAIL;
     struct effect_read_log read = {
-        .request = w->id,
-        .instance = w->instance,
+        .request = query->id,
+        .instance = query->instance,
         .offset = request->offset,
         .since_ms = request->since_ms,
         .timestamps = request->timestamps,
@@ -36,40 +36,41 @@ static void read_locally(struct reads *r, struct context *c, struct turn *t, str
 
     if (request->query)
         read.query = *request->query;
-    if (reads_add(r, c, t, w))
+    if (host_query_register(r, c, t, query))
         effects_add(t->out, &(struct effect){.kind = EFFECT_READ_LOG, .read_log = read});
 }
 
-/* Like reads_route_instance(), for a request that names the host. */
-static bool route_to_named_host(struct reads *r, struct context *c, struct turn *t,
-                                const struct incoming *in, struct read_wait *w,
+/* Like host_query_route_instance(), for a request that names the host. */
+static bool route_to_named_host(struct host_queries *r, struct context *c, struct turn *t,
+                                const struct incoming *in, struct host_query *query,
                                 const struct get_logs *request)
 {
-    if (ulid_parse(&w->instance, request->instance) != 0) {
-        reads_fail(t, w, FAIL_CODE_BAD_REQUEST, "with a host, the instance must be a complete id");
+    if (ulid_parse(&query->instance, request->instance) != 0) {
+        host_query_fail(t, query, FAIL_CODE_BAD_REQUEST,
+                        "with a host, the instance must be a complete id");
         return false;
     }
-    if (!reads_route_host(r, c, t, in, w, &request->node, WIRE_GET_LOGS))
+    if (!host_query_route_host(r, c, t, in, query, &request->node, WIRE_GET_LOGS))
         return false;
     if (request->service.len)
-        memcpy(w->service, request->service.data, request->service.len);
+        memcpy(query->service, request->service.data, request->service.len);
     return true;
 }
 
-void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+void logs_get(struct host_queries *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded)
 {
-    struct read_wait w = reads_begin(r, in, forwarded);
+    struct host_query query = host_query_begin(r, in, forwarded);
     struct get_logs request;
     struct arena mem = {0};
     struct wire_error err;
 
     if (get_logs_decode(&request, in->payload, &mem, &err))
-        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
     else if (ulid_is_zero(&request.node)
-                 ? reads_route_instance(r, c, t, in, &w, request.instance, WIRE_GET_LOGS)
-                 : route_to_named_host(r, c, t, in, &w, &request))
-        read_locally(r, c, t, &w, &request);
+                 ? host_query_route_instance(r, c, t, in, &query, request.instance, WIRE_GET_LOGS)
+                 : route_to_named_host(r, c, t, in, &query, &request))
+        read_locally(r, c, t, &query, &request);
     arena_deinit(&mem);
 }
 
@@ -81,36 +82,36 @@ static bool is_starting(const struct context *c, const struct ulid *id)
     return i && (i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING);
 }
 
-void logs_on_read(struct reads *r, struct context *c, struct turn *t,
+void logs_on_read(struct host_queries *r, struct context *c, struct turn *t,
                   const struct event_log_read *e)
 {
     static const struct log_page empty = {0};
     struct buf out = {0};
-    struct read_wait w;
+    struct host_query query;
 
-    if (!reads_take(r, e->request, &w))
+    if (!host_query_take(r, e->request, &query))
         return;
     struct logs response = {
-        .instance = w.instance,
+        .instance = query.instance,
         .offset = e->offset,
         .next = e->next,
         .timestamps = e->timestamps,
         .page = e->has_page ? &e->page : NULL,
         .data = bytes_of(e->data.data, e->data.len < LOGS_READ_MAX ? e->data.len : LOGS_READ_MAX)};
 
-    if (w.service[0] &&
-        !bytes_equal(logs_service_name(&c->catalog, bytes_str(w.service)),
-                     logs_owner(c, &w.instance, &e->source.service_id, e->source.service))) {
-        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, "this host has no output of that instance");
+    if (query.service[0] &&
+        !bytes_equal(logs_service_name(&c->catalog, bytes_str(query.service)),
+                     logs_owner(c, &query.instance, &e->source.service_id, e->source.service))) {
+        host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, "this host has no output of that instance");
     } else if (e->bad_query) {
-        reads_fail(t, &w, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
-    } else if (e->why.len && !is_starting(c, &w.instance)) {
-        reads_fail(t, &w, FAIL_CODE_NOT_FOUND, BYTES_FMT, BYTES_ARG(e->why));
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));
+    } else if (e->why.len && !is_starting(c, &query.instance)) {
+        host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, BYTES_FMT, BYTES_ARG(e->why));
     } else {
         if (e->why.len)
-            response = (struct logs){.instance = w.instance, .page = &empty};
+            response = (struct logs){.instance = query.instance, .page = &empty};
         logs_encode(&out, &response);
-        reads_reply(t, &w, WIRE_LOGS, buf_bytes(&out));
+        host_query_reply(t, &query, WIRE_LOGS, buf_bytes(&out));
     }
     buf_deinit(&out);
 }

@@ -1,10 +1,10 @@
 #ifndef KITH_CONTROL_LOGS_H
 #define KITH_CONTROL_LOGS_H
 /*
- * Handles requests for an instance's log. The request is routed to the instance's host (reads.h), which emits
+ * Handles requests for an instance's log. The request is routed to the instance's host (host_query.h), which emits
  * EFFECT_READ_LOG and responds when EVENT_LOG_READ delivers the data.
  */
-#include "core/control/requests/reads.h"
+#include "core/control/requests/host_query.h"
 
 struct catalog;
 
@@ -12,9 +12,9 @@ struct catalog;
 #define LOGS_READ_MAX     262144u
 
 /* Handles an authorized get_logs. `forwarded` is set if it arrived inside a `forward` message. */
-void logs_get(struct reads *r, struct context *c, struct turn *t, const struct incoming *in,
+void logs_get(struct host_queries *r, struct context *c, struct turn *t, const struct incoming *in,
               bool forwarded);
-void logs_on_read(struct reads *r, struct context *c, struct turn *t,
+void logs_on_read(struct host_queries *r, struct context *c, struct turn *t,
                   const struct event_log_read *e);
 
 /* Returns the current name of a service, or `name` itself if the service no longer exists, since logs outlive it. */

@@ -2,11 +2,11 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/endpoints/mesh_canaries.h"
-#include "core/control/requests/lines.h"
+#include "core/control/requests/text_reply.h"
 #include "core/state/journal.h"
 #include "lib/base/mem.h"
 
-static void free_counts(struct mesh_counts *c)
+static void free_baselines(struct mesh_baselines *c)
 {
     for (uint32_t i = 0; i < c->n; i++)
         mem_free((void *)(uintptr_t)c->items[i].service.data);
@@ -14,8 +14,8 @@ static void free_counts(struct mesh_counts *c)
 
 void mesh_report_deinit(struct mesh_report *m)
 {
-    free_counts(&m->history);
-    free_counts(&m->recent);
+    free_baselines(&m->history);
+    free_baselines(&m->recent);
     arena_deinit(&m->mem);
 }
 
@@ -34,17 +34,19 @@ static void journal_fallbacks(const struct mesh_status *old, const struct mesh_s
 {
     for (uint32_t i = 0; i < now->services_n; i++) {
         const struct mesh_info *m = &now->services[i];
-        const struct mesh_info *previous = m->falls_back ? find_service_info(old, m->service) : m;
+        const struct mesh_info *previous =
+            m->fallback_active ? find_service_info(old, m->service) : m;
 
-        if (m->falls_back && (!previous || !previous->falls_back))
+        if (m->fallback_active && (!previous || !previous->fallback_active))
             journal_add(t->journal, t->wall_us / KITH_MS, "falls-back", m->service,
                         "no endpoint is healthy: its fallback answers on this host");
     }
     for (uint32_t i = 0; i < old->services_n; i++) {
         const struct mesh_info *m = &old->services[i];
-        const struct mesh_info *current = m->falls_back ? find_service_info(now, m->service) : m;
+        const struct mesh_info *current =
+            m->fallback_active ? find_service_info(now, m->service) : m;
 
-        if (m->falls_back && (!current || !current->falls_back))
+        if (m->fallback_active && (!current || !current->fallback_active))
             journal_add(t->journal, t->wall_us / KITH_MS, "answers-again", m->service,
                         "its fallback no longer answers on this host");
     }
@@ -78,14 +80,14 @@ void mesh_report_update(struct mesh_report *m, struct bytes status, const struct
     struct arena old_mem = m->mem;
     struct wire_error err;
 
-    if (t->now_us - m->received_us > MESH_REPORT_RECENT)
+    if (t->now_us - m->received_us > MESH_REPORT_MIN_INTERVAL)
         /* Report the first request after a pause immediately. */
-        m->recent.sampled_us = t->now_us - MESH_REPORT_RECENT;
+        m->recent.sampled_us = t->now_us - MESH_REPORT_MIN_INTERVAL;
     m->received_us = t->now_us;
     m->mem = (struct arena){0};
     if (mesh_status_decode(&m->status, arena_bytes(&m->mem, status), &m->mem, &err))
         m->status = (struct mesh_status){0};
-    m->received = true;
+    m->has_status = true;
     journal_fallbacks(&old, &m->status, t);
     journal_load_shedding(&old, &m->status, t);
     arena_deinit(&old_mem);
@@ -93,14 +95,14 @@ void mesh_report_update(struct mesh_report *m, struct bytes status, const struct
 
 enum mesh_trust_status mesh_report_state(const struct mesh_report *m)
 {
-    if (!m->received)
+    if (!m->has_status)
         return MESH_TRUST_UNKNOWN;
     if (m->status.problem.len)
         return MESH_TRUST_FAILS;
     if (m->status.starting)
         return MESH_TRUST_UNKNOWN;
     /* `entry` is the reason why this host cannot accept encrypted traffic from other hosts. */
-    return m->status.entry.len ? MESH_TRUST_NO_INBOUND : MESH_TRUST_WORKS;
+    return m->status.inbound_problem.len ? MESH_TRUST_NO_INBOUND : MESH_TRUST_WORKS;
 }
 
 const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const struct context *c,
@@ -119,43 +121,45 @@ const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const 
         info->problem = bytes_str(
             "nothing on this host uses it: no running instance here uses ${mesh.NAME}, or lists it in needs or wants");
     /* `goes_on`: the mesh still serves with its previous configuration. */
-    if (m->status.problem.len && !m->status.goes_on)
+    if (m->status.problem.len && !m->status.still_serving)
         info->problem = m->status.problem;
-    mesh_address_print(&address, mesh_ensure_number(c->mesh, spec->name));
+    mesh_address_print(&address, mesh_ensure_number(c->mesh_addrs, spec->name));
     info->service = spec->name;
     info->address = arena_bytes(mem, buf_bytes(&address));
     buf_deinit(&address);
     return info;
 }
 
-static void explain_canary(struct lines *l, const struct context *c, const struct state *state,
+static void explain_canary(struct text_reply *l, const struct context *c, const struct state *state,
                            const struct service_spec *spec)
 {
     const struct service *s = catalog_find(&c->catalog, spec->name);
-    struct trial_row row;
+    struct canary_row row;
 
-    if (!s || !mesh_canaries_get(state, s, spec, &row, &l->mem)) {
+    if (!s || !mesh_canaries_get_verdict(state, s, spec, &row, &l->mem)) {
         for (uint32_t k = 0; k < spec->mesh.traffic_n; k++)
-            lines_add(l, "the canary " BYTES_FMT " gets %g %% of the requests while it is healthy",
-                      BYTES_ARG(spec->mesh.traffic[k].tag), spec->mesh.traffic[k].ppm / 1e4);
+            text_reply_add(
+                l, "the canary " BYTES_FMT " gets %g %% of the requests while it is healthy",
+                BYTES_ARG(spec->mesh.traffic[k].tag), spec->mesh.traffic[k].ppm / 1e4);
         return;
     }
     struct bytes tag = spec->mesh.traffic[0].tag;
 
     if (row.withdrawn)
-        lines_add(l, "its canary no longer gets requests: " BYTES_FMT " (seen by " BYTES_FMT ")",
-                  BYTES_ARG(row.why), BYTES_ARG(node_name(&c->catalog, &row.node)));
+        text_reply_add(l,
+                       "its canary no longer gets requests: " BYTES_FMT " (seen by " BYTES_FMT ")",
+                       BYTES_ARG(row.why), BYTES_ARG(node_name(&c->catalog, &row.node)));
     else if (row.ppm == MESH_CANARIES_ALL_PPM)
-        lines_add(l,
-                  "the canary " BYTES_FMT
-                  " has succeeded and gets all requests: apply it as " BYTES_FMT,
-                  BYTES_ARG(tag), BYTES_ARG(spec->name));
+        text_reply_add(l,
+                       "the canary " BYTES_FMT
+                       " has succeeded and gets all requests: apply it as " BYTES_FMT,
+                       BYTES_ARG(tag), BYTES_ARG(spec->name));
     else if (row.ppm)
-        lines_add(l, "the canary " BYTES_FMT " is healthy and now gets %u %% of the requests",
-                  BYTES_ARG(tag), (unsigned)(row.ppm / 10000));
+        text_reply_add(l, "the canary " BYTES_FMT " is healthy and now gets %u %% of the requests",
+                       BYTES_ARG(tag), (unsigned)(row.ppm / 10000));
 }
 
-void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
+void mesh_report_explain(struct text_reply *l, const struct mesh_report *m, const struct context *c,
                          const struct state *state, const struct service_spec *spec)
 {
     const struct mesh_info *info = mesh_report_describe(m, c, spec, &l->mem);
@@ -163,57 +167,57 @@ void mesh_report_explain(struct lines *l, const struct mesh_report *m, const str
     if (!info)
         return;
     if (info->problem.len)
-        lines_add(l, "it is unreachable at " BYTES_FMT " on this host: " BYTES_FMT,
-                  BYTES_ARG(info->address), BYTES_ARG(info->problem));
+        text_reply_add(l, "it is unreachable at " BYTES_FMT " on this host: " BYTES_FMT,
+                       BYTES_ARG(info->address), BYTES_ARG(info->problem));
     else if (m->status.problem.len)
-        lines_add(l, "the mesh of this host keeps its previous configuration: " BYTES_FMT,
-                  BYTES_ARG(m->status.problem));
-    if (m->status.entry.len)
-        lines_add(l, "traffic from other hosts to this host is not encrypted: " BYTES_FMT,
-                  BYTES_ARG(m->status.entry));
-    if (m->status.certificates.len && spec->mesh.host.len)
-        lines_add(
+        text_reply_add(l, "the mesh of this host keeps its previous configuration: " BYTES_FMT,
+                       BYTES_ARG(m->status.problem));
+    if (m->status.inbound_problem.len)
+        text_reply_add(l, "traffic from other hosts to this host is not encrypted: " BYTES_FMT,
+                       BYTES_ARG(m->status.inbound_problem));
+    if (m->status.cert_problem.len && spec->mesh.host.len)
+        text_reply_add(
             l, "%s: " BYTES_FMT,
-            m->status.https
+            m->status.previous_certs_active
                 ? "the HTTPS ingress on this host keeps its previous certificates until HAProxy reloads its configuration"
                 : "the HTTPS ingress on this host accepts no connections",
-            BYTES_ARG(m->status.certificates));
+            BYTES_ARG(m->status.cert_problem));
     if (count_limited(info))
-        lines_add(
+        text_reply_add(
             l,
             "it is overloaded: this host limits the concurrent requests to %u of its endpoints, and answers the rest with 503 (shed_load)",
             (unsigned)count_limited(info));
     if (info->panic)
-        lines_add(l, "so many of its endpoints fail that the mesh of this host ejects none");
-    if (info->falls_back)
-        lines_add(l,
-                  "its fallback answers on this host, since no endpoint is healthy: %s" BYTES_FMT,
-                  spec->mesh.fallback.len      ? "service "
-                  : spec->mesh.answer.stale_ms ? "a stale response, or its static text"
-                                               : "its static text",
-                  BYTES_ARG(spec->mesh.fallback));
+        text_reply_add(l, "so many of its endpoints fail that the mesh of this host ejects none");
+    if (info->fallback_active)
+        text_reply_add(
+            l, "its fallback answers on this host, since no endpoint is healthy: %s" BYTES_FMT,
+            spec->mesh.fallback.len                 ? "service "
+            : spec->mesh.fallback_response.stale_ms ? "a stale response, or its static text"
+                                                    : "its static text",
+            BYTES_ARG(spec->mesh.fallback));
     explain_canary(l, c, state, spec);
     for (uint32_t i = 0; i < info->endpoints_n && !info->panic; i++) {
         const struct mesh_endpoint *e = &info->endpoints[i];
 
-        if (e->out_ms)
-            lines_add(l,
-                      "the mesh of this host ejects " BYTES_FMT
-                      ":%u for another %u s, after errors (ejection %u)",
-                      BYTES_ARG(e->addr), e->port, (unsigned)(e->out_ms / 1000) + 1,
-                      (unsigned)e->outs);
+        if (e->ejected_ms)
+            text_reply_add(l,
+                           "the mesh of this host ejects " BYTES_FMT
+                           ":%u for another %u s, after errors (ejection %u)",
+                           BYTES_ARG(e->addr), e->port, (unsigned)(e->ejected_ms / 1000) + 1,
+                           (unsigned)e->ejections);
         else if (!e->weight)
-            lines_add(l,
-                      "the mesh of this host ejects " BYTES_FMT
-                      ":%u for now: its responses take %u ms, much longer than the others",
-                      BYTES_ARG(e->addr), e->port, (unsigned)(e->latency_us / 1000));
+            text_reply_add(l,
+                           "the mesh of this host ejects " BYTES_FMT
+                           ":%u for now: its responses take %u ms, much longer than the others",
+                           BYTES_ARG(e->addr), e->port, (unsigned)(e->latency_us / 1000));
     }
 }
 
 /* ---- metrics ---- */
 
 /* Finds or adds the service's baseline. Returns NULL if the table is full. */
-static struct mesh_count *get_baseline(struct mesh_counts *c, struct bytes service)
+static struct mesh_baseline *get_baseline(struct mesh_baselines *c, struct bytes service)
 {
     uint32_t i = 0;
 
@@ -222,12 +226,12 @@ static struct mesh_count *get_baseline(struct mesh_counts *c, struct bytes servi
     if (i == MESH_REPORT_SERVICES)
         return NULL;
     if (i == c->n)
-        c->items[c->n++] = (struct mesh_count){
+        c->items[c->n++] = (struct mesh_baseline){
             .service = bytes_of(mem_copy(service.data, service.len), service.len)};
     return &c->items[i];
 }
 
-static uint32_t collect_service(const struct mesh_info *s, struct mesh_count *c,
+static uint32_t collect_service(const struct mesh_info *s, struct mesh_baseline *c,
                                 uint64_t interval_us, struct metric_value *ret, struct arena *mem)
 {
     if (s->requests < c->requests) /* a new mesh thread counts from 0 */
@@ -236,13 +240,13 @@ static uint32_t collect_service(const struct mesh_info *s, struct mesh_count *c,
     const struct {
         const char *name;
         uint64_t value;
-        enum figure_unit unit;
+        enum metric_unit unit;
     } all[MESH_REPORT_SERIES] = {
-        {"requests", requests * 1000 * 1000000 / interval_us, FIGURE_UNIT_PER_SECOND},
-        {"errors", requests ? errors * 100000 / requests : 0, FIGURE_UNIT_PERCENT},
-        {"latency_p50", s->p50_us ? s->p50_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
-        {"latency_p95", s->p95_us ? s->p95_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
-        {"latency_p99", s->p99_us ? s->p99_us : METRIC_UNKNOWN, FIGURE_UNIT_MS},
+        {"requests", requests * 1000 * 1000000 / interval_us, METRIC_UNIT_PER_SECOND},
+        {"errors", requests ? errors * 100000 / requests : 0, METRIC_UNIT_PERCENT},
+        {"latency_p50", s->p50_us ? s->p50_us : METRIC_UNKNOWN, METRIC_UNIT_MS},
+        {"latency_p95", s->p95_us ? s->p95_us : METRIC_UNKNOWN, METRIC_UNIT_MS},
+        {"latency_p99", s->p99_us ? s->p99_us : METRIC_UNKNOWN, METRIC_UNIT_MS},
     };
 
     for (unsigned k = 0; k < MESH_REPORT_SERIES; k++)
@@ -257,7 +261,7 @@ static uint32_t collect_service(const struct mesh_info *s, struct mesh_count *c,
 }
 
 /* Returns a copy of `s` that uses the last known latencies if the current window has none. */
-static struct mesh_info fill_in_latency(const struct mesh_info *s, struct mesh_count *c)
+static struct mesh_info fill_in_latency(const struct mesh_info *s, struct mesh_baseline *c)
 {
     struct mesh_info ret = *s;
 
@@ -270,7 +274,7 @@ static struct mesh_info fill_in_latency(const struct mesh_info *s, struct mesh_c
     return ret;
 }
 
-static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_counts *since,
+static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_baselines *since,
                                 kith_time now_us, struct metric_value *ret, struct arena *mem)
 {
     uint64_t interval_us = now_us > since->sampled_us ? (uint64_t)(now_us - since->sampled_us) : 1;
@@ -278,13 +282,13 @@ static uint32_t collect_metrics(const struct mesh_report *m, struct mesh_counts 
 
     for (uint32_t i = 0; i < m->status.services_n; i++) {
         const struct mesh_info *s = &m->status.services[i];
-        struct mesh_count *c = s->requests ? get_baseline(since, s->service) : NULL;
+        struct mesh_baseline *c = s->requests ? get_baseline(since, s->service) : NULL;
 
         if (!c)
             continue;
-        const struct mesh_info known = fill_in_latency(s, c);
+        const struct mesh_info with_latency = fill_in_latency(s, c);
 
-        n += collect_service(since == &m->recent ? &known : s, c, interval_us, ret + n, mem);
+        n += collect_service(since == &m->recent ? &with_latency : s, c, interval_us, ret + n, mem);
     }
     since->sampled_us = now_us;
     return n;
@@ -299,7 +303,7 @@ uint32_t mesh_report_sample(struct mesh_report *m, kith_time now_us, struct metr
 uint32_t mesh_report_sample_recent(struct mesh_report *m, kith_time now_us,
                                    struct metric_value *ret, struct arena *mem)
 {
-    return now_us - m->recent.sampled_us < MESH_REPORT_RECENT
+    return now_us - m->recent.sampled_us < MESH_REPORT_MIN_INTERVAL
                ? 0
                : collect_metrics(m, &m->recent, now_us, ret, mem);
 }

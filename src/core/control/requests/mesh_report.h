@@ -9,32 +9,32 @@
 #include "core/control/host/mesh_trust.h"
 #include "core/wire/wire_metric.h"
 
-#define MESH_REPORT_SERVICES 20u /* maximum number of services with metrics */
-#define MESH_REPORT_SERIES   5u  /* series per service */
-#define MESH_REPORT_RECENT   (1500 * KITH_MS)
+#define MESH_REPORT_SERVICES     20u /* maximum number of services with metrics */
+#define MESH_REPORT_SERIES       5u  /* series per service */
+#define MESH_REPORT_MIN_INTERVAL (1500 * KITH_MS)
 
-struct mesh_count {
+struct mesh_baseline {
     struct bytes service; /* owned */
     uint64_t requests, errors;
     uint32_t p50_us, p95_us; /* last known values; the mesh reports them every MESH_WINDOW_MS */
 };
 
-struct mesh_counts { /* counters at `sampled_us`, the baseline for rates */
-    struct mesh_count items[MESH_REPORT_SERVICES];
+struct mesh_baselines { /* counters at `sampled_us`, the baseline for rates */
+    struct mesh_baseline items[MESH_REPORT_SERVICES];
     uint32_t n;
     kith_time sampled_us;
 };
 
 struct mesh_report { /* valid when zeroed */
     struct mesh_status status;
-    bool received;
+    bool has_status;
     struct arena mem;
     /* Baselines of mesh_report_sample() and mesh_report_sample_recent(). */
-    struct mesh_counts history, recent;
+    struct mesh_baselines history, recent;
     kith_time received_us;
 };
 
-struct lines;
+struct text_reply;
 
 void mesh_report_deinit(struct mesh_report *m);
 /* Stores an encoded struct mesh_status. Reports arrive once a second while something changes, so after a pause all
@@ -50,7 +50,7 @@ const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const 
                                              const struct service_spec *spec, struct arena *mem);
 
 /* Adds mesh problems and canary status to `kith why`. */
-void mesh_report_explain(struct lines *l, const struct mesh_report *m, const struct context *c,
+void mesh_report_explain(struct text_reply *l, const struct mesh_report *m, const struct context *c,
                          const struct state *state, const struct service_spec *spec);
 
 /* Writes service/NAME/requests, errors, latency_p50, p95 and p99 since the last call, for the first
@@ -58,7 +58,7 @@ void mesh_report_explain(struct lines *l, const struct mesh_report *m, const str
  * Allocates names in `mem`. Returns the count. */
 uint32_t mesh_report_sample(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
                             struct arena *mem);
-/* Like mesh_report_sample(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_RECENT
+/* Like mesh_report_sample(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_MIN_INTERVAL
  * has passed since the previous sample. */
 uint32_t mesh_report_sample_recent(struct mesh_report *m, kith_time now_us,
                                    struct metric_value *ret, struct arena *mem);

@@ -38,9 +38,9 @@ static void list_services(struct report_builder *r)
 {
     const struct catalog *c = r->catalog;
     struct context *ctx = &r->control->context;
-    struct service_metrics *services = arena_array(&r->mem, c->known_n + 1, sizeof(*services));
-    struct job_metrics *jobs = arena_array(&r->mem, c->known_n + 1, sizeof(*jobs));
-    struct backup_metrics *backups = arena_array(&r->mem, c->known_n + 1, sizeof(*backups));
+    struct service_metrics *services = arena_array(&r->mem, c->with_row_n + 1, sizeof(*services));
+    struct job_metrics *jobs = arena_array(&r->mem, c->with_row_n + 1, sizeof(*jobs));
+    struct backup_metrics *backups = arena_array(&r->mem, c->with_row_n + 1, sizeof(*backups));
     const struct service *s;
 
     r->report.services = services;
@@ -50,9 +50,9 @@ static void list_services(struct report_builder *r)
     {
         if (!service_exists(c, s) || catalog_find_current(c, s->row.name) != s)
             continue;
-        if (s->backed_up)
+        if (s->has_backup)
             backups[r->report.backups_n++] = backup_list_metrics(ctx, r->t, s);
-        if (s->job) {
+        if (s->is_job) {
             jobs[r->report.jobs_n] = jobs_collect_metrics(ctx, r->t, s);
             jobs[r->report.jobs_n++].stack = stack_of(r, s);
             continue;
@@ -60,7 +60,7 @@ static void list_services(struct report_builder *r)
         services[r->report.services_n++] =
             (struct service_metrics){.service = s->row.name,
                                      .stack = stack_of(r, s),
-                                     .desired = service_wanted_count(c, s),
+                                     .desired = service_desired_count(c, s),
                                      .running = service_count_running(c, s),
                                      .healthy = service_count_healthy(c, s),
                                      .completed = service_count_done(s, /* succeeded= */ true)};
@@ -120,7 +120,7 @@ static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
     *ret = (struct queue_metrics){.name = bytes_of(first + 1, (size_t)(last - first - 2)),
                                   .stream = v->series.data[0] == 's',
                                   .metric = bytes_of(last, (size_t)(end - last)),
-                                  .value = v->unit == FIGURE_UNIT_BYTES ? v->value
+                                  .value = v->unit == METRIC_UNIT_BYTES ? v->value
                                                                         : v->value / PER_THOUSAND};
     return ret->name.len <= QUEUE_METRICS_NAME_MAX && ret->metric.len <= QUEUE_METRICS_METRIC_MAX &&
            wire_text_ok(v->series);
@@ -128,22 +128,22 @@ static bool read_queue(struct queue_metrics *ret, const struct metric_value *v)
 
 static void list_queues(struct report_builder *r)
 {
-    const struct facts *f = &r->control->alerts.facts;
+    const struct alert_inputs *f = &r->control->alerts.inputs;
     struct queue_metrics *list = arena_array(&r->mem, BUS_SERIES_MAX, sizeof(*list));
 
     r->report.queues = list;
-    if (r->t->now_us - f->measured_us >= FACTS_MAX_AGE)
+    if (r->t->now_us - f->sampled_us >= ALERT_INPUTS_MAX_AGE)
         return;
-    for (uint32_t i = 0; i < f->measured_n && r->report.queues_n < BUS_SERIES_MAX; i++)
-        r->report.queues_n += read_queue(&list[r->report.queues_n], &f->measured[i]);
+    for (uint32_t i = 0; i < f->samples_n && r->report.queues_n < BUS_SERIES_MAX; i++)
+        r->report.queues_n += read_queue(&list[r->report.queues_n], &f->samples[i]);
 }
 
 /* ---- this host ---- */
 
-static struct instance_metrics describe_instance(struct report_builder *r, const struct local *i,
-                                                 const struct service *s)
+static struct instance_metrics
+describe_instance(struct report_builder *r, const struct local_instance *i, const struct service *s)
 {
-    bool runs = i->phase == PHASE_UP || i->phase == PHASE_ENDING;
+    bool is_running = i->phase == PHASE_UP || i->phase == PHASE_ENDING;
     /* A per-host slot is the host's id, which the scrape target's labels already identify. */
     const char *slot = i->slot.len == SLOT_ORDINAL_LEN
                            ? arena_printf(&r->mem, "%u", (unsigned)slot_number(&i->slot))
@@ -153,12 +153,12 @@ static struct instance_metrics describe_instance(struct report_builder *r, const
                                      .stack = stack_of(r, s),
                                      .slot = bytes_str(slot),
                                      .created_ms = (int64_t)ulid_ms(&i->id),
-                                     .started_ms = runs ? i->started_ms : 0,
-                                     .healthy = runs && i->state == INSTANCE_STATE_RUNNING,
+                                     .started_ms = is_running ? i->started_ms : 0,
+                                     .healthy = is_running && i->state == INSTANCE_STATE_RUNNING,
                                      .restarts = i->restarts,
                                      .measured = i->usage.measured,
                                      .cpu_us = i->usage.cpu_us,
-                                     .memory_bytes = runs ? i->usage.memory_bytes : 0,
+                                     .memory_bytes = is_running ? i->usage.memory_bytes : 0,
                                      .memory_limit_bytes =
                                          i->spec ? i->spec->limits.memory_bytes : 0};
 }
@@ -181,15 +181,15 @@ static int compare_slot_then_newest(const void *a, const void *b)
 /* Lists only the newest instance of each slot: during a rollout a slot has two, and a series may appear only once. */
 static void list_instances(struct report_builder *r)
 {
-    struct local *i;
+    struct local_instance *i;
     uint32_t n = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(&r->control->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(&r->control->local_instances))
     n++;
     struct instance_metrics *list = arena_array(&r->mem, n + 1, sizeof(*list));
 
     n = 0;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(&r->control->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(&r->control->local_instances))
     {
         const struct service *s = catalog_get(r->catalog, &i->service);
 
@@ -206,7 +206,7 @@ static void list_instances(struct report_builder *r)
 
 static void list_mesh(struct report_builder *r)
 {
-    const struct mesh_status *status = &r->control->mesh.status;
+    const struct mesh_status *status = &r->control->mesh_report.status;
     struct mesh_metrics *mesh = arena_array(&r->mem, status->services_n + 1, sizeof(*mesh));
     struct mesh_traffic *traffic = arena_array(&r->mem, status->traffic_n + 1, sizeof(*traffic));
 
@@ -233,7 +233,7 @@ static void list_mesh(struct report_builder *r)
 void metrics_report_add_usage(struct control *c, const struct event_measure *e)
 {
     for (uint32_t k = 0; k < e->usages_n; k++) {
-        struct local *i = local_find(&c->locals, &e->usages[k].instance);
+        struct local_instance *i = local_instance_find(&c->local_instances, &e->usages[k].instance);
 
         if (!i)
             continue;
@@ -279,8 +279,8 @@ static void write_report(struct buf *out, struct control *c, struct turn *t, boo
                                .t = t,
                                .report = {.started_ms = c->context.started_ms,
                                           .at_ms = t->wall_us / KITH_MS,
-                                          .exports = c->exporting.status.exports,
-                                          .exports_n = c->exporting.status.exports_n}};
+                                          .exports = c->telemetry.status.exports,
+                                          .exports_n = c->telemetry.status.exports_n}};
 
     list_instances(&r);
     list_mesh(&r);
@@ -296,7 +296,7 @@ static void write_report(struct buf *out, struct control *c, struct turn *t, boo
     arena_deinit(&r.mem);
 }
 
-void metrics_report_answer(struct control *c, struct turn *t, const struct incoming *in)
+void handle_get_metrics_report(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct get_metrics_report request;
     struct arena mem = {0};
@@ -318,7 +318,7 @@ void metrics_report_push(struct control *c, struct turn *t)
     const struct ulid *bus_host = bus_series_host(&c->context.catalog);
     struct buf out = {0};
 
-    write_report(&out, c, t, exporting_is_cluster_reporter(&c->context, t),
+    write_report(&out, c, t, telemetry_agent_is_cluster_reporter(&c->context, t),
                  bus_host && ulid_equal(bus_host, &c->context.self));
     effects_add(t->out, &(struct effect){.kind = EFFECT_PUSH_METRICS,
                                          .push_metrics.report = buf_bytes(&out)});

@@ -13,7 +13,7 @@ struct control;
 struct event_measure;
 
 /* Handles get_metrics_report. */
-void metrics_report_answer(struct control *c, struct turn *t, const struct incoming *in);
+void handle_get_metrics_report(struct control *c, struct turn *t, const struct incoming *in);
 
 /* Emits EFFECT_PUSH_METRICS. Only one live host adds the cluster-wide values, so that a receiver gets each once. */
 void metrics_report_push(struct control *c, struct turn *t);

@@ -2,7 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
-#include "core/control/network/host_blocks.h"
+#include "core/control/network/host_subnets.h"
 #include "core/control/network/network.h"
 #include "core/control/network/service_addresses.h"
 #include "core/network/network_range.h"
@@ -15,7 +15,8 @@ static struct bytes find_listening_program(const struct network_row *host,
     for (uint32_t k = 0; k < host->listeners.items_n; k++) {
         const struct port_listener *l = &host->listeners.items[k];
 
-        if (l->at.port == port->port && l->at.protocol == port->protocol && l->program.len)
+        if (l->host_port.port == port->port && l->host_port.protocol == port->protocol &&
+            l->program.len)
             return l->program;
     }
     return bytes_str("another program");
@@ -27,11 +28,11 @@ static void print_host_problem(struct buf *out, struct bytes name, const struct 
 {
     const char *separator = out->len ? "; " : "";
 
-    for (uint32_t k = 0; k < host->taken_n; k++) {
-        const struct host_port *taken = &host->taken[k];
+    for (uint32_t k = 0; k < host->ports_in_use_n; k++) {
+        const struct host_port *taken = &host->ports_in_use[k];
 
         if (taken->protocol == p->protocol && taken->port >= p->port &&
-            taken->port <= p->port + p->more) {
+            taken->port <= p->port + p->extra_ports) {
             buf_printf(out, "%s" BYTES_FMT ": " BYTES_FMT " has port %u", separator,
                        BYTES_ARG(name), BYTES_ARG(find_listening_program(host, taken)),
                        taken->port);
@@ -43,18 +44,18 @@ static void print_host_problem(struct buf *out, struct bytes name, const struct 
                    BYTES_ARG(host->problem));
 }
 
-static struct port_info describe_port(const struct catalog *c, const struct host_claims *hosts,
-                                      const struct private_service *s, uint32_t number,
+static struct port_info describe_port(const struct catalog *c, const struct host_subnets *hosts,
+                                      const struct private_service *s, uint32_t port_index,
                                       struct arena *mem)
 {
     struct port_info info = {.service = s->service->row.name,
                              .stack = s->spec->stack.name,
-                             .published = s->spec->network.publish[number],
+                             .published = s->spec->network.publish[port_index],
                              .service_address =
                                  arena_bytes(mem, bytes_str(ipv4_text(s->address).s))};
     struct buf problem = {0};
 
-    info.published.port = s->ports[number];
+    info.published.port = s->ports[port_index];
     if (!info.published.port)
         buf_printf(&problem, "no port from %d to %d is free", PORT_PUBLISHED_FIRST,
                    PORT_PUBLISHED_LAST);
@@ -68,12 +69,12 @@ static struct port_info describe_port(const struct catalog *c, const struct host
     return info;
 }
 
-void port_report_answer(struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_ports(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct buf out = {0};
     struct private_services all = private_services_read(&c->catalog, t, c->network->range, &mem);
-    struct host_claims hosts = host_claims_read(&c->catalog, t->state, c->network->range, &mem);
+    struct host_subnets hosts = host_subnets_read(&c->catalog, t->state, c->network->range, &mem);
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < all.count; k++)

@@ -3,6 +3,6 @@
 /* Handles get_ports: lists the published ports, and the hosts on which they are unavailable. */
 #include "core/control/common/context.h"
 
-void port_report_answer(struct context *c, struct turn *t, const struct incoming *in);
+void handle_get_ports(struct context *c, struct turn *t, const struct incoming *in);
 
 #endif

@@ -1,9 +1,9 @@
 /*
- * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale.h). `kith refs`:
+ * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale_rows.h). `kith refs`:
  * where services are named, and what these names resolve to (catalog/references.h).
  */
 #include "core/control/commands/command_history.h"
-#include "core/control/commands/stale.h"
+#include "core/control/commands/stale_rows.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
@@ -12,12 +12,12 @@
 #include "core/wire/gen/request_handlers.h"
 #include "core/wire/text.h"
 
-#define TABLES          64u /* upper bound of table ids */
+#define TABLE_ID_LIMIT  64u /* upper bound of table ids */
 #define SUGGESTIONS_MAX 64u /* spelling suggestions per response; each scans all services */
 
 /* ---- tables ---- */
 
-static void count_stale(void *counts, const struct stale *entry)
+static void count_stale(void *counts, const struct stale_row *entry)
 {
     ((uint64_t *)counts)[entry->row->table]++;
 }
@@ -32,13 +32,13 @@ static struct bytes table_name(enum table_id table, struct arena *mem)
 static void send_tables(const struct context *c, struct turn *t, const struct incoming *in,
                         struct arena *mem)
 {
-    struct table_info *tables = arena_array(mem, TABLES + 1, sizeof(*tables));
-    uint64_t stale[TABLES] = {0};
+    struct table_info *tables = arena_array(mem, TABLE_ID_LIMIT + 1, sizeof(*tables));
+    uint64_t stale[TABLE_ID_LIMIT] = {0};
     struct buf out = {0};
     uint32_t n = 0;
 
-    stale_walk(c, t, count_stale, stale);
-    for (uint32_t k = 1; k < TABLES && !table_is_invalid((enum table_id)k); k++) {
+    stale_rows_walk(c, t, count_stale, stale);
+    for (uint32_t k = 1; k < TABLE_ID_LIMIT && !table_is_invalid((enum table_id)k); k++) {
         struct table_info entry = {.table = table_name((enum table_id)k, mem), .stale = stale[k]};
         struct row row = {0};
 
@@ -56,16 +56,16 @@ static void send_tables(const struct context *c, struct turn *t, const struct in
 
 /* ---- stale rows ---- */
 
-struct listing {
+struct stale_listing {
     struct stale_info items[STALE_LIST_STALE_MAX_ITEMS];
     uint32_t count;
     struct arena *mem;
 };
 
 /* Rows with the same table, subject and remedy share one entry. */
-static void list_stale(void *arg, const struct stale *entry)
+static void list_stale(void *arg, const struct stale_row *entry)
 {
-    struct listing *l = arg;
+    struct stale_listing *l = arg;
     struct bytes table = table_name(entry->row->table, l->mem);
     struct bytes remedy = bytes_str(entry->remedy ? entry->remedy : "kith registry collect");
 
@@ -88,17 +88,17 @@ static void list_stale(void *arg, const struct stale *entry)
 static void send_stale_rows(const struct context *c, struct turn *t, const struct incoming *in,
                             struct arena *mem)
 {
-    struct listing *l = arena_alloc(mem, sizeof(*l));
+    struct stale_listing *l = arena_alloc(mem, sizeof(*l));
     struct buf out = {0};
 
     l->mem = mem;
-    stale_walk(c, t, list_stale, l);
+    stale_rows_walk(c, t, list_stale, l);
     stale_list_encode(&out, &(struct stale_list){.stale = l->items, .stale_n = l->count});
     reply_send(t, in, WIRE_STALE_LIST, &out);
     buf_deinit(&out);
 }
 
-void registry_answer(struct control *control, struct turn *t, const struct incoming *in)
+void handle_get_registry(struct control *control, struct turn *t, const struct incoming *in)
 {
     const struct context *c = &control->context;
     struct get_registry request;
@@ -131,12 +131,12 @@ static void add_ref(struct refs_query *r, const struct service *from, const stru
     bool matches = !r->name.len || bytes_equal(ref->name, r->name) ||
                    (r->service && (from == r->service || to == r->service));
 
-    if (!matches || (!to && ref->optional) || r->count == REFS_REFS_MAX_ITEMS)
+    if (!matches || (!to && ref->may_be_tag) || r->count == REFS_REFS_MAX_ITEMS)
         return;
     struct ref_info *entry = &r->items[r->count++];
 
-    *entry =
-        (struct ref_info){.from = from->row.name, .key = bytes_str(ref->key), .name = ref->name};
+    *entry = (struct ref_info){
+        .from = from->row.name, .key = bytes_str(ref->field_name), .name = ref->name};
     if (to) {
         entry->state =
             bytes_equal(to->row.name, ref->name) ? REF_STATE_RESOLVED : REF_STATE_RENAMED;
@@ -146,7 +146,7 @@ static void add_ref(struct refs_query *r, const struct service *from, const stru
     }
     entry->state = REF_STATE_MISSING;
     if (r->missing++ < SUGGESTIONS_MAX)
-        entry->nearest = references_suggest_name(r->catalog, ref->name, r->mem);
+        entry->suggestion = references_suggest_name(r->catalog, ref->name, r->mem);
 }
 
 static void add_refs(struct refs_query *r, const struct service *s)
@@ -155,9 +155,9 @@ static void add_refs(struct refs_query *r, const struct service *s)
     struct reference ref;
 
     if (!bytes_equal(spec->name, s->row.name))
-        add_ref(r, s, &(struct reference){.key = "service", .name = spec->name});
-    if (spec->folder.len && !bytes_equal(spec->folder, s->row.name))
-        add_ref(r, s, &(struct reference){.key = "data", .name = spec->folder});
+        add_ref(r, s, &(struct reference){.field_name = "service", .name = spec->name});
+    if (spec->dir_name.len && !bytes_equal(spec->dir_name, s->row.name))
+        add_ref(r, s, &(struct reference){.field_name = "data", .name = spec->dir_name});
     for (uint32_t at = 0; references_next(spec, &at, &ref);)
         add_ref(r, s, &ref);
 }
@@ -186,7 +186,7 @@ static void send_refs(struct refs_query *r, struct turn *t, const struct incomin
     buf_deinit(&out);
 }
 
-void registry_answer_refs(struct control *control, struct turn *t, const struct incoming *in)
+void handle_get_refs(struct control *control, struct turn *t, const struct incoming *in)
 {
     const struct context *c = &control->context;
     struct get_refs request;

@@ -8,7 +8,7 @@
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/drill.h"
-#include "core/control/commands/undo.h"
+#include "core/control/commands/write_conflicts.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/queries.h"
 #include "core/control/endpoints/registrar.h"
@@ -16,21 +16,20 @@
 #include "core/control/federation/bridge_show.h"
 #include "core/control/federation/replication_plan.h"
 #include "core/control/federation/residency.h"
-#include "core/control/federation/standby/ballot.h"
 #include "core/control/federation/standby/realm_requests.h"
+#include "core/control/federation/standby/realm_vote.h"
 #include "core/control/flags/flag_requests.h"
 #include "core/control/healing/heal_requests.h"
 #include "core/control/host/slot_handover.h"
-#include "core/control/host/yield.h"
-#include "core/control/kv/claiming.h"
-#include "core/control/kv/joining.h"
+#include "core/control/host/step_down.h"
+#include "core/control/kv/bridge_grant.h"
+#include "core/control/kv/grant_request.h"
 #include "core/control/kv/paxos/voters_reset.h"
 #include "core/control/kv/session_list.h"
-#include "core/control/requests/answer.h"
 #include "core/control/requests/audit_requests.h"
 #include "core/control/requests/backup_requests.h"
 #include "core/control/requests/blame.h"
-#include "core/control/requests/data.h"
+#include "core/control/requests/data_request.h"
 #include "core/control/requests/exec.h"
 #include "core/control/requests/explain.h"
 #include "core/control/requests/graph_requests.h"
@@ -38,6 +37,7 @@
 #include "core/control/requests/https_requests.h"
 #include "core/control/requests/ingress_requests.h"
 #include "core/control/requests/jobs.h"
+#include "core/control/requests/list_requests.h"
 #include "core/control/requests/metrics_report.h"
 #include "core/control/requests/port_report.h"
 #include "core/control/requests/rollout.h"
@@ -87,7 +87,7 @@ static void receive_change(struct control *c, struct turn *t, const struct incom
 
 static void receive_app_metrics(struct control *c, struct turn *t, const struct incoming *in)
 {
-    app_metrics_receive(&c->metrics.apps, &c->context, &c->locals, t, in);
+    app_metrics_receive(&c->metrics.apps, &c->context, &c->local_instances, t, in);
     control_check_demand(c, t);
 }
 
@@ -133,10 +133,11 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
 /* Passes the response to a `forward` to the module that waits for it. */
 static void receive_forwarded(struct control *c, struct turn *t, const struct incoming *in)
 {
-    if (!forwarding_receive(&c->store, t, in) && !check_now_on_response(&c->check_waiters, t, in) &&
-        !why_output_on_response(&c->why_waits, t, in) &&
+    if (!kv_forward_on_response(&c->kv, t, in) &&
+        !check_now_on_response(&c->check_waiters, t, in) &&
+        !why_output_on_response(&c->why_requests, t, in) &&
         !log_list_on_response(&c->log_lists, &c->context, in))
-        reads_relay_response(&c->reads, t, in);
+        host_query_relay_response(&c->pending_reads, t, in);
 }
 
 /* ---- dispatch ---- */

@@ -2,7 +2,7 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
-#include "core/control/host/host_order.h"
+#include "core/control/host/dep_order.h"
 #include "core/control/requests/explain.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/start_order.h"
@@ -29,7 +29,7 @@ static void print_needs(struct buf *out, const struct context *c, const struct t
     kith_time at_us = KITH_NEVER;
     struct arena mem = {0};
     const struct bytes *names;
-    uint32_t n = spec ? host_order_list_unmet(c, spec, t->now_us, &mem, &names, &at_us) : 0;
+    uint32_t n = spec ? dep_order_list_unmet(c, spec, t->now_us, &mem, &names, &at_us) : 0;
 
     for (uint32_t k = 0; k < n; k++)
         buf_printf(out, "%s" BYTES_FMT, k ? ", " : "; it needs ", BYTES_ARG(names[k]));
@@ -55,14 +55,15 @@ static void print_run(struct buf *out, const struct service *s)
     arena_deinit(&mem);
 }
 
-void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
-                         const struct turn *t, const struct service *s, const struct progress *p)
+void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
+                               const struct context *c, const struct turn *t,
+                               const struct service *s, const struct progress *p)
 {
     struct arena mem = {0};
-    struct tally tally = {.mem = &mem};
-    struct bytes problem = explain_problem(place, c, s, &tally);
+    struct ranking ranking = {.mem = &mem};
+    struct bytes problem = explain_problem(scheduler, c, s, &ranking);
 
-    if (s->job) {
+    if (s->is_job) {
         print_run(out, s);
     } else if (problem.len) {
         buf_append(out, problem.data, problem.len);
@@ -74,20 +75,20 @@ void rollout_print_waits(struct buf *out, const struct place *place, const struc
             buf_printf(out, ": %s, " BYTES_FMT,
                        instance_state_name((enum instance_state)p->unhealthy->state),
                        BYTES_ARG(instance_decode(p->unhealthy, &mem)->reason));
-    } else if (p->next) {
-        print_location(out, c, p->next);
+    } else if (p->next_to_update) {
+        print_location(out, c, p->next_to_update);
         buf_str(out, " is next");
     } else {
         buf_printf(out, "running instances: %u", service_count_running(&c->catalog, s));
     }
     arena_deinit(&mem);
-    if (p->next && p->unhealthy)
+    if (p->next_to_update && p->unhealthy)
         buf_str(out, "; the update waits for it");
-    else if (progress_is_last_healthy(p) && !p->next->renews)
+    else if (progress_is_last_healthy(p) && !p->next_to_update->being_replaced)
         buf_str(
             out,
             "; the last healthy instance does not stop for an untested version: free capacity for another instance, or scale to 1");
-    if (p->next)
+    if (p->next_to_update)
         print_needs(out, c, t, s);
     if (p->unhealthy_new && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         buf_str(out, "; automatic rollback is off while a host runs an earlier release");
@@ -102,7 +103,7 @@ static void fill_version(const struct state *state, const struct service *s, con
 
     *ret = (struct version_info){.at_ms = hlc_wall_us(row->version.minor) / KITH_MS};
     memcpy(ret->id.b, row->key.data + sizeof(ret->id.b), sizeof(ret->id.b));
-    ret->runs = ulid_equal(&ret->id, &s->row.spec);
+    ret->desired = ulid_equal(&ret->id, &s->row.spec);
     const struct service_spec *spec = version_spec(state, &s->id, &ret->id, mem);
 
     if (spec) {
@@ -123,11 +124,11 @@ static void mark_implicitly_good(const struct state *state, const struct service
     struct ulid before;
 
     for (uint32_t k = 0; k < r->versions_n; k++) {
-        bool good = versions[k].runs
+        bool good = versions[k].desired
                         ? r->settled
                         : !version_find_previous(state, &s->id, &versions[k].id, &before);
 
-        if (versions[k].state == VERSION_STATE_OPEN && good)
+        if (versions[k].state == VERSION_STATE_UNDECIDED && good)
             versions[k].state = VERSION_STATE_GOOD;
     }
 }
@@ -167,13 +168,13 @@ struct bytes rollout_rollback_reason(const struct state *state, const struct ser
     return verdict.why.len ? arena_bytes(mem, verdict.why) : bytes_str("it did not become healthy");
 }
 
-void rollout_answer(struct place *place, struct context *c, struct turn *t,
-                    const struct incoming *in)
+void handle_get_rollout(struct scheduler *scheduler, struct context *c, struct turn *t,
+                        const struct incoming *in)
 {
     struct get_rollout request;
     struct progress p;
     struct arena mem = {0};
-    struct buf out = {0}, waits = {0};
+    struct buf out = {0}, wait_reason = {0};
     struct wire_error err;
 
     if (get_rollout_decode(&request, in->payload, &mem, &err)) {
@@ -190,21 +191,21 @@ void rollout_answer(struct place *place, struct context *c, struct turn *t,
     }
     progress_compute(&c->catalog, s, &p);
     struct rollout response = {.service = s->row.name,
-                               .settled = progress_is_settled(&c->catalog, s, &p),
-                               .wanted = p.wanted,
-                               .well = p.healthy,
-                               .changed = p.updated,
-                               .by_version = true,
-                               .with_data = true,
-                               .back = rollout_rollback_reason(t->state, s, &mem)};
+                               .settled = progress_has_converged(&c->catalog, s, &p),
+                               .desired = p.desired_count,
+                               .healthy = p.healthy_count,
+                               .updated = p.updated_count,
+                               .supports_version = true,
+                               .supports_with_data = true,
+                               .rollback_reason = rollout_rollback_reason(t->state, s, &mem)};
 
     if (!response.settled)
-        rollout_print_waits(&waits, place, c, t, s, &p);
-    response.waits = wire_text_clip(buf_bytes(&waits), ROLLOUT_WAITS_MAX);
+        rollout_print_wait_reason(&wait_reason, scheduler, c, t, s, &p);
+    response.waiting_for = wire_text_clip(buf_bytes(&wait_reason), ROLLOUT_WAITING_FOR_MAX);
     list_versions(t->state, s, &response, &mem);
     rollout_encode(&out, &response);
     reply_send(t, in, WIRE_ROLLOUT, &out);
-    buf_deinit(&waits);
+    buf_deinit(&wait_reason);
     buf_deinit(&out);
     arena_deinit(&mem);
 }

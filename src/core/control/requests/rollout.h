@@ -6,10 +6,10 @@
  */
 #include "core/control/common/context.h"
 
-struct place;
+struct scheduler;
 
-void rollout_answer(struct place *place, struct context *c, struct turn *t,
-                    const struct incoming *in);
+void handle_get_rollout(struct scheduler *scheduler, struct context *c, struct turn *t,
+                        const struct incoming *in);
 
 /* Returns why the last applied version was rolled back; empty if it was not. The text is in `mem`, or static. */
 struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
@@ -18,7 +18,8 @@ struct bytes rollout_rollback_reason(const struct state *state, const struct ser
 struct progress;
 
 /* Appends the reason why the service has not settled. */
-void rollout_print_waits(struct buf *out, const struct place *place, const struct context *c,
-                         const struct turn *t, const struct service *s, const struct progress *p);
+void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
+                               const struct context *c, const struct turn *t,
+                               const struct service *s, const struct progress *p);
 
 #endif

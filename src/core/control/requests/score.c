@@ -32,7 +32,7 @@ static void add_part(const struct score_inputs *inputs, struct score *s, const c
     s->parts[s->parts_n++] = (struct health_part){
         .name = bytes_str(name),
         .points = points,
-        .most = max_points,
+        .max_points = max_points,
         .why = wire_text_sanitize(inputs->mem, bytes_str(why), HEALTH_PART_WHY_MAX),
     };
     s->points += points;
@@ -43,7 +43,7 @@ static void add_part(const struct score_inputs *inputs, struct score *s, const c
 static void mark_down(struct score *s)
 {
     for (uint32_t k = 0; k < s->parts_n; k++) {
-        if (k > 0 && s->parts[k].points == s->parts[k].most)
+        if (k > 0 && s->parts[k].points == s->parts[k].max_points)
             s->parts[k].why = bytes_str("this counts only while it is serving");
         s->parts[k].points = 0;
     }
@@ -58,8 +58,8 @@ struct health_item score_summarize(const struct score *s, enum health_subject ki
     uint32_t worst_loss = 0;
 
     for (uint32_t k = 0; k < s->parts_n; k++) {
-        if (s->parts[k].most - s->parts[k].points > worst_loss) {
-            worst_loss = s->parts[k].most - s->parts[k].points;
+        if (s->parts[k].max_points - s->parts[k].points > worst_loss) {
+            worst_loss = s->parts[k].max_points - s->parts[k].points;
             item.why = s->parts[k].why;
         }
     }
@@ -90,9 +90,10 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
         inputs->turn->wall_us / KITH_MS - reported->started_ms < SCORE_STEADY_AFTER / KITH_MS;
     const char *why = NULL;
 
-    if (reported->flaps)
+    if (reported->flapping)
         why = "flaps";
-    else if (reported->ends && !i->done && (recent || !instance_state_has_process(reported->state)))
+    else if (reported->exits && !i->done &&
+             (recent || !instance_state_has_process(reported->state)))
         why = "exited recently";
     arena_deinit(&mem);
     return why;
@@ -101,7 +102,7 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
 static bool is_dependency_up(const struct catalog *c, const struct service *s)
 {
     return s && (service_must_keep_serving(c, s) ? service_count_serving(c, s) > 0
-                 : s->job                        ? service_has_succeeded(s)
+                 : s->is_job                     ? service_has_succeeded(s)
                                                  : service_is_active(c, s));
 }
 
@@ -157,7 +158,7 @@ struct score score_instance(const struct score_inputs *inputs, const struct inst
 struct score score_service(const struct score_inputs *inputs, const struct service *s)
 {
     const struct catalog *c = &inputs->context->catalog;
-    uint32_t wanted = service_wanted_count(c, s), ready = 0, unsteady_n = 0;
+    uint32_t wanted = service_desired_count(c, s), ready = 0, unsteady_n = 0;
     const char *fault = NULL;
     const struct instance *i;
     struct score ret = {0};
@@ -222,7 +223,7 @@ struct score score_host(const struct score_inputs *inputs, const struct member *
     enum endpoint_health checks = registrations_host_health(inputs->endpoints, &m->id);
     bool stalled = loads_host_is_stalled(t->loads, &m->id, t->now_us);
     struct load_value load = {0};
-    bool known = !stalled && loads_get_host(t->loads, &m->id, t->now_us, &load);
+    bool has_load = !stalled && loads_get_host(t->loads, &m->id, t->now_us, &load);
     uint32_t cpu = load.value >> 8, memory = load.value & 0xffu;
     struct score ret = {0};
 
@@ -235,8 +236,8 @@ struct score score_host(const struct score_inputs *inputs, const struct member *
     add_instances(inputs, &ret, &m->id);
     add_part(inputs, &ret, "disk", HOST_DISK, stalled ? zero_ratio : full_ratio,
              stalled ? "its disk is not writable" : "its disk is writable");
-    add_load(inputs, &ret, "memory", HOST_MEMORY, known ? &memory : NULL);
-    add_load(inputs, &ret, "processor", HOST_CPU, known ? &cpu : NULL);
+    add_load(inputs, &ret, "memory", HOST_MEMORY, has_load ? &memory : NULL);
+    add_load(inputs, &ret, "processor", HOST_CPU, has_load ? &cpu : NULL);
     add_part(inputs, &ret, "checks", HOST_CHECKS,
              (struct ratio){ENDPOINT_HEALTH_CRITICAL - checks, ENDPOINT_HEALTH_CRITICAL},
              checks == ENDPOINT_HEALTH_PASSING

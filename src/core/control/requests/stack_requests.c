@@ -3,13 +3,13 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/resize.h"
-#include "core/control/commands/spec_claims.h"
+#include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/preflight.h"
-#include "core/control/network/confining.h"
-#include "core/control/placement/choice.h"
-#include "core/control/placement/hold.h"
+#include "core/control/network/spec_isolation.h"
 #include "core/control/placement/host_fit.h"
+#include "core/control/placement/host_select.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/requests/rollout.h"
 #include "core/control/services/progress.h"
 #include "core/wire/ingress_names.h"
@@ -17,13 +17,13 @@
 
 #include <string.h>
 
-struct listing {
-    const struct place *place;
+struct stack_listing {
+    const struct scheduler *scheduler;
     const struct context *c;
     const struct turn *t;
     struct arena *mem;
     bool detailed;
-    struct tally *tally; /* shared by all services */
+    struct ranking *ranking; /* shared by all services */
 };
 
 /* ---- the state of a service ---- */
@@ -31,12 +31,12 @@ struct listing {
 /* Whether this instance will not become healthy without a change. */
 static bool has_failed(const struct instance *i, const struct instance_row *reported)
 {
-    return reported->impossible || i->state == INSTANCE_STATE_FAILED ||
+    return reported->config_error || i->state == INSTANCE_STATE_FAILED ||
            i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
 }
 
 /* Sets ret->failure and the instance concerned. instance_row.ends counts an instance's exits. */
-static void find_failure(const struct listing *l, const struct service *s,
+static void find_failure(const struct stack_listing *l, const struct service *s,
                          struct stack_service *ret)
 {
     struct bytes rollback = rollout_rollback_reason(l->t->state, s, l->mem);
@@ -58,10 +58,10 @@ static void find_failure(const struct listing *l, const struct service *s,
             reported->restart_stamp != s->row.restart_stamp || i->succeeded ||
             (!rollback.len && !instance_is_placed(&l->c->catalog, i)))
             continue;
-        if (ulid_is_zero(&ret->instance) || reported->ends > ret->exits ||
+        if (ulid_is_zero(&ret->instance) || reported->exits > ret->exits ||
             has_failed(i, reported)) {
             ret->instance = *instance_id(i);
-            ret->exits = reported->ends;
+            ret->exits = reported->exits;
         }
         if (!has_failed(i, reported))
             continue;
@@ -76,15 +76,15 @@ static void find_failure(const struct listing *l, const struct service *s,
 }
 
 /* Returns why the instance's host refuses to start the current version; empty if it does not. */
-static struct bytes find_refusal(const struct listing *l, const struct service *s,
+static struct bytes find_refusal(const struct stack_listing *l, const struct service *s,
                                  const struct instance *i)
 {
     struct bytes reason = instance_decode(i, l->mem)->reason;
-    struct bytes probe =
+    struct bytes prefix =
         bytes_str(arena_printf(l->mem, PREFLIGHT_FAILED_FORMAT, ulid_text(&s->row.spec).s));
 
-    if (bytes_starts(reason, probe))
-        return bytes_of(reason.data + probe.len, reason.len - probe.len);
+    if (bytes_starts(reason, prefix))
+        return bytes_of(reason.data + prefix.len, reason.len - prefix.len);
     return i->state == INSTANCE_STATE_REFUSED ? reason : (struct bytes){0};
 }
 
@@ -93,7 +93,7 @@ static const struct ulid *find_down_data_host(const struct catalog *c, const str
 {
     struct placement *p;
 
-    if (!hold_is_stateful(service_spec(c, s)))
+    if (!spec_is_stateful(service_spec(c, s)))
         return NULL;
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
@@ -108,7 +108,7 @@ static const struct ulid *find_down_data_host(const struct catalog *c, const str
 
 /* Prints why the service cannot progress: its data is on a host that is down, a host refused a slot, or no host
  * fits. The coordinator keeps trying. */
-static void print_blocker(struct buf *out, const struct listing *l, const struct service *s)
+static void print_blocker(struct buf *out, const struct stack_listing *l, const struct service *s)
 {
     const struct catalog *c = &l->c->catalog;
     const struct ulid *down = find_down_data_host(c, s);
@@ -132,18 +132,18 @@ static void print_blocker(struct buf *out, const struct listing *l, const struct
                        BYTES_ARG(node_name(c, &p->row.node)), BYTES_ARG(refusal));
             return;
         }
-        placed += !(i && i->renews);
+        placed += !(i && i->being_replaced);
     }
-    if (placed < service_wanted_count(c, s) &&
-        (choice_is_one_per_host(service_spec(c, s)) || !host_fit_exists(c, s, l->tally)))
-        host_fit_explain(out, c, s, l->tally);
+    if (placed < service_desired_count(c, s) &&
+        (spec_is_one_per_host(service_spec(c, s)) || !host_fit_exists(c, s, l->ranking)))
+        host_fit_explain(out, c, s, l->ranking);
 }
 
-static struct bytes find_blocker(const struct listing *l, const struct service *s)
+static struct bytes find_blocker(const struct stack_listing *l, const struct service *s)
 {
     struct buf text = {0};
 
-    if (!s->job && service_is_active(&l->c->catalog, s))
+    if (!s->is_job && service_is_active(&l->c->catalog, s))
         print_blocker(&text, l, s);
     struct bytes ret = wire_text_sanitize(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
 
@@ -158,21 +158,22 @@ static const char *describe_state(const struct catalog *c, const struct service 
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
     if (!info->settled && info->failure.len)
-        return p->healthy ? "degraded" : "failed";
-    if (!info->settled && !s->job && find_down_data_host(c, s))
-        return p->healthy ? "degraded" : "down";
+        return p->healthy_count ? "degraded" : "failed";
+    if (!info->settled && !s->is_job && find_down_data_host(c, s))
+        return p->healthy_count ? "degraded" : "down";
     if (!info->settled)
-        return p->healthy > p->updated ? "updating" : "starting";
-    if (s->job)
+        return p->healthy_count > p->updated_count ? "updating" : "starting";
+    if (s->is_job)
         return "scheduled";
-    if (!p->wanted)
+    if (!p->desired_count)
         return "stopped";
-    if (service_count_done(s, /* succeeded= */ true) == p->wanted)
+    if (service_count_done(s, /* succeeded= */ true) == p->desired_count)
         return "completed";
     return spec->check.kind == CHECK_KIND_NONE ? "running" : "healthy";
 }
 
-static void list_hosts(const struct listing *l, const struct service *s, struct stack_service *ret)
+static void list_hosts(const struct stack_listing *l, const struct service *s,
+                       struct stack_service *ret)
 {
     struct bytes *hosts = arena_array(l->mem, STACK_SERVICE_HOSTS_MAX_ITEMS, sizeof(*hosts));
     const struct instance *i;
@@ -198,7 +199,7 @@ static const char *format_port_range(struct arena *mem, unsigned first, unsigned
 }
 
 /* The port assigned to an entry that specifies none; 0 if not assigned yet. */
-static uint16_t assigned_port(const struct listing *l, const struct service *s,
+static uint16_t assigned_port(const struct stack_listing *l, const struct service *s,
                               const struct published_port *p)
 {
     struct service_address_row address;
@@ -209,13 +210,14 @@ static uint16_t assigned_port(const struct listing *l, const struct service *s,
         service_address_row_decode(&address, row.value, l->mem, &err))
         return 0;
     for (uint32_t k = 0; k < address.ports_n; k++) {
-        if (address.ports[k].inside == p->inside && address.ports[k].protocol == p->protocol)
+        if (address.ports[k].container_port == p->container_port &&
+            address.ports[k].protocol == p->protocol)
             return address.ports[k].port;
     }
     return 0;
 }
 
-static void list_resources(const struct listing *l, const struct service *s,
+static void list_resources(const struct stack_listing *l, const struct service *s,
                            const struct service_spec *spec, struct stack_service *ret)
 {
     struct bytes *ports = arena_array(l->mem, spec->network.publish_n, sizeof(*ports));
@@ -226,8 +228,9 @@ static void list_resources(const struct listing *l, const struct service *s,
 
         ports[ret->ports_n++] = bytes_str(arena_printf(
             l->mem, BYTES_FMT "%s%s->%s/%s", BYTES_ARG(p->address), p->address.len ? ":" : "",
-            format_port_range(l->mem, p->port ? p->port : assigned_port(l, s, p), p->more),
-            format_port_range(l->mem, p->inside, p->more), port_protocol_name(p->protocol)));
+            format_port_range(l->mem, p->port ? p->port : assigned_port(l, s, p), p->extra_ports),
+            format_port_range(l->mem, p->container_port, p->extra_ports),
+            port_protocol_name(p->protocol)));
     }
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         if (spec->container.mounts[k].kind == MOUNT_KIND_VOLUME)
@@ -237,7 +240,7 @@ static void list_resources(const struct listing *l, const struct service *s,
     ret->volumes = volumes;
 }
 
-static struct stack_service describe_service(const struct listing *l, const struct service *s,
+static struct stack_service describe_service(const struct stack_listing *l, const struct service *s,
                                              const struct service_spec *spec)
 {
     struct buf waits = {0};
@@ -248,15 +251,15 @@ static struct stack_service describe_service(const struct listing *l, const stru
                                  .name = spec->stack.service,
                                  .image = spec->container.image,
                                  .digest = spec->container.digest,
-                                 .wanted = p.wanted,
-                                 .ready = p.healthy,
-                                 .settled = progress_is_settled(&l->c->catalog, s, &p)};
+                                 .desired = p.desired_count,
+                                 .ready = p.healthy_count,
+                                 .settled = progress_has_converged(&l->c->catalog, s, &p)};
 
     if (l->detailed && !info.settled) {
-        rollout_print_waits(&waits, l->place, l->c, l->t, s, &p);
+        rollout_print_wait_reason(&waits, l->scheduler, l->c, l->t, s, &p);
         info.blocked = find_blocker(l, s);
     }
-    info.waits = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITS_MAX);
+    info.waiting_for = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITING_FOR_MAX);
     buf_deinit(&waits);
     find_failure(l, s, &info);
     info.state = bytes_str(describe_state(&l->c->catalog, s, spec, &p, &info));
@@ -265,7 +268,7 @@ static struct stack_service describe_service(const struct listing *l, const stru
     return info;
 }
 
-static struct stack_info describe_stack(const struct listing *l, const struct stack_row *row)
+static struct stack_info describe_stack(const struct stack_listing *l, const struct stack_row *row)
 {
     struct stack_names names = stack_list_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
     struct stack_names volumes = stack_list_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
@@ -293,7 +296,7 @@ static struct stack_info describe_stack(const struct listing *l, const struct st
     return info;
 }
 
-void stack_requests_list(const struct place *place, const struct context *c, struct turn *t,
+void stack_requests_list(const struct scheduler *scheduler, const struct context *c, struct turn *t,
                          const struct incoming *in)
 {
     struct get_stacks request;
@@ -305,8 +308,9 @@ void stack_requests_list(const struct place *place, const struct context *c, str
         reply_malformed(t, in, &err);
         return;
     }
-    struct tally tally = {.mem = &mem};
-    struct listing l = {place, c, t, &mem, .detailed = request.stack.len > 0, .tally = &tally};
+    struct ranking ranking = {.mem = &mem};
+    struct stack_listing l = {scheduler,          c, t, &mem, .detailed = request.stack.len > 0,
+                              .ranking = &ranking};
     struct stack_names names = l.detailed
                                    ? (struct stack_names){&request.stack, 1}
                                    : stack_list_owned(t->state, STACK_ITSELF, request.stack, &mem);
@@ -333,16 +337,16 @@ struct changes {
     uint32_t count;
 };
 
-static void add_change(struct changes *all, const char *what)
+static void add_change(struct changes *changes, const char *what)
 {
-    if (all->count < PLAN_STEP_CHANGES_MAX_ITEMS)
-        all->items[all->count++] = bytes_str(what);
+    if (changes->count < PLAN_STEP_CHANGES_MAX_ITEMS)
+        changes->items[changes->count++] = bytes_str(what);
     else
-        all->items[all->count - 1] = bytes_str("and more");
+        changes->items[changes->count - 1] = bytes_str("and more");
 }
 
-static void compare_fields(struct changes *all, const struct wire_struct *type, const void *current,
-                           const void *next)
+static void compare_fields(struct changes *changes, const struct wire_struct *type,
+                           const void *current, const void *next)
 {
     for (uint32_t k = 0; k < type->fields_n; k++) {
         const struct wire_field *f = &type->fields[k];
@@ -350,13 +354,13 @@ static void compare_fields(struct changes *all, const struct wire_struct *type, 
         if (f->sub == &sealed_bundle_struct || wire_field_equal(f, current, next))
             continue;
         if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
-            compare_fields(all, f->sub, wire_field_at(f, current), wire_field_at(f, next));
+            compare_fields(changes, f->sub, wire_field_at(f, current), wire_field_at(f, next));
         else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
-            add_change(all, f->name);
+            add_change(changes, f->name);
     }
 }
 
-static void compare_variables(struct changes *all, const struct bundle *current,
+static void compare_variables(struct changes *changes, const struct bundle *current,
                               const struct bundle *next, struct arena *mem)
 {
     for (uint32_t a = 0, b = 0; a < current->env_n || b < next->env_n;) {
@@ -366,11 +370,11 @@ static void compare_variables(struct changes *all, const struct bundle *current,
         struct bytes name = order < 0 ? current->env[a].name : next->env[b].name;
 
         if (order || !bytes_equal(current->env[a].value, next->env[b].value))
-            add_change(all, arena_printf(mem, "%s$" BYTES_FMT,
-                                         order < 0 ? "-"
-                                         : order   ? "+"
-                                                   : "",
-                                         BYTES_ARG(name)));
+            add_change(changes, arena_printf(mem, "%s$" BYTES_FMT,
+                                             order < 0 ? "-"
+                                             : order   ? "+"
+                                                       : "",
+                                             BYTES_ARG(name)));
         a += order <= 0;
         b += order >= 0;
     }
@@ -378,7 +382,7 @@ static void compare_variables(struct changes *all, const struct bundle *current,
 
 /* A seed is the initial content of a volume. A new seed changes the volume's files, not the mount. Reports that
  * change, and resets the seed in `next` so that compare_fields() ignores it. */
-static void compare_seeds(struct changes *all, const struct container_spec *current,
+static void compare_seeds(struct changes *changes, const struct container_spec *current,
                           struct container_spec *next, struct arena *mem)
 {
     if (!next->mounts_n || next->mounts_n != current->mounts_n)
@@ -395,7 +399,7 @@ static void compare_seeds(struct changes *all, const struct container_spec *curr
             continue;
         m->seed = current->mounts[k].seed;
         if (!bytes_equal(last_reported, m->volume))
-            add_change(all,
+            add_change(changes,
                        arena_printf(mem, "files in " BYTES_FMT,
                                     BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
         last_reported = m->volume;
@@ -413,15 +417,16 @@ static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
 }
 
 /* Dropping an ingress name takes a site offline, which the generic change "mesh" would not reveal. */
-static void add_dropped_names(struct changes *all, const struct mesh_spec *current,
+static void add_dropped_names(struct changes *changes, const struct mesh_spec *current,
                               const struct mesh_spec *next, struct arena *mem)
 {
     for (uint32_t k = 0; k < ingress_names_count(current); k++) {
         struct bytes host = ingress_names_get(current, k).host;
 
         if (!has_ingress_name(next, host))
-            add_change(all, arena_printf(mem, "stops serving " BYTES_FMT,
-                                         BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
+            add_change(changes,
+                       arena_printf(mem, "stops serving " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
     }
 }
 
@@ -431,7 +436,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
 {
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
-    struct changes *all = arena_alloc(mem, sizeof(*all));
+    struct changes *changes = arena_alloc(mem, sizeof(*changes));
     struct bundle previous;
 
     if (!s)
@@ -439,22 +444,22 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     const struct service_spec *current = service_spec(&c->catalog, s);
     struct service_spec next = resize_inherit(current, spec);
 
-    compare_seeds(all, &current->container, &next.container, mem);
-    compare_fields(all, &service_spec_struct, current, &next);
+    compare_seeds(changes, &current->container, &next.container, mem);
+    compare_fields(changes, &service_spec_struct, current, &next);
     if (current->count == next.count && s->has_count && s->count.count != next.count &&
         !next.scale.max)
-        add_change(all, "count");
+        add_change(changes, "count");
     if (bundles_open(&previous, c, t->state, current, mem)) {
-        add_change(all, "environment");
+        add_change(changes, "environment");
     } else {
-        compare_fields(all, &bundle_struct, &previous, bundle);
-        compare_variables(all, &previous, bundle, mem);
+        compare_fields(changes, &bundle_struct, &previous, bundle);
+        compare_variables(changes, &previous, bundle, mem);
         bundles_wipe(&previous);
     }
-    add_dropped_names(all, &current->mesh, &spec->mesh, mem);
-    step.changes = all->items;
-    step.changes_n = all->count;
-    step.action = all->count                 ? PLAN_ACTION_UPDATE
+    add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
+    step.changes = changes->items;
+    step.changes_n = changes->count;
+    step.action = changes->count             ? PLAN_ACTION_UPDATE
                   : deploy_should_restart(s) ? PLAN_ACTION_START
                                              : PLAN_ACTION_UNCHANGED;
     return step;
@@ -497,7 +502,7 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         return;
     }
     struct apply apply = {
-        .specs = confining_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
+        .specs = spec_isolation_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
         .specs_n = request.specs_n,
         .deployment = &request.deployment};
     struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
@@ -507,8 +512,8 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
 
         ids[k] = s ? s->id : turn_ulid(t);
     }
-    apply.specs = spec_claims_apply(
-        &(struct spec_claims){
+    apply.specs = spec_ownership_record(
+        &(struct spec_ownership){
             .catalog = &c->catalog, .turn = t, .who = in->permissions, .mem = &mem},
         apply.specs, apply.specs_n);
     if (deploy_prepare(&d, c, t, in->permissions, &apply, ids, &mem, &why))

@@ -43,7 +43,7 @@ static int compare_failing_first(const void *a, const void *b)
     return order ? order : (int)x->sink - (int)y->sink;
 }
 
-static void list_exports(struct telemetry_info *info, const struct exporting *e,
+static void list_exports(struct telemetry_info *info, const struct telemetry_agent *e,
                          const struct context *c, const struct turn *t, struct arena *mem)
 {
     const struct members *members = c->catalog.members;
@@ -58,7 +58,7 @@ static void list_exports(struct telemetry_info *info, const struct exporting *e,
 
         status.at_ms = t->wall_us / KITH_MS;
         if (!ulid_equal(&m->id, &c->self))
-            status = exporting_read_status(t->state, &m->id, mem);
+            status = telemetry_agent_read_status(t->state, &m->id, mem);
         for (unsigned sink = 0; sink < TELEMETRY_SINKS; sink++) {
             if (sinks & TELEMETRY_SINK_BIT(sink))
                 all[n++] = describe_export(&status, (enum telemetry_sink)sink,
@@ -69,10 +69,10 @@ static void list_exports(struct telemetry_info *info, const struct exporting *e,
         qsort(all, n, sizeof(*all), compare_failing_first);
     info->exports = all;
     info->exports_n = n < TELEMETRY_INFO_EXPORTS_MAX_ITEMS ? n : TELEMETRY_INFO_EXPORTS_MAX_ITEMS;
-    info->more = n - info->exports_n;
+    info->omitted = n - info->exports_n;
 }
 
-void telemetry_answer_get(const struct exporting *e, const struct context *c, struct turn *t,
+void handle_get_telemetry(const struct telemetry_agent *e, const struct context *c, struct turn *t,
                           const struct incoming *in)
 {
     struct arena mem = {0};
@@ -159,7 +159,7 @@ static const char *result_text(const struct telemetry_settings *s)
                : "the settings are stored; nothing is exported without --logs, --metrics or --traces";
 }
 
-void telemetry_answer_put(struct context *c, struct turn *t, const struct incoming *in)
+void handle_put_telemetry(struct context *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct buf text = {0};

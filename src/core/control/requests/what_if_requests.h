@@ -4,12 +4,12 @@
  * placed. */
 #include "core/control/common/context.h"
 
-struct place;
+struct scheduler;
 
 /* With this many live hosts or more, a request must name the hosts to lose. */
 #define WHAT_IF_HOSTS_LIMIT 64
 
-void what_if_on_request(struct place *place, struct context *c, struct turn *t,
+void what_if_on_request(struct scheduler *scheduler, struct context *c, struct turn *t,
                         const struct incoming *in);
 
 #endif

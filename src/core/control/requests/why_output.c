@@ -5,69 +5,69 @@
 #include "core/control/common/check_text.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
-#include "core/control/requests/lines.h"
+#include "core/control/requests/text_reply.h"
 #include "lib/base/mem.h"
 
-struct source {
+struct output_source {
     struct ulid instance, node;
     struct bytes node_name;
     uint64_t query_id; /* correlation id of the request in flight, or 0 */
 };
 
-struct why_wait {
-    struct why_wait *next;
+struct why_request {
+    struct why_request *next;
     uint64_t route, correlation;
     kith_time deadline_us;
-    struct lines lines;
-    struct source sources[WHY_OUTPUT_INSTANCES];
+    struct text_reply lines;
+    struct output_source sources[WHY_OUTPUT_INSTANCES_MAX];
     uint32_t sources_n, pending;
 };
 
-static void wait_free(struct why_wait *w)
+static void free_request(struct why_request *req)
 {
-    lines_deinit(&w->lines);
-    mem_free(w);
+    text_reply_deinit(&req->lines);
+    mem_free(req);
 }
 
-void why_output_deinit(struct why_waits *waits)
+void why_output_deinit(struct why_requests *requests)
 {
-    for (struct why_wait *w; (w = waits->first) != NULL; wait_free(w))
-        waits->first = w->next;
+    for (struct why_request *req; (req = requests->first) != NULL; free_request(req))
+        requests->first = req->next;
 }
 
 /* ---- lines ---- */
 
 /* Adds the output of the newest failed check that printed anything. */
-static void add_output(struct why_wait *w, const struct source *s,
+static void add_output(struct why_request *req, const struct output_source *s,
                        const struct check_record *records, uint32_t count)
 {
     for (const struct check_record *r = records; count > 0; r++, count--) {
         if (r->ok || check_text_result(r->output, 1).len == r->output.len)
             continue;
-        lines_add(&w->lines, "last failed %s check of %s: " BYTES_FMT, check_role_name(r->role),
-                  ulid_text(&s->instance).s, BYTES_ARG(r->output));
+        text_reply_add(&req->lines, "last failed %s check of %s: " BYTES_FMT,
+                       check_role_name(r->role), ulid_text(&s->instance).s, BYTES_ARG(r->output));
         return;
     }
 }
 
-static void add_missing(struct why_wait *w, const struct source *s, const char *why)
+static void add_missing(struct why_request *req, const struct output_source *s, const char *why)
 {
-    lines_add(&w->lines, "the check output of %s is on " BYTES_FMT ", %s",
-              ulid_text(&s->instance).s, BYTES_ARG(s->node_name), why);
+    text_reply_add(&req->lines, "the check output of %s is on " BYTES_FMT ", %s",
+                   ulid_text(&s->instance).s, BYTES_ARG(s->node_name), why);
 }
 
-static void respond_and_free(struct why_wait *w, struct turn *t)
+static void respond_and_free(struct why_request *req, struct turn *t)
 {
     struct buf out = {0};
 
-    for (uint32_t k = 0; k < w->sources_n; k++) {
-        if (w->sources[k].query_id)
-            add_missing(w, &w->sources[k], "which did not respond in time");
+    for (uint32_t k = 0; k < req->sources_n; k++) {
+        if (req->sources[k].query_id)
+            add_missing(req, &req->sources[k], "which did not respond in time");
     }
-    why_encode(&out, &(struct why){.lines = w->lines.items, .lines_n = w->lines.count});
-    reply_to_origin(t, w->route, w->correlation, /* forwarded= */ false, WIRE_WHY, &out);
+    why_encode(&out, &(struct why){.lines = req->lines.lines, .lines_n = req->lines.count});
+    reply_to_origin(t, req->route, req->correlation, /* forwarded= */ false, WIRE_WHY, &out);
     buf_deinit(&out);
-    wait_free(w);
+    free_request(req);
 }
 
 /* ---- requests ---- */
@@ -92,139 +92,143 @@ static bool may_have_output(struct control *c, struct turn *t, const struct inst
 }
 
 static void request_report(struct control *c, struct turn *t, const struct incoming *in,
-                           struct source *s, struct bytes uri)
+                           struct output_source *s, struct bytes uri)
 {
     struct ulid_text id = ulid_text(&s->instance);
     struct buf inner = {0}, out = {0};
 
-    get_health_encode(&inner, &(struct get_health){.of = bytes_str(id.s)});
+    get_health_encode(&inner, &(struct get_health){.subject = bytes_str(id.s)});
     forward_encode(&out, &(struct forward){.kind = WIRE_GET_HEALTH,
                                            .payload = buf_bytes(&inner),
                                            .principal_kind = in->who.kind});
     /* Shares the id space of host_query.h, whose requests also get `forwarded` responses. */
-    s->query_id = ++c->reads.last_id;
+    s->query_id = ++c->pending_reads.last_id;
     post_send(t->post, t->out, uri, WIRE_FORWARD, buf_bytes(&out), s->query_id);
     buf_deinit(&inner);
     buf_deinit(&out);
 }
 
 static void add_source(struct control *c, struct turn *t, const struct incoming *in,
-                       struct why_wait *w, const struct instance *i)
+                       struct why_request *req, const struct instance *i)
 {
     const struct catalog *cat = &c->context.catalog;
-    const struct local *local = local_find(&c->locals, instance_id(i));
+    const struct local_instance *local = local_instance_find(&c->local_instances, instance_id(i));
     const struct member *host = members_get(cat->members, instance_node(i));
     struct bytes uri = host ? member_uri(host, ADDR_ROLE_BULK) : (struct bytes){0};
-    struct source *s = &w->sources[w->sources_n++];
+    struct output_source *s = &req->sources[req->sources_n++];
 
-    *s = (struct source){.instance = *instance_id(i),
-                         .node = *instance_node(i),
-                         .node_name = arena_bytes(&w->lines.mem, node_name(cat, instance_node(i)))};
+    *s = (struct output_source){.instance = *instance_id(i),
+                                .node = *instance_node(i),
+                                .node_name =
+                                    arena_bytes(&req->lines.mem, node_name(cat, instance_node(i)))};
     if (local) {
-        add_output(w, s, check_log_read(&local->results, &w->lines.mem), local->results.count);
-    } else if (c->why_waits.count == WHY_OUTPUT_WAITS) {
-        add_missing(w, s, "and too many requests for it are in flight: try again");
-    } else if (uri.len && host->row && host->row->feature >= FEATURE_HEALTH &&
+        add_output(req, s, check_log_read(&local->check_log, &req->lines.mem),
+                   local->check_log.count);
+    } else if (c->why_requests.count == WHY_OUTPUT_REQUESTS_MAX) {
+        add_missing(req, s, "and too many requests for it are in flight: try again");
+    } else if (uri.len && host->row && host->row->feature_level >= FEATURE_HEALTH &&
                !ulid_equal(&s->node, &c->context.self)) {
         request_report(c, t, in, s, uri);
-        w->pending++;
+        req->pending++;
     }
 }
 
 static void add_sources(struct control *c, struct turn *t, const struct incoming *in,
-                        struct why_wait *w, const struct service *s)
+                        struct why_request *req, const struct service *s)
 {
     const struct catalog *cat = &c->context.catalog;
     const struct instance *i;
     uint32_t more = 0;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!instance_is_placed(cat, i) || (instance_is_healthy(cat, i) && !i->young))
+        if (!instance_is_placed(cat, i) || (instance_is_healthy(cat, i) && !i->warming_up))
             continue;
-        if (w->sources_n == WHY_OUTPUT_INSTANCES)
+        if (req->sources_n == WHY_OUTPUT_INSTANCES_MAX)
             more++;
-        else if (may_have_output(c, t, i, &w->lines.mem))
-            add_source(c, t, in, w, i);
+        else if (may_have_output(c, t, i, &req->lines.mem))
+            add_source(c, t, in, req, i);
     }
     if (more)
-        lines_add(&w->lines, "`kith why INSTANCE` shows the check output of the other %u", more);
+        text_reply_add(&req->lines, "`kith why INSTANCE` shows the check output of the other %u",
+                       more);
 }
 
 void why_output_respond(struct control *c, struct turn *t, const struct incoming *in,
-                        const struct lines *lines, const struct service *s,
+                        const struct text_reply *lines, const struct service *s,
                         const struct instance *instance)
 {
     const struct service *service = s ? s : instance->service;
 
-    if (!service || !service->known || !check_text_may_read(in, service->row.name)) {
-        lines_send(lines, t, in);
+    if (!service || !service->has_row || !check_text_may_read(in, service->row.name)) {
+        text_reply_send(lines, t, in);
         return;
     }
-    struct why_wait *w = mem_alloc(sizeof(*w));
+    struct why_request *req = mem_alloc(sizeof(*req));
 
-    w->route = in->route;
-    w->correlation = in->envelope->correlation;
-    w->deadline_us = t->now_us + WHY_OUTPUT_TIMEOUT;
+    req->route = in->route;
+    req->correlation = in->envelope->correlation;
+    req->deadline_us = t->now_us + WHY_OUTPUT_TIMEOUT;
     for (uint32_t k = 0; k < lines->count; k++)
-        lines_add(&w->lines, BYTES_FMT, BYTES_ARG(lines->items[k]));
+        text_reply_add(&req->lines, BYTES_FMT, BYTES_ARG(lines->lines[k]));
     if (s)
-        add_sources(c, t, in, w, s);
-    else if (may_have_output(c, t, instance, &w->lines.mem))
-        add_source(c, t, in, w, instance);
-    if (!w->pending) {
-        lines_send(&w->lines, t, in);
-        wait_free(w);
+        add_sources(c, t, in, req, s);
+    else if (may_have_output(c, t, instance, &req->lines.mem))
+        add_source(c, t, in, req, instance);
+    if (!req->pending) {
+        text_reply_send(&req->lines, t, in);
+        free_request(req);
         return;
     }
-    w->next = c->why_waits.first;
-    c->why_waits.first = w;
-    c->why_waits.count++;
+    req->next = c->why_requests.first;
+    c->why_requests.first = req;
+    c->why_requests.count++;
     c->context.dirty = true; /* there is a new deadline */
 }
 
 /* ---- responses ---- */
 
-static void apply_report(struct why_wait *w, struct source *s, struct bytes payload)
+static void apply_report(struct why_request *req, struct output_source *s, struct bytes payload)
 {
     struct forwarded response;
     struct health_report report;
     struct wire_error err;
 
-    if (forwarded_decode(&response, payload, &w->lines.mem, &err) == 0 &&
+    if (forwarded_decode(&response, payload, &req->lines.mem, &err) == 0 &&
         response.kind == WIRE_HEALTH_REPORT &&
-        health_report_decode(&report, response.payload, &w->lines.mem, &err) == 0)
-        add_output(w, s, report.results, report.results_n);
+        health_report_decode(&report, response.payload, &req->lines.mem, &err) == 0)
+        add_output(req, s, report.results, report.results_n);
     s->query_id = 0;
-    w->pending--;
+    req->pending--;
 }
 
-bool why_output_on_response(struct why_waits *waits, struct turn *t, const struct incoming *in)
+bool why_output_on_response(struct why_requests *requests, struct turn *t,
+                            const struct incoming *in)
 {
-    for (struct why_wait *w = waits->first; w; w = w->next) {
-        for (struct source *s = w->sources; s < w->sources + w->sources_n; s++) {
+    for (struct why_request *req = requests->first; req; req = req->next) {
+        for (struct output_source *s = req->sources; s < req->sources + req->sources_n; s++) {
             if (!s->query_id || s->query_id != in->envelope->correlation ||
                 in->who.kind != PRINCIPAL_KIND_NODE || !ulid_equal(&in->who.id, &s->node))
                 continue;
-            apply_report(w, s, in->payload);
-            (void)why_output_reconcile(waits, t);
+            apply_report(req, s, in->payload);
+            (void)why_output_reconcile(requests, t);
             return true;
         }
     }
     return false;
 }
 
-kith_time why_output_reconcile(struct why_waits *waits, struct turn *t)
+kith_time why_output_reconcile(struct why_requests *requests, struct turn *t)
 {
     kith_time at_us = KITH_NEVER;
 
-    for (struct why_wait **link = &waits->first, *w; (w = *link) != NULL;) {
-        if (w->pending && t->now_us < w->deadline_us) {
-            at_us = kith_time_min(at_us, w->deadline_us);
-            link = &w->next;
+    for (struct why_request **link = &requests->first, *req; (req = *link) != NULL;) {
+        if (req->pending && t->now_us < req->deadline_us) {
+            at_us = kith_time_min(at_us, req->deadline_us);
+            link = &req->next;
         } else {
-            *link = w->next;
-            waits->count--;
-            respond_and_free(w, t);
+            *link = req->next;
+            requests->count--;
+            respond_and_free(req, t);
         }
     }
     return at_us;

@@ -1,14 +1,14 @@
 #include "core/control/scaling/demand.h"
 
-#include "core/control/placement/place.h"
-#include "core/control/scaling/work.h"
+#include "core/control/placement/scheduler.h"
+#include "core/control/scaling/service_load.h"
 #include "lib/base/mem.h"
 
 #include <assert.h>
 #include <string.h>
 
-#define ONE_INSTANCE 1000u
-#define BUSY_MAX     UINT64_C(1000000000000) /* the limit of tell_demand.busy */
+#define ONE_INSTANCE      1000u
+#define REPORTED_LOAD_MAX UINT64_C(1000000000000) /* the limit of tell_demand.busy */
 
 void demand_deinit(struct demand *d)
 {
@@ -43,7 +43,7 @@ static void store_entry(struct demand *d, const struct demand_entry *entry)
 
     d->count += i == d->count;
     d->items[i] = *entry;
-    d->items[i].last_load_us = entry->busy ? entry->reported_us : last_load_us;
+    d->items[i].last_load_us = entry->load ? entry->reported_us : last_load_us;
 }
 
 static void drop_expired(struct demand *d, kith_time now_us)
@@ -58,10 +58,10 @@ static void drop_expired(struct demand *d, kith_time now_us)
 }
 
 bool demand_total(const struct demand *d, const struct ulid *service, kith_time now_us,
-                  uint64_t *ret_busy, bool *ret_slow)
+                  uint64_t *ret_load, bool *ret_slow)
 {
-    struct work_sum sum = {0};
-    bool known = false;
+    struct service_load_sum sum = {0};
+    bool has_report = false;
 
     *ret_slow = false;
     for (uint32_t i = 0; i < d->count; i++) {
@@ -70,12 +70,12 @@ bool demand_total(const struct demand *d, const struct ulid *service, kith_time 
         if (entry->outbound_only || entry->unmeasured || !ulid_equal(&entry->service, service) ||
             now_us - entry->reported_us >= DEMAND_TTL)
             continue;
-        known = true;
-        work_add(&sum, entry->busy, entry->ceiling);
-        *ret_slow = *ret_slow || entry->slow;
+        has_report = true;
+        service_load_add(&sum, entry->load, entry->load_ceiling);
+        *ret_slow = *ret_slow || entry->misses_slo;
     }
-    *ret_busy = work_total(&sum);
-    return known;
+    *ret_load = service_load_total(&sum);
+    return has_report;
 }
 
 struct instance_size demand_max_needs(const struct demand *d, const struct ulid *service)
@@ -134,7 +134,7 @@ static void update_idle_since(const struct demand *d, struct demand_entry *own, 
         own->idle_since_us =
             entry->last_load_us > own->idle_since_us ? entry->last_load_us : own->idle_since_us;
     }
-    if (own->busy) {
+    if (own->load) {
         own->seen_load = true;
         own->idle_since_us = now_us;
     }
@@ -152,25 +152,26 @@ static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, stru
 }
 
 /* Returns false if this host has no measurements of the service. */
-static bool measure_service(const struct context *c, const struct facts *facts,
+static bool measure_service(const struct context *c, const struct alert_inputs *facts,
                             const struct mesh_status *mesh, const struct service *s,
                             struct demand_entry *ret)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
-    bool seen = work_measure(spec, facts->measured, facts->measured_n, &ret->busy, &ret->slow);
+    bool seen =
+        service_load_measure(spec, facts->samples, facts->samples_n, &ret->load, &ret->misses_slo);
 
-    if (resizing_is_enabled(&spec->scale))
-        ret->needs = work_max_needs(spec, facts->measured, facts->measured_n);
+    if (vertical_scale_is_enabled(&spec->scale))
+        ret->needs = service_load_max_needs(spec, facts->samples, facts->samples_n);
     const struct mesh_info *info =
-        spec->scale.by == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
+        spec->scale.metric == SCALE_BY_CPU ? NULL : find_in_mesh(mesh, spec->name);
 
     if (!info)
         return seen;
     /* A request may have been logged since the mesh took its last sample. */
-    ret->busy = info->load ? info->load : ret->busy > 0;
-    ret->ceiling = info->load_ceiling;
-    ret->slow = spec->scale.by == SCALE_BY_LATENCY && info->load &&
-                info->p95_us > spec->sla.latency_p95_ms * UINT64_C(1000);
+    ret->load = info->load ? info->load : ret->load > 0;
+    ret->load_ceiling = info->load_ceiling;
+    ret->misses_slo = spec->scale.metric == SCALE_BY_LATENCY && info->load &&
+                      info->p95_us > spec->sla.latency_p95_ms * UINT64_C(1000);
     return seen || info->load || info->requests;
 }
 
@@ -182,51 +183,52 @@ static void send_report(const struct context *c, struct turn *t, const struct ul
     bool has_idle_time = !entry->outbound_only && entry->idle_since_us < t->now_us;
     const struct member *m = members_get(c->catalog.members, to);
     struct bytes uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0};
-    struct tell_demand message = {
+    struct report_demand message = {
         .service = entry->service,
-        .busy = entry->busy < BUSY_MAX ? entry->busy : BUSY_MAX,
-        .ceiling = entry->ceiling,
-        .slow = entry->slow,
-        .blind = entry->unmeasured,
+        .load = entry->load < REPORTED_LOAD_MAX ? entry->load : REPORTED_LOAD_MAX,
+        .load_ceiling = entry->load_ceiling,
+        .slow = entry->misses_slo,
+        .unmeasured = entry->unmeasured,
         .cpu_millis = entry->needs.cpu_millis,
         .memory_bytes = entry->needs.memory_bytes,
-        .quiet_ms = has_idle_time ? (uint64_t)(t->now_us - entry->idle_since_us) / KITH_MS : 0};
+        .idle_ms = has_idle_time ? (uint64_t)(t->now_us - entry->idle_since_us) / KITH_MS : 0};
     struct buf out = {0};
 
-    tell_demand_encode(&out, &message);
+    report_demand_encode(&out, &message);
     if (uri.len)
-        post_send(t->post, t->out, uri, WIRE_TELL_DEMAND, buf_bytes(&out), /* correlation= */ 0);
+        post_send(t->post, t->out, uri, WIRE_REPORT_DEMAND, buf_bytes(&out), /* correlation= */ 0);
     buf_deinit(&out);
 }
 
 static void publish_report(struct demand *d, const struct context *c, struct turn *t,
                            struct demand_entry *entry)
 {
-    struct ulid first, next;
+    struct ulid coordinator, successor;
 
-    if (!coordinator_find(&c->catalog, &entry->service, &first))
+    if (!coordinator_find(&c->catalog, &entry->service, &coordinator))
         return;
-    bool has_successor = coordinator_find_next(&c->catalog, &entry->service, &first, 1, &next);
+    bool has_successor =
+        coordinator_find_next(&c->catalog, &entry->service, &coordinator, 1, &successor);
 
     entry->outbound_only =
-        !ulid_equal(&first, &c->self) && !(has_successor && ulid_equal(&next, &c->self));
+        !ulid_equal(&coordinator, &c->self) && !(has_successor && ulid_equal(&successor, &c->self));
     store_entry(d, entry);
-    if (!ulid_equal(&first, &c->self))
-        send_report(c, t, &first, entry);
-    if (has_successor && !ulid_equal(&next, &c->self))
-        send_report(c, t, &next, entry);
+    if (!ulid_equal(&coordinator, &c->self))
+        send_report(c, t, &coordinator, entry);
+    if (has_successor && !ulid_equal(&successor, &c->self))
+        send_report(c, t, &successor, entry);
 }
 
 /* Whether this host holds an unexpired measurement of the service, even one of zero load. */
 static bool has_reports(const struct demand *d, const struct ulid *service, kith_time now_us)
 {
-    uint64_t busy;
+    uint64_t load;
     bool slow;
 
-    return demand_total(d, service, now_us, &busy, &slow);
+    return demand_total(d, service, now_us, &load, &slow);
 }
 
-void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
+void demand_measure(struct demand *d, struct context *c, const struct alert_inputs *facts,
                     const struct mesh_status *mesh, struct turn *t)
 {
     const struct service *s;
@@ -251,7 +253,7 @@ void demand_measure(struct demand *d, struct context *c, const struct facts *fac
     }
 }
 
-void demand_report_spikes(struct demand *d, struct context *c, const struct facts *facts,
+void demand_report_spikes(struct demand *d, struct context *c, const struct alert_inputs *facts,
                           const struct mesh_status *mesh, struct turn *t)
 {
     const struct service *s;
@@ -263,13 +265,13 @@ void demand_report_spikes(struct demand *d, struct context *c, const struct fact
         struct demand_entry own = {.service = s->id, .node = c->self, .reported_us = t->now_us};
         const struct scale_spec *spec = demand_scale_spec(&c->catalog, s);
 
-        if (!spec || spec->by == SCALE_BY_CPU || !measure_service(c, facts, mesh, s, &own))
+        if (!spec || spec->metric == SCALE_BY_CPU || !measure_service(c, facts, mesh, s, &own))
             continue;
         const struct demand_entry *last = find_entry(d, &s->id, &c->self);
-        uint64_t before = last ? last->busy : 0;
+        uint64_t before = last ? last->load : 0;
 
         /* A spike is a rise by more than 25 % plus half an instance, or any rise from zero. */
-        if (own.busy <= before + before / 4 + ONE_INSTANCE / 2 && (!own.busy || before))
+        if (own.load <= before + before / 4 + ONE_INSTANCE / 2 && (!own.load || before))
             continue;
         update_idle_since(d, &own, t->now_us);
         publish_report(d, c, t, &own);
@@ -279,20 +281,20 @@ void demand_report_spikes(struct demand *d, struct context *c, const struct fact
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct tell_demand message;
+    struct report_demand message;
     struct wire_error err;
 
-    if (!tell_demand_decode(&message, in->payload, &mem, &err))
+    if (!report_demand_decode(&message, in->payload, &mem, &err))
         store_entry(d, &(struct demand_entry){
                            .service = message.service,
                            .node = in->who.id,
-                           .busy = message.busy,
-                           .ceiling = message.ceiling,
-                           .slow = message.slow,
-                           .unmeasured = message.blind,
+                           .load = message.load,
+                           .load_ceiling = message.load_ceiling,
+                           .misses_slo = message.slow,
+                           .unmeasured = message.unmeasured,
                            .needs = {message.cpu_millis, message.memory_bytes},
-                           .idle_since_us = message.quiet_ms
-                                                ? t->now_us - (kith_time)message.quiet_ms * KITH_MS
+                           .idle_since_us = message.idle_ms
+                                                ? t->now_us - (kith_time)message.idle_ms * KITH_MS
                                                 : KITH_NEVER,
                            .reported_us = t->now_us});
     arena_deinit(&mem);

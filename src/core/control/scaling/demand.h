@@ -8,9 +8,9 @@
  *
  * A report expires after DEMAND_TTL.
  */
-#include "core/control/alerts/facts.h"
+#include "core/control/alerts/alert_inputs.h"
 #include "core/control/common/context.h"
-#include "core/control/scaling/resizing.h"
+#include "core/control/scaling/vertical_scale.h"
 #include "core/wire/gen/client.h"
 
 #define DEMAND_TTL (25 * KITH_SEC)
@@ -19,10 +19,10 @@
 /* One host's latest report about one service. */
 struct demand_entry {
     struct ulid service, node;
-    uint64_t busy;    /* load, in thousandths of a fully busy instance */
-    uint32_t ceiling; /* the host's upper bound for the service's total load; 0 if none */
+    uint64_t load;         /* load, in thousandths of a fully busy instance */
+    uint32_t load_ceiling; /* the host's upper bound for the service's total load; 0 if none */
     /* The service misses its latency objective. */
-    bool slow;
+    bool misses_slo;
     bool outbound_only; /* a local entry, on a host that is neither coordinator nor successor */
     bool unmeasured;    /* the host has no measurements, and only relays the idle time */
     bool seen_load; /* local entry only: load was seen since this host began to receive reports */
@@ -44,10 +44,10 @@ void demand_deinit(struct demand *d);
 const struct scale_spec *demand_scale_spec(const struct catalog *c, const struct service *s);
 
 /* Sends this host's reports. Call after each metrics sample. `mesh` is the latest status of this host's mesh. */
-void demand_measure(struct demand *d, struct context *c, const struct facts *facts,
+void demand_measure(struct demand *d, struct context *c, const struct alert_inputs *facts,
                     const struct mesh_status *mesh, struct turn *t);
 /* Call between samples. Reports only services whose load has risen sharply, or from zero. */
-void demand_report_spikes(struct demand *d, struct context *c, const struct facts *facts,
+void demand_report_spikes(struct demand *d, struct context *c, const struct alert_inputs *facts,
                           const struct mesh_status *mesh, struct turn *t);
 /* Handles another host's report (message tell_demand). */
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in);
@@ -62,6 +62,6 @@ struct instance_size demand_max_needs(const struct demand *d, const struct ulid 
 /* Sums the unexpired reports. *ret_slow is set if any reports a missed latency objective. Returns false if there are
  * none. */
 bool demand_total(const struct demand *d, const struct ulid *service, kith_time now_us,
-                  uint64_t *ret_busy, bool *ret_slow);
+                  uint64_t *ret_load, bool *ret_slow);
 
 #endif

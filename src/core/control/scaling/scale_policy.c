@@ -61,69 +61,71 @@ uint32_t scale_count_for_load(uint64_t load, bool strict)
 
 /* Updates and returns the one-minute moving average. Returns the raw load instead if that is higher and at least 90
  * % of the current capacity, so that scaling up is not delayed. */
-static uint64_t smooth_load(struct scale_history *past, uint64_t load, uint32_t current,
+static uint64_t smooth_load(struct scale_history *history, uint64_t load, uint32_t current,
                             kith_time now_us)
 {
-    kith_time elapsed_us = past->mean_updated_us ? now_us - past->mean_updated_us : KITH_MIN;
+    kith_time elapsed_us = history->mean_updated_us ? now_us - history->mean_updated_us : KITH_MIN;
     int64_t value = (int64_t)(load < LOAD_CEILING ? load : LOAD_CEILING);
 
     int64_t step =
-        (value - past->mean) * (elapsed_us < KITH_MIN ? elapsed_us / KITH_MS : 60000) / 60000;
+        (value - history->mean) * (elapsed_us < KITH_MIN ? elapsed_us / KITH_MS : 60000) / 60000;
 
     /* Converge despite integer rounding. */
-    past->mean += step ? step : (value > past->mean) - (value < past->mean);
-    past->mean_updated_us = now_us;
-    return (uint64_t)(load * 10 >= (uint64_t)current * ONE_INSTANCE * 9 && value > past->mean
+    history->mean += step ? step : (value > history->mean) - (value < history->mean);
+    history->mean_updated_us = now_us;
+    return (uint64_t)(load * 10 >= (uint64_t)current * ONE_INSTANCE * 9 && value > history->mean
                           ? value
-                          : past->mean);
+                          : history->mean);
 }
 
 /* ---- history ---- */
 
-static void record_wanted(struct scale_history *past, uint32_t wanted, kith_time now_us)
+static void record_desired_count(struct scale_history *history, uint32_t wanted, kith_time now_us)
 {
     int64_t minute = now_us / KITH_MIN + 1;
 
-    if (!past->minute) {
-        past->observed_since_us = past->refilled_us = now_us;
-        past->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
-        past->minute = minute;
+    if (!history->minute) {
+        history->observed_since_us = history->refilled_us = now_us;
+        history->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
+        history->minute = minute;
     }
-    for (; past->minute < minute && minute - past->minute <= SCALE_MINUTES; past->minute++)
-        past->wanted[(past->minute + 1) % SCALE_MINUTES] = 0;
-    if (past->minute < minute) {
-        for (unsigned i = 0; i < SCALE_MINUTES; i++)
-            past->wanted[i] = 0;
-        past->minute = minute;
+    for (; history->minute < minute && minute - history->minute <= SCALE_HISTORY_MINUTES;
+         history->minute++)
+        history->desired_counts[(history->minute + 1) % SCALE_HISTORY_MINUTES] = 0;
+    if (history->minute < minute) {
+        for (unsigned i = 0; i < SCALE_HISTORY_MINUTES; i++)
+            history->desired_counts[i] = 0;
+        history->minute = minute;
     }
-    uint32_t *entry = &past->wanted[minute % SCALE_MINUTES];
+    uint32_t *entry = &history->desired_counts[minute % SCALE_HISTORY_MINUTES];
 
     *entry = wanted > *entry ? wanted : *entry;
 }
 
-static uint32_t highest_wanted(const struct scale_history *past, kith_time window_us)
+static uint32_t max_desired_count(const struct scale_history *history, kith_time window_us)
 {
     uint32_t ret = 0;
 
-    for (int64_t i = 0; i <= window_us / KITH_MIN && i < SCALE_MINUTES; i++) {
-        uint32_t one = past->wanted[(past->minute + SCALE_MINUTES - i) % SCALE_MINUTES];
+    for (int64_t i = 0; i <= window_us / KITH_MIN && i < SCALE_HISTORY_MINUTES; i++) {
+        uint32_t one = history->desired_counts[(history->minute + SCALE_HISTORY_MINUTES - i) %
+                                               SCALE_HISTORY_MINUTES];
 
         ret = one > ret ? one : ret;
     }
     return ret;
 }
 
-static void refill_tokens(struct scale_history *past, kith_time now_us)
+static void refill_tokens(struct scale_history *history, kith_time now_us)
 {
     uint64_t more =
-        (uint64_t)(now_us - past->refilled_us) * SCALE_REVERSALS_PER_DAY / (DAY / ONE_TOKEN);
+        (uint64_t)(now_us - history->refilled_us) * SCALE_REVERSALS_PER_DAY / (DAY / ONE_TOKEN);
 
     if (!more)
         return;
-    past->refilled_us = now_us;
-    past->tokens += more;
-    if (past->tokens > (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN)
-        past->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
+    history->refilled_us = now_us;
+    history->tokens += more;
+    if (history->tokens > (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN)
+        history->tokens = (uint64_t)SCALE_REVERSALS_BURST * ONE_TOKEN;
 }
 
 /* ---- deciding ---- */
@@ -139,86 +141,87 @@ static uint32_t max_count(uint32_t a, uint32_t b)
 }
 
 /* Tracks the current idle period, and records the gaps between calls. */
-static void track_idle_time(struct scale_history *past, const struct scale_spec *spec,
+static void track_idle_time(struct scale_history *history, const struct scale_spec *spec,
                             uint64_t load, kith_time now_us)
 {
     /* After a gap in the observations, restart the window: the desired counts during the gap are unknown. */
-    if (past->mean_updated_us && now_us - past->mean_updated_us > OBSERVATION_GAP_MAX)
-        past->observed_since_us = now_us;
-    if (load && past->seen_load)
-        scale_gaps_add(&past->gaps, now_us - past->last_load_us, spec->strict);
-    if (load || !past->last_load_us)
-        past->last_load_us = now_us;
-    past->seen_load = past->seen_load || load;
+    if (history->mean_updated_us && now_us - history->mean_updated_us > OBSERVATION_GAP_MAX)
+        history->observed_since_us = now_us;
+    if (load && history->seen_load)
+        scale_gaps_add(&history->gaps, now_us - history->last_load_us, spec->strict);
+    if (load || !history->last_load_us)
+        history->last_load_us = now_us;
+    history->seen_load = history->seen_load || load;
 }
 
-static void scale_to_zero(struct scale_history *past, struct scale_decision *ret)
+static void scale_to_zero(struct scale_history *history, struct scale_decision *ret)
 {
-    past->grew = false;
-    past->mean = 0; /* or the remaining average would start an instance again */
+    history->grew = false;
+    history->mean = 0; /* or the remaining average would start an instance again */
     ret->count = 0;
     ret->why = SCALE_TO_ZERO;
 }
 
 /* Requires a full window of observations, since the earlier demand may have been higher. */
-static void try_scale_down(struct scale_history *past, const struct scale_spec *spec,
+static void try_scale_down(struct scale_history *history, const struct scale_spec *spec,
                            uint32_t current, kith_time now_us, struct scale_decision *ret)
 {
-    uint32_t to = clamp_count(spec, max_count(1, highest_wanted(past, SCALE_DOWN_WINDOW)));
+    uint32_t to = clamp_count(spec, max_count(1, max_desired_count(history, SCALE_DOWN_WINDOW)));
 
-    if (now_us - past->observed_since_us < SCALE_DOWN_WINDOW || to >= current ||
+    if (now_us - history->observed_since_us < SCALE_DOWN_WINDOW || to >= current ||
         current - to < max_count(1, current / 10))
         return;
     ret->why = SCALE_RATE_LIMITED;
-    if (past->grew && past->tokens < ONE_TOKEN)
+    if (history->grew && history->tokens < ONE_TOKEN)
         return;
-    past->tokens -= past->grew ? ONE_TOKEN : 0;
-    past->grew = false;
+    history->tokens -= history->grew ? ONE_TOKEN : 0;
+    history->grew = false;
     ret->count = to;
     ret->why = SCALE_SHRINKS;
 }
 
-struct scale_decision scale_decide(struct scale_history *past, const struct scale_spec *spec,
+struct scale_decision scale_decide(struct scale_history *history, const struct scale_spec *spec,
                                    const struct scale_load *load, uint32_t current,
                                    kith_time now_us)
 {
-    track_idle_time(past, spec, load->now, now_us);
-    uint64_t work = smooth_load(past, load->now, current, now_us);
+    track_idle_time(history, spec, load->now, now_us);
+    uint64_t smoothed = smooth_load(history, load->now, current, now_us);
     bool has_load = load->now || load->expected >= FORECAST_NOISE;
-    uint64_t peak = has_load && work < load->expected ? load->expected : work;
-    struct scale_decision ret = {
-        .count = current, .wanted = scale_count_for_load(peak, spec->strict), .work = work};
+    uint64_t peak = has_load && smoothed < load->expected ? load->expected : smoothed;
+    struct scale_decision ret = {.count = current,
+                                 .desired_count = scale_count_for_load(peak, spec->strict),
+                                 .smoothed_load = smoothed};
     bool slow =
-        load->slow && current &&
-        (!past->latency_step_us || now_us - past->latency_step_us >= SCALE_LATENCY_COOLDOWN);
+        load->misses_slo && current &&
+        (!history->latency_step_us || now_us - history->latency_step_us >= SCALE_LATENCY_COOLDOWN);
 
-    if (slow && ret.wanted <= current) { /* grow by 50 % */
-        ret.wanted = current + max_count(1, current / 2);
+    if (slow && ret.desired_count <= current) { /* grow by 50 % */
+        ret.desired_count = current + max_count(1, current / 2);
         ret.why = SCALE_GROWS_LATENCY;
-        past->latency_step_us = now_us;
+        history->latency_step_us = now_us;
     }
-    record_wanted(past, ret.wanted, now_us);
-    refill_tokens(past, now_us);
-    uint32_t to = clamp_count(spec, ret.wanted);
+    record_desired_count(history, ret.desired_count, now_us);
+    refill_tokens(history, now_us);
+    uint32_t to = clamp_count(spec, ret.desired_count);
 
     if (!spec->min && !has_load && current &&
-        now_us - past->last_load_us >= scale_pick_idle_timeout(&past->gaps)) {
-        scale_to_zero(past, &ret);
+        now_us - history->last_load_us >= scale_pick_idle_timeout(&history->gaps)) {
+        scale_to_zero(history, &ret);
         return ret;
     }
     if (to <= current) {
         ret.why = SCALE_STAYS;
-        try_scale_down(past, spec, current, now_us, &ret);
+        try_scale_down(history, spec, current, now_us, &ret);
         return ret;
     }
     ret.count = to;
     ret.why = ret.why == SCALE_GROWS_LATENCY ? ret.why : SCALE_GROWS;
-    past->grew = true;
+    history->grew = true;
     return ret;
 }
 
-void scale_backdate_idle(struct scale_history *past, kith_time since_us)
+void scale_backdate_idle(struct scale_history *history, kith_time since_us)
 {
-    if (past->last_load_us && !past->seen_load && since_us < past->last_load_us)
-        past->last_load_us = since_us;
+    if (history->last_load_us && !history->seen_load && since_us < history->last_load_us)
+        history->last_load_us = since_us;
 }

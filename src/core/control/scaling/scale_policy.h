@@ -52,17 +52,18 @@ kith_time scale_pick_idle_timeout(const struct scale_gaps *g);
 #define SCALE_LATENCY_COOLDOWN                                                                     \
     (30 *                                                                                          \
      KITH_SEC) /* Minimum time between latency-driven steps, so that the previous step can take effect. */
-#define SCALE_MINUTES 6u
+#define SCALE_HISTORY_MINUTES 6u
 
 struct scale_load {    /* in thousandths of an instance */
     uint64_t now;      /* current load */
     uint64_t expected; /* p90 forecast for the time until new instances serve; 0 if unknown */
-    bool slow;         /* the latency objective is missed */
+    bool misses_slo;   /* the latency objective is missed */
 };
 
-struct scale_history {              /* valid when zeroed */
-    uint32_t wanted[SCALE_MINUTES]; /* ring of the highest desired count per minute */
-    int64_t minute;                 /* the ring's newest minute; 0 if empty */
+struct scale_history { /* valid when zeroed */
+    uint32_t
+        desired_counts[SCALE_HISTORY_MINUTES]; /* ring of the highest desired count per minute */
+    int64_t minute;                            /* the ring's newest minute; 0 if empty */
     kith_time observed_since_us;
     kith_time mean_updated_us; /* last update of `mean` */
     int64_t mean;              /* exponential moving average of the load */
@@ -76,7 +77,7 @@ struct scale_history {              /* valid when zeroed */
     bool grew; /* the last change was up, so shrinking is a reversal */
 };
 
-enum scale_why {
+enum scale_reason {
     SCALE_STAYS,
     SCALE_GROWS,
     SCALE_GROWS_LATENCY, /* because of latency */
@@ -87,19 +88,19 @@ enum scale_why {
 
 struct scale_decision {
     uint32_t count;
-    uint32_t wanted; /* the desired count before applying min and max */
-    uint64_t work;   /* the load used: the average, or the current value near saturation */
-    enum scale_why why;
+    uint32_t desired_count; /* the desired count before applying min and max */
+    uint64_t smoothed_load; /* the load used: the average, or the current value near saturation */
+    enum scale_reason why;
 };
 
 /* `current` is the service's present count. Updates *history. */
-struct scale_decision scale_decide(struct scale_history *past, const struct scale_spec *spec,
+struct scale_decision scale_decide(struct scale_history *history, const struct scale_spec *spec,
                                    const struct scale_load *load, uint32_t current,
                                    kith_time now_us);
 
 /* Backdates the idle period to `since_us`, as observed by earlier coordinators. Has no effect once this host has
  * seen load. */
-void scale_backdate_idle(struct scale_history *past, kith_time since_us);
+void scale_backdate_idle(struct scale_history *history, kith_time since_us);
 
 /* The number of instances for `load`, including headroom. `strict` adds more headroom. */
 uint32_t scale_count_for_load(uint64_t load, bool strict);

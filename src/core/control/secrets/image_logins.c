@@ -21,7 +21,7 @@ struct bytes image_logins_choose(const struct turn *t, const struct incoming *in
 
         if (keyring_read_secret(&row, t->state, name) &&
             (!in || !in->permissions ||
-             authority_allows(in->permissions, ACCESS_RIGHT_READ, secret, /* why= */ NULL)))
+             authority_allows(in->permissions, ACCESS_PERMISSION_READ, secret, /* why= */ NULL)))
             return name;
     }
     return (struct bytes){0};

@@ -42,7 +42,7 @@ static bool read_box(struct keyring_box *ret, const struct row *row)
         return false;
     memcpy(&ret->id, row->key.data, sizeof(ret->id));
     ret->key = (struct sealing_key){decoded.generation, ret->id.key};
-    ret->box = decoded.box;
+    ret->box = decoded.sealed_key;
     return true;
 }
 
@@ -95,14 +95,15 @@ static bool open_own(struct curve_pair *ret, const struct search *s, const struc
 static bool open_retired(struct curve_pair *ret, struct search *s, const struct key32 *key)
 {
     struct keyring_box_id id = {.holder = KEYRING_LATER_KEY, .key = *key};
-    struct bytes prefix = bytes_of(&id, offsetof(struct keyring_box_id, to));
+    struct bytes prefix = bytes_of(&id, offsetof(struct keyring_box_id, recipient));
     const struct row *row = state_first(s->state, TABLE_ID_SEALING_KEY, prefix);
 
     for (; row && s->steps < STEPS_MAX; row = state_next(s->state, row, prefix)) {
         struct keyring_box b;
 
         s->steps++;
-        if (read_box(&b, row) && (open_own(ret, s, &b.id.to) || open_retired(ret, s, &b.id.to)) &&
+        if (read_box(&b, row) &&
+            (open_own(ret, s, &b.id.recipient) || open_retired(ret, s, &b.id.recipient)) &&
             open_box(ret, &b, ret))
             return true;
     }

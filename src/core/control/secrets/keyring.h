@@ -17,7 +17,7 @@ enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k' };
 /* The row key of a sealed box, which contains the sealing key `key` encrypted for `recipient`. */
 struct keyring_box_id {
     uint8_t holder; /* enum keyring_holder */
-    struct key32 key, to;
+    struct key32 key, recipient;
 };
 
 /* The public identity of a sealing key. The zero value means none, and sorts first. */

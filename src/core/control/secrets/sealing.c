@@ -7,16 +7,16 @@
      1) /* The limit in proto/secret.toml. Normal operation never reaches it. */
 
 /* One pass over the pending work. It does the work if `apply` is set, and otherwise only counts it. */
-struct pass {
+struct sealing_pass {
     const struct context *c;
     struct turn *t;
     bool apply;
     struct sealing_key latest; /* the newest key that this host holds; zero if none */
     struct curve_pair pair;    /* key pair of `latest` */
     uint64_t generation;       /* the highest generation that any host holds */
-    bool exposed;              /* a revoked or forgotten host holds `latest` */
+    bool needs_rotation;       /* a revoked or forgotten host holds `latest` */
     uint32_t rank;             /* live holders with a lower id */
-    uint32_t pending, boxes;
+    uint32_t pending, budget_used;
 };
 
 void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
@@ -27,7 +27,7 @@ void sealing_start(struct sealing *s, struct context *c, const struct turn *t,
     s->insecure = start->insecure;
     if (!start->insecure)
         memcpy(identity.secret, start->sign_secret, sizeof(identity.secret));
-    keys_make_curve_pair(&c->own_key, &identity);
+    keys_make_curve_pair(&c->host_key_pair, &identity);
     keys_wipe(&identity, sizeof(identity));
     s->next_pass_us = t->now_us + SEALING_DELAY;
 }
@@ -56,44 +56,45 @@ void sealing_on_row(struct sealing *s, struct context *c, const struct turn *t,
 
 /* ---- hosts ---- */
 
-enum standing {
-    STANDING_NONE, /* this host, not a host at all, or its rows have not arrived */
-    STANDING_MEMBER,
-    STANDING_GONE,
+enum holder_status {
+    HOLDER_UNKNOWN, /* this host, not a host at all, or its rows have not arrived */
+    HOLDER_MEMBER,
+    HOLDER_REMOVED,
 };
 
-static enum standing classify_host(const struct pass *p, const struct key32 *host,
-                                   const struct member **ret)
+static enum holder_status classify_host(const struct sealing_pass *p, const struct key32 *host,
+                                        const struct member **ret)
 {
     struct admission_row admission;
     struct arena mem = {0};
     struct wire_error err;
     struct row row;
-    bool known =
-        !keys_equal(host, &p->c->own_key.public_key) &&
+    bool is_other_host =
+        !keys_equal(host, &p->c->host_key_pair.public_key) &&
         state_get_into(p->t->state, TABLE_ID_ADMISSION, bytes_of(host->b, sizeof(host->b)), &row) &&
         admission_row_decode(&admission, row.value, &mem, &err) == 0 &&
         admission.kind == PRINCIPAL_KIND_NODE;
 
     arena_deinit(&mem);
-    if (!known)
-        return STANDING_NONE;
+    if (!is_other_host)
+        return HOLDER_UNKNOWN;
     *ret = members_get(p->c->catalog.members, &admission.id);
     if (admission.revoked || (*ret && (*ret)->forgotten))
-        return STANDING_GONE;
-    return *ret && (*ret)->row ? STANDING_MEMBER : STANDING_NONE;
+        return HOLDER_REMOVED;
+    return *ret && (*ret)->row ? HOLDER_MEMBER : HOLDER_UNKNOWN;
 }
 
-static void find_latest(struct pass *p)
+static void find_latest(struct sealing_pass *p)
 {
-    const struct curve_pair *own = &p->c->own_key;
+    const struct curve_pair *own = &p->c->host_key_pair;
     struct keyring_box b;
     struct curve_pair pair;
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
         if (b.key.generation > p->generation)
             p->generation = b.key.generation;
-        if (keys_equal(&b.id.to, &own->public_key) && keyring_is_before(&p->latest, &b.key) &&
+        if (keys_equal(&b.id.recipient, &own->public_key) &&
+            keyring_is_before(&p->latest, &b.key) &&
             keyring_open(&pair, p->t->state, own, &b.id.key)) {
             p->latest = b.key;
             p->pair = pair;
@@ -102,7 +103,7 @@ static void find_latest(struct pass *p)
     keys_wipe(&pair, sizeof(pair));
 }
 
-static void find_holders(struct pass *p)
+static void find_holders(struct sealing_pass *p)
 {
     struct keyring_box b;
     const struct member *m;
@@ -110,17 +111,17 @@ static void find_holders(struct pass *p)
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
         if (!keys_equal(&b.id.key, &p->latest.public_key))
             continue;
-        enum standing standing = classify_host(p, &b.id.to, &m);
+        enum holder_status status = classify_host(p, &b.id.recipient, &m);
 
-        p->exposed = p->exposed || standing == STANDING_GONE;
-        p->rank += standing == STANDING_MEMBER && m->state == MEMBER_STATE_ALIVE &&
+        p->needs_rotation = p->needs_rotation || status == HOLDER_REMOVED;
+        p->rank += status == HOLDER_MEMBER && m->state == MEMBER_STATE_ALIVE &&
                    ulid_compare(&m->id, &p->c->self) < 0;
     }
 }
 
-static struct pass begin_pass(const struct context *c, struct turn *t)
+static struct sealing_pass begin_pass(const struct context *c, struct turn *t)
 {
-    struct pass p = {.c = c, .t = t};
+    struct sealing_pass p = {.c = c, .t = t};
 
     find_latest(&p);
     find_holders(&p);
@@ -130,16 +131,16 @@ static struct pass begin_pass(const struct context *c, struct turn *t)
 /* ---- boxes ---- */
 
 /* Returns true if one unit of work may be done now. Otherwise counts it as pending. */
-static bool claim_work(struct pass *p)
+static bool try_spend_budget(struct sealing_pass *p)
 {
-    if (p->apply && p->boxes++ < SEALING_BOXES_PER_STEP)
+    if (p->apply && p->budget_used++ < SEALING_BOXES_PER_STEP)
         return true;
     p->pending++;
     return false;
 }
 
-static int put_box(const struct pass *p, enum keyring_holder holder, const struct curve_pair *key,
-                   uint64_t generation, const struct key32 *to)
+static int put_box(const struct sealing_pass *p, enum keyring_holder holder,
+                   const struct curve_pair *key, uint64_t generation, const struct key32 *to)
 {
     struct keyring_box_id id = {(uint8_t)holder, key->public_key, *to};
     int64_t expires_ms =
@@ -147,7 +148,7 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
-    if (!sealed_key_make(box, &key->secret, to, &p->c->own_key.secret))
+    if (!sealed_key_make(box, &key->secret, to, &p->c->host_key_pair.secret))
         return STATE_BAD;
     sealing_key_row_encode(&value,
                            &(struct sealing_key_row){bytes_of(box, sizeof(box)), generation});
@@ -159,9 +160,9 @@ static int put_box(const struct pass *p, enum keyring_holder holder, const struc
 }
 
 /* The state machine has no cryptographic randomness, so the key is derived from this host's secret and a unique id. */
-static int make_key(struct pass *p)
+static int make_key(struct sealing_pass *p)
 {
-    const struct curve_pair *own = &p->c->own_key;
+    const struct curve_pair *own = &p->c->host_key_pair;
     struct ulid nonce = turn_ulid(p->t);
     struct curve_pair pair;
     struct key32 secret;
@@ -176,7 +177,7 @@ static int make_key(struct pass *p)
     if (r == 0) {
         p->latest = (struct sealing_key){++p->generation, pair.public_key};
         p->pair = pair;
-        p->exposed = false;
+        p->needs_rotation = false;
     }
     keys_wipe(&secret, sizeof(secret));
     keys_wipe(&pair, sizeof(pair));
@@ -185,15 +186,16 @@ static int make_key(struct pass *p)
 
 /* Replaces this host's boxes of earlier keys with boxes sealed to a later key. Each host does this for its own
  * boxes. */
-static void retire_own_boxes(const struct pass *p)
+static void retire_own_boxes(const struct sealing_pass *p)
 {
-    const struct curve_pair *own = &p->c->own_key;
+    const struct curve_pair *own = &p->c->host_key_pair;
     struct state *state = p->t->state;
     struct keyring_box b;
     struct curve_pair old;
 
     for (struct row row = {0}; keyring_walk(state, &row, &b);) {
-        if (!keys_equal(&b.id.to, &own->public_key) || !keyring_is_before(&b.key, &p->latest))
+        if (!keys_equal(&b.id.recipient, &own->public_key) ||
+            !keyring_is_before(&b.key, &p->latest))
             continue;
         if (keyring_open_retired(&old, state, own, &b.id.key) ||
             (keyring_open(&old, state, own, &b.id.key) &&
@@ -204,7 +206,7 @@ static void retire_own_boxes(const struct pass *p)
     keys_wipe(&old, sizeof(old));
 }
 
-static void distribute_key(struct pass *p)
+static void distribute_key(struct sealing_pass *p)
 {
     const struct member *m;
     struct key32 host;
@@ -212,14 +214,14 @@ static void distribute_key(struct pass *p)
     for (struct row row = {0}; state_walk(p->t->state, TABLE_ID_ADMISSION, &row);) {
         memcpy(host.b, row.key.data, sizeof(host.b));
         if (!keyring_is_held(p->t->state, &p->latest.public_key, &host) &&
-            classify_host(p, &host, &m) == STANDING_MEMBER && claim_work(p))
+            classify_host(p, &host, &m) == HOLDER_MEMBER && try_spend_budget(p))
             p->pending += put_box(p, KEYRING_HOST, &p->pair, p->latest.generation, &host) != 0;
     }
 }
 
 /* Deletes the boxes of removed hosts, but only for retired keys that this host can open. A box of a later key shows
  * its holders that they must rotate it, and a box of a key created during a partition may be the last copy. */
-static void delete_revoked_boxes(struct pass *p)
+static void delete_revoked_boxes(struct sealing_pass *p)
 {
     const struct member *m;
     struct keyring_box b;
@@ -227,8 +229,8 @@ static void delete_revoked_boxes(struct pass *p)
 
     for (struct row row = {0}; keyring_walk(p->t->state, &row, &b);) {
         if (keyring_is_before(&b.key, &p->latest) &&
-            classify_host(p, &b.id.to, &m) == STANDING_GONE &&
-            keyring_open(&old, p->t->state, &p->c->own_key, &b.id.key) && claim_work(p))
+            classify_host(p, &b.id.recipient, &m) == HOLDER_REMOVED &&
+            keyring_open(&old, p->t->state, &p->c->host_key_pair, &b.id.key) && try_spend_budget(p))
             p->pending += state_delete(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.id),
                                        /* major= */ 0) != 0;
     }
@@ -237,13 +239,13 @@ static void delete_revoked_boxes(struct pass *p)
 
 /* ---- secrets ---- */
 
-static int put_secret(const struct pass *p, struct bytes name, struct secret_row secret,
+static int put_secret(const struct sealing_pass *p, struct bytes name, struct secret_row secret,
                       const struct key32 *value_key, uint64_t major)
 {
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
-    if (!sealed_key_make(box, value_key, &p->latest.public_key, &p->c->own_key.secret))
+    if (!sealed_key_make(box, value_key, &p->latest.public_key, &p->c->host_key_pair.secret))
         return STATE_BAD;
     secret.key = bytes_of(box, sizeof(box));
     secret.sealed_to = p->latest.public_key;
@@ -256,7 +258,7 @@ static int put_secret(const struct pass *p, struct bytes name, struct secret_row
     return r;
 }
 
-static void reseal_secrets(struct pass *p)
+static void reseal_secrets(struct sealing_pass *p)
 {
     struct secret_row secret;
     struct key32 key;
@@ -265,18 +267,19 @@ static void reseal_secrets(struct pass *p)
         if (keyring_read_secret(&secret, p->t->state, row.key) &&
             keyring_is_before(&(struct sealing_key){secret.generation, secret.sealed_to},
                               &p->latest) &&
-            keyring_open_value_key(&key, p->t->state, &p->c->own_key, &secret) && claim_work(p))
+            keyring_open_value_key(&key, p->t->state, &p->c->host_key_pair, &secret) &&
+            try_spend_budget(p))
             p->pending += put_secret(p, row.key, secret, &key, row.version.major) != 0;
     }
     keys_wipe(&key, sizeof(key));
 }
 
 /* Secrets are resealed last, once every member holds the new key. */
-static void run_pass(struct pass *p, bool apply)
+static void run_pass(struct sealing_pass *p, bool apply)
 {
     p->apply = apply;
     p->pending = 0;
-    if (p->exposed && (!apply || make_key(p) != 0)) {
+    if (p->needs_rotation && (!apply || make_key(p) != 0)) {
         p->pending++;
         return;
     }
@@ -286,7 +289,7 @@ static void run_pass(struct pass *p, bool apply)
 }
 
 /* Returns the time of the next pass, or 0 to wait for a change. */
-static kith_time reconcile_keys(struct sealing *s, struct pass *p)
+static kith_time reconcile_keys(struct sealing *s, struct sealing_pass *p)
 {
     kith_time now_us = p->t->now_us;
 
@@ -313,7 +316,7 @@ kith_time sealing_reconcile(struct sealing *s, const struct context *c, struct t
     if (s->next_pass_us && !has_secrets(t->state))
         s->next_pass_us = s->pending_since_us = 0;
     if (s->next_pass_us && t->now_us >= s->next_pass_us) {
-        struct pass p = begin_pass(c, t);
+        struct sealing_pass p = begin_pass(c, t);
 
         s->next_pass_us = p.latest.generation ? reconcile_keys(s, &p) : 0;
         keys_wipe(&p.pair, sizeof(p.pair));
@@ -334,8 +337,8 @@ static uint64_t next_major(const struct turn *t, struct bytes name)
 int sealing_put(const struct context *c, struct turn *t, struct bytes name,
                 struct secret_row secret, const struct key32 *value_key)
 {
-    struct pass p = begin_pass(c, t);
-    int r = !p.latest.generation || p.exposed ? make_key(&p) : 0;
+    struct sealing_pass p = begin_pass(c, t);
+    int r = !p.latest.generation || p.needs_rotation ? make_key(&p) : 0;
 
     if (r == 0) {
         p.apply = true;
@@ -355,7 +358,7 @@ const char *sealing_open(struct bytes *ret, const struct context *c, const struc
 
     if (!keyring_read_secret(&secret, state, name))
         return "is not set";
-    if (!keyring_open_value_key(&key, state, &c->own_key, &secret))
+    if (!keyring_open_value_key(&key, state, &c->host_key_pair, &secret))
         return "is not sealed to this host yet: a host that holds it has to be up, or it has to be "
                "set again";
     bool opens = sealed_value_open(ret, name, secret.value, &key, mem);

@@ -8,12 +8,12 @@
 #define NAMED_MAX 3 /* services listed in one message */
 
 /* The services that use a secret. */
-struct users {
+struct secret_users {
     struct bytes names[SECRET_INFO_SERVICES_MAX_ITEMS];
     uint32_t n;
 };
 
-static void find_users(struct users *ret, const struct context *c, struct bytes name)
+static void find_users(struct secret_users *ret, const struct context *c, struct bytes name)
 {
     struct service *s;
 
@@ -21,7 +21,7 @@ static void find_users(struct users *ret, const struct context *c, struct bytes 
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
-            s->known && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
+            s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
         bool uses = spec && bytes_equal(spec->mesh.certificate, name);
 
         if (spec && spec->backup)
@@ -36,7 +36,7 @@ static void find_users(struct users *ret, const struct context *c, struct bytes 
     }
 }
 
-static void print_users(struct buf *out, const struct users *u)
+static void print_users(struct buf *out, const struct secret_users *u)
 {
     for (uint32_t k = 0; k < u->n && k < NAMED_MAX; k++)
         buf_printf(out, "%s" BYTES_FMT, k ? ", " : "", BYTES_ARG(u->names[k]));
@@ -47,25 +47,25 @@ static void print_users(struct buf *out, const struct users *u)
 /* ---- list ---- */
 
 /* Caches the last count, since nearly all secrets are sealed to the same key. */
-struct holders {
+struct holder_count_cache {
     struct key32 key;
     uint32_t n;
 };
 
-static uint32_t count_holders(struct holders *last, const struct context *c, const struct turn *t,
-                              const struct key32 *key)
+static uint32_t count_holders(struct holder_count_cache *last, const struct context *c,
+                              const struct turn *t, const struct key32 *key)
 {
     struct keyring_box b;
 
     if (keys_equal(&last->key, key))
         return last->n;
-    *last = (struct holders){.key = *key};
+    *last = (struct holder_count_cache){.key = *key};
     for (struct row row = {0}; keyring_walk(t->state, &row, &b);) {
-        struct bytes host = bytes_of(b.id.to.b, sizeof(b.id.to.b));
+        struct bytes host = bytes_of(b.id.recipient.b, sizeof(b.id.recipient.b));
         struct row admission;
 
         last->n += keys_equal(&b.id.key, key) &&
-                   (keys_equal(&b.id.to, &c->own_key.public_key) ||
+                   (keys_equal(&b.id.recipient, &c->host_key_pair.public_key) ||
                     state_get_into(t->state, TABLE_ID_ADMISSION, host, &admission));
     }
     return last->n;
@@ -84,11 +84,11 @@ static void list_secrets(const struct sealing *s, const struct context *c, struc
                          const struct incoming *in, struct arena *mem)
 {
     struct secret_info *all = arena_array(mem, count_secrets(t), sizeof(*all));
-    struct secret_list response = {.secrets = all, .seal_to = c->own_key.public_key};
-    struct holders last = {0};
+    struct secret_list response = {.secrets = all, .seal_to = c->host_key_pair.public_key};
+    struct holder_count_cache last = {0};
     struct secret_row secret;
     struct buf out = {0};
-    struct users users;
+    struct secret_users users;
 
     for (struct row row = {0}; response.secrets_n < SECRET_LIST_SECRETS_MAX_ITEMS &&
                                state_walk(t->state, TABLE_ID_SECRET, &row);) {
@@ -148,10 +148,10 @@ static void set_secret(const struct sealing *s, const struct context *c, struct 
     const char *error = validate_set(c, t, request->name);
     struct secret_row secret = {.value = request->value, .set_ms = t->wall_us / KITH_MS};
     struct buf text = {0};
-    struct users users;
+    struct secret_users users;
     struct key32 key;
 
-    if (!error && !sealed_key_open(&key, request->key, &c->own_key))
+    if (!error && !sealed_key_open(&key, request->key, &c->host_key_pair))
         error = "the secret was sealed for a different host: set it again";
     if (error) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", error);
@@ -187,7 +187,7 @@ static void remove_secret(const struct context *c, struct turn *t, const struct 
 {
     const struct login_row *issuer = find_issuer_using(c, name);
     struct buf text = {0};
-    struct users users;
+    struct secret_users users;
 
     find_users(&users, c, name);
     if (!label_is_valid(name) || !state_get(t->state, TABLE_ID_SECRET, name)) {
@@ -222,8 +222,8 @@ static void remove_secret(const struct context *c, struct turn *t, const struct 
     buf_deinit(&text);
 }
 
-void secret_request(const struct sealing *s, const struct context *c, struct turn *t,
-                    const struct incoming *in)
+void handle_secret_request(const struct sealing *s, const struct context *c, struct turn *t,
+                           const struct incoming *in)
 {
     struct arena mem = {0};
     struct wire_error err;

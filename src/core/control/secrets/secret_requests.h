@@ -6,7 +6,7 @@
 #include "core/control/secrets/sealing.h"
 
 /* Handles an authorized get_secrets, put_secret or drop_secret. */
-void secret_request(const struct sealing *s, const struct context *c, struct turn *t,
-                    const struct incoming *in);
+void handle_secret_request(const struct sealing *s, const struct context *c, struct turn *t,
+                           const struct incoming *in);
 
 #endif

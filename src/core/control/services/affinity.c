@@ -1,7 +1,7 @@
 #include "core/control/services/affinity.h"
 
-#include "core/control/catalog/mentions.h"
-#include "core/control/catalog/names.h"
+#include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_names.h"
 #include "core/control/services/references.h"
 
 const struct service_spec *affinity_find(const struct affinity_view *v, struct bytes name)
@@ -18,13 +18,13 @@ const struct service_spec *affinity_find(const struct affinity_view *v, struct b
 
 bool affinity_is_used(const struct catalog *c)
 {
-    return mentions_first_any_rule(c) != NULL;
+    return name_refs_first_any_affinity(c) != NULL;
 }
 
 bool affinity_concerns(const struct catalog *c, const struct service *s)
 {
     return affinity_is_used(c) &&
-           (s->rules_n ||
+           (s->affinity_refs_n ||
             affinity_next_referrer(c, &(struct affinity_referrers){.name = s->row.name}));
 }
 
@@ -51,13 +51,13 @@ const struct service *affinity_next_referrer(const struct catalog *c, struct aff
     const struct service *named = catalog_find(c, it->name);
 
     if (!it->started)
-        it->at = mentions_first_rule(c, named ? named->row.name : it->name);
+        it->at = name_refs_first_affinity(c, named ? named->row.name : it->name);
     else if (it->at)
-        it->at = mentions_next(it->at);
+        it->at = name_refs_next(it->at);
     it->started = true;
-    while (!it->at && named && names_next_of_renamed(c, &named->id, &it->previous_name)) {
+    while (!it->at && named && service_names_next(c, &named->id, &it->previous_name)) {
         if (!bytes_equal(it->previous_name, named->row.name))
-            it->at = mentions_first_rule(c, it->previous_name);
+            it->at = name_refs_first_affinity(c, it->previous_name);
     }
     return it->at ? it->at->service : NULL;
 }

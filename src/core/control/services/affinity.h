@@ -36,7 +36,7 @@ bool affinity_has_conflict(const struct catalog *c, const struct service_spec *a
 struct affinity_referrers { /* initialize `name` and zero the rest */
     struct bytes name;
     struct bytes previous_name;
-    const struct mention *at;
+    const struct name_ref *at;
     bool started;
 };
 /* NULL at the end. */

@@ -2,8 +2,8 @@
 
 #include "core/auth/bus_keys.h"
 #include "core/auth/bus_permissions.h"
-#include "core/control/services/function_text.h"
-#include "core/control/services/values.h"
+#include "core/control/services/functions_json.h"
+#include "core/control/services/spec_vars.h"
 #include "core/state/hash.h"
 #include "core/wire/config_rules.h"
 #include "lib/base/subject.h"
@@ -58,7 +58,7 @@ bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what)
         return bytes_equal_str(spec->name, BUS_RULE_HELPER);
     return bytes_equal_str(what, "authority") ||
            ((bytes_equal_str(what, "key") || bytes_equal_str(what, "password")) &&
-            (spec->bus.uses || bytes_equal_str(spec->name, BUS_SERVICE)));
+            (spec->bus.enabled || bytes_equal_str(spec->name, BUS_SERVICE)));
 }
 
 /* ---- accounts ---- */
@@ -268,7 +268,7 @@ static const struct service_spec *user_spec(const struct catalog *c, const struc
 {
     const struct service_spec *spec = service_spec(c, s);
 
-    return spec && spec->bus.uses && s->row.desired != DESIRED_REMOVED ? spec : NULL;
+    return spec && spec->bus.enabled && s->row.desired != DESIRED_REMOVED ? spec : NULL;
 }
 
 struct user_size {
@@ -403,33 +403,33 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
 
 /* ---- variables ---- */
 
-static void print_functions(struct buf *out, const struct values *v)
+static void print_functions(struct buf *out, const struct spec_vars *v)
 {
     const struct service *s = catalog_find(v->catalog, v->service);
     const struct service_spec *spec = s ? service_spec(v->catalog, s) : NULL;
 
     if (spec)
-        function_text_print(out, spec);
+        functions_json_print(out, spec);
 }
 
-void bus_value_print(struct buf *out, const struct values *v, struct bytes what)
+void bus_value_print(struct buf *out, const struct spec_vars *v, struct bytes what)
 {
-    if (!v->bus || key32_is_zero(v->bus))
+    if (!v->bus_key || key32_is_zero(v->bus_key))
         return;
     if (bytes_equal_str(what, "accounts"))
-        print_accounts(out, v->catalog, v->bus);
+        print_accounts(out, v->catalog, v->bus_key);
     else if (bytes_equal_str(what, "certificate"))
-        bus_keys_print_cert(out, v->bus, v->addr);
+        bus_keys_print_cert(out, v->bus_key, v->addr);
     else if (bytes_equal_str(what, "authority"))
-        bus_keys_print_ca(out, v->bus);
+        bus_keys_print_ca(out, v->bus_key);
     else if (bytes_equal_str(what, "key"))
-        bus_keys_print_seed(out, v->bus, v->service);
+        bus_keys_print_seed(out, v->bus_key, v->service);
     else if (bytes_equal_str(what, "password"))
-        bus_keys_print_password(out, v->bus, v->service);
+        bus_keys_print_password(out, v->bus_key, v->service);
     else if (bytes_equal_str(what, "functions"))
         print_functions(out, v);
     else if (bytes_equal_str(what, "callable"))
-        function_text_print_all(out, v->catalog);
+        functions_json_print_all(out, v->catalog);
 }
 
 void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct bytes what)
@@ -437,5 +437,5 @@ void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct by
     if (bytes_equal_str(what, "accounts"))
         print_accounts(out, c, /* bus= */ NULL);
     else if (bytes_equal_str(what, "callable"))
-        function_text_print_all(out, c);
+        functions_json_print_all(out, c);
 }

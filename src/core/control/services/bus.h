@@ -31,7 +31,7 @@
 #define BUS_GROWING_KEY "kith/messages/growing" /* exists while scaling from 1 server to 3 */
 
 struct bus_permissions;
-struct values;
+struct spec_vars;
 
 /* Whether a stream or queue with this name can be exported. Internal streams of Kith and of the servers cannot,
  * because they hold messages from all other streams. Imported streams, NAME@CLUSTER, cannot either. */
@@ -48,7 +48,7 @@ bool bus_is_excluded(const struct catalog *c, const struct service *s, struct bu
 
 /* Whether the specification may use ${messages.WHAT}. */
 bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what);
-void bus_value_print(struct buf *out, const struct values *v, struct bytes what);
+void bus_value_print(struct buf *out, const struct spec_vars *v, struct bytes what);
 /* Prints the part of the value that can change while an instance runs. The output is only for hashing. */
 void bus_value_print_mutable(struct buf *out, const struct catalog *c, struct bytes what);
 

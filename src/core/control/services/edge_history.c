@@ -124,7 +124,7 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
                         const struct service *s)
 {
     struct edge_change change = {.from = s->row.name};
-    const struct service_spec *ran = NULL;
+    const struct service_spec *running_spec = NULL;
     struct arena mem = {0};
     struct row row;
     uint32_t n;
@@ -133,16 +133,16 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
     for (uint32_t k = 0; k < n; k++) {
         change.stamp = all[k].stamp;
         change.command = all[k].command;
-        add_spec_diff(h, change, ran, all[k].spec);
-        ran = all[k].spec;
+        add_spec_diff(h, change, running_spec, all[k].spec);
+        running_spec = all[k].spec;
         /* A rollback counts only if it happened while this version was the newest. */
         if (all[k].rollback_stamp <= change.stamp ||
             (k + 1 < n && all[k].rollback_stamp >= all[k + 1].stamp))
             continue;
         change.stamp = all[k].rollback_stamp;
         change.command = (struct ulid){0};
-        add_spec_diff(h, change, ran, rollback_target(all, k));
-        ran = rollback_target(all, k);
+        add_spec_diff(h, change, running_spec, rollback_target(all, k));
+        running_spec = rollback_target(all, k);
     }
     /* The service row determines the final state: the service may be removed, or an older version may have won a
      * conflict. */
@@ -152,7 +152,8 @@ static void add_service(struct edge_history *h, const struct catalog *c, const s
     content_read(s->contents[0], &row);
     change.stamp = row.version.minor > change.stamp ? row.version.minor : change.stamp + 1;
     change.command = s->row.command;
-    add_spec_diff(h, change, ran, is_active ? specs_decode(s->contents[1], &mem) : NULL);
+    add_spec_diff(h, change, running_spec,
+                  is_active ? spec_cache_decode(s->contents[1], &mem) : NULL);
     mem_free(all);
     arena_deinit(&mem);
 }
@@ -189,7 +190,7 @@ static void add_archived(struct edge_history *h, const struct catalog *c, const 
     memcpy(id.b, row->key.data, sizeof(id.b));
     const struct service *s = catalog_get(c, &id);
 
-    if (!(s && s->known) && !past_edges_row_decode(&decoded, row->value, &mem, &err)) {
+    if (!(s && s->has_row) && !past_edges_row_decode(&decoded, row->value, &mem, &err)) {
         for (uint32_t k = 0; k < decoded.changes_n; k++)
             add_change(h, decoded.changes[k]);
     }
@@ -227,7 +228,7 @@ void edge_history_read(struct edge_history *ret, const struct catalog *c, const 
     *ret = (struct edge_history){0};
     SERVICES_FOREACH(s, c)
     {
-        if (s->known && !service_is_alias(c, s))
+        if (s->has_row && !service_is_alias(c, s))
             add_service(ret, c, state, s);
     }
     while (state_walk(state, TABLE_ID_PAST_EDGES, &row))

@@ -42,7 +42,7 @@ void edges_explain_ignored(struct buf *out, const struct catalog *c, const struc
     buf_str(out, "it would close the cycle ");
     for (size_t k = 0; k < path.count; k++) {
         const struct service *s = catalog_get(c, &path.ids[k]);
-        struct bytes name = s && s->known ? s->row.name : bytes_str("?");
+        struct bytes name = s && s->has_row ? s->row.name : bytes_str("?");
 
         if (k < CYCLE_ENDS || k >= CYCLE_ENDS + omitted)
             buf_printf(out, "%s" BYTES_FMT, k ? " -> " : "", BYTES_ARG(name));

@@ -27,7 +27,7 @@ struct mesh_addresses {
     struct numbered_tree names;
     uint8_t used[(MESH_NUMBERS + 1) / 8 + 1]; /* bitmap of assigned numbers */
     uint32_t count, unsaved;
-    bool broken; /* the mesh has failed, and will not listen at any address */
+    bool mesh_failed; /* the mesh has failed, and will not listen at any address */
 };
 
 struct mesh_addresses *mesh_addresses_new(void)
@@ -79,8 +79,8 @@ void mesh_addresses_load(struct mesh_addresses *m, const struct event_start *sta
 {
     struct bytes prefix = bytes_str(ROW_PREFIX);
 
-    for (size_t i = 0; i < start->locals_n; i++) {
-        struct bytes name = start->locals[i].name, value = start->locals[i].value;
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        struct bytes name = start->local_rows[i].name, value = start->local_rows[i].value;
 
         if (!bytes_starts(name, prefix) || value.len != 2)
             continue;
@@ -94,11 +94,11 @@ void mesh_addresses_load(struct mesh_addresses *m, const struct event_start *sta
 
 uint16_t mesh_ensure_number(struct mesh_addresses *m, struct bytes name)
 {
-    const struct numbered *known = find_name(m, name);
+    const struct numbered *existing = find_name(m, name);
     uint32_t number = (uint32_t)(hash64(name) % MESH_NUMBERS) + 1;
 
-    if (known)
-        return known->number;
+    if (existing)
+        return existing->number;
     if (m->count == MESH_NUMBERS)
         return 0;
     while (is_used(m, number))
@@ -111,7 +111,7 @@ static uint16_t caller_number(struct mesh_addresses *m, struct bytes caller, str
 {
     struct buf name = {0};
 
-    buf_printf(&name, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLED_BY,
+    buf_printf(&name, BYTES_FMT "%c" BYTES_FMT, BYTES_ARG(service), MESH_CALLER_SEPARATOR,
                BYTES_ARG(caller));
     struct numbered *general = find_name(m, buf_bytes(&name)) ? NULL : find_name(m, service);
 
@@ -139,7 +139,7 @@ static bool may_call(const struct mesh_spec *spec, struct bytes caller)
 
     while (i < spec->allow_n && !bytes_equal(spec->allow[i], caller))
         i++;
-    return i < spec->allow_n || bytes_equal_str(caller, MESH_OUTSIDE);
+    return i < spec->allow_n || bytes_equal_str(caller, MESH_INGRESS_CALLER);
 }
 
 /* Callers that are no longer on the allow list keep their address, because running instances were started with it.
@@ -151,7 +151,7 @@ static uint32_t add_previous_callers(const struct mesh_addresses *m,
     struct buf prefix = {0}, text = {0};
     uint32_t n = 0;
 
-    buf_printf(&prefix, BYTES_FMT "%c", BYTES_ARG(service->name), MESH_CALLED_BY);
+    buf_printf(&prefix, BYTES_FMT "%c", BYTES_ARG(service->name), MESH_CALLER_SEPARATOR);
     struct numbered first = {.name = buf_bytes(&prefix)};
     const struct numbered *at =
         TREE_FROM(numbered_tree, (struct numbered_tree *)(uintptr_t)&m->names, &first);
@@ -185,7 +185,7 @@ const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct serv
 
     *ret_n = 0;
     for (uint32_t i = 0; i <= spec->allow_n; i++) {
-        struct bytes caller = i < spec->allow_n ? spec->allow[i] : bytes_str(MESH_OUTSIDE);
+        struct bytes caller = i < spec->allow_n ? spec->allow[i] : bytes_str(MESH_INGRESS_CALLER);
 
         if (i == spec->allow_n && !spec->host.len)
             break;
@@ -201,16 +201,17 @@ const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct serv
 bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status)
 {
     /* `goes_on`: the mesh still serves with its previous configuration. */
-    bool broken = status->problem.len && !status->goes_on, became_ready = broken && !m->broken;
+    bool mesh_failed = status->problem.len && !status->still_serving,
+         became_ready = mesh_failed && !m->mesh_failed;
 
-    m->broken = broken;
+    m->mesh_failed = mesh_failed;
     for (uint32_t i = 0; i < status->services_n; i++) {
         struct numbered *n = find_name(m, status->services[i].service);
 
         if (!n)
             continue;
-        became_ready = became_ready || (status->services[i].answers && !n->listening);
-        n->listening = status->services[i].answers;
+        became_ready = became_ready || (status->services[i].listening && !n->listening);
+        n->listening = status->services[i].listening;
     }
     return became_ready;
 }
@@ -219,7 +220,7 @@ bool mesh_address_is_ready(const struct mesh_addresses *m, struct bytes service)
 {
     const struct numbered *n = find_name(m, service);
 
-    return m->broken || (n && n->listening);
+    return m->mesh_failed || (n && n->listening);
 }
 
 void mesh_address_print(struct buf *out, uint16_t number)

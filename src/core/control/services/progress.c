@@ -1,10 +1,10 @@
 #include "core/control/services/progress.h"
 
-#include "core/control/services/values.h"
+#include "core/control/services/spec_vars.h"
 
 kith_time min_up_us(const struct service_spec *spec)
 {
-    return spec->min_up_ms ? spec->min_up_ms * KITH_MS : MIN_UP;
+    return spec->min_up_ms ? spec->min_up_ms * KITH_MS : MIN_UP_DEFAULT;
 }
 
 /* Returns false if the host's address has changed and the instance still has the old address. */
@@ -19,14 +19,14 @@ static bool has_current_address(const struct catalog *c, const struct instance *
 
 /* Whether the instance runs the service's desired state. */
 static bool is_current(const struct catalog *c, const struct service *s, const struct instance *i,
-                       const struct service_spec *spec, uint64_t values)
+                       const struct service_spec *spec, uint64_t vars_hash)
 {
     struct arena mem = {0};
     const struct instance_row *row = instance_decode(i, &mem);
     bool current = ulid_equal(&row->spec, &s->row.spec) &&
                    row->restart_stamp == s->row.restart_stamp &&
                    (!spec || row->done || spec->on_change != ON_CHANGE_RESTART ||
-                    (row->values_hash == values && has_current_address(c, i, row)));
+                    (row->values_hash == vars_hash && has_current_address(c, i, row)));
 
     arena_deinit(&mem);
     return current;
@@ -41,14 +41,14 @@ static bool has_succeeded(const struct catalog *c, const struct instance *i)
         i->succeeded && instance_is_done(i) ? service_spec(c, i->service) : NULL;
     struct slot slot = instance_slot(i);
 
-    if (spec && spec->stack.name.len && !i->service->job)
+    if (spec && spec->stack.name.len && !i->service->is_job)
         return slot_best_instance(c, i->service, &slot) == NULL;
     return i->succeeded && instance_is_done(i);
 }
 
 static bool is_healthy(const struct catalog *c, const struct instance *i)
 {
-    return (!i->young && instance_is_serving(c, i)) || has_succeeded(c, i);
+    return (!i->warming_up && instance_is_serving(c, i)) || has_succeeded(c, i);
 }
 
 /* Whether the instance is trying to run the current version. A stack's service is not restarted by default, so a
@@ -60,7 +60,7 @@ static bool is_trying_new_version(const struct catalog *c, const struct service 
     bool finished = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
     struct arena mem = {0};
     bool trying = ulid_equal(instance_spec(i), &s->row.spec) && !finished &&
-                  !instance_decode(i, &mem)->waits_n;
+                  !instance_decode(i, &mem)->waiting_for_n;
 
     arena_deinit(&mem);
     return trying;
@@ -84,25 +84,25 @@ uint32_t progress_count_healthy(const struct catalog *c, const struct service *s
     return healthy;
 }
 
-static uint64_t desired_values_hash(const struct catalog *c, const struct service_spec *spec)
+static uint64_t desired_vars_hash(const struct catalog *c, const struct service_spec *spec)
 {
-    return spec && spec->on_change == ON_CHANGE_RESTART ? values_hash(c, spec) : 0;
+    return spec && spec->on_change == ON_CHANGE_RESTART ? spec_vars_hash(c, spec) : 0;
 }
 
 static void count_healthy(const struct catalog *c, const struct service *s, struct progress *ret)
 {
     const struct service_spec *spec = service_spec(c, s);
-    uint64_t values = desired_values_hash(c, spec);
+    uint64_t vars_hash = desired_vars_hash(c, spec);
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (!is_healthy_and_wanted(c, s, i))
             continue;
-        ret->healthy++;
-        if (is_current(c, s, i, spec, values))
-            ret->updated++;
-        else if (!ret->next && node_is_alive(c, instance_node(i)))
-            ret->next = i;
+        ret->healthy_count++;
+        if (is_current(c, s, i, spec, vars_hash))
+            ret->updated_count++;
+        else if (!ret->next_to_update && node_is_alive(c, instance_node(i)))
+            ret->next_to_update = i;
     }
 }
 
@@ -110,12 +110,12 @@ uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance)
 {
     const struct service_spec *spec = service_spec(c, s);
-    uint64_t values = desired_values_hash(c, spec);
+    uint64_t vars_hash = desired_vars_hash(c, spec);
     uint32_t rank = 0;
     struct instance *i;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!is_healthy_and_wanted(c, s, i) || is_current(c, s, i, spec, values) ||
+        if (!is_healthy_and_wanted(c, s, i) || is_current(c, s, i, spec, vars_hash) ||
             !node_is_alive(c, instance_node(i)))
             continue;
         if (ulid_equal(instance_id(i), instance))
@@ -138,7 +138,7 @@ void progress_compute(const struct catalog *c, const struct service *s, struct p
     struct placement *p;
     uint32_t placed = 0;
 
-    *ret = (struct progress){.wanted = service_wanted_count(c, s)};
+    *ret = (struct progress){.desired_count = service_desired_count(c, s)};
     count_healthy(c, s, ret);
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
@@ -156,13 +156,15 @@ void progress_compute(const struct catalog *c, const struct service *s, struct p
         if (!ret->unhealthy_new && is_trying_new_version(c, s, i))
             ret->unhealthy_new = i;
     }
-    ret->lost = ret->wanted > placed ? ret->wanted - placed : 0;
+    ret->lost_count = ret->desired_count > placed ? ret->desired_count - placed : 0;
 }
 
-bool progress_is_settled(const struct catalog *c, const struct service *s, const struct progress *p)
+bool progress_has_converged(const struct catalog *c, const struct service *s,
+                            const struct progress *p)
 {
-    if (s->job)
+    if (s->is_job)
         return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
-    return p->updated == p->wanted &&
-           service_count_running(c, s) + service_count_done(s, /* succeeded= */ true) == p->wanted;
+    return p->updated_count == p->desired_count &&
+           service_count_running(c, s) + service_count_done(s, /* succeeded= */ true) ==
+               p->desired_count;
 }

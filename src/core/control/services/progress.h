@@ -10,16 +10,16 @@
  */
 #include "core/control/catalog/service_status.h"
 
-#define MIN_UP (5 * KITH_SEC)
+#define MIN_UP_DEFAULT (5 * KITH_SEC)
 
 struct progress {
-    uint32_t wanted;
-    uint32_t healthy;
-    uint32_t updated; /* healthy slots that run the desired state */
-    uint32_t lost;    /* slots without a live host */
+    uint32_t desired_count;
+    uint32_t healthy_count;
+    uint32_t updated_count; /* healthy slots that run the desired state */
+    uint32_t lost_count;    /* slots without a live host */
     /* Each is the first such instance on a live host, in slot order, or NULL. */
-    const struct instance *next;      /* healthy but outdated */
-    const struct instance *unhealthy; /* placed but unhealthy */
+    const struct instance *next_to_update; /* healthy but outdated */
+    const struct instance *unhealthy;      /* placed but unhealthy */
     /* Unhealthy, on the current version, and not waiting for dependencies. */
     const struct instance *unhealthy_new;
 };
@@ -34,12 +34,12 @@ uint32_t progress_rank(const struct catalog *c, const struct service *s,
 /* Whether the service has several slots, and only `next_to_update` is healthy. */
 static inline bool progress_is_last_healthy(const struct progress *p)
 {
-    return p->wanted > 1 && p->healthy == 1 && p->next;
+    return p->desired_count > 1 && p->healthy_count == 1 && p->next_to_update;
 }
 
 /* Whether the service has converged on its desired state, with no surplus instances. */
-bool progress_is_settled(const struct catalog *c, const struct service *s,
-                         const struct progress *p);
+bool progress_has_converged(const struct catalog *c, const struct service *s,
+                            const struct progress *p);
 
 kith_time min_up_us(const struct service_spec *spec);
 

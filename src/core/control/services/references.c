@@ -5,33 +5,33 @@
 
 #include <string.h>
 
-struct search {
-    uint32_t skip;
+struct reference_search {
+    uint32_t skip_count;
     struct reference *found;
 };
 
 /* Callback for spec_walk_names(): skips `skip_count` references, then stores the next and stops the walk. */
-static bool skip_reference(void *arg, const struct spec_value *value)
+static bool visit_reference(void *arg, const struct spec_value *value)
 {
-    struct search *search = arg;
-    bool optional = value->field->rule.names == WIRE_NAMES_SERVICE_OR_TAG;
-    const char *key = optional ? "traffic" : value->field->name;
+    struct reference_search *search = arg;
+    bool may_be_tag = value->field->rule.names == WIRE_NAMES_SERVICE_OR_TAG;
+    const char *key = may_be_tag ? "traffic" : value->field->name;
 
-    if (search->skip-- > 0)
+    if (search->skip_count-- > 0)
         return true;
     if (spec_value_is(value, "affinity_rule.service"))
         key = affinity_kind_name(((const struct affinity_rule *)value->owner)->kind);
     else if (bytes_equal_str(bytes_str(key), "service"))
         key = value->top->name;
-    *search->found = (struct reference){key, *value->text, optional};
+    *search->found = (struct reference){key, *value->text, may_be_tag};
     return false;
 }
 
 /* Gets the reference at index `at`. Returns false if the index is out of range. */
 static bool reference_at(const struct service_spec *spec, uint32_t at, struct reference *ret)
 {
-    return !spec_walk_names(spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(SERVICE_OR_TAG), skip_reference,
-                            &(struct search){at, ret});
+    return !spec_walk_names(spec, SPEC_NAMES(SERVICE) | SPEC_NAMES(SERVICE_OR_TAG), visit_reference,
+                            &(struct reference_search){at, ret});
 }
 
 bool references_next(const struct service_spec *spec, uint32_t *at, struct reference *ret)
@@ -51,13 +51,13 @@ static const char *find_field_using(const struct service_spec *spec, struct byte
 
     if (!spec)
         return NULL;
-    if (bytes_equal(spec->folder, name))
+    if (bytes_equal(spec->dir_name, name))
         return "data";
     if (bytes_equal(spec->name, name))
         return "service";
     for (uint32_t at = 0; references_next(spec, &at, &ref);) {
         if (bytes_equal(ref.name, name))
-            return ref.key;
+            return ref.field_name;
     }
     return NULL;
 }
@@ -67,14 +67,14 @@ bool references_use_name(const struct service_spec *spec, struct bytes name)
     return find_field_using(spec, name) != NULL;
 }
 
-const struct service *references_find_user(const struct catalog *c, struct bytes name,
-                                           const char **ret_key)
+const struct service *references_find_referrer(const struct catalog *c, struct bytes name,
+                                               const char **ret_key)
 {
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
-        *ret_key = s->known ? find_field_using(service_spec(c, s), name) : NULL;
+        *ret_key = s->has_row ? find_field_using(service_spec(c, s), name) : NULL;
         if (*ret_key)
             return s;
     }
@@ -107,20 +107,20 @@ bool references_is_data_of(const struct catalog *c, struct bytes data_name, stru
     const struct service_spec *spec = named ? service_spec(c, named) : NULL;
 
     if (spec && spec->stack.name.len) /* its data has a separate name */
-        return bytes_equal(data_name, spec->folder);
+        return bytes_equal(data_name, spec->dir_name);
     return references_same_service(c, data_name, service);
 }
 
 struct bytes references_suggest_name(const struct catalog *c, struct bytes name, struct arena *mem)
 {
     struct arena scratch = {0};
-    const char **names = arena_array(&scratch, c->known_n, sizeof(*names));
+    const char **names = arena_array(&scratch, c->with_row_n, sizeof(*names));
     const struct service *s;
     size_t count = 0;
 
     SERVICES_FOREACH(s, c)
     {
-        if (s->known)
+        if (s->has_row)
             names[count++] = arena_str(&scratch, s->row.name);
     }
     const char *near = nearest_word(name, names, count);
@@ -138,9 +138,9 @@ const struct service *references_data_owner(const struct catalog *c, struct byte
         return catalog_find(c, data_name);
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = s->known ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = s->has_row ? service_spec(c, s) : NULL;
 
-        if (spec && bytes_equal(spec->folder, data_name) && !service_is_alias(c, s))
+        if (spec && bytes_equal(spec->dir_name, data_name) && !service_is_alias(c, s))
             return s;
     }
     return NULL;

@@ -11,9 +11,9 @@
 #include "core/control/catalog/catalog.h"
 
 struct reference {
-    const char *key; /* the field in the service file */
+    const char *field_name; /* the field in the service file */
     struct bytes name;
-    bool optional; /* the name may also be a tag */
+    bool may_be_tag; /* the name may also be a tag */
 };
 
 /* Iterates over the references. Start with `*at` set to 0. Returns false at the end. */
@@ -22,8 +22,8 @@ bool references_use_name(const struct service_spec *spec, struct bytes name);
 
 /* Finds a service that would break if `name` were reassigned: it refers to the name, runs under it, or stores its
  * data under it. *ret_key is set to the field concerned. Returns NULL if there is none. Scans all services. */
-const struct service *references_find_user(const struct catalog *c, struct bytes name,
-                                           const char **ret_key);
+const struct service *references_find_referrer(const struct catalog *c, struct bytes name,
+                                               const char **ret_key);
 
 /* For display: a copy of the specification with the service's current name, which differs from the stored name after
  * a rename. Allocated in `mem`; NULL if there is no specification. */

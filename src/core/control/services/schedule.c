@@ -36,7 +36,7 @@ static void compute_cron(const struct job_spec *job, const struct tz *tz, int64_
 void schedule_compute(const struct job_spec *job, const struct tz *tz, int64_t first_ms,
                       int64_t after_ms, int64_t now_ms, struct schedule *ret)
 {
-    int64_t every_ms = (int64_t)job->every_ms;
+    int64_t every_ms = (int64_t)job->interval_ms;
 
     *ret = (struct schedule){.next_ms = INT64_MAX};
     if (job->kind == JOB_KIND_CRON) {
@@ -61,7 +61,7 @@ const char *schedule_validate(const struct job_spec *job)
             return "a time zone has a name such as Europe/Berlin";
         return cron_parse(&c, job->cron);
     case JOB_KIND_EVERY:
-        return job->every_ms < EVERY_MIN_MS || job->every_ms > INT32_MAX * UINT64_C(1000)
+        return job->interval_ms < EVERY_MIN_MS || job->interval_ms > INT32_MAX * UINT64_C(1000)
                    ? "every must be at least 1s"
                    : NULL;
     default:

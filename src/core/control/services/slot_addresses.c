@@ -32,12 +32,12 @@ static struct bytes host_of(const struct catalog *c, const struct placement *p,
 }
 
 void slot_address_print(struct buf *out, const struct catalog *c, const struct service *s,
-                        struct bytes which)
+                        struct bytes slot_and_port)
 {
     uint32_t number;
     struct bytes name;
 
-    if (!variable_parse_slot(which, &number, &name))
+    if (!variable_parse_slot(slot_and_port, &number, &name))
         return;
     struct slot slot = slot_ordinal(number);
     const struct placement *p = s ? catalog_placement(s, &slot) : NULL;

@@ -11,6 +11,6 @@
 
 /* `slot_and_port` has the form N.PORT. */
 void slot_address_print(struct buf *out, const struct catalog *c, const struct service *s,
-                        struct bytes which);
+                        struct bytes slot_and_port);
 
 #endif

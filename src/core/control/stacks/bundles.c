@@ -33,10 +33,10 @@ struct stack_key bundles_choose_key(const struct context *c, struct turn *t,
         return key;
     struct ulid id = turn_ulid(t);
 
-    key.fresh = true;
+    key.is_new = true;
     key.name = bytes_str(arena_printf(mem, "%s%s", key_prefix(row->name, mem), ulid_text(&id).s));
-    keys_mac(&key.key, bytes_of(c->own_key.secret.b, sizeof(c->own_key.secret.b)), "kith stack key",
-             key.name);
+    keys_mac(&key.key, bytes_of(c->host_key_pair.secret.b, sizeof(c->host_key_pair.secret.b)),
+             "kith stack key", key.name);
     return key;
 }
 
@@ -110,13 +110,13 @@ const char *bundles_open(struct bundle *ret, const struct context *c, const stru
     if (!read_key(&stack_key, c, state, spec->sealed.key, mem))
         return "this host does not have the stack's key yet: a host that has it must be up";
     derive_bundle_key(&one_time_key, &stack_key, &spec->sealed.nonce);
-    bool opens =
+    bool is_valid =
         sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &one_time_key, mem) &&
         bundle_decode(ret, plain, mem, &err) == 0;
 
     keys_wipe(&stack_key, sizeof(stack_key));
     keys_wipe(&one_time_key, sizeof(one_time_key));
-    return opens ? NULL : "it is damaged or belongs to another stack: deploy again";
+    return is_valid ? NULL : "it is damaged or belongs to another stack: deploy again";
 }
 
 static void wipe_value(struct bytes value)

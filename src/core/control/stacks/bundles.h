@@ -15,7 +15,7 @@
 struct stack_key {
     struct bytes name; /* name of the secret that stores the key */
     struct key32 key;
-    bool fresh; /* not stored yet */
+    bool is_new; /* not stored yet */
 };
 
 /* Returns the key for new bundles of a stack: the key in `row` if it is still valid, otherwise a fresh key. The

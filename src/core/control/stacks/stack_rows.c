@@ -97,7 +97,7 @@ struct stack_names stack_list_owned(const struct state *state, enum stack_row_ki
 struct bytes stack_data_name(struct bytes service, const struct ulid *stack_id, struct arena *mem)
 {
     struct ulid_text id = ulid_text(stack_id);
-    size_t max_len = SERVICE_SPEC_FOLDER_MAX - ID_TAIL_LEN - 2;
+    size_t max_len = SERVICE_SPEC_DIR_NAME_MAX - ID_TAIL_LEN - 2;
 
     if (service.len > max_len) /* add a hash: long names may differ only in their suffix */
         service = bytes_str(arena_printf(mem, "%.*s-%016llx", (int)max_len - 17,

@@ -37,8 +37,8 @@ static bool has_completed(const struct catalog *c, const struct service *s)
 
     if (!ulid_equal(&applied, &s->row.spec)) /* rolled back: the applied version did not complete */
         return false;
-    return s->job ? service_has_succeeded(s)
-                  : service_count_done(s, /* succeeded= */ true) >= service_wanted_count(c, s);
+    return s->is_job ? service_has_succeeded(s)
+                     : service_count_done(s, /* succeeded= */ true) >= service_desired_count(c, s);
 }
 
 static bool is_satisfied(const struct catalog *c, const struct start_dependency *d)
@@ -47,7 +47,7 @@ static bool is_satisfied(const struct catalog *c, const struct start_dependency 
 
     if (!s || !service_is_active(c, s))
         return d->optional;
-    if (!s->job && !service_wanted_count(c, s))
+    if (!s->is_job && !service_desired_count(c, s))
         return true;
     struct dependency_state state = get_dependency_state(c, s);
 
@@ -55,7 +55,7 @@ static bool is_satisfied(const struct catalog *c, const struct start_dependency 
         return true;
     if (d->condition == START_CONDITION_COMPLETED)
         return has_completed(c, s);
-    return s->job || (d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started);
+    return s->is_job || (d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started);
 }
 
 const struct start_dependency *start_order_find_unmet(const struct catalog *c,
@@ -80,7 +80,7 @@ bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
             continue;
         const struct instance_row *row = instance_decode(i, &mem);
 
-        begun = row->started_ms && !row->waits_n && is_current(i, row, spec_id);
+        begun = row->started_ms && !row->waiting_for_n && is_current(i, row, spec_id);
     }
     arena_deinit(&mem);
     return begun;

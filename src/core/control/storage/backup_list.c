@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
-#include "core/control/placement/hold.h"
+#include "core/control/placement/slot_data.h"
 #include "core/wire/text.h"
 
 #include <stdlib.h>
@@ -40,7 +40,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_status_row *status)
 {
     const struct service_spec *spec = service_spec(&l->c->catalog, s);
-    const struct mount_spec *path = hold_find_host_path(spec);
+    const struct mount_spec *path = slot_data_find_host_path(spec);
     const char *text = NULL;
 
     if (status->message.len || !spec->backup)
@@ -86,21 +86,21 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};
 }
 
-static void add_service(struct listing *l, const struct service *s, bool is_named)
+static void add_service(struct listing *l, const struct service *s, bool requested_by_name)
 {
     const struct backup_scope *scopes;
     uint32_t n = backup_list_scopes(&scopes, &l->c->catalog, s, &l->mem);
     struct backup_info info = {.service = s->row.name,
                                .message = bytes_str("the service has no data yet")};
 
-    if (!n && s->backed_up)
+    if (!n && s->has_backup)
         buf_append(&l->items, &info, sizeof(info));
     for (uint32_t k = 0; k < n; k++) {
         struct backup_status_row status =
             backup_status_of(l->t->state, &s->id, &scopes[k].slot, &l->mem);
 
         info = describe_backup(l, s, &scopes[k], &status);
-        if (s->backed_up || is_named)
+        if (s->has_backup || requested_by_name)
             buf_append(&l->items, &info, sizeof(info));
     }
 }
@@ -144,13 +144,13 @@ void backup_list_respond(const struct context *c, struct turn *t, const struct i
     } else if (!request.service.len) {
         SERVICES_FOREACH(s, &c->catalog)
         {
-            if (s->backed_up && service_exists(&c->catalog, s))
-                add_service(&l, s, /* is_named= */ false);
+            if (s->has_backup && service_exists(&c->catalog, s))
+                add_service(&l, s, /* requested_by_name= */ false);
         }
         send_listing(&l, t, in);
     } else if ((s = catalog_find(&c->catalog, request.service)) != NULL &&
                service_exists(&c->catalog, s)) {
-        add_service(&l, s, /* is_named= */ true);
+        add_service(&l, s, /* requested_by_name= */ true);
         send_listing(&l, t, in);
     } else {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,
@@ -160,11 +160,12 @@ void backup_list_respond(const struct context *c, struct turn *t, const struct i
     arena_deinit(&l.mem);
 }
 
-int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, const struct volume *v)
+int64_t backup_list_last_backup_ms(const struct turn *t, const struct service *s,
+                                   const struct volume *v)
 {
     struct slot first = slot_ordinal(0);
     struct arena mem = {0};
-    struct backup_status_row status = s->backed_up
+    struct backup_status_row status = s->has_backup
                                           ? backup_status_of(t->state, &s->id, &first, &mem)
                                           : (struct backup_status_row){0};
     int64_t saved_ms = 0;

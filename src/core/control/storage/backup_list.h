@@ -9,7 +9,8 @@
 void backup_list_respond(const struct context *c, struct turn *t, const struct incoming *in);
 
 /* The time of the service's last backup if it includes this volume, otherwise 0. */
-int64_t backup_list_saved_ms(const struct turn *t, const struct service *s, const struct volume *v);
+int64_t backup_list_last_backup_ms(const struct turn *t, const struct service *s,
+                                   const struct volume *v);
 
 /* The service must have backups configured. */
 struct backup_metrics backup_list_metrics(const struct context *c, const struct turn *t,

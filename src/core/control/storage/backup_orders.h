@@ -2,7 +2,7 @@
 #define KITH_CONTROL_BACKUP_ORDERS_H
 /*
  * Builds and sends orders, the task descriptions that the helper program kith-backup executes. Orders contain
- * decrypted secrets, so callers must wipe them. Only this module and host/unsealing.h decrypt a service's secrets.
+ * decrypted secrets, so callers must wipe them. Only this module and host/local_secrets.h decrypt a service's secrets.
  *
  * A workspace is the name of a task's working directory.
  */

@@ -2,10 +2,10 @@
 
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/checking.h"
 #include "core/control/host/fencing.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
-#include "core/control/host/mounting.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/storage/backup_orders.h"
 #include "core/state/hash.h"
@@ -36,23 +36,23 @@ struct backup_run {
     struct ulid service;
     struct slot slot;
     char workspace[2 * ULID_TEXT_LEN + 2];
-    bool wanted;
+    bool seen_this_tick;
     enum step step;
-    uint64_t task_id;       /* identifies the running task; 0 if none */
-    struct buf why, result; /* error and result of the last task */
+    uint64_t task_id;         /* identifies the running task; 0 if none */
+    struct buf error, result; /* error and result of the last task */
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
     int64_t captured_ms;  /* the backup contains no later writes */
     uint32_t paused_ms;
-    bool prunes;
-    struct ulid client;       /* the host that received the restore request */
-    kith_time client_seen_us; /* when `requester` was last seen alive */
+    bool prunes_repository;
+    struct ulid requester;       /* the host that received the restore request */
+    kith_time requester_seen_us; /* when `requester` was last seen alive */
 };
 
 /* Context for processing one slot. */
-struct visit {
-    struct backup_runs *all;
-    struct locals *locals;
+struct slot_ctx {
+    struct backup_runs *runs;
+    struct local_instances *locals;
     struct context *c;
     struct turn *t;
     const struct service *service;
@@ -61,7 +61,7 @@ struct visit {
     struct backup_run *run;
     struct backup_status_row status;
     /* This is the service's first slot. Only it may create the repository, because restic has no lock for that. */
-    bool is_first;
+    bool is_first_slot;
     bool has_repository; /* some slot already has a backup in the repository */
     int64_t now_ms;
     struct arena *mem;
@@ -72,20 +72,20 @@ static void free_run(struct backup_run **at)
     struct backup_run *run = *at;
 
     *at = run->next;
-    buf_deinit(&run->why);
+    buf_deinit(&run->error);
     buf_deinit(&run->result);
     mem_free(run);
 }
 
-void backup_runs_deinit(struct backup_runs *all)
+void backup_runs_deinit(struct backup_runs *runs)
 {
-    while (all->first)
-        free_run(&all->first);
+    while (runs->first)
+        free_run(&runs->first);
 }
 
 /* ---- the host's data lock, which keeps instances off data that is captured or replaced ---- */
 
-static struct data_lock make_lock(const struct visit *v, enum data_lock_mode mode)
+static struct data_lock make_lock(const struct slot_ctx *v, enum data_lock_mode mode)
 {
     struct data_lock lock = {.mode = mode, .service = v->service->id, .slot = v->scope->slot};
 
@@ -108,21 +108,22 @@ static bool has_lock(const struct context *c, const struct backup_run *run)
 }
 
 /* After a restore, an instance that had exhausted its restarts on the previous data may start again. */
-static void release_lock(struct locals *locals, struct context *c, const struct turn *t,
+static void release_lock(struct local_instances *locals, struct context *c, const struct turn *t,
                          const struct backup_run *run)
 {
-    struct local *i;
+    struct local_instance *i;
 
     if (!has_lock(c, run))
         return;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->paused)
-            checking_pause(i, /* paused= */ false, t->now_us);
-        if (c->data_lock.mode != DATA_LOCK_REPLACE || !mounting_is_locked(c, &c->data_lock, i))
+            health_probes_pause(i, /* paused= */ false, t->now_us);
+        if (c->data_lock.mode != DATA_LOCK_REPLACE ||
+            !volume_mounts_are_locked(c, &c->data_lock, i))
             continue;
         i->retry_us = t->now_us;
-        if (i->state == INSTANCE_STATE_FAILED && !i->run_ms)
+        if (i->state == INSTANCE_STATE_FAILED && !i->scheduled_run_ms)
             i->state = INSTANCE_STATE_STOPPED;
     }
     c->data_lock = (struct data_lock){0};
@@ -131,9 +132,9 @@ static void release_lock(struct locals *locals, struct context *c, const struct 
 
 /* ---- the status ---- */
 
-static bool write_status(struct visit *v, enum backup_activity activity)
+static bool write_status(struct slot_ctx *v, enum backup_activity activity)
 {
-    struct backup_key key = backup_key(BACKUP_STATUS, &v->service->id, &v->scope->slot);
+    struct backup_key key = backup_key(BACKUP_KEY_STATUS, &v->service->id, &v->scope->slot);
     struct buf value = {0};
 
     v->status.node = v->c->self;
@@ -146,18 +147,18 @@ static bool write_status(struct visit *v, enum backup_activity activity)
     return r == 0;
 }
 
-static struct bytes make_status_text(const struct visit *v, const char *text)
+static struct bytes make_status_text(const struct slot_ctx *v, const char *text)
 {
     return wire_text_sanitize(v->mem, bytes_str(text), BACKUP_STATUS_ROW_RESULT_MAX);
 }
 
-static void add_journal_entry(const struct visit *v, const char *what, const char *text)
+static void add_journal_entry(const struct slot_ctx *v, const char *what, const char *text)
 {
     journal_add(v->t->journal, v->now_ms, what, v->service->row.name, "slot " BYTES_FMT ": %s",
                 BYTES_ARG(v->scope->slot_name), text);
 }
 
-static void finish_run(struct visit *v, enum backup_outcome outcome, const char *result)
+static void finish_run(struct slot_ctx *v, enum backup_outcome outcome, const char *result)
 {
     release_lock(v->locals, v->c, v->t, v->run);
     v->run->step = STEP_IDLE;
@@ -166,22 +167,22 @@ static void finish_run(struct visit *v, enum backup_outcome outcome, const char 
         v->status.result = make_status_text(v, result);
     }
     (void)write_status(v, BACKUP_ACTIVITY_IDLE);
-    buf_reset(&v->run->why);
+    buf_reset(&v->run->error);
 }
 
 /* The journal entry omits the reason, which may quote a command's output. */
-static void fail_run(struct visit *v, const char *why)
+static void fail_run(struct slot_ctx *v, const char *why)
 {
-    bool restores = v->run->step >= STEP_FETCH;
+    bool is_restore = v->run->step >= STEP_FETCH;
 
     effect_log(v->t->out, LOG_WARN_, "the %s of " BYTES_FMT "/" BYTES_FMT " has failed: %s",
-               restores ? "restore" : "backup", BYTES_ARG(v->service->row.name),
+               is_restore ? "restore" : "backup", BYTES_ARG(v->service->row.name),
                BYTES_ARG(v->scope->slot_name), why);
-    if (restores || !v->status.failures)
-        add_journal_entry(v, restores ? "restore-failed" : "backup-failed",
-                          restores ? "`kith backups -o wide` shows the reason"
-                                   : "`kith backups` shows the reason");
-    if (!restores) {
+    if (is_restore || !v->status.failures)
+        add_journal_entry(v, is_restore ? "restore-failed" : "backup-failed",
+                          is_restore ? "`kith backups -o wide` shows the reason"
+                                     : "`kith backups` shows the reason");
+    if (!is_restore) {
         v->status.failures += v->status.failures < UINT32_MAX;
         v->status.failed_ms = v->now_ms;
         v->status.failed_version = v->service->row.spec;
@@ -192,7 +193,7 @@ static void fail_run(struct visit *v, const char *why)
 
 /* ---- tasks ---- */
 
-static struct backup_order make_order(const struct visit *v, enum backup_task task)
+static struct backup_order make_order(const struct slot_ctx *v, enum backup_task task)
 {
     return (struct backup_order){.task = task,
                                  .workspace = bytes_str(v->run->workspace),
@@ -203,11 +204,11 @@ static struct backup_order make_order(const struct visit *v, enum backup_task ta
 }
 
 /* If `error` is set, the order is incomplete, and the run fails instead. */
-static void send_order(struct visit *v, enum step step, const struct backup_order *order,
+static void send_order(struct slot_ctx *v, enum step step, const struct backup_order *order,
                        const char *error)
 {
     v->run->step = step;
-    buf_reset(&v->run->why);
+    buf_reset(&v->run->error);
     if (error) {
         fail_run(v, error);
     } else {
@@ -217,7 +218,7 @@ static void send_order(struct visit *v, enum step step, const struct backup_orde
     backup_order_wipe(order);
 }
 
-static struct backup_result decode_result(const struct visit *v)
+static struct backup_result decode_result(const struct slot_ctx *v)
 {
     struct backup_result result;
     struct wire_error err;
@@ -229,7 +230,7 @@ static struct backup_result decode_result(const struct visit *v)
 
 /* A nonzero hash of the inputs that must not change during a run: the parts (volumes and directories) and, for a
  * backup, the repository. */
-static uint64_t hash_inputs(const struct visit *v)
+static uint64_t hash_inputs(const struct slot_ctx *v)
 {
     struct backup_order order = {.parts = v->scope->parts, .parts_n = v->scope->parts_n};
     struct buf encoded = {0};
@@ -244,7 +245,7 @@ static uint64_t hash_inputs(const struct visit *v)
     return hash;
 }
 
-static void begin_run(struct visit *v, enum step step, enum backup_activity activity)
+static void begin_run(struct slot_ctx *v, enum step step, enum backup_activity activity)
 {
     if (v->run->task_id) /* a restore does not wait for a backup */
         backup_order_cancel(v->t, bytes_str(v->run->workspace));
@@ -258,11 +259,11 @@ static void begin_run(struct visit *v, enum step step, enum backup_activity acti
 
 /* ---- a backup ---- */
 
-static struct local *find_healthy_instance(const struct visit *v)
+static struct local_instance *find_healthy_instance(const struct slot_ctx *v)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(v->locals))
     {
         if (ulid_equal(&i->service, &v->service->id) &&
             slot_compare(&i->slot, &v->scope->slot) == 0 && i->phase == PHASE_UP &&
@@ -272,32 +273,33 @@ static struct local *find_healthy_instance(const struct visit *v)
     return NULL;
 }
 
-static bool is_slot_wanted(const struct visit *v)
+static bool is_slot_wanted(const struct slot_ctx *v)
 {
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
 
-static void start_prepare(struct visit *v, bool force)
+static void start_prepare(struct slot_ctx *v, bool force)
 {
     const struct backup_spec *backup = v->spec->backup;
     struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
     struct backup_order order = make_order(v, BACKUP_TASK_PREPARE);
     const char *error = backup_order_set_source(&order, v->c, v->t, &source, v->mem);
-    struct local *i = backup->before.argv_n && is_slot_wanted(v) ? find_healthy_instance(v) : NULL;
+    struct local_instance *i =
+        backup->pre_hook.argv_n && is_slot_wanted(v) ? find_healthy_instance(v) : NULL;
 
-    order.may_create = v->is_first && (force || !v->has_repository);
+    order.may_create = v->is_first_slot && (force || !v->has_repository);
     order.may_differ = force || v->status.restored;
     order.pause_ms = backup->pause_ms;
     if (i) {
-        struct values values = launch_get_values(v->c, i);
+        struct spec_vars values = launch_get_values(v->c, i);
 
-        order.before = launch_resolve_hook(&values, &backup->before, v->mem);
+        order.pre_hook = launch_resolve_hook(&values, &backup->pre_hook, v->mem);
         order.instances = &i->id;
         order.instances_n = 1;
-    } else if (backup->before.argv_n && is_slot_wanted(v)) {
+    } else if (backup->pre_hook.argv_n && is_slot_wanted(v)) {
         error = "the command under `before` needs a healthy instance";
     }
-    if (!error && wire_check(&hook_spec_struct, &order.before, &(struct wire_error){0}))
+    if (!error && wire_check(&hook_spec_struct, &order.pre_hook, &(struct wire_error){0}))
         error = "an argument of the command under `before` is too long";
     begin_run(v, STEP_PREPARE, BACKUP_ACTIVITY_SAVING);
     v->run->paused_ms = 0;
@@ -305,32 +307,33 @@ static void start_prepare(struct visit *v, bool force)
 }
 
 /* Does nothing while the data lock is taken or a writer is starting or stopping. A later tick retries. */
-static void start_capture(struct visit *v)
+static void start_capture(struct slot_ctx *v)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_CAPTURE);
     struct data_lock lock = make_lock(v, DATA_LOCK_CAPTURE);
     struct ulid *ids = arena_array(v->mem, BACKUP_ORDER_INSTANCES_MAX_ITEMS, sizeof(*ids));
-    struct local *i;
+    struct local_instance *i;
 
     if (v->c->data_lock.mode != DATA_LOCK_NONE)
         return;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(v->locals))
     {
-        if (i->phase == PHASE_IDLE || !mounting_is_locked(v->c, &lock, i))
+        if (i->phase == PHASE_IDLE || !volume_mounts_are_locked(v->c, &lock, i))
             continue;
         if (i->phase != PHASE_UP || order.instances_n == BACKUP_ORDER_INSTANCES_MAX_ITEMS)
             return;
         ids[order.instances_n++] = i->id;
     }
     for (uint32_t k = 0; k < order.instances_n; k++)
-        checking_pause(local_find(v->locals, &ids[k]), /* paused= */ true, v->t->now_us);
+        health_probes_pause(local_instance_find(v->locals, &ids[k]), /* paused= */ true,
+                            v->t->now_us);
     order.instances = ids;
     order.pause_ms = v->spec->backup->pause_ms;
     v->c->data_lock = lock;
     send_order(v, STEP_CAPTURE, &order, /* error= */ NULL);
 }
 
-static void start_upload(struct visit *v)
+static void start_upload(struct slot_ctx *v)
 {
     struct backup_source source = backup_source_of(v->spec->backup, v->service->row.name, v->mem);
     struct backup_order order = make_order(v, BACKUP_TASK_UPLOAD);
@@ -340,12 +343,12 @@ static void start_upload(struct visit *v)
         error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
     order.at_ms = v->run->captured_ms = v->now_ms;
     order.keep = v->spec->backup->keep;
-    order.prune = v->run->prunes =
-        v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_MS >= v->status.pruned_ms;
+    order.prune = v->run->prunes_repository =
+        v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_INTERVAL_MS >= v->status.pruned_ms;
     send_order(v, STEP_UPLOAD, &order, error);
 }
 
-static void on_uploaded(struct visit *v)
+static void on_uploaded(struct slot_ctx *v)
 {
     struct backup_result result = decode_result(v);
     struct backup_status_row *status = &v->status;
@@ -354,7 +357,7 @@ static void on_uploaded(struct visit *v)
     *covered = make_lock(v, DATA_LOCK_NONE);
     if (status->failures)
         add_journal_entry(v, "backup-recovered", "a backup has succeeded again");
-    if (!status->pruned_ms || (v->run->prunes && !result.text.len))
+    if (!status->pruned_ms || (v->run->prunes_repository && !result.text.len))
         status->pruned_ms = v->now_ms;
     status->saved_ms = v->run->captured_ms;
     status->snapshot = result.snapshot;
@@ -372,13 +375,13 @@ static void on_uploaded(struct visit *v)
                             BYTES_ARG(result.text)));
 }
 
-static bool is_due(const struct visit *v)
+static bool is_backup_due(const struct slot_ctx *v)
 {
     const struct backup_spec *backup = v->spec->backup;
     unsigned running = 0;
 
     if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
-        (!v->is_first && !v->has_repository) ||
+        (!v->is_first_slot && !v->has_repository) ||
         v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
         return false;
     /* A host that has just restarted may not know yet that its data was replaced. */
@@ -386,17 +389,17 @@ static bool is_due(const struct visit *v)
         return false;
     /* A `before` hook needs a healthy instance. The first backup also waits for one, because a database that is
      * still initialising has no data worth saving. */
-    if ((backup->before.argv_n || !v->status.saved_ms) && is_slot_wanted(v) &&
+    if ((backup->pre_hook.argv_n || !v->status.saved_ms) && is_slot_wanted(v) &&
         !find_healthy_instance(v))
         return false;
-    for (const struct backup_run *run = v->all->first; run; run = run->next)
+    for (const struct backup_run *run = v->runs->first; run; run = run->next)
         running += run->step != STEP_IDLE && v->t->now_us - run->began_us < BACKUP_RUN_SLOW;
     return running < BACKUP_RUNS_CONCURRENT;
 }
 
 /* ---- a restore ---- */
 
-static void start_fetch(struct visit *v, const struct backup_request_row *request)
+static void start_fetch(struct slot_ctx *v, const struct backup_request_row *request)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_FETCH);
     const char *error = backup_order_set_source(&order, v->c, v->t, &request->source, v->mem);
@@ -404,28 +407,28 @@ static void start_fetch(struct visit *v, const struct backup_request_row *reques
     order.snapshot = request->snapshot;
     order.at_ms = request->at_ms;
     begin_run(v, STEP_FETCH, BACKUP_ACTIVITY_FETCHING);
-    v->run->client = request->node;
-    v->run->client_seen_us = v->t->now_us;
+    v->run->requester = request->node;
+    v->run->requester_seen_us = v->t->now_us;
     send_order(v, STEP_FETCH, &order, error);
 }
 
 /* Cancels the restore if the requesting host is unreachable for too long. The operator has then seen the restore
  * fail, and the service may be in use again. */
-static void watch_client(struct visit *v)
+static void cancel_if_requester_lost(struct slot_ctx *v)
 {
     struct backup_run *run = v->run;
 
-    if (v->t->now_us - run->client_seen_us > BACKUP_CLIENT_TIMEOUT) {
+    if (v->t->now_us - run->requester_seen_us > BACKUP_CLIENT_TIMEOUT) {
         backup_order_cancel(v->t, bytes_str(run->workspace));
         run->task_id = 0;
         fail_run(v, "it was cancelled because a host was unreachable; the data are unchanged");
-    } else if (node_is_alive(&v->c->catalog, &run->client)) {
-        run->client_seen_us = v->t->now_us;
+    } else if (node_is_alive(&v->c->catalog, &run->requester)) {
+        run->requester_seen_us = v->t->now_us;
     }
 }
 
 /* The result is written now, so that a restarted daemon can report it. */
-static void on_fetched(struct visit *v)
+static void on_fetched(struct slot_ctx *v)
 {
     struct backup_result result = decode_result(v);
     struct buf text = {0};
@@ -439,10 +442,10 @@ static void on_fetched(struct visit *v)
         fail_run(v, "this host cannot write to the registry; the data are unchanged");
 }
 
-static void start_replace(struct visit *v)
+static void start_replace(struct slot_ctx *v)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_REPLACE);
-    struct local *i;
+    struct local_instance *i;
 
     if (v->c->data_lock.mode == DATA_LOCK_NONE) {
         v->c->data_lock = make_lock(v, DATA_LOCK_REPLACE);
@@ -450,16 +453,16 @@ static void start_replace(struct visit *v)
     }
     if (!has_lock(v->c, v->run))
         return;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(v->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(v->locals))
     {
-        if (i->phase != PHASE_IDLE && mounting_is_locked(v->c, &v->c->data_lock, i))
+        if (i->phase != PHASE_IDLE && volume_mounts_are_locked(v->c, &v->c->data_lock, i))
             return;
     }
     order.discard = restore_drill_origin(v->spec).len > 0;
     send_order(v, STEP_REPLACE, &order, /* error= */ NULL);
 }
 
-static void on_replaced(struct visit *v)
+static void on_replaced(struct slot_ctx *v)
 {
     const char *what = arena_str(v->mem, v->status.result);
 
@@ -476,7 +479,7 @@ static void on_replaced(struct visit *v)
 
 /* ---- one slot ---- */
 
-static void resume_after_restart(struct visit *v)
+static void resume_after_restart(struct slot_ctx *v)
 {
     if (v->status.activity == BACKUP_ACTIVITY_REPLACING) {
         v->run->step = STEP_FETCHED;
@@ -487,7 +490,7 @@ static void resume_after_restart(struct visit *v)
     }
 }
 
-static void start_request(struct visit *v, const struct backup_request_row *request)
+static void start_request(struct slot_ctx *v, const struct backup_request_row *request)
 {
     v->status.request = request->id;
     v->status.outcome = BACKUP_OUTCOME_PENDING;
@@ -499,13 +502,13 @@ static void start_request(struct visit *v, const struct backup_request_row *requ
 }
 
 /* Moves on to the next step. Called when no task is running. */
-static void advance_run(struct visit *v)
+static void advance_run(struct slot_ctx *v)
 {
     struct backup_run *run = v->run;
     bool captured = run->step == STEP_UPLOAD || run->step == STEP_REPLACE;
 
-    if (run->why.len) {
-        fail_run(v, buf_cstr(&run->why));
+    if (run->error.len) {
+        fail_run(v, buf_cstr(&run->error));
     } else if (run->step != STEP_REPLACE && run->inputs_hash &&
                (run->inputs_hash != hash_inputs(v) || (v->scope->moving && !captured))) {
         fail_run(v, "the service's storage has changed or moved meanwhile");
@@ -530,9 +533,9 @@ static void advance_run(struct visit *v)
         start_replace(v);
 }
 
-static struct backup_run *get_or_add_run(struct visit *v)
+static struct backup_run *get_or_add_run(struct slot_ctx *v)
 {
-    struct backup_run *run = v->all->first;
+    struct backup_run *run = v->runs->first;
 
     while (run && !(ulid_equal(&run->service, &v->service->id) &&
                     slot_compare(&run->slot, &v->scope->slot) == 0))
@@ -540,19 +543,19 @@ static struct backup_run *get_or_add_run(struct visit *v)
     if (!run) {
         run = mem_alloc(sizeof(*run));
         *run = (struct backup_run){
-            .next = v->all->first, .service = v->service->id, .slot = v->scope->slot};
+            .next = v->runs->first, .service = v->service->id, .slot = v->scope->slot};
         const char *name = arena_printf(v->mem, "%s." BYTES_FMT, ulid_text(&run->service).s,
                                         BYTES_ARG(v->scope->slot_name));
 
         memcpy(run->workspace, name, strlen(name));
-        v->all->first = run;
+        v->runs->first = run;
     }
-    run->wanted = true;
+    run->seen_this_tick = true;
     return run;
 }
 
 /* Until a volume is open, its link may point to the data from before a failover. */
-static bool are_volumes_open(const struct visit *v)
+static bool are_volumes_open(const struct slot_ctx *v)
 {
     for (uint32_t k = 0; k < v->scope->parts_n; k++) {
         const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
@@ -563,7 +566,7 @@ static bool are_volumes_open(const struct visit *v)
     return true;
 }
 
-static void visit_slot(struct visit *v)
+static void reconcile_slot(struct slot_ctx *v)
 {
     struct backup_request_row request;
 
@@ -581,20 +584,20 @@ static void visit_slot(struct visit *v)
     else if (v->run->step == STEP_IDLE && busy)
         finish_run(v, BACKUP_OUTCOME_FAILED, "the service has moved to another host meanwhile");
     if (v->run->step == STEP_FETCH)
-        watch_client(v);
+        cancel_if_requester_lost(v);
     if (v->run->step != STEP_IDLE && !v->run->task_id)
         advance_run(v);
     if (!are_volumes_open(v))
         return;
     if (requested && v->run->step < STEP_FETCH)
         start_request(v, &request);
-    else if (v->run->step == STEP_IDLE && is_due(v))
+    else if (v->run->step == STEP_IDLE && is_backup_due(v))
         start_prepare(v, /* force= */ false);
 }
 
 /* ---- all slots ---- */
 
-static bool has_repository(const struct visit *v, const struct backup_scope *scopes, uint32_t n)
+static bool has_repository(const struct slot_ctx *v, const struct backup_scope *scopes, uint32_t n)
 {
     for (uint32_t k = 0; v->spec->backup && k < n; k++) {
         struct backup_status_row status =
@@ -606,7 +609,7 @@ static bool has_repository(const struct visit *v, const struct backup_scope *sco
     return false;
 }
 
-static void visit_service(struct visit v, const struct service *s)
+static void reconcile_service(struct slot_ctx v, const struct service *s)
 {
     const struct backup_scope *scopes;
     struct arena mem = {0};
@@ -620,15 +623,15 @@ static void visit_service(struct visit v, const struct service *s)
         if (!ulid_equal(&scopes[k].node, &v.c->self))
             continue;
         v.scope = &scopes[k];
-        v.is_first = k == 0;
+        v.is_first_slot = k == 0;
         v.has_repository = has_repository(&v, scopes, n);
-        visit_slot(&v);
+        reconcile_slot(&v);
     }
     arena_deinit(&mem);
 }
 
 /* A service without backups can be the target of a restore. */
-static void visit_restore_targets(const struct visit *v)
+static void reconcile_restore_targets(const struct slot_ctx *v)
 {
     struct buf ids = {0};
     struct ulid id;
@@ -641,20 +644,20 @@ static void visit_restore_targets(const struct visit *v)
         memcpy(id.b, ids.data + at, sizeof(id.b));
         const struct service *s = catalog_get(&v->c->catalog, &id);
 
-        if (s && !s->backed_up)
-            visit_service(*v, s);
+        if (s && !s->has_backup)
+            reconcile_service(*v, s);
     }
     buf_deinit(&ids);
 }
 
-static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct context *c,
-                          struct turn *t)
+static void drop_stale_runs(struct backup_runs *runs, struct local_instances *locals,
+                            struct context *c, struct turn *t)
 {
-    for (struct backup_run **at = &all->first; *at;) {
+    for (struct backup_run **at = &runs->first; *at;) {
         struct backup_run *run = *at;
 
-        if (run->wanted || (run->step == STEP_REPLACE && run->task_id)) {
-            run->wanted = false;
+        if (run->seen_this_tick || (run->step == STEP_REPLACE && run->task_id)) {
+            run->seen_this_tick = false;
             at = &run->next;
             continue;
         }
@@ -662,28 +665,28 @@ static void drop_unwanted(struct backup_runs *all, struct locals *locals, struct
             backup_order_cancel(t, bytes_str(run->workspace));
         release_lock(locals, c, t, run);
         free_run(at);
-        all->needs_sweep = true;
+        runs->needs_sweep = true;
     }
 }
 
 /* Deletes the working directories that belong to no run. */
-static void sweep_workspaces(struct backup_runs *all, struct context *c, struct turn *t)
+static void sweep_workspaces(struct backup_runs *runs, struct context *c, struct turn *t)
 {
     struct backup_order order = {.task = BACKUP_TASK_SWEEP,
                                  .workspace = bytes_str(SWEEP_WORKSPACE)};
     struct arena mem = {0};
     uint32_t n = 0;
 
-    for (const struct backup_run *run = all->first; run; run = run->next)
+    for (const struct backup_run *run = runs->first; run; run = run->next)
         n++;
     struct bytes *names = arena_array(&mem, n, sizeof(*names));
 
-    for (const struct backup_run *run = all->first; run; run = run->next)
+    for (const struct backup_run *run = runs->first; run; run = run->next)
         names[order.wanted_n++] = bytes_str(run->workspace);
     order.wanted = names;
     if (n <= BACKUP_ORDER_WANTED_MAX_ITEMS)
         backup_order_send(t, &order, ++c->last_transfer_id);
-    all->needs_sweep = false;
+    runs->needs_sweep = false;
     arena_deinit(&mem);
 }
 
@@ -692,52 +695,53 @@ static bool has_rows(const struct turn *t)
     return state_walk(t->state, TABLE_ID_BACKUP, &(struct row){0});
 }
 
-void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_tick(struct backup_runs *runs, struct local_instances *locals, struct context *c,
                       struct turn *t)
 {
-    struct visit v = {.all = all, .locals = locals, .c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
+    struct slot_ctx v = {
+        .runs = runs, .locals = locals, .c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
     const struct service *s;
 
-    all->due = false;
-    if (!c->catalog.backed_up_n && !all->first && !has_rows(t))
+    runs->tick_due = false;
+    if (!c->catalog.with_backup_n && !runs->first && !has_rows(t))
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->backed_up)
-            visit_service(v, s);
+        if (s->has_backup)
+            reconcile_service(v, s);
     }
-    visit_restore_targets(&v);
-    drop_unwanted(all, locals, c, t);
-    if (all->needs_sweep)
-        sweep_workspaces(all, c, t);
+    reconcile_restore_targets(&v);
+    drop_stale_runs(runs, locals, c, t);
+    if (runs->needs_sweep)
+        sweep_workspaces(runs, c, t);
 }
 
-void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_start(struct backup_runs *runs, struct local_instances *locals, struct context *c,
                        struct turn *t)
 {
-    all->needs_sweep = has_rows(t);
-    backup_runs_tick(all, locals, c, t);
+    runs->needs_sweep = has_rows(t);
+    backup_runs_tick(runs, locals, c, t);
 }
 
-void backup_runs_reconcile(struct backup_runs *all, struct locals *locals, struct context *c,
-                           struct turn *t)
+void backup_runs_reconcile(struct backup_runs *runs, struct local_instances *locals,
+                           struct context *c, struct turn *t)
 {
-    if (all->due || c->data_lock.mode == DATA_LOCK_REPLACE)
-        backup_runs_tick(all, locals, c, t);
+    if (runs->tick_due || c->data_lock.mode == DATA_LOCK_REPLACE)
+        backup_runs_tick(runs, locals, c, t);
 }
 
-bool backup_runs_on_result(struct backup_runs *all, const struct event_data_moved *e)
+bool backup_runs_on_result(struct backup_runs *runs, const struct event_data_moved *e)
 {
-    struct backup_run *run = all->first;
+    struct backup_run *run = runs->first;
 
     while (run && (!run->task_id || run->task_id != e->number))
         run = run->next;
     if (!run)
         return false;
     run->task_id = 0;
-    buf_append(&run->why, e->why.data, e->why.len);
+    buf_append(&run->error, e->why.data, e->why.len);
     buf_reset(&run->result);
     buf_append(&run->result, e->result.data, e->result.len);
-    all->due = true;
+    runs->tick_due = true;
     return true;
 }

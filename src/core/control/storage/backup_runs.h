@@ -14,31 +14,31 @@
 
 #define BACKUP_RUNS_CONCURRENT 2 /* limits scheduled backups, but not requested ones */
 /* A run that takes longer no longer counts toward the limit. */
-#define BACKUP_RUN_SLOW (10 * KITH_MIN)
-#define BACKUP_PRUNE_MS (INT64_C(7) * 24 * 3600 * 1000)
+#define BACKUP_RUN_SLOW          (10 * KITH_MIN)
+#define BACKUP_PRUNE_INTERVAL_MS (INT64_C(7) * 24 * 3600 * 1000)
 
 struct backup_run;
-struct locals;
+struct local_instances;
 
 struct backup_runs { /* valid when zeroed */
     /* List with an entry for each local slot that has backups or a restore. */
     struct backup_run *first;
-    bool due;         /* a row has changed, or a task has finished */
+    bool tick_due;    /* a row has changed, or a task has finished */
     bool needs_sweep; /* working directories may be left over */
 };
 
-void backup_runs_deinit(struct backup_runs *all);
+void backup_runs_deinit(struct backup_runs *runs);
 
 /* Call before any instance starts. */
-void backup_runs_start(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_start(struct backup_runs *runs, struct local_instances *locals, struct context *c,
                        struct turn *t);
 /* Call once a second. */
-void backup_runs_tick(struct backup_runs *all, struct locals *locals, struct context *c,
+void backup_runs_tick(struct backup_runs *runs, struct local_instances *locals, struct context *c,
                       struct turn *t);
 /* Call whenever instances may have changed. */
-void backup_runs_reconcile(struct backup_runs *all, struct locals *locals, struct context *c,
-                           struct turn *t);
+void backup_runs_reconcile(struct backup_runs *runs, struct local_instances *locals,
+                           struct context *c, struct turn *t);
 /* Records a task's result. Returns false if the event is not for this module. */
-bool backup_runs_on_result(struct backup_runs *all, const struct event_data_moved *e);
+bool backup_runs_on_result(struct backup_runs *runs, const struct event_data_moved *e);
 
 #endif

@@ -2,7 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
-#include "core/control/placement/rank.h"
+#include "core/control/placement/ranking.h"
 #include "core/control/storage/stored_rows.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
@@ -18,7 +18,7 @@ struct blob_transfer {
     uint64_t task_id; /* 0 if a fetch has failed or found no source */
     kith_time retry_us;
     struct stored_row row;
-    bool upload, last;
+    bool is_upload, is_last_part;
     struct waiter client;
 };
 
@@ -78,7 +78,7 @@ static void fetch_blob(struct blobs *b, struct context *c, struct turn *t, struc
     struct blob_transfer *xfer = add_transfer(b, digest);
 
     xfer->row.transient = transient;
-    xfer->retry_us = t->now_us + BLOBS_RETRY;
+    xfer->retry_us = t->now_us + BLOBS_RETRY_DELAY;
     MEMBERS_FOREACH (m, c) {
         if (is_live_copy(c, t, &m->id, digest, &row) && rng_below(t->rng, ++holders) == 0) {
             from = m->id;
@@ -91,7 +91,7 @@ static void fetch_blob(struct blobs *b, struct context *c, struct turn *t, struc
                                  (struct effect_move_data){.pass = DATA_PASS_LAST,
                                                            .slot = digest,
                                                            .from = from,
-                                                           .data = blob_lineage(digest)});
+                                                           .lineage = blob_lineage(digest)});
 }
 
 bool blobs_ensure(struct blobs *b, struct context *c, struct turn *t, struct bytes digest,
@@ -162,7 +162,7 @@ static uint32_t count_uploads(const struct blobs *b)
     uint32_t ret = 0;
 
     for (const struct blob_transfer *xfer = b->transfers; xfer; xfer = xfer->next)
-        ret += xfer->upload;
+        ret += xfer->is_upload;
     return ret;
 }
 
@@ -173,8 +173,8 @@ static void write_part(struct blobs *b, struct context *c, struct turn *t,
 
     xfer->task_id = ++c->last_transfer_id;
     xfer->row = (struct stored_row){.bytes = part->size, .transient = part->transient};
-    xfer->upload = true;
-    xfer->last = part->offset + part->data.len == part->size;
+    xfer->is_upload = true;
+    xfer->is_last_part = part->offset + part->data.len == part->size;
     xfer->client = waiter_of(in);
     effects_add(t->out, &(struct effect){.kind = EFFECT_BLOB,
                                          .blob = {.number = xfer->task_id,
@@ -230,18 +230,18 @@ bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
 
     if (!xfer)
         return false;
-    if (e->why.len && !xfer->upload) {
+    if (e->why.len && !xfer->is_upload) {
         effect_log(t->out, LOG_WARN_, "cannot fetch the blob " BYTES_FMT ": " BYTES_FMT,
                    BYTES_ARG(digest_of(xfer)), BYTES_ARG(e->why));
         xfer->task_id = 0;
-        xfer->retry_us = t->now_us + BLOBS_RETRY;
+        xfer->retry_us = t->now_us + BLOBS_RETRY_DELAY;
         return true;
     }
-    if (!e->why.len && (xfer->last || !xfer->upload))
+    if (!e->why.len && (xfer->is_last_part || !xfer->is_upload))
         record_stored(c, t, xfer);
     if (e->why.len)
         waiter_fail(&xfer->client, t, FAIL_CODE_REJECTED, e->why);
-    else if (xfer->upload)
+    else if (xfer->is_upload)
         waiter_respond_done(&xfer->client, t, (struct bytes){0});
     remove_transfer(at);
     return true;
@@ -249,7 +249,7 @@ bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
 
 /* ---- replication ---- */
 
-static struct bytes blob_of(const struct row *row)
+static struct bytes digest_from_key(const struct row *row)
 {
     size_t node_len = sizeof(struct ulid);
 
@@ -263,12 +263,12 @@ static struct bytes blob_of(const struct row *row)
 static bool is_next_holder(const struct context *c, const struct turn *t, struct bytes digest)
 {
     struct ulid seed = blob_lineage(digest);
-    uint64_t own = rank_score(&seed, &c->self, /* weight= */ 1);
+    uint64_t own_score = rendezvous_score(&seed, &c->self, /* weight= */ 1);
     struct stored_row row;
 
     MEMBERS_FOREACH (m, c) {
         if (node_is_alive(&c->catalog, &m->id) && !stored_rows_read(t, &m->id, digest, &row) &&
-            rank_score(&seed, &m->id, /* weight= */ 1) > own)
+            rendezvous_score(&seed, &m->id, /* weight= */ 1) > own_score)
             return false;
     }
     return true;
@@ -280,7 +280,7 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
     struct stored_row own;
 
     while (state_walk(t->state, TABLE_ID_STORED, &row)) {
-        struct bytes digest = blob_of(&row);
+        struct bytes digest = digest_from_key(&row);
 
         if (!digest.len || !blob_digest_is_valid(digest) ||
             stored_rows_read(t, &c->self, digest, &own))
@@ -356,22 +356,22 @@ static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
         (void)stored_rows_transfer(c, t, BLOBS_SERVICE,
                                    (struct effect_move_data){.pass = DATA_PASS_REMOVE,
                                                              .slot = digest,
-                                                             .data = blob_lineage(digest)});
+                                                             .lineage = blob_lineage(digest)});
 }
 
 static void sweep_blobs(struct context *c, struct turn *t)
 {
     struct bytes self = ulid_bytes(&c->self);
-    struct buf own = {0}, references = {0};
+    struct buf local_digests = {0}, references = {0};
 
     for (const struct row *row = state_first(t->state, TABLE_ID_STORED, self); row;
          row = state_next(t->state, row, self))
-        add_reference(&own, blob_of(row));
-    if (own.len)
+        add_reference(&local_digests, digest_from_key(row));
+    if (local_digests.len)
         list_references(&references, c, t);
-    for (size_t at = 0; at < own.len; at += BLOB_DIGEST_LEN)
-        sweep_blob(c, t, bytes_of(own.data + at, BLOB_DIGEST_LEN), &references);
-    buf_deinit(&own);
+    for (size_t at = 0; at < local_digests.len; at += BLOB_DIGEST_LEN)
+        sweep_blob(c, t, bytes_of(local_digests.data + at, BLOB_DIGEST_LEN), &references);
+    buf_deinit(&local_digests);
     buf_deinit(&references);
 }
 
@@ -396,7 +396,7 @@ kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t)
         b->next_sweep_us = 0;
     }
     if (!b->next_sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))
-        b->next_sweep_us = t->now_us + BLOBS_SWEEP;
+        b->next_sweep_us = t->now_us + BLOBS_GC_INTERVAL;
     for (const struct blob_transfer *xfer = b->transfers; xfer; xfer = xfer->next) {
         if (!xfer->task_id)
             at_us = kith_time_min(at_us, xfer->retry_us);

@@ -14,8 +14,8 @@
 
 #define BLOBS_COPIES         2u
 #define BLOBS_SIZE_MAX       (UINT64_C(1) << 42)
-#define BLOBS_RETRY          (2 * KITH_SEC)
-#define BLOBS_SWEEP          (5 * KITH_MIN)
+#define BLOBS_RETRY_DELAY    (2 * KITH_SEC)
+#define BLOBS_GC_INTERVAL    (5 * KITH_MIN)
 #define BLOBS_KEEP           (24 * KITH_HOUR)
 #define BLOBS_KEEP_TRANSIENT (30 * KITH_MIN)
 

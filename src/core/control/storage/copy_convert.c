@@ -1,9 +1,9 @@
 #include "core/control/storage/copy_convert.h"
 
 #include "core/control/host/fencing.h"
-#include "core/control/host/mounting.h"
 #include "core/control/host/preflight.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/host/volume_mounts.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 
 #define LIVE_PASSES     2 /* the second pass copies the changes made during the first */
@@ -19,7 +19,7 @@ static bool is_same_conversion(const struct volume *v, const struct volume *firs
     VOLUMES_FOREACH (v, w)                                                                         \
         if (is_same_conversion(v, first))
 
-static bool is_abandoned(const struct volume_work *w, const struct volume *v)
+static bool is_switch_abandoned(const struct volume_ctx *w, const struct volume *v)
 {
     struct stored_row row;
 
@@ -29,19 +29,20 @@ static bool is_abandoned(const struct volume_work *w, const struct volume *v)
 
 /* ---- planning a conversion ---- */
 
-struct plan {
+struct conversion_plan {
     const struct volume **volumes;
     uint32_t volumes_n;
     struct copies_spec policy;
-    const struct volume *pooled; /* the volume whose copy set the others join, or NULL */
-    uint32_t changes;            /* number of volumes to convert */
+    const struct volume *join_target; /* the volume whose copy set the others join, or NULL */
+    uint32_t convert_count;           /* number of volumes to convert */
     kith_time delay_us;
 };
 
 /* Returns false if the group cannot be converted now. */
-static bool make_plan(struct plan *p, struct volume_work *w, const struct volume_group *group)
+static bool make_plan(struct conversion_plan *p, struct volume_ctx *w,
+                      const struct volume_group *group)
 {
-    *p = (struct plan){
+    *p = (struct conversion_plan){
         .volumes = arena_array(&w->draft.mem, group->names_n, sizeof(const struct volume *)),
         .policy = copy_policy_of(&w->context->catalog, group)};
     for (uint32_t k = 0; k < group->names_n; k++) {
@@ -52,27 +53,27 @@ static bool make_plan(struct plan *p, struct volume_work *w, const struct volume
         if (v->state != VOLUME_STATE_READY || v->incoming.len)
             return false;
         if (copy_policy_needs_pool(&p->policy) && volume_is_pooled(v) &&
-            (!p->pooled || v < p->pooled))
-            p->pooled = v;
+            (!p->join_target || v < p->join_target))
+            p->join_target = v;
         p->volumes[p->volumes_n++] = v;
     }
     return true;
 }
 
-static bool needs_conversion(const struct plan *p, const struct volume *v)
+static bool needs_conversion(const struct conversion_plan *p, const struct volume *v)
 {
     if (!copy_policy_needs_pool(&p->policy))
         return volume_is_pooled(v);
-    return !p->pooled || !copy_set_has(p->pooled, v);
+    return !p->join_target || !copy_set_has(p->join_target, v);
 }
 
-static const char *check_limits(struct volume_work *w, const struct plan *p)
+static const char *check_limits(struct volume_ctx *w, const struct conversion_plan *p)
 {
     if (copy_policy_needs_pool(&p->policy) && p->volumes_n > COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
         return arena_printf(&w->draft.mem, "at most %u volumes can be copied together",
                             COPY_SNAPSHOT_VOLUMES_MAX_ITEMS);
     if (copy_policy_needs_pool(&p->policy) &&
-        (w->draft.base->pooled_n + p->changes > COPIES_VOLUMES_MAX ||
+        (w->draft.base->pooled_n + p->convert_count > COPIES_VOLUMES_MAX ||
          !volume_draft_has_capacity(&w->draft)))
         return arena_printf(&w->draft.mem,
                             "the cluster has as many volumes with copies as it can hold (%u)",
@@ -80,7 +81,7 @@ static const char *check_limits(struct volume_work *w, const struct plan *p)
     return NULL;
 }
 
-static void fail_conversion(struct volume_work *w, const struct volume *v, bool leaving_pool,
+static void fail_conversion(struct volume_ctx *w, const struct volume *v, bool leaving_pool,
                             const char *why)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
@@ -88,49 +89,50 @@ static void fail_conversion(struct volume_work *w, const struct volume *v, bool 
     next->state = VOLUME_STATE_READY;
     next->next_set = next->next_generation = (struct ulid){0};
     next->conversion_failed = true;
-    volume_work_set_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
-                         why);
+    volume_ctx_set_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
+                        why);
 }
 
-static void begin_conversion(struct volume_work *w, const struct plan *p)
+static void begin_conversion(struct volume_ctx *w, const struct conversion_plan *p)
 {
     struct ulid id = turn_ulid(w->turn);
-    struct volume_pool to = p->pooled ? p->pooled->pool : (struct volume_pool){0};
-    const char *limit = check_limits(w, p);
+    struct volume_pool target_pool =
+        p->join_target ? p->join_target->pool : (struct volume_pool){0};
+    const char *limit_error = check_limits(w, p);
 
-    if (copy_policy_needs_pool(&p->policy) && !p->pooled)
-        to.set = to.generation = id;
+    if (copy_policy_needs_pool(&p->policy) && !p->join_target)
+        target_pool.set = target_pool.generation = id;
     for (uint32_t k = 0; k < p->volumes_n; k++) {
         const struct volume *v = p->volumes[k];
 
-        if (needs_conversion(p, v) && limit &&
+        if (needs_conversion(p, v) && limit_error &&
             !(v->conversion_failed && bytes_starts(v->note, bytes_str("no standby copies"))))
-            fail_conversion(w, v, /* leaving_pool= */ false, limit);
-        if (!needs_conversion(p, v) || limit)
+            fail_conversion(w, v, /* leaving_pool= */ false, limit_error);
+        if (!needs_conversion(p, v) || limit_error)
             continue;
         struct volume *next = volume_draft_edit(&w->draft, v);
 
         next->state = VOLUME_STATE_CONVERTING;
         next->move = id;
-        next->next_set = to.set;
-        next->next_generation = to.generation;
+        next->next_set = target_pool.set;
+        next->next_generation = target_pool.generation;
     }
     volume_draft_close(&w->draft);
 }
 
-static kith_time conversion_delay(const struct volume_work *w, const struct plan *p,
+static kith_time conversion_delay(const struct volume_ctx *w, const struct conversion_plan *p,
                                   const struct volume *v)
 {
     if (v->conversion_failed)
-        return is_abandoned(w, v) ? CONVERT_RETRY_SWITCH : CONVERT_RETRY;
+        return is_switch_abandoned(w, v) ? CONVERT_RETRY_SWITCH : CONVERT_RETRY;
     return copy_policy_needs_pool(&p->policy) ? 0 : CONVERT_LEAVE_DELAY;
 }
 
-static void convert_if_needed(struct volume_work *w, struct bytes name)
+static void convert_if_needed(struct volume_ctx *w, struct bytes name)
 {
     struct volume_group group = volumes_group(&w->context->catalog, name, &w->draft.mem);
     const struct volume *first = NULL;
-    struct plan p;
+    struct conversion_plan p;
 
     if (!group.services_n || !make_plan(&p, w, &group))
         return;
@@ -141,7 +143,7 @@ static void convert_if_needed(struct volume_work *w, struct bytes name)
             first = first && first < v ? first : v;
             if (conversion_delay(w, &p, v) > p.delay_us)
                 p.delay_us = conversion_delay(w, &p, v);
-            p.changes++;
+            p.convert_count++;
         } else if (v->conversion_failed) { /* the conversion is no longer needed */
             volume_draft_edit(&w->draft, v)->conversion_failed = false;
             volume_draft_edit(&w->draft, v)->note = (struct bytes){0};
@@ -150,50 +152,52 @@ static void convert_if_needed(struct volume_work *w, struct bytes name)
     if (!first)
         return;
     kith_time since_us =
-        tasks_get(w->tasks, w->turn, TASK_CONVERT_DELAY, &first->id, &first->move)->updated_us;
+        tasks_get(w->tasks, w->turn, TASK_CONVERT_TIMER, &first->id, &first->move)->updated_us;
 
-    if (volume_work_is_due(w, since_us + p.delay_us) && !w->draft.items &&
+    if (volume_ctx_check_deadline(w, since_us + p.delay_us) && !w->draft.new_items &&
         w->context->data_lock.mode == DATA_LOCK_NONE)
         begin_conversion(w, &p);
 }
 
 /* ---- running a conversion ---- */
 
-static void run_pool_task(struct volume_work *w, struct task *task, enum pool_task what,
+static void run_pool_task(struct volume_ctx *w, struct task *task, enum pool_task pool_task,
                           const struct volume *v)
 {
-    const struct task *live = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
+    const struct task *prepare_task =
+        tasks_get(w->tasks, w->turn, TASK_CONVERT_COPY, &v->id, &v->move);
 
     /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
-        struct copy_row row = copy_work_read(w, &w->context->self, &v->next_set);
+        struct copy_row row = pool_ops_read_row(w, &w->context->self, &v->next_set);
 
-        copy_work_write(w, &v->next_set, &row);
+        pool_ops_write_row(w, &v->next_set, &row);
     }
-    copy_work_run(w, task,
-                  &(struct pool_order){.task = what,
-                                       .set = v->next_set,
-                                       .generation = v->next_generation,
-                                       .volume = v->id,
-                                       .since_ms = copy_work_result(w, live).since_ms},
-                  /* from= */ NULL);
+    pool_ops_start_task(
+        w, task,
+        &(struct pool_order){.task = pool_task,
+                             .set = v->next_set,
+                             .generation = v->next_generation,
+                             .volume = v->id,
+                             .since_ms = pool_ops_task_result(w, prepare_task).since_ms},
+        /* from= */ NULL);
 }
 
 /* The switch waits for a running job to finish, and for a starting instance. */
-static bool is_busy(const struct volume_work *w, const struct volume *v)
+static bool has_busy_instance(const struct volume_ctx *w, const struct volume *v)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(w->instances))
     {
         if (i->phase != PHASE_IDLE && spec_mounts_volume(i->spec, v->name) &&
-            (i->run_ms || i->state == INSTANCE_STATE_STARTING))
+            (i->scheduled_run_ms || i->state == INSTANCE_STATE_STARTING))
             return true;
     }
     return false;
 }
 
-static bool is_open(const struct volume_work *w, const struct volume *v)
+static bool are_pools_open(const struct volume_ctx *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
@@ -202,7 +206,7 @@ static bool is_open(const struct volume_work *w, const struct volume *v)
 }
 
 /* Copies the data while the services run. `first` is the conversion's first volume in the table. */
-static void run_live_passes(struct volume_work *w, const struct volume *first)
+static void run_live_passes(struct volume_ctx *w, const struct volume *first)
 {
     const struct task *failed = NULL;
     const struct volume *v;
@@ -210,26 +214,27 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
 
     CONVERSION_FOREACH(v, w, first)
     {
-        struct task *task = tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_CONVERT_COPY, &v->id, &v->move);
 
-        if (is_open(w, v) &&
-            (task->state == TASK_NEW || (task->state == TASK_DONE && task->runs < LIVE_PASSES)))
+        if (are_pools_open(w, v) && (task->state == TASK_NEW ||
+                                     (task->state == TASK_DONE && task->run_count < LIVE_PASSES)))
             run_pool_task(w, task, POOL_TASK_PREPARE, v);
         if (task->state == TASK_FAILED)
             failed = task;
-        all_ready &= task->state == TASK_DONE && task->runs >= LIVE_PASSES && !is_busy(w, v);
+        all_ready &=
+            task->state == TASK_DONE && task->run_count >= LIVE_PASSES && !has_busy_instance(w, v);
     }
     CONVERSION_FOREACH(v, w, first)
     {
         if (failed)
             fail_conversion(w, v, ulid_is_zero(&v->next_set),
-                            arena_str(&w->draft.mem, buf_bytes(&failed->why)));
+                            arena_str(&w->draft.mem, buf_bytes(&failed->error)));
         else if (all_ready)
             volume_draft_edit(&w->draft, v)->state = VOLUME_STATE_SWITCHING;
     }
 }
 
-static void complete_conversion(struct volume_work *w, const struct volume *v)
+static void complete_conversion(struct volume_ctx *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
     struct volume *next = volume_draft_edit(&w->draft, v);
@@ -246,9 +251,9 @@ static void complete_conversion(struct volume_work *w, const struct volume *v)
 /* Records on disk that the switch must not be retried, and returns true once that write has finished. Only then may
  * the failure be proposed: consensus may commit it while this host crashes without learning so, and the volume must
  * then stay in its old location. */
-static bool abandon_switch(struct volume_work *w, const struct volume *v)
+static bool abandon_switch(struct volume_ctx *w, const struct volume *v)
 {
-    struct task *flush = tasks_get(w->tasks, w->turn, TASK_FLUSH, &v->id, &v->move);
+    struct task *flush = tasks_get(w->tasks, w->turn, TASK_FLUSH_ROWS, &v->id, &v->move);
     struct stored_row row;
 
     if (!stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row))
@@ -261,45 +266,47 @@ static bool abandon_switch(struct volume_work *w, const struct volume *v)
 }
 
 /* Returns true once the switch has succeeded or was abandoned. */
-static bool switch_volume(struct volume_work *w, const struct volume *v, bool unused)
+static bool switch_volume(struct volume_ctx *w, const struct volume *v, bool is_unmounted)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_CONVERT_SWITCH, &v->id, &v->move);
 
     /* Keeps the task's result alive. */
-    (void)tasks_get(w->tasks, w->turn, TASK_PREPARE, &v->id, &v->move);
-    if (task->failures >= SWITCH_ATTEMPTS || is_abandoned(w, v))
+    (void)tasks_get(w->tasks, w->turn, TASK_CONVERT_COPY, &v->id, &v->move);
+    if (task->failures >= SWITCH_ATTEMPTS || is_switch_abandoned(w, v))
         return abandon_switch(w, v);
-    if (unused && is_open(w, v) && (task->state == TASK_NEW || task->state == TASK_FAILED))
+    if (is_unmounted && are_pools_open(w, v) &&
+        (task->state == TASK_NEW || task->state == TASK_FAILED))
         run_pool_task(w, task, POOL_TASK_SWITCH, v);
     return task->state == TASK_DONE;
 }
 
-static void run_switch(struct volume_work *w, const struct volume *first)
+static void run_switch(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume *v;
-    bool unused = w->context->data_lock.mode == DATA_LOCK_NONE, ended = true;
+    bool is_unmounted = w->context->data_lock.mode == DATA_LOCK_NONE, ended = true;
 
     CONVERSION_FOREACH(v, w, first)
-    unused &= !mounting_is_used(w->locals, v->name);
+    is_unmounted &= !volume_mounts_in_use(w->instances, v->name);
     CONVERSION_FOREACH(v, w, first)
-    ended &= switch_volume(w, v, unused);
-    if (!ended || w->draft.items) /* the draft may change the pool of another volume in the set */
+    ended &= switch_volume(w, v, is_unmounted);
+    if (!ended ||
+        w->draft.new_items) /* the draft may change the pool of another volume in the set */
         return;
     CONVERSION_FOREACH(v, w, first)
     {
-        struct task *task = tasks_get(w->tasks, w->turn, TASK_SWITCH, &v->id, &v->move);
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_CONVERT_SWITCH, &v->id, &v->move);
 
         if (task->state == TASK_DONE)
             complete_conversion(w, v);
         else
             fail_conversion(w, v, ulid_is_zero(&v->next_set),
-                            task->why.len ? buf_cstr(&task->why) : "the last pass has failed");
+                            task->error.len ? buf_cstr(&task->error) : "the last pass has failed");
     }
     volume_draft_close(&w->draft);
 }
 
 /* Fails the conversion if the target set has been promoted to a new generation meanwhile. */
-static bool fail_if_set_promoted(struct volume_work *w, const struct volume *v)
+static bool fail_if_set_promoted(struct volume_ctx *w, const struct volume *v)
 {
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
@@ -309,7 +316,7 @@ static bool fail_if_set_promoted(struct volume_work *w, const struct volume *v)
     return true;
 }
 
-static bool is_first_of_conversion(const struct volume_work *w, const struct volume *v)
+static bool is_first_of_conversion(const struct volume_ctx *w, const struct volume *v)
 {
     const struct volume *earlier = w->draft.base->items;
 
@@ -318,7 +325,7 @@ static bool is_first_of_conversion(const struct volume_work *w, const struct vol
     return earlier == v;
 }
 
-void copy_convert_reconcile(struct volume_work *w)
+void copy_convert_reconcile(struct volume_ctx *w)
 {
     const struct catalog *c = &w->context->catalog;
     const struct service *s;
@@ -333,14 +340,15 @@ void copy_convert_reconcile(struct volume_work *w)
         else if (v->state == VOLUME_STATE_SWITCHING && is_first_of_conversion(w, v))
             run_switch(w, v);
         else if (!w->context->leaving && v->state == VOLUME_STATE_READY &&
-                 (v->conversion_failed || (volume_is_pooled(v) && copy_work_first(w, v) == v)))
+                 (v->conversion_failed ||
+                  (volume_is_pooled(v) && pool_ops_first_volume(w, v) == v)))
             convert_if_needed(w, v->name);
     }
     if (!c->with_copies_n || w->context->leaving)
         return;
     SERVICES_FOREACH(s, c)
     {
-        v = s->has_copies ? volumes_find_anchor(c, service_spec(c, s)) : NULL;
+        v = s->has_copies ? volumes_find_pinning(c, service_spec(c, s)) : NULL;
         if (v && !volume_is_pooled(v) && ulid_equal(&v->home, &w->context->self))
             convert_if_needed(w, v->name);
     }

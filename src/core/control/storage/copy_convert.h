@@ -14,7 +14,7 @@
  *
  * After a failure the services continue, the volume's note has the reason, and the home retries.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
 #define CONVERT_RETRY (1 * KITH_MIN)
 /* Long, because each switch attempt stops the services. */
@@ -22,6 +22,6 @@
 /* Delay before volumes leave the pool, because `kith down` removes one service at a time. */
 #define CONVERT_LEAVE_DELAY (10 * KITH_SEC)
 
-void copy_convert_reconcile(struct volume_work *w);
+void copy_convert_reconcile(struct volume_ctx *w);
 
 #endif

@@ -1,86 +1,86 @@
 #include "core/control/storage/copy_home.h"
 
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/mounting.h"
 #include "core/control/host/preflight.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/storage/copy_pause.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
 
 /* Time for a lease renewal to reach the files that kith-run reads. */
 #define LEASE_PROPAGATION (1 * KITH_SEC)
 
 /* Context for processing one copy set. */
-struct visit {
-    struct volume_work *w;
+struct set_ctx {
+    struct volume_ctx *w;
     const struct volume *first;
     struct ulid *volumes; /* excludes switching volumes, whose location is unknown */
     uint32_t volumes_n;
     bool mounted, switching;
     /* A data directory that has been replaced, and so has a different path. */
-    const struct volume *renamed;
+    const struct volume *renamed_dir;
     int64_t now_ms;
 };
 
-static struct visit make_visit(struct volume_work *w, const struct volume *first)
+static struct set_ctx make_set_ctx(struct volume_ctx *w, const struct volume *first)
 {
-    struct visit visit = {
+    struct set_ctx ctx = {
         .w = w,
         .first = first,
         .volumes = arena_array(&w->draft.mem, COPY_SNAPSHOT_VOLUMES_MAX_ITEMS, sizeof(struct ulid)),
         .now_ms = w->turn->wall_us / KITH_MS};
     const struct volume *v;
 
-    SET_FOREACH(v, w, first)
+    COPY_SET_FOREACH(v, w, first)
     {
-        visit.mounted |= mounting_is_used(w->locals, v->name);
+        ctx.mounted |= volume_mounts_in_use(w->instances, v->name);
         if (volume_is_directory(v->name) && !volume_directory_is_current(v->name))
-            visit.renamed = v;
-        visit.switching |= v->state == VOLUME_STATE_SWITCHING;
-        if (v->state != VOLUME_STATE_SWITCHING && visit.volumes_n < COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
-            visit.volumes[visit.volumes_n++] = v->id;
+            ctx.renamed_dir = v;
+        ctx.switching |= v->state == VOLUME_STATE_SWITCHING;
+        if (v->state != VOLUME_STATE_SWITCHING && ctx.volumes_n < COPY_SNAPSHOT_VOLUMES_MAX_ITEMS)
+            ctx.volumes[ctx.volumes_n++] = v->id;
     }
-    return visit;
+    return ctx;
 }
 
-static struct copy_row read_row(const struct visit *visit, const struct ulid *node)
+static struct copy_row read_row(const struct set_ctx *ctx, const struct ulid *node)
 {
-    return copy_work_read(visit->w, node, &visit->first->pool.set);
+    return pool_ops_read_row(ctx->w, node, &ctx->first->pool.set);
 }
 
-static struct task *get_task(const struct visit *visit, enum task_kind kind, const struct ulid *key)
+static struct task *get_task(const struct set_ctx *ctx, enum task_kind kind, const struct ulid *key)
 {
-    return tasks_get(visit->w->tasks, visit->w->turn, kind, &visit->first->pool.set, key);
+    return tasks_get(ctx->w->tasks, ctx->w->turn, kind, &ctx->first->pool.set, key);
 }
 
-static void publish_outcome(const struct visit *visit, const struct task *task)
+static void publish_outcome(const struct set_ctx *ctx, const struct task *task)
 {
-    struct copy_row row = copy_work_updated_row(visit->w, &visit->first->pool.set, task);
+    struct copy_row row = pool_ops_row_after_task(ctx->w, &ctx->first->pool.set, task);
 
     row.fetching = (struct ulid){0};
     row.unfit = false;
     row.final_failed = task->kind == TASK_SNAPSHOT_FINAL && task->failures;
-    copy_work_write(visit->w, &visit->first->pool.set, &row);
+    pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
 }
 
-static enum task_state open_set(const struct visit *visit)
+static enum task_state open_set(const struct set_ctx *ctx)
 {
-    const struct volume_pool *pool = &visit->first->pool;
+    const struct volume_pool *pool = &ctx->first->pool;
     struct task *task =
-        get_task(visit, visit->renamed ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
+        get_task(ctx, ctx->renamed_dir ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
 
     if (task->state == TASK_DONE)
         return TASK_DONE;
-    publish_outcome(visit, task);
-    if (copy_work_may_try(visit->w, task))
-        copy_work_run(visit->w, task,
-                      &(struct pool_order){.task = POOL_TASK_OPEN,
-                                           .set = pool->set,
-                                           .generation = pool->generation,
-                                           .snapshot.id = pool->base,
-                                           .volumes = visit->volumes,
-                                           .volumes_n = visit->volumes_n},
-                      /* from= */ NULL);
+    publish_outcome(ctx, task);
+    if (pool_ops_is_task_due(ctx->w, task))
+        pool_ops_start_task(ctx->w, task,
+                            &(struct pool_order){.task = POOL_TASK_OPEN,
+                                                 .set = pool->set,
+                                                 .generation = pool->generation,
+                                                 .snapshot.id = pool->base,
+                                                 .volumes = ctx->volumes,
+                                                 .volumes_n = ctx->volumes_n},
+                            /* from= */ NULL);
     return task->state;
 }
 
@@ -88,173 +88,173 @@ static enum task_state open_set(const struct visit *visit)
 
 /* Adds the snapshots that `node` needs to `keep`. A host without a snapshot of this generation may share only the
  * generation's base with this host. */
-static void keep_snapshots_for(const struct visit *visit, const struct ulid *node,
+static void keep_snapshots_for(const struct set_ctx *ctx, const struct ulid *node,
                                struct ulid *keep, uint32_t *n)
 {
-    struct copy_row row = read_row(visit, node);
+    struct copy_row row = read_row(ctx, node);
 
     keep[(*n)++] = row.snapshot.id;
     keep[(*n)++] = row.fetching;
-    if (!ulid_equal(&row.snapshot.generation, &visit->first->pool.generation))
-        keep[(*n)++] = visit->first->pool.base;
+    if (!ulid_equal(&row.snapshot.generation, &ctx->first->pool.generation))
+        keep[(*n)++] = ctx->first->pool.base;
 }
 
 _Static_assert(POOL_ORDER_KEEP_MAX_ITEMS >= 3 * (VOLUME_POOL_STANDBYS_MAX_ITEMS + 2),
                "an order keeps the snapshots of the home, its standbys and the target of a move");
 
-static void take_snapshot(const struct visit *visit, struct task *task)
+static void take_snapshot(const struct set_ctx *ctx, struct task *task)
 {
-    const struct volume *v = visit->first;
-    struct ulid *keep = arena_array(&visit->w->draft.mem, POOL_ORDER_KEEP_MAX_ITEMS, sizeof(*keep));
+    const struct volume *v = ctx->first;
+    struct ulid *keep = arena_array(&ctx->w->draft.mem, POOL_ORDER_KEEP_MAX_ITEMS, sizeof(*keep));
     struct pool_order order = {.task = POOL_TASK_SNAPSHOT,
                                .set = v->pool.set,
                                .generation = v->pool.generation,
-                               .snapshot = {.id = turn_ulid(visit->w->turn),
-                                            .time_ms = visit->now_ms,
+                               .snapshot = {.id = turn_ulid(ctx->w->turn),
+                                            .time_ms = ctx->now_ms,
                                             .generation = v->pool.generation,
-                                            .volumes = visit->volumes,
-                                            .volumes_n = visit->volumes_n,
+                                            .volumes = ctx->volumes,
+                                            .volumes_n = ctx->volumes_n,
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .keep = keep};
 
     if (task->kind == TASK_SNAPSHOT_MOVE)
         order.snapshot.move = v->move;
-    keep_snapshots_for(visit, &v->home, keep, &order.keep_n);
+    keep_snapshots_for(ctx, &v->home, keep, &order.keep_n);
     for (uint32_t k = 0; k < v->pool.standbys_n; k++)
-        keep_snapshots_for(visit, &v->pool.standbys[k], keep, &order.keep_n);
+        keep_snapshots_for(ctx, &v->pool.standbys[k], keep, &order.keep_n);
     if (!ulid_is_zero(&v->target))
-        keep_snapshots_for(visit, &v->target, keep, &order.keep_n);
-    copy_work_run(visit->w, task, &order, /* from= */ NULL);
+        keep_snapshots_for(ctx, &v->target, keep, &order.keep_n);
+    pool_ops_start_task(ctx->w, task, &order, /* from= */ NULL);
 }
 
-static bool is_being_restored(const struct visit *visit)
+static bool is_being_restored(const struct set_ctx *ctx)
 {
-    const struct data_lock *lock = &visit->w->context->data_lock;
-    bool found = ulid_equal(&lock->copy_set, &visit->first->pool.set);
+    const struct data_lock *lock = &ctx->w->context->data_lock;
+    bool found = ulid_equal(&lock->copy_set, &ctx->first->pool.set);
 
     for (uint32_t k = 0; k < lock->volumes_n; k++) {
-        const struct volume *v = volumes_get(visit->w->draft.base, &lock->volumes[k]);
+        const struct volume *v = volumes_get(ctx->w->draft.base, &lock->volumes[k]);
 
-        found |= v && copy_set_has(visit->first, v);
+        found |= v && copy_set_has(ctx->first, v);
     }
     return found && lock->mode == DATA_LOCK_REPLACE && !lock->labelled;
 }
 
 /* Marks the existing copies as outdated. Otherwise a failover would silently undo the restore. */
-static void outdate_copies(const struct visit *visit)
+static void outdate_copies(const struct set_ctx *ctx)
 {
-    struct task *once = get_task(visit, TASK_RESTORING, &visit->first->pool.generation);
-    struct copy_row row = read_row(visit, &visit->first->home);
+    struct task *marker = get_task(ctx, TASK_RESTORE_MARKER, &ctx->first->pool.generation);
+    struct copy_row row = read_row(ctx, &ctx->first->home);
 
-    if (once->state == TASK_DONE)
+    if (marker->state == TASK_DONE)
         return;
-    once->state = TASK_DONE;
-    row.restored = turn_ulid(visit->w->turn);
-    copy_work_write(visit->w, &visit->first->pool.set, &row);
+    marker->state = TASK_DONE;
+    row.restored = turn_ulid(ctx->w->turn);
+    pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
 }
 
 /* The last writes of a service that has stopped need not wait for the interval. */
-static bool has_become_idle(const struct visit *visit, const struct task *snapshot)
+static bool has_become_idle(const struct set_ctx *ctx, const struct task *snapshot)
 {
     const struct task *idle =
-        visit->mounted ? NULL : get_task(visit, TASK_IDLE, &visit->first->pool.generation);
+        ctx->mounted ? NULL : get_task(ctx, TASK_IDLE_TIMER, &ctx->first->pool.generation);
 
     return idle && snapshot->began_us < idle->updated_us &&
-           volume_work_is_due(visit->w, idle->updated_us + COPY_IDLE);
+           volume_ctx_check_deadline(ctx->w, idle->updated_us + COPY_IDLE_DELAY);
 }
 
-bool copy_home_may_be_replaced(struct volume_work *w, const struct volume *first)
+bool copy_home_may_be_replaced(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     const struct context *c = w->context;
-    struct copy_snapshot last = copy_work_read(w, &c->self, &pool->set).snapshot;
+    struct copy_snapshot last = pool_ops_read_row(w, &c->self, &pool->set).snapshot;
 
     if (!last.final || !ulid_equal(&last.generation, &pool->generation))
         return false;
     if (pool->fencing == VOLUME_FENCING_ON)
-        return !c->pool.lease_until_us || c->pool.fence > pool->term;
+        return !c->pool_access.lease_until_us || c->pool_access.fencing_token > pool->term;
     const struct task *opened =
         tasks_get(w->tasks, w->turn, TASK_OPEN, &pool->set, &pool->generation);
 
-    return !volume_work_is_due(w, opened->updated_us + COPY_RETURN_WAIT);
+    return !volume_ctx_check_deadline(w, opened->updated_us + COPY_REBOOT_WAIT);
 }
 
-static void snapshot_regularly(const struct visit *visit)
+static void snapshot_regularly(const struct set_ctx *ctx)
 {
-    struct task *task = get_task(visit, TASK_SNAPSHOT, &visit->first->pool.generation);
-    const struct copies_spec *policy = &visit->first->pool.policy;
-    kith_time every_us = policy->count       ? policy->every_ms * KITH_MS
-                         : policy->snapshots ? COPY_CLEANUP_EVERY
-                                             : 0;
-    struct copy_row own = copy_work_updated_row(visit->w, &visit->first->pool.set, task);
+    struct task *task = get_task(ctx, TASK_SNAPSHOT, &ctx->first->pool.generation);
+    const struct copies_spec *policy = &ctx->first->pool.policy;
+    kith_time interval_us = policy->count       ? policy->interval_ms * KITH_MS
+                            : policy->snapshots ? COPY_CLEANUP_INTERVAL
+                                                : 0;
+    struct copy_row own = pool_ops_row_after_task(ctx->w, &ctx->first->pool.set, task);
     kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
     /* Use the short interval if a move is under way, the writers have just stopped, or the last snapshot predates a
      * restore or lacks a volume. */
-    if (visit->first->state == VOLUME_STATE_COPYING ||
-        copy_is_before_restore(&own, &own.snapshot) ||
-        (policy->count && has_become_idle(visit, task)) ||
-        !copy_is_complete(visit->w->draft.base, visit->first, &own.snapshot))
-        every_us = kith_time_min(every_us, COPY_MOVE_EVERY);
-    if (visit->first->state == VOLUME_STATE_COPYING)
+    if (ctx->first->state == VOLUME_STATE_COPYING || copy_is_before_restore(&own, &own.snapshot) ||
+        (policy->count && has_become_idle(ctx, task)) ||
+        !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot))
+        interval_us = kith_time_min(interval_us, COPY_MOVE_INTERVAL);
+    if (ctx->first->state == VOLUME_STATE_COPYING)
         cooldown_us = task->paused_us * COPY_PAUSE_FACTOR_MOVING;
-    publish_outcome(visit, task);
-    if (every_us && !copy_home_may_be_replaced(visit->w, visit->first) &&
-        volume_work_is_due(visit->w, task->updated_us + cooldown_us) &&
-        (copy_work_may_try(visit->w, task) ||
-         (task->state == TASK_DONE && volume_work_is_due(visit->w, task->began_us + every_us))))
-        take_snapshot(visit, task);
+    publish_outcome(ctx, task);
+    if (interval_us && !copy_home_may_be_replaced(ctx->w, ctx->first) &&
+        volume_ctx_check_deadline(ctx->w, task->updated_us + cooldown_us) &&
+        (pool_ops_is_task_due(ctx->w, task) ||
+         (task->state == TASK_DONE &&
+          volume_ctx_check_deadline(ctx->w, task->began_us + interval_us))))
+        take_snapshot(ctx, task);
 }
 
-struct task *copy_home_move_task(struct volume_work *w, const struct volume *v)
+struct task *copy_home_move_task(struct volume_ctx *w, const struct volume *v)
 {
     return tasks_get(w->tasks, w->turn, TASK_SNAPSHOT_MOVE, &v->pool.set, &v->move);
 }
 
-static void snapshot_once(const struct visit *visit, struct task *task)
+static void snapshot_once(const struct set_ctx *ctx, struct task *task)
 {
-    publish_outcome(visit, task);
+    publish_outcome(ctx, task);
     if (task->state == TASK_NEW)
-        take_snapshot(visit, task);
+        take_snapshot(ctx, task);
 }
 
 /* Returns whether the shutdown must keep waiting. */
-static bool send_final_snapshot(const struct visit *visit)
+static bool send_final_snapshot(const struct set_ctx *ctx)
 {
-    const struct volume_pool *pool = &visit->first->pool;
-    struct task *task = get_task(visit, TASK_SNAPSHOT_FINAL, &pool->generation);
-    bool waits = task->state != TASK_DONE && task->state != TASK_FAILED;
+    const struct volume_pool *pool = &ctx->first->pool;
+    struct task *task = get_task(ctx, TASK_SNAPSHOT_FINAL, &pool->generation);
+    bool must_wait = task->state != TASK_DONE && task->state != TASK_FAILED;
 
-    snapshot_once(visit, task);
+    snapshot_once(ctx, task);
     for (uint32_t k = 0; task->state == TASK_DONE && k < pool->standbys_n; k++) {
-        struct copy_snapshot final = copy_work_result(visit->w, task).snapshot;
-        struct copy_row row = read_row(visit, &pool->standbys[k]);
+        struct copy_snapshot final = pool_ops_task_result(ctx->w, task).snapshot;
+        struct copy_row row = read_row(ctx, &pool->standbys[k]);
 
-        waits |= node_is_alive(&visit->w->context->catalog, &pool->standbys[k]) &&
-                 !ulid_equal(&row.snapshot.id, &final.id);
+        must_wait |= node_is_alive(&ctx->w->context->catalog, &pool->standbys[k]) &&
+                     !ulid_equal(&row.snapshot.id, &final.id);
     }
-    return waits && !volume_work_is_due(visit->w, task->updated_us + COPY_FINAL_WAIT);
+    return must_wait && !volume_ctx_check_deadline(ctx->w, task->updated_us + COPY_FINAL_TIMEOUT);
 }
 
 /* Returns whether a shutdown has to wait. No snapshot is taken while directories are being replaced. */
-static bool take_snapshots(const struct visit *visit)
+static bool take_snapshots(const struct set_ctx *ctx)
 {
-    const struct context *c = visit->w->context;
+    const struct context *c = ctx->w->context;
     bool stopping = c->leaving || c->halting;
-    bool stopped = visit->first->state == VOLUME_STATE_STOPPED;
+    bool stopped = ctx->first->state == VOLUME_STATE_STOPPED;
 
-    if (is_being_restored(visit))
-        outdate_copies(visit);
+    if (is_being_restored(ctx))
+        outdate_copies(ctx);
     if (stopped)
-        snapshot_once(visit, copy_home_move_task(visit->w, visit->first));
-    if (stopped || visit->switching || c->data_lock.mode == DATA_LOCK_REPLACE)
+        snapshot_once(ctx, copy_home_move_task(ctx->w, ctx->first));
+    if (stopped || ctx->switching || c->data_lock.mode == DATA_LOCK_REPLACE)
         return stopping &&
-               !volume_work_is_due(visit->w,
-                                   get_task(visit, TASK_WAIT, &visit->first->move)->updated_us +
-                                       COPY_FINAL_WAIT);
-    if (stopping && !visit->mounted)
-        return send_final_snapshot(visit);
-    snapshot_regularly(visit);
+               !volume_ctx_check_deadline(
+                   ctx->w, get_task(ctx, TASK_WAIT_TIMER, &ctx->first->move)->updated_us +
+                               COPY_FINAL_TIMEOUT);
+    if (stopping && !ctx->mounted)
+        return send_final_snapshot(ctx);
+    snapshot_regularly(ctx);
     return stopping;
 }
 
@@ -274,28 +274,28 @@ enum standby_health {
 };
 
 /* A standby that reboots, or fails once, is not replaced while its copy could still be promoted. */
-static enum standby_health classify_standby(const struct visit *visit,
+static enum standby_health classify_standby(const struct set_ctx *ctx,
                                             const struct volume_pool *pool, const struct ulid *node)
 {
-    const struct context *c = visit->w->context;
+    const struct context *c = ctx->w->context;
     const struct member *m = members_get(c->catalog.members, node);
-    struct copy_row row = read_row(visit, node);
-    uint64_t age_ms = copy_age_ms(&row.snapshot, visit->now_ms);
+    struct copy_row row = read_row(ctx, node);
+    uint64_t age_ms = copy_age_ms(&row.snapshot, ctx->now_ms);
     bool recent = ulid_equal(&row.snapshot.generation, &pool->generation) &&
                   age_ms <= pool->policy.max_loss_ms;
 
     if (!m || m->forgotten)
         return STANDBY_GONE;
     if (!node_is_alive(&c->catalog, node))
-        return recent                                ? STANDBY_USABLE
-               : age_ms < COPY_KEEP_ABSENT / KITH_MS ? STANDBY_ABSENT
-                                                     : STANDBY_GONE;
+        return recent                                   ? STANDBY_USABLE
+               : age_ms < COPY_ABSENT_MAX_AGE / KITH_MS ? STANDBY_ABSENT
+                                                        : STANDBY_GONE;
     if (drains_has(&c->drains, node) || row.unfit || (row.error.len && !recent))
         return STANDBY_FAILING;
     return recent ? STANDBY_CURRENT : STANDBY_USABLE;
 }
 
-static uint32_t count_copies(const struct volume_work *w, const struct ulid *node)
+static uint32_t count_copies(const struct volume_ctx *w, const struct ulid *node)
 {
     const struct volume *v;
     uint32_t count = 0;
@@ -306,7 +306,7 @@ static uint32_t count_copies(const struct volume_work *w, const struct ulid *nod
 }
 
 /* Whether the host's pool lacks btrfs. This is known only for hosts that take part in some set. */
-static bool has_plain_pool(struct volume_work *w, const struct ulid *node)
+static bool has_plain_pool(struct volume_ctx *w, const struct ulid *node)
 {
     const struct row *row = state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(node));
     struct copy_row found;
@@ -317,20 +317,20 @@ static bool has_plain_pool(struct volume_work *w, const struct ulid *node)
 }
 
 /* Picks the eligible host that stores the fewest volumes. Returns false if there is none. */
-static bool find_standby(const struct visit *visit, const struct volume_group *group,
+static bool find_standby(const struct set_ctx *ctx, const struct volume_group *group,
                          struct ulid *ret)
 {
-    const struct members *all = visit->w->context->catalog.members;
+    const struct members *all = ctx->w->context->catalog.members;
     uint32_t fewest = UINT32_MAX;
 
     for (const struct member *m = members_first(all); m; m = members_next(all, m)) {
-        uint32_t count = count_copies(visit->w, &m->id);
+        uint32_t count = count_copies(ctx->w, &m->id);
 
-        if (has_plain_pool(visit->w, &m->id)) /* rank it after all hosts with btrfs */
-            count += visit->w->draft.base->count + 1;
+        if (has_plain_pool(ctx->w, &m->id)) /* rank it after all hosts with btrfs */
+            count += ctx->w->draft.base->count + 1;
 
-        if (count < fewest && !copy_is_standby(visit->first, &m->id) &&
-            volume_work_is_candidate(visit->w, group, &visit->first->home, &m->id)) {
+        if (count < fewest && !copy_is_standby(ctx->first, &m->id) &&
+            volume_ctx_is_candidate(ctx->w, group, &ctx->first->home, &m->id)) {
             fewest = count;
             *ret = m->id;
         }
@@ -339,69 +339,71 @@ static bool find_standby(const struct visit *visit, const struct volume_group *g
 }
 
 /* A live standby is dropped only when enough others have a recent copy. */
-static void choose_standbys(const struct visit *visit, const struct volume_group *group,
+static void choose_standbys(const struct set_ctx *ctx, const struct volume_group *group,
                             struct volume_pool *pool)
 {
-    struct ulid *all =
-        arena_array(&visit->w->draft.mem, VOLUME_POOL_STANDBYS_MAX_ITEMS, sizeof(*all));
+    struct ulid *standbys =
+        arena_array(&ctx->w->draft.mem, VOLUME_POOL_STANDBYS_MAX_ITEMS, sizeof(*standbys));
     enum standby_health health[VOLUME_POOL_STANDBYS_MAX_ITEMS];
-    uint32_t n = 0, failing = 0, usable = 0, current = 0, chosen = 0;
+    uint32_t n = 0, failing = 0, usable = 0, current = 0, current_kept = 0;
 
     for (uint32_t k = 0; k < pool->standbys_n; k++) {
-        health[k] = classify_standby(visit, pool, &pool->standbys[k]);
+        health[k] = classify_standby(ctx, pool, &pool->standbys[k]);
         current += health[k] == STANDBY_CURRENT;
     }
     for (uint32_t k = 0; k < pool->standbys_n; k++) {
-        bool needed = health[k] >= STANDBY_USABLE && chosen < pool->policy.count;
+        bool needed = health[k] >= STANDBY_USABLE && current_kept < pool->policy.count;
 
         if (health[k] == STANDBY_GONE ||
-            (!needed && health[k] != STANDBY_ABSENT && chosen >= pool->policy.count) ||
+            (!needed && health[k] != STANDBY_ABSENT && current_kept >= pool->policy.count) ||
             (health[k] == STANDBY_FAILING && current >= pool->policy.count))
             continue;
-        chosen += health[k] == STANDBY_CURRENT;
+        current_kept += health[k] == STANDBY_CURRENT;
         usable += health[k] >= STANDBY_USABLE;
         failing += health[k] == STANDBY_FAILING;
-        all[n++] = pool->standbys[k];
+        standbys[n++] = pool->standbys[k];
     }
     if (usable < pool->policy.count && failing <= pool->policy.count + COPY_FAILING_MARGIN &&
         n < VOLUME_POOL_STANDBYS_MAX_ITEMS)
-        n += find_standby(visit, group, &all[n]);
-    pool->standbys = all;
+        n += find_standby(ctx, group, &standbys[n]);
+    pool->standbys = standbys;
     pool->standbys_n = n;
 }
 
 /* ---- automatic failover ---- */
 
 /* Whether the lease is enforced on every writer, even if this daemon crashes. */
-static bool is_armed(const struct visit *visit)
+static bool is_lease_enforced(const struct set_ctx *ctx)
 {
-    struct volume_work *w = visit->w;
-    struct task *task = get_task(visit, TASK_FLUSH, &visit->first->pool.generation);
+    struct volume_ctx *w = ctx->w;
+    struct task *task = get_task(ctx, TASK_FLUSH_ROWS, &ctx->first->pool.generation);
 
     if (task->state == TASK_NEW)
         task_set_running(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
-    return task->state == TASK_DONE && w->context->pool.fence <= visit->first->pool.term &&
+    return task->state == TASK_DONE &&
+           w->context->pool_access.fencing_token <= ctx->first->pool.term &&
            w->lease->granted_us > task->updated_us &&
-           volume_work_is_due(w, w->lease->granted_us + LEASE_PROPAGATION);
+           volume_ctx_check_deadline(w, w->lease->granted_us + LEASE_PROPAGATION);
 }
 
 /* Automatic failover requires fencing, which goes from OFF to ARMING once this host holds the write lease, and to ON
  * once the lease is enforced (write_lease.h). */
-static void reconcile_fencing(const struct visit *visit, struct volume_pool *pool)
+static void reconcile_fencing(const struct set_ctx *ctx, struct volume_pool *pool)
 {
-    const struct context *c = visit->w->context;
-    bool wanted =
+    const struct context *c = ctx->w->context;
+    bool wants_failover =
         pool->policy.count && !pool->policy.manual && c->catalog.voters.n >= COPY_VOTERS_MIN;
-    bool has_lease = (wanted || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(visit->w);
-    bool armed = pool->fencing == VOLUME_FENCING_ARMING && is_armed(visit);
+    bool has_lease =
+        (wants_failover || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(ctx->w);
+    bool lease_enforced = pool->fencing == VOLUME_FENCING_ARMING && is_lease_enforced(ctx);
 
-    if (has_lease && c->pool.fence > pool->term)
-        pool->term = c->pool.fence;
-    if (!wanted)
+    if (has_lease && c->pool_access.fencing_token > pool->term)
+        pool->term = c->pool_access.fencing_token;
+    if (!wants_failover)
         pool->fencing = VOLUME_FENCING_OFF;
     else if (has_lease && pool->fencing == VOLUME_FENCING_OFF)
         pool->fencing = VOLUME_FENCING_ARMING;
-    else if (has_lease && armed)
+    else if (has_lease && lease_enforced)
         pool->fencing = VOLUME_FENCING_ON;
 }
 
@@ -418,49 +420,50 @@ static bool is_same_pool(const struct volume_pool *a, const struct volume_pool *
     return same;
 }
 
-static void reconcile_pool(const struct visit *visit)
+static void reconcile_pool(const struct set_ctx *ctx)
 {
-    struct volume_work *w = visit->w;
+    struct volume_ctx *w = ctx->w;
     const struct catalog *c = &w->context->catalog;
-    struct volume_group group = volumes_group(c, visit->first->name, &w->draft.mem);
+    struct volume_group group = volumes_group(c, ctx->first->name, &w->draft.mem);
     struct copies_spec policy = copy_policy_of(c, &group);
-    struct volume_pool pool = visit->first->pool;
+    struct volume_pool pool = ctx->first->pool;
 
     if (copy_policy_needs_pool(&policy))
         pool.policy = policy;
     pool.promote = (struct ulid){0};
-    reconcile_fencing(visit, &pool);
-    if (!volume_is_moving(visit->first) && !w->context->leaving)
-        choose_standbys(visit, &group, &pool);
+    reconcile_fencing(ctx, &pool);
+    if (!volume_is_moving(ctx->first) && !w->context->leaving)
+        choose_standbys(ctx, &group, &pool);
     /* A step of a move in the same draft has changed the pool already. */
-    if (!is_same_pool(&pool, &visit->first->pool) &&
-        !volume_draft_is_edited(&w->draft, visit->first))
-        copy_work_set_pool(w, visit->first, &pool);
+    if (!is_same_pool(&pool, &ctx->first->pool) && !volume_draft_is_edited(&w->draft, ctx->first))
+        pool_ops_update_set(w, ctx->first, &pool);
 }
 
-bool copy_home_reconcile(struct volume_work *w)
+bool copy_home_reconcile(struct volume_ctx *w)
 {
     struct context *c = w->context;
-    struct buf open = {0};
+    struct buf open_generations = {0};
     const struct volume *v;
-    bool waits = false;
+    bool must_wait = false;
 
     VOLUMES_FOREACH (v, w) {
-        if (!volume_is_pooled(v) || !ulid_equal(&v->home, &c->self) || copy_work_first(w, v) != v)
+        if (!volume_is_pooled(v) || !ulid_equal(&v->home, &c->self) ||
+            pool_ops_first_volume(w, v) != v)
             continue;
-        struct visit visit = make_visit(w, v);
+        struct set_ctx ctx = make_set_ctx(w, v);
 
-        reconcile_pool(&visit);
-        enum task_state opening = open_set(&visit);
+        reconcile_pool(&ctx);
+        enum task_state opening = open_set(&ctx);
 
-        waits |= c->leaving && opening == TASK_RUNNING;
+        must_wait |= c->leaving && opening == TASK_RUNNING;
         if (opening != TASK_DONE)
             continue;
-        buf_append(&open, v->pool.generation.b, sizeof(v->pool.generation.b));
-        waits |= take_snapshots(&visit);
+        buf_append(&open_generations, v->pool.generation.b, sizeof(v->pool.generation.b));
+        must_wait |= take_snapshots(&ctx);
     }
-    c->dirty |= !bytes_equal(buf_bytes(&open), buf_bytes(&c->pool.open_generations));
-    buf_deinit(&c->pool.open_generations);
-    c->pool.open_generations = open;
-    return waits;
+    c->dirty |=
+        !bytes_equal(buf_bytes(&open_generations), buf_bytes(&c->pool_access.open_generations));
+    buf_deinit(&c->pool_access.open_generations);
+    c->pool_access.open_generations = open_generations;
+    return must_wait;
 }

@@ -1,10 +1,10 @@
 #include "core/control/storage/copy_pause.h"
 
-#include "core/control/host/checking.h"
-#include "core/control/host/mounting.h"
+#include "core/control/host/health_probes.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/wire/gen/backup.h"
 
-static void emit_order(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
+static void emit_order(struct volume_ctx *w, struct task *task, const struct effect_data_backup *e)
 {
     effects_add(w->turn->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
                                                .wait = state_unstored_token(w->turn->state),
@@ -12,7 +12,8 @@ static void emit_order(struct volume_work *w, struct task *task, const struct ef
     task_set_running(task, e->number);
 }
 
-void copy_pause_run(struct volume_work *w, struct task *task, const struct effect_data_backup *e)
+void copy_pause_start_task(struct volume_ctx *w, struct task *task,
+                           const struct effect_data_backup *e)
 {
     emit_order(w, task, e);
     task->pause = TASK_PAUSE_NONE;
@@ -39,7 +40,7 @@ static struct backup_order decode_order(const struct task *task, struct arena *m
 static struct pool_result decode_result(const struct task *task, const struct event_data_moved *e,
                                         struct arena *mem)
 {
-    struct snapshot_result saved;
+    struct snapshot_result snapshot;
     struct pool_result result;
     struct wire_error err;
 
@@ -49,8 +50,8 @@ static struct pool_result decode_result(const struct task *task, const struct ev
         return pool_result_decode(&result, e->result, mem, &err) == 0 ? result
                                                                       : (struct pool_result){0};
     return (struct pool_result){.needs_pause =
-                                    snapshot_result_decode(&saved, e->result, mem, &err) == 0 &&
-                                    saved.needs_pause};
+                                    snapshot_result_decode(&snapshot, e->result, mem, &err) == 0 &&
+                                    snapshot.needs_pause};
 }
 
 bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
@@ -62,26 +63,26 @@ bool copy_pause_on_result(struct tasks *tasks, const struct turn *t,
     if (!task || !task->order.len)
         return false;
     struct pool_result result = decode_result(task, e, &mem);
-    bool begins = result.needs_pause && task->pause == TASK_PAUSE_NONE;
+    bool wants_pause = result.needs_pause && task->pause == TASK_PAUSE_NONE;
 
     /* A failed task does not report its pause, which may have been the longest of all. */
     if (task->pause == TASK_PAUSE_RUNNING)
         task->paused_us = e->why.len ? kith_time_min(t->now_us - task->pause_began_us,
                                                      COPY_PAUSE_MAX_MS * KITH_MS)
                                      : result.paused_ms * KITH_MS;
-    task->pause = begins ? TASK_PAUSE_WANTED : TASK_PAUSE_NONE;
+    task->pause = wants_pause ? TASK_PAUSE_WANTED : TASK_PAUSE_NONE;
     arena_deinit(&mem);
-    return begins;
+    return wants_pause;
 }
 
 /* ---- the data lock ---- */
 
 static bool is_in_pause_state(const struct task *task, enum task_pause pause)
 {
-    return task->wanted && task->state == TASK_RUNNING && task->pause == pause;
+    return task->in_use && task->state == TASK_RUNNING && task->pause == pause;
 }
 
-static bool is_pausing(const struct volume_work *w)
+static bool is_pausing(const struct volume_ctx *w)
 {
     const struct task *task = w->tasks->first;
 
@@ -90,30 +91,30 @@ static bool is_pausing(const struct volume_work *w)
     return task != NULL;
 }
 
-static void resume_writers(struct volume_work *w, struct locals *locals)
+static void resume_writers(struct volume_ctx *w, struct local_instances *locals)
 {
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->paused)
-            checking_pause(i, /* paused= */ false, w->turn->now_us);
+            health_probes_pause(i, /* paused= */ false, w->turn->now_us);
     }
     w->context->data_lock = (struct data_lock){0};
     w->context->dirty = true;
 }
 
 /* Returns false if a writer is starting or stopping, or there are too many. */
-static bool list_writers(struct volume_work *w, struct locals *locals, const struct data_lock *lock,
-                         struct backup_order *order)
+static bool list_writers(struct volume_ctx *w, struct local_instances *locals,
+                         const struct data_lock *lock, struct backup_order *order)
 {
     struct ulid *ids = arena_array(&w->draft.mem, BACKUP_ORDER_INSTANCES_MAX_ITEMS, sizeof(*ids));
-    struct local *i;
+    struct local_instance *i;
 
     order->instances = ids;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
-        if (i->phase == PHASE_IDLE || !mounting_is_locked(w->context, lock, i))
+        if (i->phase == PHASE_IDLE || !volume_mounts_are_locked(w->context, lock, i))
             continue;
         if (i->phase != PHASE_UP || order->instances_n == BACKUP_ORDER_INSTANCES_MAX_ITEMS)
             return false;
@@ -122,7 +123,7 @@ static bool list_writers(struct volume_work *w, struct locals *locals, const str
     return true;
 }
 
-static void begin_pause(struct volume_work *w, struct locals *locals, struct task *task)
+static void begin_pause(struct volume_ctx *w, struct local_instances *locals, struct task *task)
 {
     struct backup_order order = decode_order(task, &w->draft.mem);
     struct data_lock lock = {.mode = DATA_LOCK_CAPTURE,
@@ -133,8 +134,8 @@ static void begin_pause(struct volume_work *w, struct locals *locals, struct tas
     if (!list_writers(w, locals, &lock, &order))
         return;
     for (uint32_t k = 0; k < order.instances_n; k++)
-        checking_pause(local_find(locals, &order.instances[k]), /* paused= */ true,
-                       w->turn->now_us);
+        health_probes_pause(local_instance_find(locals, &order.instances[k]), /* paused= */ true,
+                            w->turn->now_us);
     w->context->data_lock = lock;
     order.pause_ms = COPY_PAUSE_MAX_MS;
     backup_order_encode(&encoded, &order);
@@ -148,14 +149,14 @@ static void begin_pause(struct volume_work *w, struct locals *locals, struct tas
     buf_deinit(&encoded);
 }
 
-void copy_pause_reconcile(struct volume_work *w, struct locals *locals)
+void copy_pause_reconcile(struct volume_ctx *w, struct local_instances *locals)
 {
     const struct data_lock *lock = &w->context->data_lock;
 
     /* Yield for one step, so that other waiters can take the lock before the next pause. */
     if (lock->mode == DATA_LOCK_CAPTURE && !ulid_is_zero(&lock->copy_set) && !is_pausing(w)) {
         resume_writers(w, locals);
-        (void)volume_work_is_due(w, w->turn->now_us + KITH_MS);
+        (void)volume_ctx_check_deadline(w, w->turn->now_us + KITH_MS);
         return;
     }
     for (struct task *task = w->tasks->first; task && lock->mode == DATA_LOCK_NONE;

@@ -3,10 +3,10 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/data_dirs.h"
-#include "core/control/host/mounting.h"
 #include "core/control/host/preflight.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/storage/blobs.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
 #include "core/wire/text.h"
 
@@ -14,14 +14,15 @@
 
 /* ---- fetching ---- */
 
-struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume *v)
+struct task *copy_standby_fetch_task(struct volume_ctx *w, const struct volume *v)
 {
-    return tasks_get(w->tasks, w->turn, TASK_FETCH, &v->pool.set, &copy_work_first(w, v)->move);
+    return tasks_get(w->tasks, w->turn, TASK_FETCH, &v->pool.set,
+                     &pool_ops_first_volume(w, v)->move);
 }
 
 /* Runs preflight checks for the set's services. Returns why one of them could not start on this host, or an empty
  * string. */
-static struct bytes probe_services(struct volume_work *w, const struct volume *first)
+static struct bytes preflight_services(struct volume_ctx *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_group group = volumes_group(c, first->name, &w->draft.mem);
@@ -32,32 +33,33 @@ static struct bytes probe_services(struct volume_work *w, const struct volume *f
 
         if (!service_is_active(c, s))
             continue;
-        struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &s->row.spec);
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PREFLIGHT, &s->id, &s->row.spec);
 
-        if (task->state == TASK_NEW || (task->state == TASK_FAILED &&
-                                        volume_work_is_due(w, task->updated_us + COPY_PROBE_RETRY)))
+        if (task->state == TASK_NEW ||
+            (task->state == TASK_FAILED &&
+             volume_ctx_check_deadline(w, task->updated_us + COPY_PREFLIGHT_RETRY)))
             task_set_running(task, preflight_start(w->context, w->turn, service_spec(c, s)));
         if (task->failures)
             why = arena_printf(&w->draft.mem, "cannot start " BYTES_FMT ": %s",
-                               BYTES_ARG(s->row.name), buf_cstr(&task->why));
+                               BYTES_ARG(s->row.name), buf_cstr(&task->error));
         (void)blobs_ensure_all(w->blobs, w->context, w->turn, service_spec(c, s));
     }
     return wire_text_sanitize(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
 }
 
-static bool is_set_mounted(const struct volume_work *w, const struct volume *first)
+static bool is_set_mounted(const struct volume_ctx *w, const struct volume *first)
 {
     const struct volume *v;
     bool used = false;
 
-    SET_FOREACH(v, w, first)
-    used |= mounting_is_used(w->locals, v->name);
+    COPY_SET_FOREACH(v, w, first)
+    used |= volume_mounts_in_use(w->instances, v->name);
     return used;
 }
 
 /* Whether this host may have proposed a takeover from its copy. Consensus can commit that proposal as long as the
  * volume table is unchanged, so the copy must not be replaced. */
-static bool is_takeover_pending(const struct volume_work *w, const struct volume *first,
+static bool is_takeover_pending(const struct volume_ctx *w, const struct volume *first,
                                 const struct copy_snapshot *copy)
 {
     const struct context *c = w->context;
@@ -68,38 +70,39 @@ static bool is_takeover_pending(const struct volume_work *w, const struct volume
            (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
 }
 
-static void fetch_snapshot(struct volume_work *w, const struct volume *first)
+static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     struct task *task = copy_standby_fetch_task(w, first);
-    struct copy_row row = copy_work_updated_row(w, &pool->set, task);
-    struct copy_snapshot next = copy_work_read(w, &first->home, &pool->set).snapshot;
-    struct bytes probe_error = probe_services(w, first);
+    struct copy_row row = pool_ops_row_after_task(w, &pool->set, task);
+    struct copy_snapshot home_snapshot = pool_ops_read_row(w, &first->home, &pool->set).snapshot;
+    struct bytes preflight_error = preflight_services(w, first);
     int64_t now_ms = w->turn->wall_us / KITH_MS;
     bool should_fetch = node_is_alive(&w->context->catalog, &first->home) &&
-                        ulid_equal(&next.generation, &pool->generation) &&
-                        !ulid_equal(&next.id, &row.snapshot.id) &&
+                        ulid_equal(&home_snapshot.generation, &pool->generation) &&
+                        !ulid_equal(&home_snapshot.id, &row.snapshot.id) &&
                         !is_takeover_pending(w, first, &row.snapshot) &&
-                        (task->state == TASK_DONE || copy_work_may_try(w, task));
+                        (task->state == TASK_DONE || pool_ops_is_task_due(w, task));
 
-    if (!row.error.len || (row.unfit && !task->runs))
-        row.error = probe_error;
-    row.unfit = probe_error.len > 0;
+    if (!row.error.len || (row.unfit && !task->run_count))
+        row.error = preflight_error;
+    row.unfit = preflight_error.len > 0;
     row.final_failed = false;
     if (should_fetch || task->state == TASK_DONE)
-        row.fetching = should_fetch ? next.id : (struct ulid){0};
-    copy_work_write(w, &pool->set, &row);
+        row.fetching = should_fetch ? home_snapshot.id : (struct ulid){0};
+    pool_ops_write_row(w, &pool->set, &row);
     if (!should_fetch)
         return;
     struct ulid base = is_set_mounted(w, first) ? (struct ulid){0} : pool->base;
 
-    if (next.time_ms > now_ms) /* the home's clock is ahead; do not understate the copy's age */
-        next.time_ms = now_ms;
-    copy_work_run(
+    if (home_snapshot.time_ms >
+        now_ms) /* the home's clock is ahead; do not understate the copy's age */
+        home_snapshot.time_ms = now_ms;
+    pool_ops_start_task(
         w, task,
         &(struct pool_order){.task = POOL_TASK_RECEIVE,
                              .set = pool->set,
-                             .snapshot = next,
+                             .snapshot = home_snapshot,
                              .keep = &row.snapshot.id, /* a promotion may choose it meanwhile */
                              .keep_n = 1,
                              .superseded = pool->superseded,
@@ -109,14 +112,15 @@ static void fetch_snapshot(struct volume_work *w, const struct volume *first)
 
 /* ---- failover ---- */
 
-static void promote_standby(struct volume_work *w, const struct volume *first)
+static void promote_standby(struct volume_ctx *w, const struct volume *first)
 {
     const struct context *c = w->context;
     struct copy_snapshot copy =
         copy_row_clamped(w->turn->state, &c->self, first, &w->draft.mem).snapshot;
-    struct copy_snapshot last = copy_work_read(w, &first->home, &first->pool.set).snapshot;
+    struct copy_snapshot home_snapshot =
+        pool_ops_read_row(w, &first->home, &first->pool.set).snapshot;
     unsigned long long age_s = copy_age_ms(&copy, w->turn->wall_us / KITH_MS) / 1000;
-    bool is_final = copy.final && ulid_equal(&copy.id, &last.id) &&
+    bool is_final = copy.final && ulid_equal(&copy.id, &home_snapshot.id) &&
                     ulid_equal(&copy.generation, &first->pool.generation);
     struct bytes old_home = node_display_name(&c->catalog, &first->home);
     struct volume_pool pool = first->pool;
@@ -126,8 +130,8 @@ static void promote_standby(struct volume_work *w, const struct volume *first)
     pool.base = copy.id;
     pool.superseded = pool.promote = (struct ulid){0};
     pool.term = copy_fence_of(&c->catalog, &c->self);
-    copy_work_swap_standby(w, &pool, &first->home, &c->self);
-    SET_FOREACH(v, w, first)
+    pool_ops_swap_standby(w, &pool, &first->home, &c->self);
+    COPY_SET_FOREACH(v, w, first)
     {
         struct volume *next = volume_draft_edit(&w->draft, v);
 
@@ -136,38 +140,38 @@ static void promote_standby(struct volume_work *w, const struct volume *first)
         next->pool = pool;
         next->move = pool.generation;
         next->target = next->previous = next->next_set = next->next_generation = (struct ulid){0};
-        next->expected_n = 0;
-        next->returned = false;
-        volume_work_set_note(w, v,
-                             "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
-                             BYTES_ARG(old_home), age_s,
-                             is_final ? ", taken after its services had stopped"
-                                      : ", counting the time since the host failed");
+        next->healthy_before_n = 0;
+        next->moved_back = false;
+        volume_ctx_set_note(w, v,
+                            "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
+                            BYTES_ARG(old_home), age_s,
+                            is_final ? ", taken after its services had stopped"
+                                     : ", counting the time since the host failed");
     }
     volume_draft_close(&w->draft);
 }
 
 /* Promotes this host if an operator has chosen it, or if it qualifies for automatic failover. */
-static void fail_over_if_home_down(struct volume_work *w, const struct volume *first)
+static void fail_over_if_home_down(struct volume_ctx *w, const struct volume *first)
 {
     const struct context *c = w->context;
-    struct ulid chosen = first->pool.promote;
+    struct ulid new_home = first->pool.promote;
 
     if (c->leaving || node_is_alive(&c->catalog, &first->home))
         return;
-    if (ulid_is_zero(&chosen) &&
-        copy_status_find_obstacle(&c->catalog, w->turn, first, &chosen, &w->draft.mem))
+    if (ulid_is_zero(&new_home) &&
+        copy_status_why_no_failover(&c->catalog, w->turn, first, &new_home, &w->draft.mem))
         return;
-    if (ulid_equal(&chosen, &c->self) &&
-        copy_status_can_serve(&c->catalog, w->turn, first, &chosen) &&
+    if (ulid_equal(&new_home, &c->self) &&
+        copy_status_can_serve(&c->catalog, w->turn, first, &new_home) &&
         (first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first)) &&
-        !w->draft.items)
+        !w->draft.new_items)
         promote_standby(w, first);
 }
 
 /* ---- cleanup of sets in which this host has no role ---- */
 
-static bool has_role_in_set(const struct volume_work *w, const struct ulid *set)
+static bool has_role_in_set(const struct volume_ctx *w, const struct ulid *set)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -186,10 +190,10 @@ static bool has_role_in_set(const struct volume_work *w, const struct ulid *set)
 
 /* Finds a retained data directory that is no longer a volume and has been purged. Returns NULL if there is none.
  * Retained data (`aside` in the row) is what this host kept from before a failover. */
-static const struct ulid *find_purged(const struct volume_work *w, const struct copy_row *row)
+static const struct ulid *find_purged(const struct volume_ctx *w, const struct copy_row *row)
 {
-    for (uint32_t k = 0; k < row->aside_volumes_n; k++) {
-        const struct ulid *id = &row->aside_volumes[k];
+    for (uint32_t k = 0; k < row->retained_volumes_n; k++) {
+        const struct ulid *id = &row->retained_volumes[k];
 
         if (!volumes_get(w->draft.base, id) && data_dirs_are_dropped(w->turn, id))
             return id;
@@ -197,17 +201,17 @@ static const struct ulid *find_purged(const struct volume_work *w, const struct 
     return NULL;
 }
 
-static void purge_retained(struct volume_work *w, const struct copy_row *row)
+static void purge_retained(struct volume_ctx *w, const struct copy_row *row)
 {
     const struct ulid *id = find_purged(w, row);
     struct task *task = id ? tasks_get(w->tasks, w->turn, TASK_PURGE, id, id) : NULL;
 
-    if (task && copy_work_may_try(w, task))
-        copy_work_run(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = *id},
-                      /* from= */ NULL);
+    if (task && pool_ops_is_task_due(w, task))
+        pool_ops_start_task(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = *id},
+                            /* from= */ NULL);
 }
 
-static bool has_purged_since(const struct volume_work *w, kith_time since_us)
+static bool has_purged_since(const struct volume_ctx *w, kith_time since_us)
 {
     const struct task *task = w->tasks->first;
 
@@ -217,28 +221,28 @@ static bool has_purged_since(const struct volume_work *w, kith_time since_us)
     return task != NULL;
 }
 
-static void drop_set(struct volume_work *w, const struct ulid *set)
+static void drop_set(struct volume_ctx *w, const struct ulid *set)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP, set, set);
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP_SET, set, set);
     const struct volume *first = copy_set_first(w->draft.base, set);
     struct pool_order order = {.task = POOL_TASK_DROP, .set = *set};
-    struct copy_row row = copy_work_updated_row(w, set, task);
+    struct copy_row row = pool_ops_row_after_task(w, set, task);
 
     purge_retained(w, &row);
     if (first)
         order.superseded = first->pool.superseded;
     row.snapshot = (struct copy_snapshot){0};
     row.fetching = (struct ulid){0};
-    copy_work_write(w, set, task->state == TASK_DONE && !row.aside ? NULL : &row);
-    if (copy_work_may_try(w, task) ||
-        (task->state == TASK_DONE && row.aside &&
+    pool_ops_write_row(w, set, task->state == TASK_DONE && !row.retained ? NULL : &row);
+    if (pool_ops_is_task_due(w, task) ||
+        (task->state == TASK_DONE && row.retained &&
          (has_purged_since(w, task->began_us) ||
-          volume_work_is_due(w, task->updated_us + COPY_RETAINED_POLL))))
-        copy_work_run(w, task, &order,
-                      /* from= */ NULL);
+          volume_ctx_check_deadline(w, task->updated_us + COPY_RETAINED_POLL))))
+        pool_ops_start_task(w, task, &order,
+                            /* from= */ NULL);
 }
 
-static void drop_unneeded_sets(struct volume_work *w)
+static void drop_unneeded_sets(struct volume_ctx *w)
 {
     struct bytes self = ulid_bytes(&w->context->self);
     struct buf sets = {0};
@@ -255,14 +259,14 @@ static void drop_unneeded_sets(struct volume_work *w)
     buf_deinit(&sets);
 }
 
-void copy_standby_reconcile(struct volume_work *w)
+void copy_standby_reconcile(struct volume_ctx *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
 
     VOLUMES_FOREACH (v, w) {
         if (!volume_is_pooled(v) || !(copy_is_standby(v, self) || ulid_equal(&v->target, self)) ||
-            copy_work_first(w, v) != v)
+            pool_ops_first_volume(w, v) != v)
             continue;
         fetch_snapshot(w, v);
         fail_over_if_home_down(w, v);

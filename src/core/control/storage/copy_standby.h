@@ -10,15 +10,15 @@
  * (write_lease.h). This is automatic only if that copy has every volume of the group, is at most `max_loss` old, is no
  * older than the last failover, and is the final snapshot if the home has shut down.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
-#define COPY_PROBE_RETRY (1 * KITH_MIN)
+#define COPY_PREFLIGHT_RETRY (1 * KITH_MIN)
 /* Interval for checking whether an operator has deleted the data that this host retains from before a failover. */
 #define COPY_RETAINED_POLL (10 * KITH_MIN)
 
-void copy_standby_reconcile(struct volume_work *w);
+void copy_standby_reconcile(struct volume_ctx *w);
 
 /* The task that fetches the snapshots of v's set. It starts again with each move. */
-struct task *copy_standby_fetch_task(struct volume_work *w, const struct volume *v);
+struct task *copy_standby_fetch_task(struct volume_ctx *w, const struct volume *v);
 
 #endif

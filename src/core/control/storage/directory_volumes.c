@@ -2,33 +2,33 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/data_dirs.h"
-#include "core/control/placement/hold.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/placement/slot_data.h"
+#include "core/control/storage/pool_ops.h"
 
 static const struct placement *first_placement(const struct service *s)
 {
-    struct slot first = slot_ordinal(0);
+    struct slot first_slot = slot_ordinal(0);
 
-    return s ? catalog_placement(s, &first) : NULL;
+    return s ? catalog_placement(s, &first_slot) : NULL;
 }
 
 /* ---- registering ---- */
 
 /* Data that is moving with its slot, or must follow named volumes, is registered only after it has arrived. */
-static bool stays_here(const struct volume_work *w, const struct service_spec *spec,
-                       const struct placement *p)
+static bool is_data_staying_here(const struct volume_ctx *w, const struct service_spec *spec,
+                                 const struct placement *p)
 {
     const struct context *c = w->context;
-    const struct volume *anchor = volumes_find_anchor(&c->catalog, spec);
+    const struct volume *named_volume = volumes_find_pinning(&c->catalog, spec);
 
-    if (anchor ? !ulid_equal(&anchor->home, &c->self) || volume_is_moving(anchor)
-               : spec_has_volumes(spec))
+    if (named_volume ? !ulid_equal(&named_volume->home, &c->self) || volume_is_moving(named_volume)
+                     : spec_has_volumes(spec))
         return false;
-    return ulid_is_zero(&p->row.came_from) &&
-           (ulid_is_zero(&p->row.to) || ulid_equal(&p->row.to, &c->self));
+    return ulid_is_zero(&p->row.previous_node) &&
+           (ulid_is_zero(&p->row.move_to) || ulid_equal(&p->row.move_to, &c->self));
 }
 
-static void register_directory(struct volume_work *w, const struct service *s)
+static void register_directory(struct volume_ctx *w, const struct service *s)
 {
     const struct context *c = w->context;
     const struct service_spec *spec = service_spec(&c->catalog, s);
@@ -36,7 +36,7 @@ static void register_directory(struct volume_work *w, const struct service *s)
 
     if (!p || !spec_pools_directory(spec) || volumes_directory_of(w->draft.base, spec))
         return;
-    struct data_location data = hold_locate(&c->catalog, p);
+    struct data_location data = slot_data_locate(&c->catalog, p);
     struct volume v = {.id = data.lineage,
                        .name = volume_directory_name(spec_data_dir(spec), &w->draft.mem),
                        .stack = spec->stack.name,
@@ -45,11 +45,11 @@ static void register_directory(struct volume_work *w, const struct service *s)
                        .home = c->self};
 
     if (!ulid_equal(ulid_is_zero(&data.node) ? &p->row.node : &data.node, &c->self) ||
-        !stays_here(w, spec, p))
+        !is_data_staying_here(w, spec, p))
         return;
     if (ulid_is_zero(&v.id)) {
         v.state = VOLUME_STATE_CREATING;
-        v.empty = ulid_is_zero(&data.node) && !ulid_is_zero(&p->row.data);
+        v.empty = ulid_is_zero(&data.node) && !ulid_is_zero(&p->row.lineage);
         if (v.empty || !data_dirs_find(c, w->turn, spec_data_dir(spec), &p->slot, &v.id))
             v.id = turn_ulid(w->turn);
     }
@@ -58,7 +58,7 @@ static void register_directory(struct volume_work *w, const struct service *s)
         (void)volume_draft_add(&w->draft, &v);
 }
 
-static void create_directory(struct volume_work *w, const struct volume *v)
+static void create_directory(struct volume_ctx *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &v->id);
 
@@ -71,9 +71,9 @@ static void create_directory(struct volume_work *w, const struct volume *v)
         return;
     }
     if (task->state == TASK_FAILED)
-        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
-    if (copy_work_may_try(w, task))
-        copy_work_run(
+        volume_ctx_set_note(w, v, "%s", buf_cstr(&task->error));
+    if (pool_ops_is_task_due(w, task))
+        pool_ops_start_task(
             w, task,
             &(struct pool_order){.task = POOL_TASK_CLAIM, .volume = v->id, .empty = v->empty},
             /* from= */ NULL);
@@ -84,62 +84,62 @@ static void create_directory(struct volume_work *w, const struct volume *v)
 /* Whether the directory can leave the volume table. The placement then tracks the data, so it must have the correct
  * location. No host may still have a copy to delete: it would delete the live data if the slot moved there. No
  * previous home may still have a data row: it would mistake its outdated data for the slot's. */
-static bool may_release(struct volume_work *w, const struct volume *v)
+static bool may_release(struct volume_ctx *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_READY || volume_is_pooled(v) || v->leftovers_n ||
-        data_dirs_are_elsewhere(w->context, w->turn, &v->id))
+        data_dirs_has_remote_copy(w->context, w->turn, &v->id))
         return false;
     const struct catalog *c = &w->context->catalog;
-    const struct service *s = volume_work_find_user(w, v);
+    const struct service *s = volume_ctx_find_service(w, v);
     const struct placement *p = first_placement(s);
-    struct data_location placed = hold_locate_placed(c, p);
+    struct data_location placed = slot_data_locate_placed(c, p);
 
     if (s && spec_pools_directory(service_spec(c, s)))
         return false;
-    return !p || !hold_tracks_data(service_spec(c, s)) ||
+    return !p || !slot_data_is_tracked(service_spec(c, s)) ||
            (ulid_equal(&placed.node, &v->home) && ulid_equal(&placed.lineage, &v->id));
 }
 
 /* ---- reconciling ---- */
 
 /* Whether the local view of the placement has the data on this host. */
-static bool is_placed_here(struct volume_work *w, const struct volume *v)
+static bool is_placed_here(struct volume_ctx *w, const struct volume *v)
 {
-    const struct placement *p = first_placement(volume_work_find_user(w, v));
-    struct data_location placed = hold_locate_placed(&w->context->catalog, p);
+    const struct placement *p = first_placement(volume_ctx_find_service(w, v));
+    struct data_location placed = slot_data_locate_placed(&w->context->catalog, p);
 
     return v->state != VOLUME_STATE_REMOVING && ulid_equal(&placed.node, &w->context->self) &&
            ulid_equal(&placed.lineage, &v->id);
 }
 
-static void reconcile_row(struct volume_work *w, const struct volume *v, bool is_here)
+static void reconcile_data_row(struct volume_ctx *w, const struct volume *v, bool is_home)
 {
-    struct slot first = slot_ordinal(0);
+    struct slot first_slot = slot_ordinal(0);
     struct data_row row;
     bool has_row = data_dirs_read(w->context, w->turn, &v->id, &row, &w->draft.mem);
 
-    if (has_row && !is_here && !is_placed_here(w, v))
+    if (has_row && !is_home && !is_placed_here(w, v))
         data_dirs_delete_row(w->context, w->turn, &v->id);
-    else if (!has_row && is_here && volume_directory_is_current(v->name))
-        data_dirs_finish_arrival(w->context, w->turn, volume_directory_service(v->name), &first,
-                                 &v->id);
+    else if (!has_row && is_home && volume_directory_is_current(v->name))
+        data_dirs_finish_transfer(w->context, w->turn, volume_directory_service(v->name),
+                                  &first_slot, &v->id);
 }
 
-static void reconcile_volume(struct volume_work *w, const struct volume *v)
+static void reconcile_volume(struct volume_ctx *w, const struct volume *v)
 {
     bool is_home = ulid_equal(&v->home, &w->context->self) && v->state != VOLUME_STATE_REMOVING;
 
-    reconcile_row(w, v, is_home);
+    reconcile_data_row(w, v, is_home);
     if (v->state != VOLUME_STATE_REMOVING && data_dirs_are_dropped(w->turn, &v->id) &&
-        !volume_work_find_user(w, v))
-        volume_work_remove(w, v);
+        !volume_ctx_find_service(w, v))
+        volume_ctx_remove(w, v);
     else if (is_home && v->state == VOLUME_STATE_CREATING)
         create_directory(w, v);
     else if (is_home && may_release(w, v))
         volume_draft_release(&w->draft, v);
 }
 
-void directory_volumes_reconcile(struct volume_work *w)
+void directory_volumes_reconcile(struct volume_ctx *w)
 {
     const struct catalog *c = &w->context->catalog;
     const struct service *s;

@@ -59,7 +59,7 @@ uint32_t image_catalog_list_peers(const struct context *c, struct image_host *re
 
 struct listing {
     const struct turn *turn;
-    struct named_image *items;
+    struct image_usage *items;
     uint32_t count;
     struct arena *mem;
 };
@@ -71,30 +71,30 @@ static void add_version(struct listing *l, const struct service *s, const struct
 
     if (spec && spec->container.image.len)
         l->items[l->count++] =
-            (struct named_image){.reference = image_reference_of(&spec->container, l->mem),
-                                 .current = ulid_equal(version, &s->row.spec),
+            (struct image_usage){.reference = image_reference_of(&spec->container, l->mem),
+                                 .is_current = ulid_equal(version, &s->row.spec),
                                  .service = s};
     arena_deinit(&mem);
 }
 
 static void add_service(struct listing *l, const struct service *s)
 {
-    struct ulid applied = service_applied_version(s), before;
+    struct ulid applied = service_applied_version(s), previous;
 
     add_version(l, s, &s->row.spec);
     if (!ulid_equal(&applied, &s->row.spec))
         add_version(l, s, &applied);
-    if (version_find_previous(l->turn->state, &s->id, &s->row.spec, &before))
-        add_version(l, s, &before);
+    if (version_find_previous(l->turn->state, &s->id, &s->row.spec, &previous))
+        add_version(l, s, &previous);
 }
 
 /* Among equal references, a current image sorts first. */
 static int compare_images(const void *a, const void *b)
 {
-    const struct named_image *x = a, *y = b;
+    const struct image_usage *x = a, *y = b;
     int order = bytes_compare(x->reference, y->reference);
 
-    return order ? order : (int)y->current - (int)x->current;
+    return order ? order : (int)y->is_current - (int)x->is_current;
 }
 
 static void sort_unique(struct listing *l)
@@ -114,16 +114,16 @@ static void sort_unique(struct listing *l)
 static int compare_to_reference(const void *reference, const void *image)
 {
     return bytes_compare(*(const struct bytes *)reference,
-                         ((const struct named_image *)image)->reference);
+                         ((const struct image_usage *)image)->reference);
 }
 
 /* Returns NULL if the row's image is not in the listing. */
-static struct named_image *image_of(const struct listing *l, const struct row *row)
+static struct image_usage *image_of(const struct listing *l, const struct row *row)
 {
     struct arena mem = {0};
     struct image_row decoded;
     struct wire_error err;
-    struct named_image *ret = image_row_decode(&decoded, row->value, &mem, &err)
+    struct image_usage *ret = image_row_decode(&decoded, row->value, &mem, &err)
                                   ? NULL
                                   : bsearch(&decoded.reference, l->items, l->count,
                                             sizeof(*l->items), compare_to_reference);
@@ -133,80 +133,81 @@ static struct named_image *image_of(const struct listing *l, const struct row *r
 }
 
 /* Records the images that member `m` has, or this host if `m` is NULL. */
-static void read_rows(const struct listing *l, const struct context *c, const struct member *m)
+static void record_holder(const struct listing *l, const struct context *c, const struct member *m)
 {
     struct bytes node = ulid_bytes(m ? &m->id : &c->self);
 
     for (const struct row *row = state_first(l->turn->state, TABLE_ID_IMAGE, node); row;
          row = state_next(l->turn->state, row, node)) {
-        struct named_image *image = image_of(l, row);
+        struct image_usage *image = image_of(l, row);
 
         if (image && !m)
             image->is_local = true;
-        else if (image && image->hosts && image->holders < IMAGE_CATALOG_HOLDERS)
-            image->hosts[image->holders++] = host_of(c, m);
+        else if (image && image->hosts && image->holder_count < IMAGE_CATALOG_HOLDERS_MAX)
+            image->hosts[image->holder_count++] = host_of(c, m);
     }
 }
 
 /* Appends the other hosts after the holders, because any host may have the OCI layout in its file system. Returns
  * the total count. */
-static uint32_t add_other_hosts(const struct context *c, struct named_image *image)
+static uint32_t add_other_hosts(const struct context *c, struct image_usage *image)
 {
-    uint32_t n = image->holders;
+    uint32_t n = image->holder_count;
 
     for (const struct member *m = next_other_host(c, NULL); m && n < IMAGE_ENTRY_HOSTS_MAX_ITEMS;
          m = next_other_host(c, m)) {
         uint32_t k = 0;
 
-        while (k < image->holders && !ulid_equal(&image->hosts[k].node, &m->id))
+        while (k < image->holder_count && !ulid_equal(&image->hosts[k].node, &m->id))
             k++;
-        if (k == image->holders)
+        if (k == image->holder_count)
             image->hosts[n++] = host_of(c, m);
     }
     return n;
 }
 
-static struct image_entry *find_hosts(const struct listing *l, const struct context *c)
+static struct image_entry *build_entries(const struct listing *l, const struct context *c)
 {
     struct image_entry *entries = arena_array(l->mem, l->count + 1, sizeof(*entries));
-    bool shared = members_feature_level(c->catalog.members) >= FEATURE_IMAGES;
+    bool can_share = members_feature_level(c->catalog.members) >= FEATURE_IMAGES;
 
-    for (uint32_t k = 0; shared && k < l->count; k++) {
-        struct named_image *image = &l->items[k];
+    for (uint32_t k = 0; can_share && k < l->count; k++) {
+        struct image_usage *image = &l->items[k];
         uint32_t max = image_reference_is_layout(image->reference) ? IMAGE_ENTRY_HOSTS_MAX_ITEMS
-                                                                   : IMAGE_CATALOG_HOLDERS;
+                                                                   : IMAGE_CATALOG_HOLDERS_MAX;
 
         if (image_reference_digest(image->reference).len)
             image->hosts = arena_array(l->mem, max, sizeof(*image->hosts));
     }
-    read_rows(l, c, NULL);
+    record_holder(l, c, NULL);
     for (const struct member *m = next_other_host(c, NULL); m; m = next_other_host(c, m))
-        read_rows(l, c, m);
+        record_holder(l, c, m);
     for (uint32_t k = 0; k < l->count; k++) {
-        struct named_image *image = &l->items[k];
+        struct image_usage *image = &l->items[k];
 
-        entries[k] = (struct image_entry){image->reference, image->hosts, image->holders};
+        entries[k] = (struct image_entry){image->reference, image->hosts, image->holder_count};
         if (image->hosts && image_reference_is_layout(image->reference))
             entries[k].hosts_n = add_other_hosts(c, image);
     }
     return entries;
 }
 
-struct named_images image_catalog_make(const struct context *c, const struct turn *t,
-                                       const struct ulid *services, size_t count, struct arena *mem)
+struct image_usage_list image_catalog_make(const struct context *c, const struct turn *t,
+                                           const struct ulid *services, size_t count,
+                                           struct arena *mem)
 {
     struct pushed_references pushed = pushed_tags_list_kept(t->state, services, count, mem);
     struct listing l = {t, arena_array(mem, 3 * count + pushed.count + 1, sizeof(*l.items)), 0,
                         mem};
 
     for (size_t k = 0; k < pushed.count; k++)
-        l.items[l.count++] = (struct named_image){.reference = pushed.items[k]};
+        l.items[l.count++] = (struct image_usage){.reference = pushed.items[k]};
     for (size_t k = 0; k < count; k++) {
         const struct service *s = catalog_get(&c->catalog, &services[k]);
 
-        if (s && s->known)
+        if (s && s->has_row)
             add_service(&l, s);
     }
     sort_unique(&l);
-    return (struct named_images){{find_hosts(&l, c), l.count}, l.items};
+    return (struct image_usage_list){{build_entries(&l, c), l.count}, l.items};
 }

@@ -4,20 +4,20 @@
  * (the hosts that have it). Hosts share only pinned images, whose reference includes a digest. */
 #include "core/control/common/image_rows.h"
 
-#define IMAGE_CATALOG_HOLDERS 8u /* max source hosts listed per image */
+#define IMAGE_CATALOG_HOLDERS_MAX 8u /* max source hosts listed per image */
 
-struct named_image {
+struct image_usage {
     struct bytes reference;
-    bool current;                  /* used by a desired version, not only kept for a rollback */
+    bool is_current;               /* used by a desired version, not only kept for a rollback */
     const struct service *service; /* one of the services that use the image; may be NULL */
     bool is_local;                 /* this host has the image */
-    uint32_t holders;         /* number of other live hosts with the image; 0 if it is not pinned */
+    uint32_t holder_count;    /* number of other live hosts with the image; 0 if it is not pinned */
     struct image_host *hosts; /* sources, holders first; NULL if hosts do not share the image */
 };
 
-struct named_images {
+struct image_usage_list {
     struct image_catalog catalog;
-    struct named_image *items; /* parallel to catalog.images, sorted by reference */
+    struct image_usage *items; /* parallel to catalog.images, sorted by reference */
 };
 
 /* Whether a row of table `spec` refers to an image. */
@@ -25,9 +25,9 @@ bool image_catalog_row_has_image(const struct row *spec);
 
 /* Lists the images of each service's desired version, its predecessor and the last applied version, even if the
  * service is stopped. Adds all images of pushed_tags_list_kept(). Allocates in `mem`. */
-struct named_images image_catalog_make(const struct context *c, const struct turn *t,
-                                       const struct ulid *services, size_t count,
-                                       struct arena *mem);
+struct image_usage_list image_catalog_make(const struct context *c, const struct turn *t,
+                                           const struct ulid *services, size_t count,
+                                           struct arena *mem);
 
 /* Lists up to `max` other live hosts, and returns their number. They are in id order starting after this host, which
  * spreads the requests of different hosts. */

@@ -15,31 +15,31 @@
 #define ID_BYTES  sizeof(struct ulid)
 #define PRUNE_KEY "images/prune" /* in table `cluster`; each write requests a prune */
 
-struct standby_copy {
-    struct standby_copy *next;
+struct image_prefetch {
+    struct image_prefetch *next;
     struct buf reference;
     uint64_t task_id; /* identifies the running copy; 0 while waiting for due_us */
     kith_time due_us, backoff_us;
 };
 
-static void drop_copy(struct standby_copy **at)
+static void free_prefetch(struct image_prefetch **at)
 {
-    struct standby_copy *copy = *at;
+    struct image_prefetch *copy = *at;
 
     *at = copy->next;
     buf_deinit(&copy->reference);
     mem_free(copy);
 }
 
-void image_copies_deinit(struct image_copies *all)
+void image_copies_deinit(struct image_copies *images)
 {
-    while (all->copies)
-        drop_copy(&all->copies);
-    buf_deinit(&all->services);
+    while (images->prefetches)
+        free_prefetch(&images->prefetches);
+    buf_deinit(&images->services);
 }
 
-static uint64_t send_order(struct context *c, struct turn *t, enum images_task task,
-                           struct bytes payload)
+static uint64_t start_image_task(struct context *c, struct turn *t, enum images_task task,
+                                 struct bytes payload)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
                                          .images = {.number = ++c->last_transfer_id,
@@ -85,7 +85,7 @@ static void track_service(struct buf *ids, const struct row *row)
     memcpy(ids->data + at, row->key.data, ID_BYTES);
 }
 
-static void forget_removed(struct buf *ids, const struct turn *t)
+static void drop_removed_services(struct buf *ids, const struct turn *t)
 {
     size_t kept = 0;
 
@@ -98,96 +98,101 @@ static void forget_removed(struct buf *ids, const struct turn *t)
     ids->len = kept;
 }
 
-static bool is_in_use(const struct image_copies *all)
+static bool cluster_has_images(const struct image_copies *images)
 {
-    return all->services.len || all->has_tags;
+    return images->services.len || images->has_tags;
 }
 
-static void load_services(struct image_copies *all, const struct context *c, const struct turn *t)
+static void load_services(struct image_copies *images, const struct context *c,
+                          const struct turn *t)
 {
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_SPEC, &row);)
-        track_service(&all->services, &row);
-    all->loaded = true;
-    all->has_tags = pushed_tags_exist(t->state);
-    all->stale = is_in_use(all) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
+        track_service(&images->services, &row);
+    images->services_loaded = true;
+    images->has_tags = pushed_tags_exist(t->state);
+    images->catalog_stale =
+        cluster_has_images(images) || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self));
 }
 
-void image_copies_on_row(struct image_copies *all, struct context *c, const struct turn *t,
+void image_copies_on_row(struct image_copies *images, struct context *c, const struct turn *t,
                          const struct row *row)
 {
-    bool of_service = row->table == TABLE_ID_SPEC || row->table == TABLE_ID_SERVICE ||
-                      row->table == TABLE_ID_VERSION || row->table == TABLE_ID_COUNT ||
-                      row->table == TABLE_ID_PLACEMENT;
-    bool of_hosts = row->table == TABLE_ID_IMAGE || row->table == TABLE_ID_MEMBER ||
-                    row->table == TABLE_ID_VERDICT;
+    bool is_service_row = row->table == TABLE_ID_SPEC || row->table == TABLE_ID_SERVICE ||
+                          row->table == TABLE_ID_VERSION || row->table == TABLE_ID_COUNT ||
+                          row->table == TABLE_ID_PLACEMENT;
+    bool is_host_row = row->table == TABLE_ID_IMAGE || row->table == TABLE_ID_MEMBER ||
+                       row->table == TABLE_ID_VERDICT;
 
     if (row->table == TABLE_ID_CLUSTER && bytes_equal_str(row->key, PRUNE_KEY) &&
         t->wall_us - hlc_wall_us(row->version.minor) < IMAGE_COPIES_PRUNE_FRESH &&
         state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self)))
-        all->prune_due = all->stale = c->dirty = true;
-    if (row->table == TABLE_ID_SPEC && all->loaded)
-        track_service(&all->services, row);
-    if (of_service ? has_service(&all->services, row->key.data) : of_hosts && is_in_use(all))
-        all->stale = c->dirty = true;
+        images->prune_due = images->catalog_stale = c->dirty = true;
+    if (row->table == TABLE_ID_SPEC && images->services_loaded)
+        track_service(&images->services, row);
+    if (is_service_row ? has_service(&images->services, row->key.data)
+                       : is_host_row && cluster_has_images(images))
+        images->catalog_stale = c->dirty = true;
     if (pushed_tags_is_row(row)) {
-        all->has_tags = pushed_tags_exist(t->state);
-        all->fast_until_us = t->now_us + IMAGE_COPIES_FAST_WINDOW;
-        all->stale = c->dirty = true;
+        images->has_tags = pushed_tags_exist(t->state);
+        images->fast_until_us = t->now_us + IMAGE_COPIES_FAST_WINDOW;
+        images->catalog_stale = c->dirty = true;
     }
 }
 
 /* ---- standby copies ---- */
 
-static bool is_holder(const struct named_image *image, const struct ulid *node)
+static bool is_holder(const struct image_usage *image, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < image->holders; k++) {
+    for (uint32_t k = 0; k < image->holder_count; k++) {
         if (ulid_equal(&image->hosts[k].node, node))
             return true;
     }
     return false;
 }
 
-static bool could_take_over(const struct context *c, const struct named_image *image,
+static bool could_take_over(const struct context *c, const struct image_usage *image,
                             const struct member *m)
 {
     const struct service_spec *spec =
         image->service ? service_spec(&c->catalog, image->service) : NULL;
 
-    return m && spec && tags_allow(m, spec) && !drains_has(&c->drains, &m->id);
+    return m && spec && tags_allow_service(m, spec) && !drains_has(&c->drains, &m->id);
 }
 
 /* This host's rank among the live hosts without the image. Hosts that could run the image's service rank first. */
-static uint32_t own_rank(const struct context *c, const struct named_image *image)
+static uint32_t own_rank(const struct context *c, const struct image_usage *image)
 {
     const struct members *members = c->catalog.members;
     /* All versions of a pushed image have the same order, so that the second host has their common layers. */
     struct bytes key = image_reference_is_pushed(image->reference)
                            ? image_reference_owner(image->reference).name
                            : image->reference;
-    uint64_t own = hash64_pair(key, ulid_bytes(&c->self));
-    bool able = could_take_over(c, image, members_get(members, &c->self));
-    uint32_t before = 0;
+    uint64_t own_score = hash64_pair(key, ulid_bytes(&c->self));
+    bool self_eligible = could_take_over(c, image, members_get(members, &c->self));
+    uint32_t hosts_ahead = 0;
 
-    for (const struct member *m = members_first(members); m && before < IMAGE_COPIES_CANDIDATES;
-         m = members_next(members, m)) {
+    for (const struct member *m = members_first(members);
+         m && hosts_ahead < IMAGE_COPIES_CANDIDATES; m = members_next(members, m)) {
         if (!node_is_alive(&c->catalog, &m->id) || is_holder(image, &m->id))
             continue;
-        bool other = could_take_over(c, image, m);
+        bool peer_eligible = could_take_over(c, image, m);
 
-        before += other != able ? other : hash64_pair(key, ulid_bytes(&m->id)) > own;
+        hosts_ahead += peer_eligible != self_eligible
+                           ? peer_eligible
+                           : hash64_pair(key, ulid_bytes(&m->id)) > own_score;
     }
-    return before;
+    return hosts_ahead;
 }
 
 /* How many more hosts should have the image for a failover. */
-static uint32_t count_missing_standbys(const struct context *c, const struct named_image *image)
+static uint32_t count_missing_standbys(const struct context *c, const struct image_usage *image)
 {
     uint32_t standbys = 0;
 
-    if (!image->service || !service_wanted_count(&c->catalog, image->service) ||
-        image->holders >= IMAGE_CATALOG_HOLDERS)
+    if (!image->service || !service_desired_count(&c->catalog, image->service) ||
+        image->holder_count >= IMAGE_CATALOG_HOLDERS_MAX)
         return 0;
-    for (uint32_t k = 0; k < image->holders; k++) {
+    for (uint32_t k = 0; k < image->holder_count; k++) {
         const struct ulid *node = &image->hosts[k].node;
 
         standbys += !service_is_placed_on(image->service, node) &&
@@ -196,8 +201,8 @@ static uint32_t count_missing_standbys(const struct context *c, const struct nam
     return standbys < IMAGE_COPIES_STANDBYS ? IMAGE_COPIES_STANDBYS - standbys : 0;
 }
 
-static uint64_t size_of(const struct context *c, const struct turn *t,
-                        const struct named_image *image)
+static uint64_t get_image_bytes(const struct context *c, const struct turn *t,
+                                const struct image_usage *image)
 {
     struct arena mem = {0};
     struct image_row row;
@@ -209,41 +214,44 @@ static uint64_t size_of(const struct context *c, const struct turn *t,
 
 /* This host's remaining disk budget for standby copies, in bytes. */
 static uint64_t budget_left(const struct context *c, const struct turn *t,
-                            const struct named_images *named)
+                            const struct image_usage_list *usages)
 {
     const struct member *self = members_get(c->catalog.members, &c->self);
     uint64_t disk = self && self->row ? self->row->capacity.disk_bytes : 0;
     uint64_t budget = disk ? disk / IMAGE_COPIES_DISK_SHARE : UINT64_MAX, used = 0;
 
-    for (uint32_t k = 0; k < named->catalog.images_n; k++) {
-        const struct named_image *image = &named->items[k];
+    for (uint32_t k = 0; k < usages->catalog.images_n; k++) {
+        const struct image_usage *image = &usages->items[k];
 
-        if (image->is_local && image->current && image->service &&
+        if (image->is_local && image->is_current && image->service &&
             !service_is_placed_on(image->service, &c->self))
-            used += size_of(c, t, image);
+            used += get_image_bytes(c, t, image);
     }
     return used < budget ? budget - used : 0;
 }
 
 /* The delay before this host copies the image, or KITH_NEVER if it should not. Deducts the size of a standby copy
  * from *budget. */
-static kith_time copy_delay(const struct context *c, const struct turn *t,
-                            const struct named_image *image, uint64_t *budget)
+static kith_time prefetch_delay(const struct context *c, const struct turn *t,
+                                const struct image_usage *image, uint64_t *budget)
 {
-    if (image_reference_is_pushed(image->reference) && !image->is_local && image->holders == 1) {
-        uint32_t before = own_rank(c, image);
+    if (image_reference_is_pushed(image->reference) && !image->is_local &&
+        image->holder_count == 1) {
+        uint32_t hosts_ahead = own_rank(c, image);
 
-        return before < IMAGE_COPIES_CANDIDATES ? before * IMAGE_COPIES_PUSHED_STAGGER : KITH_NEVER;
+        return hosts_ahead < IMAGE_COPIES_CANDIDATES ? hosts_ahead * IMAGE_COPIES_PUSHED_STAGGER
+                                                     : KITH_NEVER;
     }
-    if (!image->current || image->is_local || !image->holders)
+    if (!image->is_current || image->is_local || !image->holder_count)
         return KITH_NEVER;
-    bool able = could_take_over(c, image, members_get(c->catalog.members, &c->self));
-    uint32_t missing = able ? count_missing_standbys(c, image) : 0;
-    uint64_t bytes = missing ? size_of(c, t, image) : 0;
+    bool self_eligible = could_take_over(c, image, members_get(c->catalog.members, &c->self));
+    uint32_t missing = self_eligible ? count_missing_standbys(c, image) : 0;
+    uint64_t bytes = missing ? get_image_bytes(c, t, image) : 0;
 
     if (bytes > *budget)
         missing = 0;
-    uint32_t rank = missing || image->holders == 1 ? own_rank(c, image) : IMAGE_COPIES_CANDIDATES;
+    uint32_t rank =
+        missing || image->holder_count == 1 ? own_rank(c, image) : IMAGE_COPIES_CANDIDATES;
 
     if (rank >= IMAGE_COPIES_CANDIDATES)
         return KITH_NEVER;
@@ -256,30 +264,30 @@ static kith_time copy_delay(const struct context *c, const struct turn *t,
 }
 
 /* Unlinks and returns the entry for `reference`, or NULL if there is none. */
-static struct standby_copy *unlink_copy(struct standby_copy **at, struct bytes reference)
+static struct image_prefetch *unlink_prefetch(struct image_prefetch **at, struct bytes reference)
 {
     while (*at && !bytes_equal(buf_bytes(&(*at)->reference), reference))
         at = &(*at)->next;
-    struct standby_copy *copy = *at;
+    struct image_prefetch *copy = *at;
 
     if (copy)
         *at = copy->next;
     return copy;
 }
 
-static void plan_copies(struct image_copies *all, const struct context *c, const struct turn *t,
-                        const struct named_images *named)
+static void plan_prefetches(struct image_copies *images, const struct context *c,
+                            const struct turn *t, const struct image_usage_list *usages)
 {
-    struct standby_copy *previous = all->copies, **end = &all->copies;
-    uint64_t budget = budget_left(c, t, named);
+    struct image_prefetch *previous = images->prefetches, **end = &images->prefetches;
+    uint64_t budget = budget_left(c, t, usages);
 
-    for (uint32_t k = 0; k < named->catalog.images_n; k++) {
-        const struct named_image *image = &named->items[k];
-        kith_time delay_us = copy_delay(c, t, image, &budget);
+    for (uint32_t k = 0; k < usages->catalog.images_n; k++) {
+        const struct image_usage *image = &usages->items[k];
+        kith_time delay_us = prefetch_delay(c, t, image, &budget);
 
         if (delay_us == KITH_NEVER)
             continue;
-        *end = unlink_copy(&previous, image->reference);
+        *end = unlink_prefetch(&previous, image->reference);
         if (!*end) {
             *end = mem_alloc(sizeof(**end));
             buf_append(&(*end)->reference, image->reference.data, image->reference.len);
@@ -290,15 +298,15 @@ static void plan_copies(struct image_copies *all, const struct context *c, const
     }
     *end = NULL;
     while (previous)
-        drop_copy(&previous);
+        free_prefetch(&previous);
 }
 
 /* Runs one copy at a time, because copies are background work. Returns the next deadline. */
-static kith_time start_copy(struct image_copies *all, struct context *c, struct turn *t)
+static kith_time start_prefetch(struct image_copies *images, struct context *c, struct turn *t)
 {
-    struct standby_copy *first = all->copies;
+    struct image_prefetch *first = images->prefetches;
 
-    for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
+    for (struct image_prefetch *copy = images->prefetches; copy; copy = copy->next) {
         if (copy->task_id)
             return KITH_NEVER;
         if (copy->due_us < first->due_us)
@@ -306,31 +314,31 @@ static kith_time start_copy(struct image_copies *all, struct context *c, struct 
     }
     if (!first || t->now_us < first->due_us)
         return first ? first->due_us : KITH_NEVER;
-    first->task_id = send_order(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
+    first->task_id = start_image_task(c, t, IMAGES_TASK_COPY, buf_bytes(&first->reference));
     return KITH_NEVER;
 }
 
 /* ---- the catalog ---- */
 
-static struct named_images make_catalog(struct image_copies *all, const struct context *c,
-                                        const struct turn *t, struct arena *mem)
+static struct image_usage_list make_catalog(struct image_copies *images, const struct context *c,
+                                            const struct turn *t, struct arena *mem)
 {
-    forget_removed(&all->services, t);
-    return image_catalog_make(c, t, (const struct ulid *)all->services.data,
-                              all->services.len / ID_BYTES, mem);
+    drop_removed_services(&images->services, t);
+    return image_catalog_make(c, t, (const struct ulid *)images->services.data,
+                              images->services.len / ID_BYTES, mem);
 }
 
-static void send_catalog(struct image_copies *all, struct context *c, struct turn *t)
+static void send_catalog(struct image_copies *images, struct context *c, struct turn *t)
 {
     struct arena mem = {0};
     struct buf encoded = {0};
-    struct named_images named = make_catalog(all, c, t, &mem);
+    struct image_usage_list usages = make_catalog(images, c, t, &mem);
 
-    image_catalog_encode(&encoded, &named.catalog);
-    all->catalog_task_id = send_order(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
-    all->sent_us = t->now_us;
-    all->stale = false;
-    plan_copies(all, c, t, &named);
+    image_catalog_encode(&encoded, &usages.catalog);
+    images->catalog_task_id = start_image_task(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
+    images->catalog_sent_us = t->now_us;
+    images->catalog_stale = false;
+    plan_prefetches(images, c, t, &usages);
     buf_deinit(&encoded);
     arena_deinit(&mem);
 }
@@ -349,21 +357,22 @@ static void store_inventory(struct context *c, struct turn *t, const struct even
     arena_deinit(&mem);
 }
 
-void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
+void image_copies_on_result(struct image_copies *images, struct context *c, struct turn *t,
                             const struct event_data_moved *e)
 {
-    if (all->catalog_task_id && e->number == all->catalog_task_id) {
-        all->catalog_task_id = 0;
+    if (images->catalog_task_id && e->number == images->catalog_task_id) {
+        images->catalog_task_id = 0;
         store_inventory(c, t, e);
-        if (all->prune_due && !all->stale) { /* the store has the latest catalog */
-            all->prune_due = false;
-            all->prune_task_id = send_order(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
+        if (images->prune_due && !images->catalog_stale) { /* the store has the latest catalog */
+            images->prune_due = false;
+            images->prune_task_id = start_image_task(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
         }
         return;
     }
-    all->stale |= all->prune_task_id && e->number == all->prune_task_id;
-    all->stale |= is_in_use(all); /* a copy or a probe may have fetched an image */
-    for (struct standby_copy *copy = all->copies; copy; copy = copy->next) {
+    images->catalog_stale |= images->prune_task_id && e->number == images->prune_task_id;
+    images->catalog_stale |=
+        cluster_has_images(images); /* a copy or a probe may have fetched an image */
+    for (struct image_prefetch *copy = images->prefetches; copy; copy = copy->next) {
         if (!copy->task_id || copy->task_id != e->number)
             continue;
         copy->task_id = 0;
@@ -377,13 +386,13 @@ void image_copies_on_result(struct image_copies *all, struct context *c, struct 
 
 /* ---- requests ---- */
 
-void image_copies_list(struct image_copies *all, const struct context *c, struct turn *t,
+void image_copies_list(struct image_copies *images, const struct context *c, struct turn *t,
                        const struct incoming *in)
 {
     struct arena mem = {0};
-    struct named_images named = make_catalog(all, c, t, &mem);
+    struct image_usage_list usages = make_catalog(images, c, t, &mem);
 
-    image_list_respond(c, t, in, &named);
+    image_list_respond(c, t, in, &usages);
     arena_deinit(&mem);
 }
 
@@ -402,12 +411,12 @@ void image_copies_prune(struct context *c, struct turn *t, const struct incoming
     buf_deinit(&out);
 }
 
-static uint64_t hash_container_pids(const struct locals *locals)
+static uint64_t hash_container_pids(const struct local_instances *locals)
 {
-    struct local *i;
+    struct local_instance *i;
     uint64_t sum = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->pid && i->spec && i->spec->container.image.len)
             sum = sum * 31 + i->pid;
@@ -415,22 +424,24 @@ static uint64_t hash_container_pids(const struct locals *locals)
     return sum;
 }
 
-kith_time image_copies_reconcile(struct image_copies *all, const struct locals *locals,
+kith_time image_copies_reconcile(struct image_copies *images, const struct local_instances *locals,
                                  struct context *c, struct turn *t)
 {
-    if (!all->loaded)
-        load_services(all, c, t);
-    if (!is_in_use(all) && !all->stale)
+    if (!images->services_loaded)
+        load_services(images, c, t);
+    if (!cluster_has_images(images) && !images->catalog_stale)
         return KITH_NEVER;
     uint64_t pids_hash = hash_container_pids(locals);
 
-    all->stale |= pids_hash != all->pids_hash; /* a start may have fetched an image */
-    all->pids_hash = pids_hash;
-    kith_time pause_us =
-        t->now_us < all->fast_until_us ? IMAGE_COPIES_FAST_INTERVAL : IMAGE_COPIES_INTERVAL;
-    kith_time due_us = all->sent_us + (all->stale ? pause_us : IMAGE_COPIES_REFRESH);
+    images->catalog_stale |= pids_hash != images->pids_hash; /* a start may have fetched an image */
+    images->pids_hash = pids_hash;
+    kith_time min_interval_us =
+        t->now_us < images->fast_until_us ? IMAGE_COPIES_FAST_INTERVAL : IMAGE_COPIES_INTERVAL;
+    kith_time due_us =
+        images->catalog_sent_us + (images->catalog_stale ? min_interval_us : IMAGE_COPIES_REFRESH);
 
-    if (!all->catalog_task_id && t->now_us >= due_us)
-        send_catalog(all, c, t);
-    return kith_time_min(all->catalog_task_id ? KITH_NEVER : due_us, start_copy(all, c, t));
+    if (!images->catalog_task_id && t->now_us >= due_us)
+        send_catalog(images, c, t);
+    return kith_time_min(images->catalog_task_id ? KITH_NEVER : due_us,
+                         start_prefetch(images, c, t));
 }

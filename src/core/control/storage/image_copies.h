@@ -9,7 +9,7 @@
  * wait for this module.
  *
  * IMAGE_COPIES_STANDBYS hosts that could take over a service prefetch its pinned image, within a disk budget, and a
- * failover prefers them (placement/choice.c). An image on only one live host is always copied to a second. Candidates
+ * failover prefers them (placement/host_select.c). An image on only one live host is always copied to a second. Candidates
  * try in rendezvous hash order with staggered delays, because the first may be unable to run containers.
  *
  * A pushed image has no other source, so it is copied immediately, even if only a tag or an earlier version refers to
@@ -17,7 +17,7 @@
  *
  * In a cluster without images, this module uses no memory, timers or effects.
  */
-#include "core/control/host/local.h"
+#include "core/control/host/local_instance.h"
 
 #define IMAGE_COPIES_INTERVAL (250 * KITH_MS) /* min interval between catalogs */
 /* Interval between catalogs while nothing changes. */
@@ -39,36 +39,36 @@
 #define IMAGE_COPIES_FAST_INTERVAL (10 * KITH_MS)
 
 struct context;
-struct standby_copy;
+struct image_prefetch;
 
-struct image_copies {    /* valid when zeroed */
-    struct buf services; /* sorted ids of the services with an image in any version */
-    bool loaded;         /* `services` was read from the state */
-    bool stale;          /* the catalog or the inventory may have changed */
-    bool has_tags;       /* pushed tags exist */
+struct image_copies {     /* valid when zeroed */
+    struct buf services;  /* sorted ids of the services with an image in any version */
+    bool services_loaded; /* `services` was read from the state */
+    bool catalog_stale;   /* the catalog or the inventory may have changed */
+    bool has_tags;        /* pushed tags exist */
     kith_time fast_until_us;
-    uint64_t pids_hash;       /* a checksum of the containers that run here */
-    uint64_t catalog_task_id; /* identifies the catalog request in flight; 0 if none */
-    kith_time sent_us;        /* when the last catalog was sent */
+    uint64_t pids_hash;        /* a checksum of the containers that run here */
+    uint64_t catalog_task_id;  /* identifies the catalog request in flight; 0 if none */
+    kith_time catalog_sent_us; /* when the last catalog was sent */
     bool prune_due;
     uint64_t prune_task_id; /* identifies the last prune request */
-    struct standby_copy *copies;
+    struct image_prefetch *prefetches;
 };
 
-void image_copies_deinit(struct image_copies *all);
+void image_copies_deinit(struct image_copies *images);
 
 /* Call for every changed row. */
-void image_copies_on_row(struct image_copies *all, struct context *c, const struct turn *t,
+void image_copies_on_row(struct image_copies *images, struct context *c, const struct turn *t,
                          const struct row *row);
 /* Handlers of the requests get_images and prune_images. */
-void image_copies_list(struct image_copies *all, const struct context *c, struct turn *t,
+void image_copies_list(struct image_copies *images, const struct context *c, struct turn *t,
                        const struct incoming *in);
 void image_copies_prune(struct context *c, struct turn *t, const struct incoming *in);
 /* Accepts any EVENT_DATA_MOVED: other tasks may also have fetched an image. */
-void image_copies_on_result(struct image_copies *all, struct context *c, struct turn *t,
+void image_copies_on_result(struct image_copies *images, struct context *c, struct turn *t,
                             const struct event_data_moved *e);
 /* Returns the next deadline. */
-kith_time image_copies_reconcile(struct image_copies *all, const struct locals *locals,
+kith_time image_copies_reconcile(struct image_copies *images, const struct local_instances *locals,
                                  struct context *c, struct turn *t);
 
 #endif

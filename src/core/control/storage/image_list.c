@@ -7,14 +7,14 @@
 #include <stdlib.h>
 
 /* One fact about an image: a host has it, a service uses it, or the catalog keeps it. */
-struct fact {
+struct image_fact {
     struct bytes reference;
     struct bytes host, service;
     uint64_t bytes;
-    bool kept;
+    bool in_catalog;
 };
 
-static void add_fact(struct buf *all, struct fact fact)
+static void add_fact(struct buf *all, struct image_fact fact)
 {
     buf_append(all, &fact, sizeof(fact));
 }
@@ -29,9 +29,9 @@ static void add_hosts(struct buf *all, const struct context *c, const struct tur
 
         if (node_is_alive(&c->catalog, node) &&
             image_row_decode(&decoded, arena_bytes(mem, row.value), mem, &err) == 0)
-            add_fact(all, (struct fact){.reference = decoded.reference,
-                                        .host = node_name(&c->catalog, node),
-                                        .bytes = decoded.bytes});
+            add_fact(all, (struct image_fact){.reference = decoded.reference,
+                                              .host = node_name(&c->catalog, node),
+                                              .bytes = decoded.bytes});
     }
 }
 
@@ -45,14 +45,15 @@ static void add_services(struct buf *all, const struct context *c, struct arena 
             service_exists(&c->catalog, s) ? service_spec(&c->catalog, s) : NULL;
 
         if (spec && spec->container.image.len)
-            add_fact(all, (struct fact){.reference = image_reference_of(&spec->container, mem),
-                                        .service = s->row.name});
+            add_fact(all,
+                     (struct image_fact){.reference = image_reference_of(&spec->container, mem),
+                                         .service = s->row.name});
     }
 }
 
 static int compare_facts(const void *a, const void *b)
 {
-    const struct fact *x = a, *y = b;
+    const struct image_fact *x = a, *y = b;
     int order = bytes_compare(image_reference_strip_login(x->reference),
                               image_reference_strip_login(y->reference));
 
@@ -62,7 +63,7 @@ static int compare_facts(const void *a, const void *b)
 }
 
 /* Merges the leading facts about the same image into *ret. Returns how many it consumed. */
-static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t n,
+static size_t merge_facts(struct image_info *ret, const struct image_fact *all, size_t n,
                           struct arena *mem)
 {
     struct bytes reference = image_reference_strip_login(all[0].reference);
@@ -77,10 +78,10 @@ static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t
                                .digest = image_reference_digest(reference),
                                .hosts = hosts,
                                .services = services};
-    for (const struct fact *fact = all; fact < all + count; fact++) {
+    for (const struct image_fact *fact = all; fact < all + count; fact++) {
         bool new_host = fact->host.len && (fact == all || !bytes_equal(fact->host, fact[-1].host));
 
-        ret->kept |= fact->kept;
+        ret->referenced |= fact->in_catalog;
         ret->bytes = fact->bytes > ret->bytes ? fact->bytes : ret->bytes;
         ret->copies += new_host;
         if (new_host && ret->hosts_n < IMAGE_INFO_HOSTS_MAX_ITEMS)
@@ -92,7 +93,7 @@ static size_t merge_facts(struct image_info *ret, const struct fact *all, size_t
 }
 
 void image_list_respond(const struct context *c, struct turn *t, const struct incoming *in,
-                        const struct named_images *kept)
+                        const struct image_usage_list *kept)
 {
     struct arena mem = {0};
     struct buf all = {0}, out = {0};
@@ -100,8 +101,9 @@ void image_list_respond(const struct context *c, struct turn *t, const struct in
     add_hosts(&all, c, t, &mem);
     add_services(&all, c, &mem);
     for (uint32_t k = 0; k < kept->catalog.images_n; k++)
-        add_fact(&all, (struct fact){.reference = kept->items[k].reference, .kept = true});
-    struct fact *facts = (struct fact *)all.data;
+        add_fact(&all,
+                 (struct image_fact){.reference = kept->items[k].reference, .in_catalog = true});
+    struct image_fact *facts = (struct image_fact *)all.data;
     size_t n = all.len / sizeof(*facts);
     struct image_info *images = arena_array(&mem, n, sizeof(*images));
     struct image_list list = {.images = images};

@@ -5,6 +5,6 @@
 
 /* `kept` is this host's image catalog, whose images are the same on every host. */
 void image_list_respond(const struct context *c, struct turn *t, const struct incoming *in,
-                        const struct named_images *kept);
+                        const struct image_usage_list *kept);
 
 #endif

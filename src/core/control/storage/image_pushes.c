@@ -17,7 +17,7 @@ struct push_request {
 
 /* Context for handling one request. The handle_*() functions return false if it cannot be decoded. */
 struct push_context {
-    struct image_pushes *all;
+    struct image_pushes *pushes;
     struct context *c;
     struct turn *t;
     const struct incoming *in;
@@ -25,19 +25,19 @@ struct push_context {
     struct arena mem;
 };
 
-static void remove_request(struct image_pushes *all, struct push_request **at)
+static void remove_request(struct image_pushes *pushes, struct push_request **at)
 {
     struct push_request *r = *at;
 
     *at = r->next;
-    all->count--;
+    pushes->count--;
     mem_free(r);
 }
 
-void image_pushes_deinit(struct image_pushes *all)
+void image_pushes_deinit(struct image_pushes *pushes)
 {
-    while (all->requests)
-        remove_request(all, &all->requests);
+    while (pushes->requests)
+        remove_request(pushes, &pushes->requests);
 }
 
 /* ---- get_pushed ---- */
@@ -70,7 +70,7 @@ static void describe_hosts(struct push_context *ctx, struct pushed_images *ret)
         if (!m->row || !node_is_alive(&ctx->c->catalog, &m->id))
             continue;
         if (!m->row->architecture.len || bytes_equal(m->row->architecture, ret->architecture)) {
-            ret->wanted += ret->wanted < IMAGE_PUSHES_COPIES;
+            ret->copies_wanted += ret->copies_wanted < IMAGE_PUSHES_COPIES;
             continue;
         }
         while (i < ret->other_architectures_n && !bytes_equal(others[i], m->row->architecture))
@@ -92,9 +92,10 @@ static bool handle_get_pushed(struct push_context *ctx)
     struct pushed_images response = {.images = images, .images_n = request.names_n};
 
     for (uint32_t i = 0; i < request.names_n; i++) {
-        if (pushed_tags_find(ctx->t->state, owner, request.names[i], &images[i].facts, &ctx->mem))
+        if (pushed_tags_find(ctx->t->state, owner, request.names[i], &images[i].metadata,
+                             &ctx->mem))
             images[i].copies =
-                count_copies(ctx, pushed_tags_pinned_ref(&images[i].facts, &ctx->mem));
+                count_copies(ctx, pushed_tags_pinned_ref(&images[i].metadata, &ctx->mem));
     }
     describe_hosts(ctx, &response);
     pushed_images_encode(&out, &response);
@@ -115,7 +116,7 @@ static bool admit_request(struct push_context *ctx, struct bytes reference)
     else if (members_feature_level(ctx->c->catalog.members) < FEATURE_IMAGES)
         turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED,
                   "some hosts run a version without pushed images: upgrade them first");
-    else if (ctx->all->count >= IMAGE_PUSHES_REQUESTS_MAX)
+    else if (ctx->pushes->count >= IMAGE_PUSHES_REQUESTS_MAX)
         turn_fail(ctx->t, ctx->in, FAIL_CODE_BUSY,
                   "this host is receiving too many images: try again");
     else
@@ -127,10 +128,10 @@ static void start_task(struct push_context *ctx, enum images_task task, struct b
 {
     struct push_request *r = mem_alloc(sizeof(*r));
 
-    *r = (struct push_request){ctx->all->requests, ++ctx->c->last_transfer_id, task,
+    *r = (struct push_request){ctx->pushes->requests, ++ctx->c->last_transfer_id, task,
                                waiter_of(ctx->in)};
-    ctx->all->requests = r;
-    ctx->all->count++;
+    ctx->pushes->requests = r;
+    ctx->pushes->count++;
     effects_add(ctx->t->out, &(struct effect){.kind = EFFECT_IMAGES,
                                               .images = {.number = r->task_id,
                                                          .task = task,
@@ -197,17 +198,17 @@ static bool handle_untag(struct push_context *ctx)
     return true;
 }
 
-void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
+void image_pushes_receive(struct image_pushes *pushes, struct context *c, struct turn *t,
                           const struct incoming *in)
 {
-    struct push_context ctx = {.all = all, .c = c, .t = t, .in = in};
+    struct push_context ctx = {.pushes = pushes, .c = c, .t = t, .in = in};
     uint32_t kind = in->envelope->kind;
-    bool readable = kind == WIRE_GET_PUSHED   ? handle_get_pushed(&ctx)
-                    : kind == WIRE_PUSH_IMAGE ? handle_push_image(&ctx)
-                    : kind == WIRE_PUT_LAYER  ? handle_put_layer(&ctx)
-                                              : handle_untag(&ctx);
+    bool decoded = kind == WIRE_GET_PUSHED   ? handle_get_pushed(&ctx)
+                   : kind == WIRE_PUSH_IMAGE ? handle_push_image(&ctx)
+                   : kind == WIRE_PUT_LAYER  ? handle_put_layer(&ctx)
+                                             : handle_untag(&ctx);
 
-    if (!readable)
+    if (!decoded)
         reply_malformed(t, in, &ctx.err);
     arena_deinit(&ctx.mem);
 }
@@ -219,16 +220,16 @@ static void finish_push(const struct push_request *r, struct context *c, struct 
     struct push_result result;
     struct wire_error err;
 
-    if (push_result_decode(&result, encoded, &mem, &err) == 0 && result.facts)
-        pushed_tags_put(c, t, result.facts);
+    if (push_result_decode(&result, encoded, &mem, &err) == 0 && result.metadata)
+        pushed_tags_put(c, t, result.metadata);
     waiter_respond_stored(&r->client, t, WIRE_PUSH_RESULT, encoded);
     arena_deinit(&mem);
 }
 
-bool image_pushes_on_result(struct image_pushes *all, struct context *c, struct turn *t,
+bool image_pushes_on_result(struct image_pushes *pushes, struct context *c, struct turn *t,
                             const struct event_data_moved *e)
 {
-    struct push_request **at = &all->requests;
+    struct push_request **at = &pushes->requests;
 
     while (*at && (*at)->task_id != e->number)
         at = &(*at)->next;
@@ -240,6 +241,6 @@ bool image_pushes_on_result(struct image_pushes *all, struct context *c, struct 
         waiter_respond(&(*at)->client, t, WIRE_LAYER_RECEIVED, e->result);
     else
         finish_push(*at, c, t, e->result);
-    remove_request(all, at);
+    remove_request(pushes, at);
     return true;
 }

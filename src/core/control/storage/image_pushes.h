@@ -21,12 +21,12 @@ struct image_pushes { /* valid when zeroed */
     uint32_t count;
 };
 
-void image_pushes_deinit(struct image_pushes *all);
+void image_pushes_deinit(struct image_pushes *pushes);
 
-void image_pushes_receive(struct image_pushes *all, struct context *c, struct turn *t,
+void image_pushes_receive(struct image_pushes *pushes, struct context *c, struct turn *t,
                           const struct incoming *in);
 /* Handles a task's result. Returns false if the event is not for this module. */
-bool image_pushes_on_result(struct image_pushes *all, struct context *c, struct turn *t,
+bool image_pushes_on_result(struct image_pushes *pushes, struct context *c, struct turn *t,
                             const struct event_data_moved *e);
 
 #endif

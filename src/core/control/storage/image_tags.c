@@ -12,19 +12,19 @@ struct tag_request {
     struct waiter client;
 };
 
-static void remove_request(struct image_tags *all, struct tag_request **at)
+static void remove_request(struct image_tags *tags, struct tag_request **at)
 {
     struct tag_request *r = *at;
 
     *at = r->next;
-    all->count--;
+    tags->count--;
     mem_free(r);
 }
 
-void image_tags_deinit(struct image_tags *all)
+void image_tags_deinit(struct image_tags *tags)
 {
-    while (all->requests)
-        remove_request(all, &all->requests);
+    while (tags->requests)
+        remove_request(tags, &tags->requests);
 }
 
 /* Adds the registry logins without duplicates. All images of a registry use the same login. */
@@ -50,7 +50,7 @@ static void add_logins(struct resolve_order *order, const struct context *c, str
     }
 }
 
-static void start_resolve(struct image_tags *all, struct context *c, struct turn *t,
+static void start_resolve(struct image_tags *tags, struct context *c, struct turn *t,
                           const struct incoming *in, const struct resolve_images *request)
 {
     struct image_host hosts[RESOLVE_ORDER_HOSTS_MAX_ITEMS];
@@ -58,9 +58,9 @@ static void start_resolve(struct image_tags *all, struct context *c, struct turn
     struct tag_request *r = mem_alloc(sizeof(*r));
     struct buf encoded = {0};
 
-    *r = (struct tag_request){all->requests, ++c->last_transfer_id, waiter_of(in)};
-    all->requests = r;
-    all->count++;
+    *r = (struct tag_request){tags->requests, ++c->last_transfer_id, waiter_of(in)};
+    tags->requests = r;
+    tags->count++;
     order.hosts_n = image_catalog_list_peers(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
     add_logins(&order, c, t, in);
     resolve_order_encode(&encoded, &order);
@@ -81,7 +81,7 @@ static void send_empty_response(struct turn *t, const struct incoming *in)
     buf_deinit(&out);
 }
 
-void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
+void image_tags_resolve(struct image_tags *tags, struct context *c, struct turn *t,
                         const struct incoming *in)
 {
     struct resolve_images request;
@@ -95,16 +95,16 @@ void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *
                   "some hosts run a version that cannot pin images: upgrade them first");
     else if (!request.references_n)
         send_empty_response(t, in);
-    else if (all->count >= IMAGE_TAGS_REQUESTS_MAX)
+    else if (tags->count >= IMAGE_TAGS_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "this host is resolving too many images: try again");
     else
-        start_resolve(all, c, t, in, &request);
+        start_resolve(tags, c, t, in, &request);
     arena_deinit(&mem);
 }
 
-bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct event_data_moved *e)
+bool image_tags_on_result(struct image_tags *tags, struct turn *t, const struct event_data_moved *e)
 {
-    struct tag_request **at = &all->requests;
+    struct tag_request **at = &tags->requests;
 
     while (*at && (*at)->task_id != e->number)
         at = &(*at)->next;
@@ -114,6 +114,6 @@ bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct e
         waiter_fail(&(*at)->client, t, FAIL_CODE_NOT_FOUND, e->why);
     else
         waiter_respond(&(*at)->client, t, WIRE_RESOLVED_IMAGES, e->result);
-    remove_request(all, at);
+    remove_request(tags, at);
     return true;
 }

@@ -14,12 +14,13 @@ struct image_tags { /* valid when zeroed */
     uint32_t count;
 };
 
-void image_tags_deinit(struct image_tags *all);
+void image_tags_deinit(struct image_tags *tags);
 
 /* Fails with FAIL_CODE_REJECTED while any host runs a version without support for digests. */
-void image_tags_resolve(struct image_tags *all, struct context *c, struct turn *t,
+void image_tags_resolve(struct image_tags *tags, struct context *c, struct turn *t,
                         const struct incoming *in);
 /* Handles a task's result. Returns false if the event is not for this module. */
-bool image_tags_on_result(struct image_tags *all, struct turn *t, const struct event_data_moved *e);
+bool image_tags_on_result(struct image_tags *tags, struct turn *t,
+                          const struct event_data_moved *e);
 
 #endif

@@ -11,7 +11,7 @@ static const uint8_t kind[] = {STACK_PUSHED_TAG};
     for (const struct row *row = state_first(state, TABLE_ID_STACK, prefix); row;                  \
          row = state_next(state, row, prefix))
 
-static bool read_tag(const struct state *state, struct bytes reference, struct image_facts *ret,
+static bool read_tag(const struct state *state, struct bytes reference, struct image_metadata *ret,
                      struct arena *mem)
 {
     struct stack_row row;
@@ -24,14 +24,14 @@ static bool read_tag(const struct state *state, struct bytes reference, struct i
 }
 
 bool pushed_tags_find(const struct state *state, struct image_owner owner, struct bytes name,
-                      struct image_facts *ret, struct arena *mem)
+                      struct image_metadata *ret, struct arena *mem)
 {
     struct image_owner cluster = {.kind = IMAGE_OWNER_CLUSTER};
     bool found = read_tag(state, image_reference_for_push(owner, name, mem), ret, mem) ||
                  read_tag(state, image_reference_for_push(cluster, name, mem), ret, mem);
 
     if (!found)
-        *ret = (struct image_facts){0};
+        *ret = (struct image_metadata){0};
     ret->reference = name;
     return found;
 }
@@ -39,7 +39,7 @@ bool pushed_tags_find(const struct state *state, struct image_owner owner, struc
 void pushed_tags_pin(const struct state *state, struct service_spec *spec, struct arena *mem)
 {
     struct container_spec *container = &spec->container;
-    struct image_facts image;
+    struct image_metadata image;
 
     if (!container->image.len || container->digest.len ||
         !pushed_tags_find(state, image_reference_owner_for(spec->stack.name, spec->name),
@@ -50,7 +50,7 @@ void pushed_tags_pin(const struct state *state, struct service_spec *spec, struc
     image_reference_set_platforms(container, image.platforms, image.platforms_n, mem);
 }
 
-struct bytes pushed_tags_pinned_ref(const struct image_facts *image, struct arena *mem)
+struct bytes pushed_tags_pinned_ref(const struct image_metadata *image, struct arena *mem)
 {
     return image_reference_of(
         &(struct container_spec){.image = image->pushed, .digest = image->digest}, mem);
@@ -76,7 +76,7 @@ static struct bytes key_prefix(struct bytes reference, size_t len, struct arena 
 struct bytes pushed_tags_find_previous(const struct state *state, struct bytes reference,
                                        struct arena *mem)
 {
-    struct image_facts image;
+    struct image_metadata image;
     struct bytes ret = {0};
     uint64_t newest = 0;
     size_t len = reference.len;
@@ -100,7 +100,7 @@ struct bytes pushed_tags_find_previous(const struct state *state, struct bytes r
 bool pushed_tags_can_put(const struct state *state, struct bytes reference)
 {
     struct arena mem = {0};
-    struct image_facts image;
+    struct image_metadata image;
     struct bytes name = image_reference_owner(reference).name;
     const uint8_t *slash =
         name.len ? name.data + name.len : memchr(reference.data, '/', reference.len);
@@ -128,7 +128,7 @@ bool pushed_tags_is_row(const struct row *row)
     return row->table == TABLE_ID_STACK && bytes_starts(row->key, bytes_of(kind, sizeof(kind)));
 }
 
-void pushed_tags_put(struct context *c, struct turn *t, const struct image_facts *image)
+void pushed_tags_put(struct context *c, struct turn *t, const struct image_metadata *image)
 {
     struct stack_row row = {
         .name = wire_text_clip(image_reference_owner(image->pushed).name, STACK_ROW_NAME_MAX),
@@ -142,7 +142,7 @@ void pushed_tags_put(struct context *c, struct turn *t, const struct image_facts
 bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes reference)
 {
     struct arena mem = {0};
-    struct image_facts image;
+    struct image_metadata image;
     bool found = read_tag(t->state, reference, &image, &mem);
 
     stack_row_delete(c, t, STACK_PUSHED_TAG, reference);
@@ -150,8 +150,8 @@ bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes referenc
     return found;
 }
 
-static void list_versions(struct buf *found, const struct state *state, const struct ulid *service,
-                          struct arena *mem)
+static void collect_version_images(struct buf *found, const struct state *state,
+                                   const struct ulid *service, struct arena *mem)
 {
     struct bytes prefix = ulid_bytes(service);
 
@@ -186,7 +186,7 @@ struct pushed_references pushed_tags_list_kept(const struct state *state,
             buf_append(&found, &reference, sizeof(reference));
     }
     for (size_t i = 0; i < count; i++)
-        list_versions(&found, state, &services[i], mem);
+        collect_version_images(&found, state, &services[i], mem);
     struct bytes *items = arena_alloc(mem, found.len + sizeof(*items));
     struct pushed_references ret = {items, found.len / sizeof(*items)};
 

@@ -16,13 +16,13 @@
 /* Resolves `name` for a service of `owner`. Returns false if no pushed image matches. *ret is allocated in `mem`,
  * and has `name` as its reference. */
 bool pushed_tags_find(const struct state *state, struct image_owner owner, struct bytes name,
-                      struct image_facts *ret, struct arena *mem);
+                      struct image_metadata *ret, struct arena *mem);
 
 /* Pins a container that has no digest to the matching pushed image, if any. */
 void pushed_tags_pin(const struct state *state, struct service_spec *spec, struct arena *mem);
 
 /* The reference with its digest. */
-struct bytes pushed_tags_pinned_ref(const struct image_facts *image, struct arena *mem);
+struct bytes pushed_tags_pinned_ref(const struct image_metadata *image, struct arena *mem);
 
 /* The pinned image of this tag, or else of the newest tag with the same name. Empty if there is none. */
 struct bytes pushed_tags_find_previous(const struct state *state, struct bytes reference,
@@ -33,7 +33,7 @@ bool pushed_tags_can_put(const struct state *state, struct bytes reference);
 bool pushed_tags_exist(const struct state *state);
 bool pushed_tags_is_row(const struct row *row);
 
-void pushed_tags_put(struct context *c, struct turn *t, const struct image_facts *image);
+void pushed_tags_put(struct context *c, struct turn *t, const struct image_metadata *image);
 /* Returns false if there is no such tag. */
 bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes reference);
 

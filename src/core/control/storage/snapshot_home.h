@@ -13,21 +13,21 @@
  * without a timeout. The admitted versions are also stored with the data, in a record called the label. So after a
  * failover, the new home knows whether its copy predates the restore.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 #include "core/wire/gen/snapshot.h"
 
 #define SNAPSHOT_TIMEOUT       (20 * KITH_SEC) /* how long a new version waits for its snapshot */
 #define SNAPSHOT_RESTORE_RETRY (1 * KITH_MIN)  /* each attempt stops all users of the data */
 
 /* Call after copy_home_reconcile(). */
-void snapshot_home_reconcile(struct volume_work *w, struct locals *locals);
+void snapshot_home_reconcile(struct volume_ctx *w, struct local_instances *locals);
 
 /* Records a request in the row. The request is ignored while the set is busy, so the sender must retry. */
 void snapshot_home_submit(struct tasks *tasks, struct context *c, struct turn *t,
                           const struct snapshot_request *request);
 
 /* Runs an order in kith-backup, and kills any earlier order with the same `subject`. */
-void snapshot_home_run(struct volume_work *w, struct task *task, const struct ulid *subject,
-                       const struct snapshot_order *order);
+void snapshot_home_start_task(struct volume_ctx *w, struct task *task, const struct ulid *subject,
+                              const struct snapshot_order *order);
 
 #endif

@@ -9,8 +9,8 @@
 
 #include <assert.h>
 
-struct snapshot_wait {
-    struct snapshot_wait *next;
+struct pending_snapshot {
+    struct pending_snapshot *next;
     struct snapshot_request request;
     struct ulid node, volume;
     struct waiter client;
@@ -36,7 +36,7 @@ static struct volume_snapshot_info describe_snapshot(const struct catalog *c,
         .state = bytes_str(why ? "unavailable" : snapshot_state_name(s->state)),
         .host = node_name(c, &loc->node),
         .volumes = names,
-        .service = service && service->known ? service->row.name : bytes_str(""),
+        .service = service && service->has_row ? service->row.name : bytes_str(""),
         .version = s->version,
         .note = why ? wire_text_sanitize(mem, bytes_str(why), VOLUME_SNAPSHOT_INFO_NOTE_MAX)
                     : s->error};
@@ -97,13 +97,13 @@ static const struct snapshot_location *locate_snapshot(const struct turn *t, con
     return NULL;
 }
 
-static void add_wait(struct snapshot_requests *all, const struct turn *t, const struct incoming *in,
-                     const struct change_volume_snapshot *change, const struct volume *v,
-                     const struct snapshot_location *loc)
+static void add_pending(struct snapshot_requests *all, const struct turn *t,
+                        const struct incoming *in, const struct change_volume_snapshot *change,
+                        const struct volume *v, const struct snapshot_location *loc)
 {
-    struct snapshot_wait *wait = mem_alloc(sizeof(*wait));
+    struct pending_snapshot *pending = mem_alloc(sizeof(*pending));
 
-    *wait = (struct snapshot_wait){
+    *pending = (struct pending_snapshot){
         .next = all->first,
         .request = {.id = change->id,
                     .action = change->action,
@@ -115,7 +115,7 @@ static void add_wait(struct snapshot_requests *all, const struct turn *t, const 
         .client = waiter_of(in),
         .received_us = t->now_us};
     assert(all->count < SNAPSHOT_REQUESTS_MAX);
-    all->first = wait;
+    all->first = pending;
     all->count++;
 }
 
@@ -129,19 +129,19 @@ static void handle_change(struct snapshot_requests *all, const struct context *c
         return;
     if (ulid_is_zero(&request->id))
         request->id = turn_ulid(t);
-    bool creates = request->action == SNAPSHOT_ACTION_CREATE;
-    bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
+    bool is_create = request->action == SNAPSHOT_ACTION_CREATE;
+    bool is_remove = request->action == SNAPSHOT_ACTION_REMOVE;
     /* `target` is the snapshot to restore or remove. Except for a removal, `loc` is set only if the request repeats
      * one that is already recorded. */
-    const struct snapshot_location *named =
-        creates ? NULL : locate_snapshot(t, v, &request->snapshot, mem);
+    const struct snapshot_location *target =
+        is_create ? NULL : locate_snapshot(t, v, &request->snapshot, mem);
     const struct snapshot_location *loc =
-        removes ? named : locate_snapshot(t, v, &request->id, mem);
+        is_remove ? target : locate_snapshot(t, v, &request->id, mem);
     const char *why = loc ? NULL
-                          : snapshot_find_obstacle(&c->catalog, t->state, v,
-                                                   creates ? NULL : &request->snapshot, mem);
+                          : snapshot_why_blocked(&c->catalog, t->state, v,
+                                                 is_create ? NULL : &request->snapshot, mem);
 
-    if (!creates && !named && !loc)
+    if (!is_create && !target && !loc)
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
                   BYTES_FMT " has no snapshot %s: `kith volume snapshots` lists them",
                   BYTES_ARG(v->name), ulid_text(&request->snapshot).s);
@@ -150,13 +150,13 @@ static void handle_change(struct snapshot_requests *all, const struct context *c
     else if (all->count >= SNAPSHOT_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "too many requests about snapshots are under way");
     else
-        add_wait(all, t, in, request, v, loc);
+        add_pending(all, t, in, request, v, loc);
 }
 
 void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *tasks,
                                struct context *c, struct turn *t, const struct incoming *in)
 {
-    struct change_volume_snapshot wanted;
+    struct change_volume_snapshot change;
     struct get_volume_snapshots query;
     struct snapshot_request request;
     struct arena mem = {0};
@@ -170,8 +170,8 @@ void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *task
             list_snapshots(c, t, in, &query, &mem);
         else
             reply_malformed(t, in, &err);
-    } else if (change_volume_snapshot_decode(&wanted, in->payload, &mem, &err) == 0) {
-        handle_change(all, c, t, in, &wanted, &mem);
+    } else if (change_volume_snapshot_decode(&change, in->payload, &mem, &err) == 0) {
+        handle_change(all, c, t, in, &change, &mem);
         c->dirty = true;
     } else {
         reply_malformed(t, in, &err);
@@ -181,114 +181,114 @@ void snapshot_requests_receive(struct snapshot_requests *all, struct tasks *task
 
 /* ---- waiting for the result ---- */
 
-static void send_request(struct volume_work *w, struct snapshot_wait *wait)
+static void send_request(struct volume_ctx *w, struct pending_snapshot *pending)
 {
     struct context *c = w->context;
     struct buf encoded = {0};
 
-    if (!volume_work_is_due(w, wait->next_send_us))
+    if (!volume_ctx_check_deadline(w, pending->next_send_us))
         return;
-    wait->next_send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
-    (void)volume_work_is_due(w, wait->next_send_us);
-    if (ulid_equal(&wait->node, &c->self)) {
-        snapshot_home_submit(w->tasks, c, w->turn, &wait->request);
+    pending->next_send_us = w->turn->now_us + SNAPSHOT_REQUEST_RETRY;
+    (void)volume_ctx_check_deadline(w, pending->next_send_us);
+    if (ulid_equal(&pending->node, &c->self)) {
+        snapshot_home_submit(w->tasks, c, w->turn, &pending->request);
         return;
     }
-    snapshot_request_encode(&encoded, &wait->request);
+    snapshot_request_encode(&encoded, &pending->request);
     post_send(w->turn->post, w->turn->out,
-              member_uri(members_get(c->catalog.members, &wait->node), ADDR_ROLE_BULK),
+              member_uri(members_get(c->catalog.members, &pending->node), ADDR_ROLE_BULK),
               WIRE_SNAPSHOT_REQUEST, buf_bytes(&encoded), /* correlation= */ 0);
     buf_deinit(&encoded);
 }
 
-static void send_result(struct volume_work *w, const struct snapshot_wait *wait,
+static void send_result(struct volume_ctx *w, const struct pending_snapshot *pending,
                         const struct volume_snapshot *s)
 {
     const struct catalog *c = &w->context->catalog;
-    struct snapshot_location loc = {wait->node, wait->request.set, s};
+    struct snapshot_location loc = {pending->node, pending->request.set, s};
     struct volume_snapshot_info info =
-        describe_snapshot(c, volumes_get(&c->volumes, &wait->volume), &loc, &w->draft.mem);
+        describe_snapshot(c, volumes_get(&c->volumes, &pending->volume), &loc, &w->draft.mem);
     struct buf out = {0};
 
     volume_snapshot_list_encode(
         &out, &(struct volume_snapshot_list){.snapshots = &info, .snapshots_n = 1});
-    waiter_respond_stored(&wait->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));
+    waiter_respond_stored(&pending->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));
     buf_deinit(&out);
 }
 
 /* Returns the reason to give up, or NULL to keep waiting. */
-static const char *check_give_up(struct volume_work *w, const struct snapshot_wait *wait,
+static const char *check_give_up(struct volume_ctx *w, const struct pending_snapshot *pending,
                                  bool begun)
 {
     const struct catalog *c = &w->context->catalog;
     const char *what;
 
-    if (!node_is_alive(c, &wait->node))
+    if (!node_is_alive(c, &pending->node))
         what = "is down";
-    else if (!begun && volume_work_is_due(w, wait->received_us + SNAPSHOT_BEGIN_TIMEOUT))
+    else if (!begun && volume_ctx_check_deadline(w, pending->received_us + SNAPSHOT_BEGIN_TIMEOUT))
         what = "has not begun in time";
-    else if (volume_work_is_due(w, wait->received_us + SNAPSHOT_FINISH_TIMEOUT))
+    else if (volume_ctx_check_deadline(w, pending->received_us + SNAPSHOT_FINISH_TIMEOUT))
         what = "has not finished yet";
     else
         return NULL;
     return arena_printf(&w->draft.mem,
                         BYTES_FMT
                         " %s; `kith volume snapshots` shows whether the change takes effect",
-                        BYTES_ARG(node_display_name(c, &wait->node)), what);
+                        BYTES_ARG(node_display_name(c, &pending->node)), what);
 }
 
 /* Returns false once the client has its response. */
-static bool advance_wait(struct volume_work *w, struct snapshot_wait *wait)
+static bool advance_pending(struct volume_ctx *w, struct pending_snapshot *pending)
 {
-    const struct snapshot_request *request = &wait->request;
-    bool removes = request->action == SNAPSHOT_ACTION_REMOVE;
+    const struct snapshot_request *request = &pending->request;
+    bool is_remove = request->action == SNAPSHOT_ACTION_REMOVE;
     struct snapshot_row row;
 
-    (void)snapshot_row_of(&row, w->turn->state, &wait->node, &request->set, &w->draft.mem);
+    (void)snapshot_row_of(&row, w->turn->state, &pending->node, &request->set, &w->draft.mem);
 
     const struct volume_snapshot *s =
-        snapshot_find(&row, removes ? &request->snapshot : &request->id);
-    bool begun = s && (!removes || s->state == SNAPSHOT_STATE_REMOVING);
+        snapshot_find(&row, is_remove ? &request->snapshot : &request->id);
+    bool begun = s && (!is_remove || s->state == SNAPSHOT_STATE_REMOVING);
     const char *why;
 
-    if (removes && !s) {
-        waiter_respond_done(&wait->client, w->turn, bytes_str("the snapshot is removed"));
-    } else if (!removes && s && s->error.len) {
-        waiter_fail(&wait->client, w->turn, FAIL_CODE_REJECTED, s->error);
-    } else if (!removes && s && s->state != SNAPSHOT_STATE_CREATING) {
-        send_result(w, wait, s);
-    } else if ((why = check_give_up(w, wait, begun)) != NULL) {
-        waiter_fail(&wait->client, w->turn, FAIL_CODE_NOT_READY, bytes_str(why));
+    if (is_remove && !s) {
+        waiter_respond_done(&pending->client, w->turn, bytes_str("the snapshot is removed"));
+    } else if (!is_remove && s && s->error.len) {
+        waiter_fail(&pending->client, w->turn, FAIL_CODE_REJECTED, s->error);
+    } else if (!is_remove && s && s->state != SNAPSHOT_STATE_CREATING) {
+        send_result(w, pending, s);
+    } else if ((why = check_give_up(w, pending, begun)) != NULL) {
+        waiter_fail(&pending->client, w->turn, FAIL_CODE_NOT_READY, bytes_str(why));
     } else {
         if (!begun)
-            send_request(w, wait);
+            send_request(w, pending);
         return true;
     }
     return false;
 }
 
-static void remove_wait(struct snapshot_requests *all, struct snapshot_wait **at)
+static void remove_pending(struct snapshot_requests *all, struct pending_snapshot **at)
 {
-    struct snapshot_wait *wait = *at;
+    struct pending_snapshot *pending = *at;
 
     assert(all->count > 0);
-    *at = wait->next;
+    *at = pending->next;
     all->count--;
-    mem_free(wait);
+    mem_free(pending);
 }
 
 void snapshot_requests_deinit(struct snapshot_requests *all)
 {
     while (all->first)
-        remove_wait(all, &all->first);
+        remove_pending(all, &all->first);
 }
 
-void snapshot_requests_reconcile(struct snapshot_requests *all, struct volume_work *w)
+void snapshot_requests_reconcile(struct snapshot_requests *all, struct volume_ctx *w)
 {
-    for (struct snapshot_wait **at = &all->first; *at;) {
-        if (advance_wait(w, *at))
+    for (struct pending_snapshot **at = &all->first; *at;) {
+        if (advance_pending(w, *at))
             at = &(*at)->next;
         else
-            remove_wait(all, at);
+            remove_pending(all, at);
     }
 }

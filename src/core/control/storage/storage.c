@@ -35,7 +35,7 @@ static void report_volume_change(const struct context *c, struct turn *t, const 
                 BYTES_ARG(v->note));
 }
 
-void storage_load(struct context *c, struct turn *t)
+void storage_load_volumes(struct context *c, struct turn *t)
 {
     struct volumes *all = &c->catalog.volumes, next = {0};
     struct service *s;
@@ -48,8 +48,8 @@ void storage_load(struct context *c, struct turn *t)
     *all = next;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->known && spec_uses_volumes(all, service_spec(&c->catalog, s)))
-            catalog_touch(&c->catalog, s);
+        if (s->has_row && spec_uses_volumes(all, service_spec(&c->catalog, s)))
+            catalog_mark_dirty(&c->catalog, s);
     }
     c->dirty = true;
 }
@@ -58,9 +58,9 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
 {
     image_copies_on_row(&s->images, c, t, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
-        storage_load(c, t);
-    if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_REQUEST)
-        s->backups.due = c->dirty = true;
+        storage_load_volumes(c, t);
+    if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_KEY_REQUEST)
+        s->backups.tick_due = c->dirty = true;
     if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
         c->dirty = true;
     if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
@@ -83,19 +83,19 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
         (void)blobs_on_result(&s->blobs, c, t, e);
 }
 
-void storage_reconcile(struct storage *s, struct key_store *store, struct place *place,
-                       struct locals *locals, struct context *c, struct turn *t)
+void storage_reconcile(struct storage *s, struct key_store *store, struct scheduler *place,
+                       struct local_instances *locals, struct context *c, struct turn *t)
 {
-    struct volume_work w = {.context = c,
-                            .turn = t,
-                            .place = place,
-                            .locals = locals,
-                            .blobs = &s->blobs,
-                            .tasks = &s->tasks,
-                            .store = store,
-                            .lease = &s->lease,
-                            .draft.base = &c->catalog.volumes,
-                            .deadline_us = KITH_NEVER};
+    struct volume_ctx w = {.context = c,
+                           .turn = t,
+                           .scheduler = place,
+                           .instances = locals,
+                           .blobs = &s->blobs,
+                           .tasks = &s->tasks,
+                           .store = store,
+                           .lease = &s->lease,
+                           .draft.base = &c->catalog.volumes,
+                           .deadline_us = KITH_NEVER};
 
     volume_requests_reconcile(&s->requests, &w);
     volume_move_reconcile(&w);

@@ -29,7 +29,7 @@ struct storage { /* valid when zeroed */
 void storage_deinit(struct storage *s);
 
 /* Reloads the volume table from the cluster state. */
-void storage_load(struct context *c, struct turn *t);
+void storage_load_volumes(struct context *c, struct turn *t);
 /* Call for every changed row. */
 void storage_on_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
 
@@ -37,7 +37,7 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e);
 
 /* Reconciles all storage, and sets s->deadline_us. */
-void storage_reconcile(struct storage *s, struct key_store *store, struct place *place,
-                       struct locals *locals, struct context *c, struct turn *t);
+void storage_reconcile(struct storage *s, struct key_store *store, struct scheduler *place,
+                       struct local_instances *locals, struct context *c, struct turn *t);
 
 #endif

@@ -1,26 +1,26 @@
 #include "core/control/storage/stored_rows.h"
 
-#include "core/control/host/mounting.h"
+#include "core/control/host/volume_mounts.h"
 
-bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes what,
+bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes object_id,
                       struct stored_row *ret)
 {
     struct arena mem = {0};
     struct wire_error err;
     const struct row *row =
-        state_get(t->state, TABLE_ID_STORED, mounting_stored_key(node, what, &mem));
+        state_get(t->state, TABLE_ID_STORED, stored_row_make_key(node, object_id, &mem));
     bool found = row && stored_row_decode(ret, row->value, &mem, &err) == 0;
 
     arena_deinit(&mem);
     return found;
 }
 
-void stored_rows_write(struct context *c, struct turn *t, struct bytes what,
+void stored_rows_write(struct context *c, struct turn *t, struct bytes object_id,
                        const struct stored_row *row)
 {
     struct arena mem = {0};
     struct buf value = {0};
-    struct bytes key = mounting_stored_key(&c->self, what, &mem);
+    struct bytes key = stored_row_make_key(&c->self, object_id, &mem);
 
     if (row) {
         stored_row_encode(&value, row);

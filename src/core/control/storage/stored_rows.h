@@ -4,10 +4,10 @@
 #include "core/control/common/context.h"
 
 /* Returns false if the host does not have the object. */
-bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes what,
+bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes object_id,
                       struct stored_row *ret);
 /* Writes this host's row, or deletes it if `row` is NULL. */
-void stored_rows_write(struct context *c, struct turn *t, struct bytes what,
+void stored_rows_write(struct context *c, struct turn *t, struct bytes object_id,
                        const struct stored_row *row);
 
 /* Requests a data pass (such as a copy, creation or deletion) over a directory of `service` from the daemon. The

@@ -2,30 +2,30 @@
 
 #include "lib/base/mem.h"
 
-void tasks_deinit(struct tasks *all)
+void tasks_deinit(struct tasks *tasks)
 {
-    while (all->first)
-        tasks_sweep(all);
+    while (tasks->first)
+        tasks_sweep(tasks);
 }
 
-struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
+struct task *tasks_get(struct tasks *tasks, const struct turn *t, enum task_kind kind,
                        const struct ulid *subject, const struct ulid *key)
 {
-    struct task *task = all->first;
+    struct task *task = tasks->first;
 
     while (task && !(task->kind == kind && ulid_equal(&task->subject, subject) &&
                      ulid_equal(&task->key, key)))
         task = task->next;
     if (!task) {
         task = mem_alloc(sizeof(*task));
-        *task = (struct task){.next = all->first,
+        *task = (struct task){.next = tasks->first,
                               .kind = kind,
                               .subject = *subject,
                               .key = *key,
                               .updated_us = t->now_us};
-        all->first = task;
+        tasks->first = task;
     }
-    task->wanted = true;
+    task->in_use = true;
     return task;
 }
 
@@ -38,26 +38,26 @@ void task_set_running(struct task *task, uint64_t number)
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why)
 {
     task->state = why.len ? TASK_FAILED : TASK_DONE;
-    task->runs++;
+    task->run_count++;
     task->failures = why.len ? task->failures + 1 : 0;
     task->bytes = bytes;
     task->updated_us = t->now_us;
-    buf_reset(&task->why);
-    buf_append(&task->why, why.data, why.len);
+    buf_reset(&task->error);
+    buf_append(&task->error, why.data, why.len);
 }
 
-struct task *tasks_find_running(struct tasks *all, uint64_t number)
+struct task *tasks_find_running(struct tasks *tasks, uint64_t number)
 {
-    struct task *task = all->first;
+    struct task *task = tasks->first;
 
     while (task && !(task->state == TASK_RUNNING && task->id == number))
         task = task->next;
     return task;
 }
 
-bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e)
+bool tasks_on_result(struct tasks *tasks, const struct turn *t, const struct event_data_moved *e)
 {
-    struct task *task = tasks_find_running(all, e->number);
+    struct task *task = tasks_find_running(tasks, e->number);
 
     if (!task)
         return false;
@@ -69,18 +69,18 @@ bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event
     return true;
 }
 
-void tasks_sweep(struct tasks *all)
+void tasks_sweep(struct tasks *tasks)
 {
-    for (struct task **at = &all->first; *at;) {
+    for (struct task **at = &tasks->first; *at;) {
         struct task *task = *at;
 
-        if (task->wanted) {
-            task->wanted = false;
+        if (task->in_use) {
+            task->in_use = false;
             at = &task->next;
             continue;
         }
         *at = task->next;
-        buf_deinit(&task->why);
+        buf_deinit(&task->error);
         buf_deinit(&task->result);
         buf_deinit(&task->order);
         buf_deinit(&task->workspace);

@@ -15,17 +15,17 @@
 enum task_kind {
     TASK_CREATE,
     TASK_SYNC,
-    TASK_PROBE,
+    TASK_PREFLIGHT,
     TASK_COPY,
     TASK_COPY_LAST,
-    TASK_FLUSH,
+    TASK_FLUSH_ROWS,
     TASK_REMOVE,
-    TASK_MEASURE,
-    TASK_WAIT,
+    TASK_MEASURE_SIZE,
+    TASK_WAIT_TIMER,
     /* For copy sets, the groups of volumes that are snapshotted as a unit: */
-    TASK_CONVERT_DELAY,
-    TASK_PREPARE,
-    TASK_SWITCH,
+    TASK_CONVERT_TIMER,
+    TASK_CONVERT_COPY,
+    TASK_CONVERT_SWITCH,
     TASK_OPEN,
     TASK_OPEN_RENAMED, /* like TASK_OPEN, after a data directory in the set was renamed */
     TASK_SNAPSHOT,
@@ -33,14 +33,14 @@ enum task_kind {
     TASK_SNAPSHOT_MOVE,
     /* The snapshot at shutdown. */
     TASK_SNAPSHOT_FINAL,
-    TASK_RESTORING,
-    TASK_IDLE,
+    TASK_RESTORE_MARKER,
+    TASK_IDLE_TIMER,
     TASK_FETCH,
-    TASK_DROP,
+    TASK_DROP_SET,
     TASK_PURGE,
     /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */
-    TASK_SAVE,
-    TASK_SAVE_WAIT,
+    TASK_USER_SNAPSHOTS,
+    TASK_SNAPSHOT_TIMER,
 };
 enum task_state { TASK_NEW, TASK_RUNNING, TASK_DONE, TASK_FAILED };
 enum task_pause { TASK_PAUSE_NONE, TASK_PAUSE_WANTED, TASK_PAUSE_RUNNING };
@@ -52,14 +52,14 @@ struct task {
     /* Distinguishes tasks of one kind and subject: the id of a move, a generation or a version. */
     struct ulid key;
     enum task_state state;
-    bool wanted;
-    uint64_t id;       /* matches the effect with its result event */
-    uint32_t runs;     /* number of finished runs */
-    uint32_t failures; /* consecutive failures */
+    bool in_use;
+    uint64_t id;        /* matches the effect with its result event */
+    uint32_t run_count; /* number of finished runs */
+    uint32_t failures;  /* consecutive failures */
     uint64_t bytes;
     struct buf result;    /* result of the last successful run */
     kith_time began_us;   /* start time; only for pool tasks */
-    struct buf why;       /* error of the last run */
+    struct buf error;     /* error of the last run */
     kith_time updated_us; /* time of creation, or of the end of the last run */
     /* Only for pool tasks (copy_pause.h): */
     struct buf order, workspace;
@@ -72,18 +72,18 @@ struct tasks { /* valid and empty when zeroed */
     struct task *first;
 };
 
-void tasks_deinit(struct tasks *all);
+void tasks_deinit(struct tasks *tasks);
 /* Finds or creates a task, and marks it as in use. The pointer is valid until tasks_sweep(). */
-struct task *tasks_get(struct tasks *all, const struct turn *t, enum task_kind kind,
+struct task *tasks_get(struct tasks *tasks, const struct turn *t, enum task_kind kind,
                        const struct ulid *subject, const struct ulid *key);
 void task_set_running(struct task *task, uint64_t number);
 /* Records the end of a run. `why` is the error, and is empty on success. */
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
 /* The running task whose id is `number`, or NULL. */
-struct task *tasks_find_running(struct tasks *all, uint64_t number);
+struct task *tasks_find_running(struct tasks *tasks, uint64_t number);
 /* Records a task's result. Returns false if the event matches no task. */
-bool tasks_on_result(struct tasks *all, const struct turn *t, const struct event_data_moved *e);
+bool tasks_on_result(struct tasks *tasks, const struct turn *t, const struct event_data_moved *e);
 /* Frees the tasks that tasks_get() has not returned since the last sweep. */
-void tasks_sweep(struct tasks *all);
+void tasks_sweep(struct tasks *tasks);
 
 #endif

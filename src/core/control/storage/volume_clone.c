@@ -2,10 +2,10 @@
 
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/host/fencing.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/snapshot_home.h"
 
-static void choose_set(struct volume_work *w, struct volume *next)
+static void choose_set(struct volume_ctx *w, struct volume *next)
 {
     const struct volume *v;
 
@@ -20,7 +20,7 @@ static void choose_set(struct volume_work *w, struct volume *next)
     }
 }
 
-const char *volume_clone_plan(struct volume_work *w, const struct change_volume *change,
+const char *volume_clone_plan(struct volume_ctx *w, const struct change_volume *change,
                               struct volume *next)
 {
     const struct volume *source = volumes_find(w->draft.base, change->from);
@@ -30,8 +30,8 @@ const char *volume_clone_plan(struct volume_work *w, const struct change_volume 
                             BYTES_ARG(change->from));
     if (change->seed.len || change->host.len)
         return "a clone has no seed, and is created on the host of its source";
-    const char *why = snapshot_find_obstacle(&w->context->catalog, w->turn->state, source,
-                                             &change->snapshot, &w->draft.mem);
+    const char *why = snapshot_why_blocked(&w->context->catalog, w->turn->state, source,
+                                           &change->snapshot, &w->draft.mem);
 
     next->home = source->home;
     next->origin = (struct volume_origin){source->pool.set, change->snapshot, source->id};
@@ -40,7 +40,7 @@ const char *volume_clone_plan(struct volume_work *w, const struct change_volume 
     return why;
 }
 
-static void complete_clone(struct volume_work *w, const struct volume *v,
+static void complete_clone(struct volume_ctx *w, const struct volume *v,
                            const struct volume *sibling)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
@@ -54,33 +54,34 @@ static void complete_clone(struct volume_work *w, const struct volume *v,
     volume_draft_close(&w->draft);
 }
 
-static void start_clone(struct volume_work *w, struct task *task, const struct volume *v)
+static void start_clone(struct volume_ctx *w, struct task *task, const struct volume *v)
 {
     /* The row makes this host clean up if the set is never created. */
     if (!ulid_is_zero(&v->next_set)) {
-        struct copy_row row = copy_work_read(w, &w->context->self, &v->next_set);
+        struct copy_row row = pool_ops_read_row(w, &w->context->self, &v->next_set);
 
-        copy_work_write(w, &v->next_set, &row);
+        pool_ops_write_row(w, &v->next_set, &row);
     }
-    snapshot_home_run(w, task, &v->id,
-                      &(struct snapshot_order){.set = v->next_set,
-                                               .generation = v->next_generation,
-                                               .origin = v->origin,
-                                               .clone = v->id});
+    snapshot_home_start_task(w, task, &v->id,
+                             &(struct snapshot_order){.set = v->next_set,
+                                                      .generation = v->next_generation,
+                                                      .origin = v->origin,
+                                                      .clone = v->id});
 }
 
-void volume_clone_create(struct volume_work *w, const struct volume *v)
+void volume_clone_create(struct volume_ctx *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &v->origin.snapshot);
     const struct volume *sibling = copy_set_first(w->draft.base, &v->next_set);
 
     if (sibling && !ulid_equal(&sibling->pool.generation, &v->next_generation))
-        volume_work_set_note(w, v, "the volumes that it is tied to have moved meanwhile");
-    else if (task->state == TASK_DONE && !w->draft.items)
+        volume_ctx_set_note(w, v, "the volumes that it is tied to have moved meanwhile");
+    else if (task->state == TASK_DONE && !w->draft.new_items)
         /* A non-empty draft may change the sibling's pool. */
         complete_clone(w, v, sibling);
-    else if (copy_work_may_try(w, task) && (!sibling || fencing_is_pool_open(w->context, sibling)))
+    else if (pool_ops_is_task_due(w, task) &&
+             (!sibling || fencing_is_pool_open(w->context, sibling)))
         start_clone(w, task, v);
     else if (task->state == TASK_FAILED)
-        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
+        volume_ctx_set_note(w, v, "%s", buf_cstr(&task->error));
 }

@@ -8,14 +8,14 @@
 
 static void ensure_items(struct volume_draft *d)
 {
-    if (d->items)
+    if (d->new_items)
         return;
     d->count = d->base->count;
-    d->items =
-        arena_array(&d->mem, (d->count > VOLUMES_MAX ? d->count : VOLUMES_MAX), sizeof(*d->items));
+    d->new_items = arena_array(&d->mem, (d->count > VOLUMES_MAX ? d->count : VOLUMES_MAX),
+                               sizeof(*d->new_items));
     d->edited = arena_array(&d->mem, d->count + 1, sizeof(*d->edited));
     for (uint32_t k = 0; k < d->count; k++)
-        d->items[k] = d->base->items[k];
+        d->new_items[k] = d->base->items[k];
 }
 
 struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v)
@@ -28,7 +28,7 @@ struct volume *volume_draft_edit(struct volume_draft *d, const struct volume *v)
     }
     ensure_items(d);
     d->edited[v - d->base->items] = true;
-    return &d->items[v - d->base->items];
+    return &d->new_items[v - d->base->items];
 }
 
 static size_t encoded_size(const struct volume *items, uint32_t count)
@@ -44,7 +44,7 @@ static size_t encoded_size(const struct volume *items, uint32_t count)
 
 bool volume_draft_is_edited(const struct volume_draft *d, const struct volume *v)
 {
-    return d->items && d->edited[v - d->base->items];
+    return d->new_items && d->edited[v - d->base->items];
 }
 
 bool volume_draft_has_capacity(const struct volume_draft *d)
@@ -55,7 +55,7 @@ bool volume_draft_has_capacity(const struct volume_draft *d)
 bool volume_draft_add(struct volume_draft *d, const struct volume *v)
 {
     const struct volumes current =
-        d->items ? (struct volumes){.items = d->items, .count = d->count} : *d->base;
+        d->new_items ? (struct volumes){.items = d->new_items, .count = d->count} : *d->base;
 
     if (d->closed || volumes_find(&current, v->name))
         return true;
@@ -63,7 +63,7 @@ bool volume_draft_add(struct volume_draft *d, const struct volume *v)
         encoded_size(current.items, current.count) > VOLUME_DRAFT_BYTES_MAX)
         return false;
     ensure_items(d);
-    d->items[d->count++] = *v;
+    d->new_items[d->count++] = *v;
     return true;
 }
 
@@ -107,7 +107,7 @@ void volume_draft_release(struct volume_draft *d, const struct volume *v)
 
 void volume_draft_close(struct volume_draft *d)
 {
-    d->closed = d->items != NULL;
+    d->closed = d->new_items != NULL;
 }
 
 void volume_draft_receive(struct key_store *store, struct context *c, struct turn *t,
@@ -132,17 +132,17 @@ void volume_draft_receive(struct key_store *store, struct context *c, struct tur
 static void encode_draft(struct buf *out, struct volume_draft *d)
 {
     bool near_limit =
-        encoded_size(d->items, d->count) > (VOLUME_DRAFT_BYTES_MAX + STATE_VALUE_MAX) / 2;
+        encoded_size(d->new_items, d->count) > (VOLUME_DRAFT_BYTES_MAX + STATE_VALUE_MAX) / 2;
     uint32_t kept = 0;
 
     for (uint32_t k = 0; k < d->count; k++) {
         if (near_limit)
-            d->items[k].note = (struct bytes){0};
-        if (d->items[k].state != VOLUME_STATE_REMOVING || d->items[k].leftovers_n)
-            d->items[kept++] = d->items[k];
+            d->new_items[k].note = (struct bytes){0};
+        if (d->new_items[k].state != VOLUME_STATE_REMOVING || d->new_items[k].leftovers_n)
+            d->new_items[kept++] = d->new_items[k];
     }
     decision_row_encode(out, &(struct decision_row){.number = d->base->sequence + 1,
-                                                    .volumes = d->items,
+                                                    .volumes = d->new_items,
                                                     .volumes_n = kept});
 }
 
@@ -153,7 +153,7 @@ static void send_to_proposer(struct volume_draft *d, struct key_store *store, st
     struct buf row = {0}, request = {0};
     struct ulid proposer;
 
-    if (!control_keys_find_proposer(c, &proposer))
+    if (!kv_server_find_proposer(c, &proposer))
         return;
     encode_draft(&row, d);
     propose_volumes_encode(&request, &(struct propose_volumes){.row = buf_bytes(&row)});
@@ -170,9 +170,9 @@ static void send_to_proposer(struct volume_draft *d, struct key_store *store, st
 kith_time volume_draft_propose(struct volume_draft *d, struct volume_proposals *last,
                                struct key_store *store, struct context *c, struct turn *t)
 {
-    bool changed = d->items != NULL;
+    bool changed = d->new_items != NULL;
 
-    if (changed && (last->number != d->base->sequence + 1 || t->now_us >= last->retry_us)) {
+    if (changed && (last->sequence != d->base->sequence + 1 || t->now_us >= last->retry_us)) {
         *last = (struct volume_proposals){d->base->sequence + 1, t->now_us + VOLUME_DRAFT_RETRY};
         send_to_proposer(d, store, c, t);
     }

@@ -20,15 +20,15 @@ struct key_store;
 
 struct volume_draft { /* initialize `base` and zero the rest */
     const struct volumes *base;
-    struct volume *items; /* NULL until the first change */
-    bool *edited;         /* parallel to base->items */
+    struct volume *new_items; /* NULL until the first change */
+    bool *edited;             /* parallel to base->items */
     uint32_t count;
     bool closed; /* further changes are discarded, as they could conflict with earlier ones */
     struct arena mem;
 };
 
 struct volume_proposals { /* valid when zeroed */
-    uint64_t number;      /* table number of the last proposal */
+    uint64_t sequence;    /* table number of the last proposal */
     kith_time retry_us;
 };
 

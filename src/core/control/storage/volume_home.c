@@ -2,10 +2,10 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/fencing.h"
-#include "core/control/host/mounting.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/storage/blobs.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/control/storage/volume_clone.h"
 
@@ -14,8 +14,8 @@ static const struct ulid no_move;
 
 /* ---- adding new volumes to the table ---- */
 
-static void add_missing(struct volume_work *w, const struct service_spec *spec,
-                        const struct ulid *home)
+static void add_missing_volumes(struct volume_ctx *w, const struct service_spec *spec,
+                                const struct ulid *home)
 {
     VOLUME_MOUNTS_FOREACH (m, spec) {
         if (m->must_exist || volumes_find(w->draft.base, m->volume))
@@ -32,7 +32,7 @@ static void add_missing(struct volume_work *w, const struct service_spec *spec,
 }
 
 /* Returns false if the group is moving, so that no volume can be added now. */
-static bool find_home(struct volume_work *w, const struct volume_group *group, struct ulid *ret)
+static bool find_home(struct volume_ctx *w, const struct volume_group *group, struct ulid *ret)
 {
     const struct ulid *self = &w->context->self;
 
@@ -44,13 +44,13 @@ static bool find_home(struct volume_work *w, const struct volume_group *group, s
             return !volume_is_moving(v);
         }
     }
-    if (!volume_work_find_unplaceable(w, group, self) ||
-        !volume_work_choose_host(w, group, self, ret))
+    if (!volume_ctx_find_unplaceable(w, group, self) ||
+        !volume_ctx_choose_host(w, group, self, ret))
         *ret = *self;
     return true;
 }
 
-static void claim_volumes(struct volume_work *w, const struct service_spec *spec)
+static void claim_volumes(struct volume_ctx *w, const struct service_spec *spec)
 {
     const struct catalog *c = &w->context->catalog;
     const struct mount_spec *missing = volumes_next_mount(spec, NULL);
@@ -65,12 +65,12 @@ static void claim_volumes(struct volume_work *w, const struct service_spec *spec
     if (!find_home(w, &group, &home))
         return;
     for (uint32_t k = 0; k < group.services_n; k++)
-        add_missing(w, service_spec(c, group.services[k]), &home);
-    add_missing(w, spec, &home);
+        add_missing_volumes(w, service_spec(c, group.services[k]), &home);
+    add_missing_volumes(w, spec, &home);
     volume_draft_close(&w->draft);
 }
 
-static void prepare_storage(struct volume_work *w, const struct service_spec *spec)
+static void prepare_storage(struct volume_ctx *w, const struct service_spec *spec)
 {
     (void)blobs_ensure_all(w->blobs, w->context, w->turn, spec);
     claim_volumes(w, spec);
@@ -78,21 +78,21 @@ static void prepare_storage(struct volume_work *w, const struct service_spec *sp
 
 /* Also prepares the version that will replace a running instance, because that instance keeps running until the new
  * version can start. */
-static void prepare_instances(struct volume_work *w)
+static void prepare_instances(struct volume_ctx *w)
 {
     const struct catalog *c = &w->context->catalog;
-    struct local *i;
+    struct local_instance *i;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(w->instances))
     {
-        bool waits = i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
+        bool is_pending = i->phase == PHASE_IDLE && i->state == INSTANCE_STATE_PENDING;
         const struct service *s = catalog_get(c, &i->service);
 
-        if (!s || !service_is_active(c, s) || (!waits && i->phase != PHASE_UP))
+        if (!s || !service_is_active(c, s) || (!is_pending && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
             prepare_storage(w, service_spec(c, s));
-        if (waits)
+        if (is_pending)
             prepare_storage(w, i->spec);
     }
 }
@@ -100,7 +100,7 @@ static void prepare_instances(struct volume_work *w)
 /* ---- the volume's directory ---- */
 
 /* `seed` is the digest of the blob with the volume's initial files, if any. */
-static void create_volume(struct volume_work *w, const struct volume *v)
+static void create_volume(struct volume_ctx *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_CREATE, &v->id, &no_move);
 
@@ -113,28 +113,29 @@ static void create_volume(struct volume_work *w, const struct volume *v)
     }
     if (v->seed.len &&
         !blobs_ensure(w->blobs, w->context, w->turn, v->seed, /* transient= */ true)) {
-        if (volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY) &&
+        if (volume_ctx_check_deadline(w, task->updated_us + VOLUME_CREATE_RETRY) &&
             !blobs_count_copies(w->context, w->turn, v->seed).copies)
-            volume_work_set_note(
+            volume_ctx_set_note(
                 w, v, "no live host has the files that it starts with: deploy or import again");
         return;
     }
     if (task->state == TASK_FAILED)
-        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
-    if (task->state == TASK_NEW || (task->state == TASK_FAILED &&
-                                    volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY)))
-        volume_work_transfer(w, task, v, DATA_PASS_CREATE);
+        volume_ctx_set_note(w, v, "%s", buf_cstr(&task->error));
+    if (task->state == TASK_NEW ||
+        (task->state == TASK_FAILED &&
+         volume_ctx_check_deadline(w, task->updated_us + VOLUME_CREATE_RETRY)))
+        volume_ctx_start_pass(w, task, v, DATA_PASS_CREATE);
 }
 
-static void fail_sync(struct volume_work *w, const struct volume *v, const char *why)
+static void fail_sync(struct volume_ctx *w, const struct volume *v, const char *why)
 {
     volume_draft_edit(&w->draft, v)->incoming = (struct bytes){0};
-    volume_work_set_note(w, v, "the sync has failed: %s", why);
+    volume_ctx_set_note(w, v, "the sync has failed: %s", why);
 }
 
 /* Copies the files of the blob v->incoming into the volume. A failed sync is not retried, because the services keep
  * writing to the volume. */
-static void sync_files(struct volume_work *w, const struct volume *v)
+static void sync_files(struct volume_ctx *w, const struct volume *v)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_SYNC, &v->id, &v->sync);
     struct volume synced = *v;
@@ -150,40 +151,41 @@ static void sync_files(struct volume_work *w, const struct volume *v)
         return;
     }
     if (task->state == TASK_FAILED)
-        fail_sync(w, v, buf_cstr(&task->why));
+        fail_sync(w, v, buf_cstr(&task->error));
     else if (blobs_ensure(w->blobs, w->context, w->turn, v->incoming, /* transient= */ true))
-        volume_work_transfer(w, task, &synced, DATA_PASS_SYNC);
-    else if (volume_work_is_due(w, task->updated_us + VOLUME_CREATE_RETRY) &&
+        volume_ctx_start_pass(w, task, &synced, DATA_PASS_SYNC);
+    else if (volume_ctx_check_deadline(w, task->updated_us + VOLUME_CREATE_RETRY) &&
              !blobs_count_copies(w->context, w->turn, v->incoming).copies)
         fail_sync(w, v, "no live host has the files");
 }
 
-static void measure_volume(struct volume_work *w, const struct volume *v)
+static void measure_volume(struct volume_ctx *w, const struct volume *v)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE, &v->id, &no_move);
-    kith_time pause_us = task->runs && task->runs < 8 ? VOLUME_MEASURE_FIRST << (task->runs - 1)
-                                                      : VOLUME_MEASURE_MAX;
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_MEASURE_SIZE, &v->id, &no_move);
+    kith_time interval_us = task->run_count && task->run_count < 8
+                                ? VOLUME_MEASURE_FIRST << (task->run_count - 1)
+                                : VOLUME_MEASURE_MAX;
 
-    if (task->state == TASK_NEW ||
-        (task->state == TASK_DONE && volume_work_is_due(w, task->updated_us + pause_us))) {
+    if (task->state == TASK_NEW || (task->state == TASK_DONE &&
+                                    volume_ctx_check_deadline(w, task->updated_us + interval_us))) {
         task_set_running(task, /* number= */ 0);
-        effects_add(
-            w->turn->out,
-            &(struct effect){
-                .kind = EFFECT_SIZE,
-                .size = {.id = v->id,
-                         .directory = volume_is_directory(v->name) ? v->name : bytes_str("")}});
+        effects_add(w->turn->out,
+                    &(struct effect){.kind = EFFECT_MEASURE_DISK,
+                                     .measure_disk = {.id = v->id,
+                                                      .directory = volume_is_directory(v->name)
+                                                                       ? v->name
+                                                                       : bytes_str("")}});
     }
 }
 
 void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
-                         const struct event_sized *e)
+                         const struct event_disk_measured *e)
 {
     const struct volume *v = volumes_get(&c->catalog.volumes, &e->instance);
     struct stored_row row;
 
     if (v && v->state == VOLUME_STATE_READY && ulid_equal(&v->home, &c->self)) {
-        task_end(tasks_get(tasks, t, TASK_MEASURE, &v->id, &no_move), t, e->bytes,
+        task_end(tasks_get(tasks, t, TASK_MEASURE_SIZE, &v->id, &no_move), t, e->bytes,
                  (struct bytes){0});
         if (!stored_rows_read(t, &c->self, ulid_bytes(&v->id), &row))
             row = (struct stored_row){0};
@@ -193,7 +195,7 @@ void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
 }
 
 /* Returns true when nothing of the volume remains to be deleted from the pool. */
-static bool purge_from_pool(struct volume_work *w, const struct volume *v)
+static bool purge_from_pool(struct volume_ctx *w, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_REMOVING ||
         !state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(&w->context->self)))
@@ -201,18 +203,19 @@ static bool purge_from_pool(struct volume_work *w, const struct volume *v)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_PURGE, &v->id, &no_move);
 
     if (task->state == TASK_FAILED)
-        volume_work_set_note(w, v, "%s", buf_cstr(&task->why));
-    if (copy_work_may_try(w, task))
-        copy_work_run(w, task, &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = v->id},
-                      /* from= */ NULL);
+        volume_ctx_set_note(w, v, "%s", buf_cstr(&task->error));
+    if (pool_ops_is_task_due(w, task))
+        pool_ops_start_task(w, task,
+                            &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = v->id},
+                            /* from= */ NULL);
     return task->state == TASK_DONE;
 }
 
 /* Deletes the volume's directory, and any partial data from a move or a creation. */
-static void delete_copy(struct volume_work *w, const struct volume *v)
+static void delete_local_copy(struct volume_ctx *w, const struct volume *v)
 {
     if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &w->context->self) &&
-        mounting_is_used(w->locals, v->name))
+        volume_mounts_in_use(w->instances, v->name))
         return;
     if (!purge_from_pool(w, v))
         return;
@@ -220,8 +223,8 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
 
     if (task->state == TASK_NEW) {
         stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), /* row= */ NULL);
-        volume_work_transfer(w, task, v, DATA_PASS_GIVE_UP);
-        volume_work_transfer(w, task, v, DATA_PASS_REMOVE);
+        volume_ctx_start_pass(w, task, v, DATA_PASS_GIVE_UP);
+        volume_ctx_start_pass(w, task, v, DATA_PASS_REMOVE);
     } else if (task->state != TASK_RUNNING) {
         volume_draft_set_leftover(&w->draft, volume_draft_edit(&w->draft, v), &w->context->self,
                                   /* on= */ false);
@@ -229,7 +232,7 @@ static void delete_copy(struct volume_work *w, const struct volume *v)
 }
 
 /* A manually created volume belongs to the first stack that declares it. */
-static void adopt_into_stack(struct volume_work *w, const struct volume *v)
+static void adopt_into_stack(struct volume_ctx *w, const struct volume *v)
 {
     if (v->stack.len || v->service.len)
         return;
@@ -239,7 +242,7 @@ static void adopt_into_stack(struct volume_work *w, const struct volume *v)
         volume_draft_edit(&w->draft, v)->stack = owner;
 }
 
-void volume_home_reconcile(struct volume_work *w)
+void volume_home_reconcile(struct volume_ctx *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -248,7 +251,7 @@ void volume_home_reconcile(struct volume_work *w)
         if (ulid_equal(&v->home, self) && v->state != VOLUME_STATE_REMOVING)
             adopt_into_stack(w, v);
         if (volume_has_leftover_on(v, self))
-            delete_copy(w, v);
+            delete_local_copy(w, v);
         else if (!fencing_is_pool_open(w->context, v) ||
                  (v->state == VOLUME_STATE_CREATING && volume_is_directory(v->name)))
             continue;

@@ -8,15 +8,15 @@
  * needs a missing volume claims all volumes of its group. If that host cannot run every service of the group, it claims
  * them for another host.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
 #define VOLUME_CREATE_RETRY (10 * KITH_SEC)
 /* Initial measurement interval; doubles up to the max. */
 #define VOLUME_MEASURE_FIRST (5 * KITH_SEC)
 #define VOLUME_MEASURE_MAX   (10 * KITH_MIN)
 
-void volume_home_reconcile(struct volume_work *w);
+void volume_home_reconcile(struct volume_ctx *w);
 void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
-                         const struct event_sized *e);
+                         const struct event_disk_measured *e);
 
 #endif

@@ -38,27 +38,29 @@ static struct volume_info describe_volume(const struct context *c, const struct 
         .owner = v->service};
 }
 
-static void add_users(const struct catalog *c, struct volume_info *info,
-                      const struct service *const *users, uint32_t users_n, struct arena *mem)
+static void add_mounting_services(const struct catalog *c, struct volume_info *info,
+                                  const struct service *const *services, uint32_t services_n,
+                                  struct arena *mem)
 {
-    struct bytes *names = arena_array(mem, users_n + 1, sizeof(*names));
+    struct bytes *names = arena_array(mem, services_n + 1, sizeof(*names));
 
     info->services = names;
-    for (uint32_t k = 0; k < users_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
+    for (uint32_t k = 0; k < services_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
         if (info->state != VOLUME_STATE_REMOVING &&
-            spec_mounts_volume(service_spec(c, users[k]), info->name))
-            names[info->services_n++] = users[k]->row.name;
+            spec_mounts_volume(service_spec(c, services[k]), info->name))
+            names[info->services_n++] = services[k]->row.name;
     }
 }
 
 static uint32_t count_wanted_copies(const struct catalog *c, const struct volume *v,
-                                    const struct service *const *users, uint32_t users_n)
+                                    const struct service *const *services, uint32_t services_n)
 {
     uint32_t max = 0;
 
-    for (uint32_t k = 0; c->with_copies_n && v->state != VOLUME_STATE_REMOVING && k < users_n;
+    for (uint32_t k = 0; c->with_copies_n && v->state != VOLUME_STATE_REMOVING && k < services_n;
          k++) {
-        const struct service_spec *spec = users[k]->has_copies ? service_spec(c, users[k]) : NULL;
+        const struct service_spec *spec =
+            services[k]->has_copies ? service_spec(c, services[k]) : NULL;
 
         if (spec && spec->copies->count > max && spec_mounts_volume(spec, v->name))
             max = spec->copies->count;
@@ -66,29 +68,29 @@ static uint32_t count_wanted_copies(const struct catalog *c, const struct volume
     return max;
 }
 
-static const struct service **list_users(const struct catalog *c, uint32_t *ret_n,
-                                         struct arena *mem)
+static const struct service **list_mounting_services(const struct catalog *c, uint32_t *ret_n,
+                                                     struct arena *mem)
 {
     const struct service *s,
-        **users = arena_array(mem, c->known_n + 1, sizeof(const struct service *));
+        **services = arena_array(mem, c->with_row_n + 1, sizeof(const struct service *));
 
     *ret_n = 0;
     SERVICES_FOREACH(s, c)
     {
         if (c->volumes.count && service_exists(c, s) &&
             spec_uses_volumes(&c->volumes, service_spec(c, s)))
-            users[(*ret_n)++] = s;
+            services[(*ret_n)++] = s;
     }
-    return users;
+    return services;
 }
 
 uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,
                              const struct turn *t, struct arena *mem)
 {
     const struct volumes *all = &c->catalog.volumes;
-    uint32_t n = 0, users_n = 0;
-    const struct service **users =
-        c->catalog.with_copies_n ? list_users(&c->catalog, &users_n, mem) : NULL;
+    uint32_t n = 0, services_n = 0;
+    const struct service **services =
+        c->catalog.with_copies_n ? list_mounting_services(&c->catalog, &services_n, mem) : NULL;
 
     *ret = arena_array(mem, all->count + 1, sizeof(**ret));
     for (uint32_t k = 0; k < all->count; k++) {
@@ -99,7 +101,7 @@ uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *
         struct volume_info info = describe_volume(c, t, v);
 
         copy_status_describe(&info, &c->catalog, t, v,
-                             count_wanted_copies(&c->catalog, v, users, users_n), mem);
+                             count_wanted_copies(&c->catalog, v, services, services_n), mem);
         (*ret)[n++] = (struct volume_metrics){
             .name = v->name,
             .stack = v->stack,
@@ -118,26 +120,27 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
                              const struct get_volumes *request, struct arena *mem)
 {
     const struct volumes *all = &c->catalog.volumes;
-    const struct volume *named = volumes_find(all, request->name);
+    const struct volume *requested = volumes_find(all, request->name);
     struct volume_info *infos = arena_array(mem, all->count + 1, sizeof(*infos));
-    uint32_t count = 0, users_n;
-    const struct service **users = list_users(&c->catalog, &users_n, mem);
+    uint32_t count = 0, services_n;
+    const struct service **services = list_mounting_services(&c->catalog, &services_n, mem);
     struct buf out = {0};
 
     for (uint32_t k = 0; k < all->count; k++) {
         if ((request->stack.len && !bytes_equal(request->stack, all->items[k].stack)) ||
-            (request->name.len && &all->items[k] != named))
+            (request->name.len && &all->items[k] != requested))
             continue;
         infos[count] = describe_volume(c, t, &all->items[k]);
-        for (uint32_t u = 0; u < users_n; u++) {
-            int64_t saved_ms = backup_list_saved_ms(t, users[u], &all->items[k]);
+        for (uint32_t u = 0; u < services_n; u++) {
+            int64_t saved_ms = backup_list_last_backup_ms(t, services[u], &all->items[k]);
 
             if (saved_ms > infos[count].backup_ms)
                 infos[count].backup_ms = saved_ms;
         }
         copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
-                             count_wanted_copies(&c->catalog, &all->items[k], users, users_n), mem);
-        add_users(&c->catalog, &infos[count++], users, users_n, mem);
+                             count_wanted_copies(&c->catalog, &all->items[k], services, services_n),
+                             mem);
+        add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
     }
     qsort(infos, count, sizeof(*infos), compare_names);
     volume_list_encode(&out, &(struct volume_list){.volumes = infos, .volumes_n = count});
@@ -145,7 +148,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
     buf_deinit(&out);
 }
 
-void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in)
+void handle_get_volumes(const struct context *c, struct turn *t, const struct incoming *in)
 {
     struct get_volumes request;
     struct arena mem = {0};

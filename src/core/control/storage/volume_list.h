@@ -4,7 +4,7 @@
 #include "core/control/common/context.h"
 #include "core/wire/gen/metrics.h"
 
-void volume_list_answer(const struct context *c, struct turn *t, const struct incoming *in);
+void handle_get_volumes(const struct context *c, struct turn *t, const struct incoming *in);
 
 /* Lists the metrics of the volumes that are not being removed, in `mem`. Returns their number. */
 uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *c,

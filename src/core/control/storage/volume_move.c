@@ -2,20 +2,20 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/arrival.h"
-#include "core/control/host/mounting.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/slot_handover.h"
-#include "core/control/placement/hold.h"
+#include "core/control/host/slot_migration.h"
+#include "core/control/host/volume_mounts.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_standby.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 
 /* Prefixes of the volume notes that make a drain back off before retrying. */
-#define CANCELLED "the move to "
-#define DRAINED   "its host is drained, but "
+#define NOTE_CANCELLED "the move to "
+#define NOTE_DRAINED   "its host is drained, but "
 
 #define FETCH_ATTEMPTS 3 /* the home may delete a snapshot just as it is requested */
 
@@ -29,17 +29,17 @@ static bool is_same_move(const struct volume *v, const struct volume *first)
     VOLUMES_FOREACH (v, w)                                                                         \
         if (is_same_move(v, first))
 
-static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
+static struct bytes host_name(const struct volume_ctx *w, const struct ulid *node)
 {
     return node_display_name(&w->context->catalog, node);
 }
 
-static struct volume_group group_of(struct volume_work *w, const struct volume *v)
+static struct volume_group group_of(struct volume_ctx *w, const struct volume *v)
 {
     return volumes_group(&w->context->catalog, v->name, &w->draft.mem);
 }
 
-static void set_state(struct volume_work *w, const struct volume *first, enum volume_state state)
+static void set_state(struct volume_ctx *w, const struct volume *first, enum volume_state state)
 {
     const struct volume *v;
 
@@ -49,10 +49,10 @@ static void set_state(struct volume_work *w, const struct volume *first, enum vo
 
 /* ---- starting and cancelling a move ---- */
 
-static bool can_move(struct volume_work *w, const struct volume_group *group, const struct ulid *to,
+static bool can_move(struct volume_ctx *w, const struct volume_group *group, const struct ulid *to,
                      struct buf *why)
 {
-    const struct service *unplaceable = volume_work_find_unplaceable(w, group, to);
+    const struct service *unplaceable = volume_ctx_find_unplaceable(w, group, to);
 
     for (uint32_t k = 0; k < group->names_n && !why->len; k++) {
         const struct volume *v = volumes_find(w->draft.base, group->names[k]);
@@ -79,7 +79,7 @@ static bool can_move(struct volume_work *w, const struct volume_group *group, co
     return !why->len;
 }
 
-bool volume_move_begin(struct volume_work *w, const struct volume *v, const struct ulid *to,
+bool volume_move_begin(struct volume_ctx *w, const struct volume *v, const struct ulid *to,
                        const struct ulid *id, struct buf *why)
 {
     struct volume_group group = group_of(w, v);
@@ -87,8 +87,8 @@ bool volume_move_begin(struct volume_work *w, const struct volume *v, const stru
 
     if (ulid_is_zero(to) &&
         !(copy_status_find_best(&w->context->catalog, w->turn, v, &target) &&
-          volume_work_is_candidate(w, &group, &v->home, &target)) &&
-        !volume_work_choose_host(w, &group, &v->home, &target)) {
+          volume_ctx_is_candidate(w, &group, &v->home, &target)) &&
+        !volume_ctx_choose_host(w, &group, &v->home, &target)) {
         buf_str(why,
                 "no other host can run everything that mounts it: `kith why-not SERVICE` says why");
         return false;
@@ -105,42 +105,41 @@ bool volume_move_begin(struct volume_work *w, const struct volume *v, const stru
         next->state = VOLUME_STATE_COPYING;
         next->move = *id;
         next->target = target;
-        next->returned = false;
+        next->moved_back = false;
         next->note = (struct bytes){0};
     }
     volume_draft_close(&w->draft);
     return true;
 }
 
-static void end_move(struct volume_work *w, const struct volume *v,
-                     const struct ulid *leftover_host)
+static void end_move(struct volume_ctx *w, const struct volume *v, const struct ulid *leftover_host)
 {
     struct volume *next = volume_draft_edit(&w->draft, v);
 
     volume_draft_set_leftover(&w->draft, next, leftover_host, /* on= */ true);
     next->state = VOLUME_STATE_READY;
     next->target = next->previous = (struct ulid){0};
-    next->expected_n = 0;
+    next->healthy_before_n = 0;
 }
 
-void volume_move_cancel(struct volume_work *w, const struct volume *first, const char *why)
+void volume_move_cancel(struct volume_ctx *w, const struct volume *first, const char *why)
 {
     const struct volume *v;
 
     MOVE_FOREACH (v, w, first) {
         end_move(w, v, &v->target);
-        volume_work_set_note(w, v, CANCELLED BYTES_FMT " was cancelled: %s",
-                             BYTES_ARG(host_name(w, &v->target)), why);
+        volume_ctx_set_note(w, v, NOTE_CANCELLED BYTES_FMT " was cancelled: %s",
+                            BYTES_ARG(host_name(w, &v->target)), why);
     }
 }
 
-static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf *why)
+static bool is_pinned_by_host_path(struct volume_ctx *w, const struct volume *v, struct buf *why)
 {
     struct volume_group group = group_of(w, v);
 
     for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
         const struct mount_spec *path =
-            hold_find_host_path(service_spec(&w->context->catalog, group.services[k]));
+            slot_data_find_host_path(service_spec(&w->context->catalog, group.services[k]));
 
         if (path)
             buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
@@ -149,32 +148,34 @@ static bool is_pinned(struct volume_work *w, const struct volume *v, struct buf 
     return why->len > 0;
 }
 
-static void drain_volume(struct volume_work *w, const struct volume *v)
+static void drain_volume(struct volume_ctx *w, const struct volume *v)
 {
-    struct task *wait = tasks_get(w->tasks, w->turn, TASK_WAIT, &v->id, &v->move);
+    struct task *retry_timer = tasks_get(w->tasks, w->turn, TASK_WAIT_TIMER, &v->id, &v->move);
     struct ulid id;
     struct buf why = {0};
-    bool has_failed =
-        bytes_starts(v->note, bytes_str(CANCELLED)) || bytes_starts(v->note, bytes_str(DRAINED));
+    bool has_failed = bytes_starts(v->note, bytes_str(NOTE_CANCELLED)) ||
+                      bytes_starts(v->note, bytes_str(NOTE_DRAINED));
 
-    if (w->draft.items ||
+    if (w->draft.new_items ||
         (has_failed &&
-         !volume_work_is_due(w, wait->updated_us +
-                                    (wait->runs ? VOLUME_DRAIN_POLL : VOLUME_DRAIN_RETRY))))
+         !volume_ctx_check_deadline(w, retry_timer->updated_us + (retry_timer->run_count
+                                                                      ? VOLUME_DRAIN_POLL
+                                                                      : VOLUME_DRAIN_RETRY))))
         return;
     id = turn_ulid(w->turn);
-    if (is_pinned(w, v, &why) || !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
-        task_end(wait, w->turn, /* bytes= */ 0, buf_bytes(&why));
-        (void)volume_work_is_due(w, wait->updated_us + VOLUME_DRAIN_POLL);
-        volume_work_set_note(w, v, DRAINED "%s", buf_cstr(&why));
+    if (is_pinned_by_host_path(w, v, &why) ||
+        !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
+        task_end(retry_timer, w->turn, /* bytes= */ 0, buf_bytes(&why));
+        (void)volume_ctx_check_deadline(w, retry_timer->updated_us + VOLUME_DRAIN_POLL);
+        volume_ctx_set_note(w, v, NOTE_DRAINED "%s", buf_cstr(&why));
     }
     buf_deinit(&why);
 }
 
 /* Whether all rows that this host had at the first call are on disk. */
-static bool ensure_flushed(struct volume_work *w, const struct volume *first)
+static bool ensure_flushed(struct volume_ctx *w, const struct volume *first)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH, &first->id, &first->move);
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_FLUSH_ROWS, &first->id, &first->move);
 
     if (task->state == TASK_NEW)
         task_set_running(task, preflight_start(w->context, w->turn, /* spec= */ NULL));
@@ -182,19 +183,19 @@ static bool ensure_flushed(struct volume_work *w, const struct volume *first)
 }
 
 /* Returns whether the task has succeeded. Cancels the move if it has failed. */
-static bool check_task_or_cancel(struct volume_work *w, const struct volume *first,
+static bool check_task_or_cancel(struct volume_ctx *w, const struct volume *first,
                                  struct task *task, struct bytes subject)
 {
     if (task->state == TASK_FAILED)
         volume_move_cancel(w, first,
                            arena_printf(&w->draft.mem, BYTES_FMT ": %s", BYTES_ARG(subject),
-                                        buf_cstr(&task->why)));
+                                        buf_cstr(&task->error)));
     return task->state == TASK_DONE;
 }
 
 /* ---- on the home ---- */
 
-static void watch_move_snapshots(struct volume_work *w, const struct volume *first)
+static void cancel_if_snapshot_failed(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume *v;
 
@@ -204,7 +205,7 @@ static void watch_move_snapshots(struct volume_work *w, const struct volume *fir
     }
 }
 
-static void advance_on_source(struct volume_work *w, const struct volume *first)
+static void advance_on_source(struct volume_ctx *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
     const struct volume *v;
@@ -215,11 +216,11 @@ static void advance_on_source(struct volume_work *w, const struct volume *first)
         return;
     }
     if (first->state == VOLUME_STATE_STOPPED)
-        watch_move_snapshots(w, first);
+        cancel_if_snapshot_failed(w, first);
     if (first->state != VOLUME_STATE_STOPPING || !ensure_flushed(w, first))
         return;
     MOVE_FOREACH (v, w, first) {
-        if (mounting_is_used(w->locals, v->name))
+        if (volume_mounts_in_use(w->instances, v->name))
             return;
     }
     set_state(w, first, VOLUME_STATE_STOPPED);
@@ -227,11 +228,11 @@ static void advance_on_source(struct volume_work *w, const struct volume *first)
 
 /* ---- on the target ---- */
 
-static bool probe_services(struct volume_work *w, const struct volume *first,
-                           const struct volume_group *group)
+static bool preflight_services(struct volume_ctx *w, const struct volume *first,
+                               const struct volume_group *group)
 {
     const struct catalog *c = &w->context->catalog;
-    bool all = true;
+    bool all_done = true;
 
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
@@ -239,78 +240,78 @@ static bool probe_services(struct volume_work *w, const struct volume *first,
 
         if (!service_is_active(c, s))
             continue;
-        struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &s->id, &first->move);
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PREFLIGHT, &s->id, &first->move);
 
         if (task->state == TASK_NEW)
             task_set_running(task, preflight_start(w->context, w->turn, spec));
-        all &= check_task_or_cancel(w, first, task, s->row.name);
-        all &= blobs_ensure_all(w->blobs, w->context, w->turn, spec);
+        all_done &= check_task_or_cancel(w, first, task, s->row.name);
+        all_done &= blobs_ensure_all(w->blobs, w->context, w->turn, spec);
     }
-    return all;
+    return all_done;
 }
 
-static void record_healthy_services(struct volume_work *w, const struct volume *first,
+static void record_healthy_services(struct volume_ctx *w, const struct volume *first,
                                     const struct volume_group *group)
 {
-    struct ulid *ids = arena_array(&w->draft.mem, VOLUME_EXPECTED_MAX_ITEMS, sizeof(*ids));
+    struct ulid *ids = arena_array(&w->draft.mem, VOLUME_HEALTHY_BEFORE_MAX_ITEMS, sizeof(*ids));
     struct volume *next = volume_draft_edit(&w->draft, first);
 
-    next->expected = ids;
-    next->expected_n = 0;
-    for (uint32_t k = 0; k < group->services_n && next->expected_n < VOLUME_EXPECTED_MAX_ITEMS;
-         k++) {
+    next->healthy_before = ids;
+    next->healthy_before_n = 0;
+    for (uint32_t k = 0;
+         k < group->services_n && next->healthy_before_n < VOLUME_HEALTHY_BEFORE_MAX_ITEMS; k++) {
         const struct service *s = group->services[k];
 
-        if (!service_is_one_shot(&w->context->catalog, s) && !s->job &&
+        if (!service_is_one_shot(&w->context->catalog, s) && !s->is_job &&
             service_count_healthy(&w->context->catalog, s))
-            ids[next->expected_n++] = s->id;
+            ids[next->healthy_before_n++] = s->id;
     }
 }
 
 /* A copy set is transferred as snapshots, by copy_standby.c. After repeated failures, cancels the move and returns
  * NULL. */
-static const struct task *watch_fetching(struct volume_work *w, const struct volume *first,
-                                         const struct volume *v)
+static const struct task *check_fetch_task(struct volume_ctx *w, const struct volume *first,
+                                           const struct volume *v)
 {
     struct task *task = copy_standby_fetch_task(w, v);
 
     if (task->failures < FETCH_ATTEMPTS)
         return task;
-    volume_move_cancel(w, first, buf_cstr(&task->why));
+    volume_move_cancel(w, first, buf_cstr(&task->error));
     return NULL;
 }
 
-static bool is_nearly_fetched(struct volume_work *w, const struct volume *first,
+static bool is_nearly_fetched(struct volume_ctx *w, const struct volume *first,
                               const struct volume *v)
 {
-    const struct task *task = watch_fetching(w, first, v);
+    const struct task *task = check_fetch_task(w, first, v);
 
-    return task && task->runs && !task->failures &&
-           (task->bytes <= ARRIVAL_SMALL_PASS || task->runs >= ARRIVAL_PASSES);
+    return task && task->run_count && !task->failures &&
+           (task->bytes <= MIGRATION_SMALL_PASS || task->run_count >= MIGRATION_PASSES_MAX);
 }
 
-static void run_live_passes(struct volume_work *w, const struct volume *first)
+static void run_live_passes(struct volume_ctx *w, const struct volume *first)
 {
     struct volume_group group = group_of(w, first);
     const struct volume *v;
-    bool all = true;
+    bool all_done = true;
 
-    if (!probe_services(w, first, &group))
+    if (!preflight_services(w, first, &group))
         return;
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v)) {
-            all &= is_nearly_fetched(w, first, v);
+            all_done &= is_nearly_fetched(w, first, v);
             continue;
         }
         struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY, &v->id, &v->move);
 
         if (task->state == TASK_NEW ||
-            (task->state == TASK_DONE && task->bytes > ARRIVAL_SMALL_PASS &&
-             task->runs < ARRIVAL_PASSES))
-            volume_work_transfer(w, task, v, DATA_PASS_LIVE);
-        all &= check_task_or_cancel(w, first, task, v->name);
+            (task->state == TASK_DONE && task->bytes > MIGRATION_SMALL_PASS &&
+             task->run_count < MIGRATION_PASSES_MAX))
+            volume_ctx_start_pass(w, task, v, DATA_PASS_LIVE);
+        all_done &= check_task_or_cancel(w, first, task, v->name);
     }
-    if (!all)
+    if (!all_done)
         return;
     record_healthy_services(w, first, &group);
     set_state(w, first, VOLUME_STATE_STOPPING);
@@ -319,15 +320,15 @@ static void run_live_passes(struct volume_work *w, const struct volume *first)
 /* Runs the last pass, and returns true once the data is here. Consensus may commit the change of home while this
  * host crashes without learning so. The stored row then prevents it from copying again over what has become the live
  * volume. */
-static bool finish_transfer(struct volume_work *w, const struct volume *first,
+static bool finish_transfer(struct volume_ctx *w, const struct volume *first,
                             const struct volume *v)
 {
     struct stored_row row;
 
     if (volume_is_pooled(v)) {
-        struct copy_row own = copy_work_read(w, &w->context->self, &v->pool.set);
+        struct copy_row own = pool_ops_read_row(w, &w->context->self, &v->pool.set);
 
-        return watch_fetching(w, first, v) && ulid_equal(&own.snapshot.move, &v->move);
+        return check_fetch_task(w, first, v) && ulid_equal(&own.snapshot.move, &v->move);
     }
     if (stored_rows_read(w->turn, &w->context->self, ulid_bytes(&v->id), &row) &&
         ulid_equal(&row.move, &v->move))
@@ -335,7 +336,7 @@ static bool finish_transfer(struct volume_work *w, const struct volume *first,
     struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY_LAST, &v->id, &v->move);
 
     if (task->state == TASK_NEW)
-        volume_work_transfer(w, task, v, DATA_PASS_LAST);
+        volume_ctx_start_pass(w, task, v, DATA_PASS_LAST);
     if (!check_task_or_cancel(w, first, task, v->name))
         return false;
     if (!stored_rows_read(w->turn, &v->home, ulid_bytes(&v->id), &row))
@@ -345,14 +346,14 @@ static bool finish_transfer(struct volume_work *w, const struct volume *first,
     return true;
 }
 
-static void run_final_pass(struct volume_work *w, const struct volume *first)
+static void run_final_pass(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume *v;
-    bool all = true;
+    bool all_done = true;
 
     MOVE_FOREACH (v, w, first)
-        all &= finish_transfer(w, first, v);
-    if (!all || !ensure_flushed(w, first))
+        all_done &= finish_transfer(w, first, v);
+    if (!all_done || !ensure_flushed(w, first))
         return;
     MOVE_FOREACH (v, w, first) {
         struct volume *next = volume_draft_edit(&w->draft, v);
@@ -363,15 +364,15 @@ static void run_final_pass(struct volume_work *w, const struct volume *first)
         next->target = (struct ulid){0};
         if (!volume_is_pooled(v))
             continue;
-        next->pool.base = copy_work_read(w, &v->target, &v->pool.set).snapshot.id;
+        next->pool.base = pool_ops_read_row(w, &v->target, &v->pool.set).snapshot.id;
         next->pool.superseded = v->pool.generation;
         next->pool.generation = v->move;
         next->pool.term = copy_fence_of(&w->context->catalog, &v->target);
-        copy_work_swap_standby(w, &next->pool, &v->home, &v->target);
+        pool_ops_swap_standby(w, &next->pool, &v->home, &v->target);
     }
 }
 
-static void advance_on_target(struct volume_work *w, const struct volume *first)
+static void advance_on_target(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume *v;
 
@@ -387,17 +388,17 @@ static void advance_on_target(struct volume_work *w, const struct volume *first)
 
 /* ---- on the new home ---- */
 
-enum outcome { OUTCOME_HEALTHY, OUTCOME_PENDING, OUTCOME_FAILED };
+enum start_outcome { OUTCOME_HEALTHY, OUTCOME_PENDING, OUTCOME_FAILED };
 
-static enum outcome outcome_of(const struct volume_work *w, const struct service *s,
-                               struct bytes *ret_why)
+static enum start_outcome get_start_outcome(const struct volume_ctx *w, const struct service *s,
+                                            struct bytes *ret_why)
 {
-    enum outcome ret = OUTCOME_PENDING;
-    struct local *i;
+    enum start_outcome ret = OUTCOME_PENDING;
+    struct local_instance *i;
 
-    if (!s || !service_wanted_count(&w->context->catalog, s))
+    if (!s || !service_desired_count(&w->context->catalog, s))
         return OUTCOME_HEALTHY;
-    TREE_FOREACH_FROM(i, local_tree, locals_first(w->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(w->instances))
     {
         if (!ulid_equal(&i->service, &s->id))
             continue;
@@ -411,7 +412,7 @@ static enum outcome outcome_of(const struct volume_work *w, const struct service
     return ret;
 }
 
-static void move_back(struct volume_work *w, const struct volume *first,
+static void move_back(struct volume_ctx *w, const struct volume *first,
                       const struct service *failed, struct bytes why)
 {
     struct ulid id = turn_ulid(w->turn);
@@ -424,32 +425,32 @@ static void move_back(struct volume_work *w, const struct volume *first,
         next->move = id;
         next->target = v->previous;
         next->previous = (struct ulid){0};
-        next->expected_n = 0;
-        next->returned = true;
-        volume_work_set_note(w, v,
-                             "moved back, because " BYTES_FMT
-                             " did not become healthy on " BYTES_FMT "%s" BYTES_FMT,
-                             BYTES_ARG(failed->row.name), BYTES_ARG(host_name(w, &v->home)),
-                             why.len ? ": " : "", BYTES_ARG(why));
+        next->healthy_before_n = 0;
+        next->moved_back = true;
+        volume_ctx_set_note(w, v,
+                            "moved back, because " BYTES_FMT " did not become healthy on " BYTES_FMT
+                            "%s" BYTES_FMT,
+                            BYTES_ARG(failed->row.name), BYTES_ARG(host_name(w, &v->home)),
+                            why.len ? ": " : "", BYTES_ARG(why));
     }
 }
 
 /* Ends the move once the previously healthy services are healthy on this host. After a failure or timeout, moves
  * back if the previous home is alive. */
-static void await_services(struct volume_work *w, const struct volume *first)
+static void await_services(struct volume_ctx *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
     kith_time until_us =
-        tasks_get(w->tasks, w->turn, TASK_WAIT, &first->id, &first->move)->updated_us +
+        tasks_get(w->tasks, w->turn, TASK_WAIT_TIMER, &first->id, &first->move)->updated_us +
         VOLUME_START_TIMEOUT;
     const struct service *unhealthy = NULL;
     struct bytes unhealthy_why = {0};
     const struct volume *v;
 
-    for (uint32_t k = 0; k < first->expected_n; k++) {
-        const struct service *s = catalog_get(c, &first->expected[k]);
+    for (uint32_t k = 0; k < first->healthy_before_n; k++) {
+        const struct service *s = catalog_get(c, &first->healthy_before[k]);
         struct bytes why = {0};
-        enum outcome outcome = outcome_of(w, s, &why);
+        enum start_outcome outcome = get_start_outcome(w, s, &why);
 
         if (outcome == OUTCOME_HEALTHY)
             continue;
@@ -461,7 +462,7 @@ static void await_services(struct volume_work *w, const struct volume *first)
             break;
         }
     }
-    if (unhealthy && !volume_work_is_due(w, until_us))
+    if (unhealthy && !volume_ctx_check_deadline(w, until_us))
         return;
     if (unhealthy && node_is_alive(c, &first->previous)) {
         move_back(w, first, unhealthy, unhealthy_why);
@@ -471,7 +472,7 @@ static void await_services(struct volume_work *w, const struct volume *first)
         end_move(w, v, &v->previous);
 }
 
-static bool is_first_of_move(const struct volume_work *w, const struct volume *v)
+static bool is_first_of_move(const struct volume_ctx *w, const struct volume *v)
 {
     const struct volume *earlier = w->draft.base->items;
 
@@ -480,7 +481,7 @@ static bool is_first_of_move(const struct volume_work *w, const struct volume *v
     return earlier == v;
 }
 
-void volume_move_reconcile(struct volume_work *w)
+void volume_move_reconcile(struct volume_ctx *w)
 {
     const struct ulid *self = &w->context->self;
     const struct volume *v;
@@ -488,7 +489,7 @@ void volume_move_reconcile(struct volume_work *w)
     VOLUMES_FOREACH (v, w) {
         bool is_home = ulid_equal(&v->home, self);
 
-        if (is_home && v->state == VOLUME_STATE_READY && !v->returned &&
+        if (is_home && v->state == VOLUME_STATE_READY && !v->moved_back &&
             drains_has(&w->context->drains, self))
             drain_volume(w, v);
         if (!volume_is_moving(v) || !is_first_of_move(w, v))

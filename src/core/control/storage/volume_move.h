@@ -18,7 +18,7 @@
  * home. A cancellation and the change of home are proposed with the same table number, so only one of them takes
  * effect.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
 #define VOLUME_START_TIMEOUT (5 * KITH_MIN) /* plus the start periods of the services' checks */
 #define VOLUME_DRAIN_POLL    (5 * KITH_SEC)
@@ -26,11 +26,11 @@
 
 /* Drafts the move `id` of a ready volume, and of the volumes in its group that have the same home. If `to` is zero,
  * picks the best host. On failure, returns false and writes the reason to `why`. */
-bool volume_move_begin(struct volume_work *w, const struct volume *v, const struct ulid *to,
+bool volume_move_begin(struct volume_ctx *w, const struct volume *v, const struct ulid *to,
                        const struct ulid *id, struct buf *why);
 /* Drafts the cancellation of a move that has not reached `starting`. */
-void volume_move_cancel(struct volume_work *w, const struct volume *v, const char *why);
+void volume_move_cancel(struct volume_ctx *w, const struct volume *v, const char *why);
 
-void volume_move_reconcile(struct volume_work *w);
+void volume_move_reconcile(struct volume_ctx *w);
 
 #endif

@@ -3,8 +3,8 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
-#include "core/control/kv/control_keys.h"
-#include "core/control/storage/copy_work.h"
+#include "core/control/kv/kv_server.h"
+#include "core/control/storage/pool_ops.h"
 #include "core/control/storage/volume_clone.h"
 #include "core/control/storage/volume_move.h"
 #include "lib/base/mem.h"
@@ -24,9 +24,9 @@ struct volume_request {
     struct change_volume change; /* allocated in `mem` */
     struct waiter client;
     kith_time deadline_us;
-    bool drafted;
-    uint64_t first_table; /* number of the volume table that the first draft was based on */
-    struct buf text;      /* the response message */
+    bool was_drafted;
+    uint64_t first_sequence; /* number of the volume table that the first draft was based on */
+    struct buf response;     /* the response message */
     struct arena mem;
 };
 
@@ -41,38 +41,38 @@ static enum result set_response(struct volume_request *r, enum result result, co
     va_list args;
 
     va_start(args, format);
-    buf_vprintf(&r->text, format, args);
+    buf_vprintf(&r->response, format, args);
     va_end(args);
     return result;
 }
 
-static struct bytes host_name(const struct volume_work *w, const struct ulid *node)
+static struct bytes host_name(const struct volume_ctx *w, const struct ulid *node)
 {
     return node_display_name(&w->context->catalog, node);
 }
 
 /* Picks the host `named`, or if that is zero, the best host other than `except`. Returns false, with the reason in
  * r->response, if there is no such live host. */
-static bool find_host(struct volume_work *w, struct volume_request *r, const struct ulid *named,
+static bool find_host(struct volume_ctx *w, struct volume_request *r, const struct ulid *named,
                       const struct ulid *except, struct ulid *ret)
 {
     struct volume_group group = volumes_group(&w->context->catalog, r->change.name, &w->draft.mem);
 
     *ret = *named;
-    if (ulid_is_zero(named) && !volume_work_choose_host(w, &group, except, ret))
-        buf_str(&r->text,
+    if (ulid_is_zero(named) && !volume_ctx_choose_host(w, &group, except, ret))
+        buf_str(&r->response,
                 "no host can run everything that mounts it: `kith why-not SERVICE` says why");
     else if (!node_is_alive(&w->context->catalog, ret))
-        buf_printf(&r->text, BYTES_FMT " is down", BYTES_ARG(host_name(w, ret)));
-    return !r->text.len;
+        buf_printf(&r->response, BYTES_FMT " is down", BYTES_ARG(host_name(w, ret)));
+    return !r->response.len;
 }
 
-static enum result add_volume(struct volume_work *w, struct volume_request *r,
+static enum result add_volume(struct volume_ctx *w, struct volume_request *r,
                               const struct volume *v)
 {
     if (volume_draft_add(&w->draft, v))
         return RESULT_PENDING;
-    w->draft.items = NULL; /* discard the draft: a request is atomic */
+    w->draft.new_items = NULL; /* discard the draft: a request is atomic */
     return set_response(r, RESULT_REJECTED,
                         "the cluster has as many volumes as it can hold (%u): remove some",
                         w->draft.base->count);
@@ -80,8 +80,8 @@ static enum result add_volume(struct volume_work *w, struct volume_request *r,
 
 /* Finds a volume whose host the new volume should share: a volume of its group, or else of its stack. The fallback
  * keeps a service's volumes together although they are created one by one. */
-static const struct volume *find_neighbour(struct volume_work *w,
-                                           const struct change_volume *change)
+static const struct volume *find_colocated_volume(struct volume_ctx *w,
+                                                  const struct change_volume *change)
 {
     struct volume_group group = volumes_group(&w->context->catalog, change->name, &w->draft.mem);
     const struct volume *v = NULL;
@@ -97,7 +97,7 @@ static const struct volume *find_neighbour(struct volume_work *w,
     return NULL;
 }
 
-static enum result handle_create(struct volume_work *w, struct volume_request *r,
+static enum result handle_create(struct volume_ctx *w, struct volume_request *r,
                                  const struct volume *v, const struct ulid *host)
 {
     const struct change_volume *change = &r->change;
@@ -119,9 +119,9 @@ static enum result handle_create(struct volume_work *w, struct volume_request *r
 
         return why ? set_response(r, RESULT_REJECTED, "%s", why) : add_volume(w, r, &next);
     }
-    const struct volume *neighbour = ulid_is_zero(host) ? find_neighbour(w, change) : NULL;
+    const struct volume *colocated = ulid_is_zero(host) ? find_colocated_volume(w, change) : NULL;
 
-    if (!find_host(w, r, neighbour ? volume_destination(neighbour) : host, &(struct ulid){0},
+    if (!find_host(w, r, colocated ? volume_destination(colocated) : host, &(struct ulid){0},
                    &next.home))
         return RESULT_REJECTED;
     return add_volume(w, r, &next);
@@ -129,17 +129,17 @@ static enum result handle_create(struct volume_work *w, struct volume_request *r
 
 /* Confirms that the volume is already on the target. This host's table may be outdated, so it first proposes a no-op
  * draft to get a current table. */
-static enum result confirm_home(struct volume_work *w, struct volume_request *r,
+static enum result confirm_home(struct volume_ctx *w, struct volume_request *r,
                                 const struct volume *v)
 {
-    if (r->drafted && w->draft.base->sequence != r->first_table)
+    if (r->was_drafted && w->draft.base->sequence != r->first_sequence)
         return set_response(r, RESULT_DONE, BYTES_FMT " stays on " BYTES_FMT, BYTES_ARG(v->name),
                             BYTES_ARG(host_name(w, &v->home)));
     (void)volume_draft_edit(&w->draft, v);
     return RESULT_PENDING;
 }
 
-static enum result handle_move(struct volume_work *w, struct volume_request *r,
+static enum result handle_move(struct volume_ctx *w, struct volume_request *r,
                                const struct volume *v, const struct ulid *host)
 {
     if (ulid_equal(&v->move, &r->change.id) ||
@@ -159,17 +159,17 @@ static enum result handle_move(struct volume_work *w, struct volume_request *r,
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)),
                             volume_is_pooled(v) ? "with a copy by `kith volume promote`"
                                                 : "without its data by --empty");
-    return volume_move_begin(w, v, host, &r->change.id, &r->text) ? RESULT_PENDING
-                                                                  : RESULT_REJECTED;
+    return volume_move_begin(w, v, host, &r->change.id, &r->response) ? RESULT_PENDING
+                                                                      : RESULT_REJECTED;
 }
 
-static enum result handle_promote(struct volume_work *w, struct volume_request *r,
+static enum result handle_promote(struct volume_ctx *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_pool pool = v->pool;
 
-    if (r->drafted && node_is_alive(c, &v->home))
+    if (r->was_drafted && node_is_alive(c, &v->home))
         return set_response(r, RESULT_DONE, BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(v->name),
                             BYTES_ARG(host_name(w, &v->home)));
     if (!volume_is_pooled(v))
@@ -194,11 +194,11 @@ static enum result handle_promote(struct volume_work *w, struct volume_request *
     if (ulid_equal(&pool.promote, &v->pool.promote))
         return set_response(r, RESULT_DONE, BYTES_FMT " takes " BYTES_FMT " over",
                             BYTES_ARG(host_name(w, &pool.promote)), BYTES_ARG(v->name));
-    copy_work_set_pool(w, v, &pool);
+    pool_ops_update_set(w, v, &pool);
     return RESULT_PENDING;
 }
 
-static enum result handle_sync(struct volume_work *w, struct volume_request *r,
+static enum result handle_sync(struct volume_ctx *w, struct volume_request *r,
                                const struct volume *v)
 {
     if (ulid_equal(&v->sync, &r->change.id))
@@ -232,7 +232,7 @@ static struct bytes retired_name(const struct volume *v, struct arena *mem)
 }
 
 /* Implements --empty: replaces the group's volumes on a dead host with empty volumes, and renames the old ones. */
-static enum result handle_replace(struct volume_work *w, struct volume_request *r,
+static enum result handle_replace(struct volume_ctx *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
     struct volume_group group = volumes_group(&w->context->catalog, v->name, &w->draft.mem);
@@ -266,7 +266,7 @@ static enum result handle_replace(struct volume_work *w, struct volume_request *
         struct volume *kept = volume_draft_edit(&w->draft, old);
 
         kept->name = retired_name(old, &w->draft.mem);
-        kept->expected_n = 0;
+        kept->healthy_before_n = 0;
         if (volume_is_directory(old->name) && !volume_is_pooled(old))
             volume_draft_release(&w->draft, old); /* its host retains it as ordinary slot data */
         result = add_volume(w, r,
@@ -287,14 +287,14 @@ static bool is_selected(const struct change_volume *change, const struct volume 
                              : bytes_equal(v->stack, change->stack));
 }
 
-static enum result remove_selected(struct volume_work *w, struct volume_request *r)
+static enum result remove_selected(struct volume_ctx *w, struct volume_request *r)
 {
     const struct volume *v;
     uint32_t count = 0;
 
     VOLUMES_FOREACH (v, w) {
         const struct service *user =
-            is_selected(&r->change, v) ? volume_work_find_user(w, v) : NULL;
+            is_selected(&r->change, v) ? volume_ctx_find_service(w, v) : NULL;
 
         if (user)
             return set_response(r, RESULT_REJECTED,
@@ -305,7 +305,7 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
     VOLUMES_FOREACH (v, w) {
         if (!is_selected(&r->change, v))
             continue;
-        volume_work_remove(w, v);
+        volume_ctx_remove(w, v);
         count++;
     }
     if (count)
@@ -313,12 +313,12 @@ static enum result remove_selected(struct volume_work *w, struct volume_request 
     if (r->change.name.len)
         return set_response(r, RESULT_DONE, BYTES_FMT " is removed", BYTES_ARG(r->change.name));
     return set_response(r, RESULT_DONE,
-                        r->drafted ? "the volumes of " BYTES_FMT " are removed"
-                                   : BYTES_FMT " has no volumes",
+                        r->was_drafted ? "the volumes of " BYTES_FMT " are removed"
+                                       : BYTES_FMT " has no volumes",
                         BYTES_ARG(r->change.stack));
 }
 
-static enum result evaluate_request(struct volume_work *w, struct volume_request *r)
+static enum result evaluate_request(struct volume_ctx *w, struct volume_request *r)
 {
     const struct change_volume *change = &r->change;
     const struct volume *v = volumes_find(w->draft.base, change->name);
@@ -333,7 +333,7 @@ static enum result evaluate_request(struct volume_work *w, struct volume_request
                             BYTES_ARG(change->host));
     if (change->action == VOLUME_ACTION_CREATE)
         return handle_create(w, r, v, &host);
-    if (change->action == VOLUME_ACTION_REMOVE && (v || r->drafted || !change->name.len))
+    if (change->action == VOLUME_ACTION_REMOVE && (v || r->was_drafted || !change->name.len))
         return remove_selected(w, r);
     if (!v)
         return set_response(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT,
@@ -348,7 +348,7 @@ static enum result evaluate_request(struct volume_work *w, struct volume_request
 
 /* Removes hosts that are no longer members from each volume's list of hosts with files to delete, because they will
  * never do so. A host that has only left stays listed: it may be rebooting. */
-static void release_forgotten(struct volume_work *w)
+static void drop_forgotten_hosts(struct volume_ctx *w)
 {
     const struct volume *v;
 
@@ -361,28 +361,28 @@ static void release_forgotten(struct volume_work *w)
     }
 }
 
-static void remove_request(struct volume_requests *all, struct volume_request **at)
+static void remove_request(struct volume_requests *requests, struct volume_request **at)
 {
     struct volume_request *r = *at;
 
-    assert(all->count > 0);
+    assert(requests->count > 0);
     *at = r->next;
-    all->count--;
-    buf_deinit(&r->text);
+    requests->count--;
+    buf_deinit(&r->response);
     arena_deinit(&r->mem);
     mem_free(r);
 }
 
-void volume_requests_deinit(struct volume_requests *all)
+void volume_requests_deinit(struct volume_requests *requests)
 {
-    while (all->first)
-        remove_request(all, &all->first);
+    while (requests->first)
+        remove_request(requests, &requests->first);
 }
 
 /* Returns false once the client has its response. */
-static bool advance_request(struct volume_work *w, struct volume_request *r)
+static bool advance_request(struct volume_ctx *w, struct volume_request *r)
 {
-    if (volume_work_is_due(w, r->deadline_us)) {
+    if (volume_ctx_check_deadline(w, r->deadline_us)) {
         waiter_fail(
             &r->client, w->turn, FAIL_CODE_NOT_READY,
             bytes_str(
@@ -397,35 +397,35 @@ static bool advance_request(struct volume_work *w, struct volume_request *r)
     enum result result = evaluate_request(w, r);
 
     if (result == RESULT_PENDING) {
-        if (!r->drafted)
-            r->first_table = w->draft.base->sequence;
-        r->drafted = true;
+        if (!r->was_drafted)
+            r->first_sequence = w->draft.base->sequence;
+        r->was_drafted = true;
         volume_draft_close(&w->draft);
     } else if (result == RESULT_DONE) {
-        waiter_respond_done(&r->client, w->turn, buf_bytes(&r->text));
+        waiter_respond_done(&r->client, w->turn, buf_bytes(&r->response));
     } else {
         waiter_fail(&r->client, w->turn,
                     result == RESULT_REJECTED    ? FAIL_CODE_REJECTED
                     : result == RESULT_NOT_FOUND ? FAIL_CODE_NOT_FOUND
                                                  : FAIL_CODE_NO_MAJORITY,
-                    buf_bytes(&r->text));
+                    buf_bytes(&r->response));
     }
     return result == RESULT_PENDING;
 }
 
-void volume_requests_reconcile(struct volume_requests *all, struct volume_work *w)
+void volume_requests_reconcile(struct volume_requests *requests, struct volume_ctx *w)
 {
     struct ulid proposer;
 
-    for (struct volume_request **at = &all->first; *at;) {
+    for (struct volume_request **at = &requests->first; *at;) {
         if (advance_request(w, *at))
             at = &(*at)->next;
         else
-            remove_request(all, at);
+            remove_request(requests, at);
     }
-    if (w->draft.base->count && control_keys_find_proposer(w->context, &proposer) &&
+    if (w->draft.base->count && kv_server_find_proposer(w->context, &proposer) &&
         ulid_equal(&proposer, &w->context->self))
-        release_forgotten(w);
+        drop_forgotten_hosts(w);
 }
 
 static const char *validate_change(const struct context *c, const struct change_volume *change)
@@ -449,31 +449,31 @@ static const char *validate_change(const struct context *c, const struct change_
                : NULL;
 }
 
-void volume_requests_receive(struct volume_requests *all, const struct context *c, struct turn *t,
-                             const struct incoming *in)
+void volume_requests_receive(struct volume_requests *requests, const struct context *c,
+                             struct turn *t, const struct incoming *in)
 {
-    struct volume_request *r = mem_alloc(sizeof(*r)), **at = &all->first;
+    struct volume_request *r = mem_alloc(sizeof(*r)), **at = &requests->first;
     struct wire_error err;
-    bool readable =
+    bool decoded =
         change_volume_decode(&r->change, arena_bytes(&r->mem, in->payload), &r->mem, &err) == 0;
-    const char *fault = readable ? validate_change(c, &r->change) : NULL;
+    const char *error = decoded ? validate_change(c, &r->change) : NULL;
 
     while (*at)
         at = &(*at)->next;
-    assert(all->count <= VOLUME_REQUESTS_MAX);
+    assert(requests->count <= VOLUME_REQUESTS_MAX);
     *at = r;
-    all->count++;
+    requests->count++;
     r->client = waiter_of(in);
     r->deadline_us = t->now_us + VOLUME_REQUEST_TIMEOUT;
     if (ulid_is_zero(&r->change.id))
         r->change.id = turn_ulid(t);
-    if (!readable)
+    if (!decoded)
         reply_malformed(t, in, &err);
-    else if (fault)
-        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", fault);
-    else if (all->count > VOLUME_REQUESTS_MAX)
+    else if (error)
+        turn_fail(t, in, FAIL_CODE_REJECTED, "%s", error);
+    else if (requests->count > VOLUME_REQUESTS_MAX)
         turn_fail(t, in, FAIL_CODE_BUSY, "too many changes of volumes are under way");
     else
         return;
-    remove_request(all, at);
+    remove_request(requests, at);
 }

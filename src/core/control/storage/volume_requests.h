@@ -4,7 +4,7 @@
  * Handles the request change_volume. A request is re-evaluated against each new volume table until the table shows its
  * effect, or it times out. Its id becomes the id of the volume or the move, which makes the request idempotent.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
 #define VOLUME_REQUESTS_MAX    64u
 #define VOLUME_REQUEST_TIMEOUT (8 * KITH_SEC)
@@ -16,10 +16,10 @@ struct volume_requests { /* valid and empty when zeroed */
     uint32_t count;
 };
 
-void volume_requests_deinit(struct volume_requests *all);
-void volume_requests_receive(struct volume_requests *all, const struct context *c, struct turn *t,
-                             const struct incoming *in);
+void volume_requests_deinit(struct volume_requests *requests);
+void volume_requests_receive(struct volume_requests *requests, const struct context *c,
+                             struct turn *t, const struct incoming *in);
 /* Must be called first, while the draft is empty. */
-void volume_requests_reconcile(struct volume_requests *all, struct volume_work *w);
+void volume_requests_reconcile(struct volume_requests *requests, struct volume_ctx *w);
 
 #endif

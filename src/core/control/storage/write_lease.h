@@ -13,21 +13,21 @@
  * is at most the volume's `term`, so it must first raise the term in the volume table. That change competes with the
  * promotion for the same version of the table, and only one of them takes effect.
  */
-#include "core/control/storage/volume_work.h"
+#include "core/control/storage/volume_ctx.h"
 
 struct write_lease { /* valid when zeroed */
     /* Identifies this daemon run's requests, because timestamps from an earlier boot are meaningless. */
     struct ulid run_id;
-    uint64_t request_seq; /* sequence number of the last request */
-    kith_time retry_us;   /* when to resend that request */
-    kith_time granted_us; /* when the lease was last renewed */
-    kith_time revoke_us;  /* when to retry revocations */
+    uint64_t request_seq;      /* sequence number of the last request */
+    kith_time retry_us;        /* when to resend that request */
+    kith_time granted_us;      /* when the lease was last renewed */
+    kith_time revoke_retry_us; /* when to retry revocations */
 };
 
 /* Acquires or renews this host's lease, and updates context.pool. Returns whether the host holds a fresh lease. */
-bool write_lease_renew(struct volume_work *w);
+bool write_lease_renew(struct volume_ctx *w);
 /* Revokes the lease of a volume's home after it has expired. Returns true once the home is fenced off from the
  * volume. */
-bool write_lease_revoke(struct volume_work *w, const struct volume *v);
+bool write_lease_revoke(struct volume_ctx *w, const struct volume *v);
 
 #endif

@@ -26,42 +26,42 @@
  * A peer is busy while broadcasts arrive less than BROADCAST_BUSY_GAP apart. It then saves frames in three ways:
  *
  * - It forwards at its next time event, which is due at once. So the broadcasts that have already arrived share a frame
- *   (cast_queue.h), without waiting for more.
+ *   (forward_queue.h), without waiting for more.
  * - It batches announcements for BROADCAST_ANNOUNCE_BUSY.
- * - It postpones pulls while the tree is merely slow (missing.h).
+ * - It postpones pulls while the tree is merely slow (pull_queue.h).
  *
  * During a surge of starting instances (core/peer/pacing.h), broadcasts are batched for BROADCAST_BATCH_SURGE, unless a
  * row is urgent, and announcements for BROADCAST_ANNOUNCE_SURGE.
  *
- * The numbers seen from each origin stop loops and replays (origins.h). The hop count, the cache that serves pulls, and
+ * The numbers seen from each origin stop loops and replays (broadcast_dedup.h). The hop count, the cache that serves pulls, and
  * the number of pending pulls are bounded. Repair (anti-entropy) delivers anything beyond these limits.
  */
 #include "core/gossip/broadcast/broadcast_tree.h"
 #include "lib/base/token_bucket.h"
 
-#define BROADCAST_KEEP          256
-#define BROADCAST_KEEP_BYTES    (1u << 20)
-#define BROADCAST_KEEP_US       (20 * KITH_SEC)
-#define BROADCAST_HOPS_MAX      64
-#define BROADCAST_SEEDS         50
-#define BROADCAST_SEEDS_LOSS    10
-#define BROADCAST_EAGER_WAIT    (230 * KITH_MS)
-#define BROADCAST_LAZY_WAIT     (150 * KITH_MS)
-#define BROADCAST_LAZY_WAIT_MAX (600 * KITH_MS)
+#define BROADCAST_CACHE_MAX        256
+#define BROADCAST_CACHE_BYTES      (1u << 20)
+#define BROADCAST_CACHE_TTL        (20 * KITH_SEC)
+#define BROADCAST_HOPS_MAX         64
+#define BROADCAST_FLOOD_RATIO      50
+#define BROADCAST_FLOOD_RATIO_LOSS 10
+#define BROADCAST_EAGER_WAIT       (230 * KITH_MS)
+#define BROADCAST_LAZY_WAIT        (150 * KITH_MS)
+#define BROADCAST_LAZY_WAIT_MAX    (600 * KITH_MS)
 /* An announcement is sent immediately after an idle period, and otherwise batched for this long. Under packet loss
  * each frame can block those behind it, and pulls wait longer than this anyway. */
-#define BROADCAST_GATHER         (50 * KITH_MS)
-#define BROADCAST_GATHER_BUSY    (250 * KITH_MS)
-#define BROADCAST_BUSY           (100 * KITH_MS)
-#define BROADCAST_GATHER_SURGE   (50 * KITH_MS)
+#define BROADCAST_ANNOUNCE_DELAY (50 * KITH_MS)
+#define BROADCAST_ANNOUNCE_BUSY  (250 * KITH_MS)
+#define BROADCAST_BUSY_GAP       (100 * KITH_MS)
+#define BROADCAST_BATCH_SURGE    (50 * KITH_MS)
 #define BROADCAST_ANNOUNCE_SURGE KITH_SEC
 /* Token bucket for serving pulls: broadcasts per second, and burst size. */
-#define BROADCAST_PULLS       500
-#define BROADCAST_PULLS_BURST 1000
+#define BROADCAST_PULLS_PER_SEC 500
+#define BROADCAST_PULLS_BURST   1000
 
 struct broadcast;
 
-struct broadcast *broadcast_new(struct core *core, const struct neighbours *links,
+struct broadcast *broadcast_new(struct gossip_ctx *core, const struct neighbours *links,
                                 struct broadcast_tree *tree);
 void broadcast_free(struct broadcast *b);
 /* Call when the overlay switches to partial view, and back to full view. Stopping discards all broadcasts in flight. */
@@ -77,14 +77,14 @@ void broadcast_originate(struct broadcast *b, struct turn *t, const struct bytes
  * other kinds. For a new `cast`, *ret_new has the rows to merge, in `mem`; otherwise it is empty. The caller must
  * then call broadcast_forward(). */
 bool broadcast_receive(struct broadcast *b, struct turn *t, const struct incoming *in,
-                       struct arena *mem, struct cast *ret_new);
+                       struct arena *mem, struct broadcast_message *ret_new);
 
 /* Forwards the new broadcast from the last frame, if any. Set `with_rows` to false if a row lacks its owner's
  * signature, because receivers would blame this peer. The valid rows are then left to repair. */
 void broadcast_forward(struct broadcast *b, struct turn *t, bool with_rows);
 
 /* A peer is behind when this many announced broadcasts have not arrived. */
-#define BROADCAST_BEHIND 16
+#define BROADCAST_BEHIND_COUNT 16
 bool broadcast_is_behind(const struct broadcast *b);
 /* Flushes the forwarding queues at the next time event, which becomes due immediately. */
 void broadcast_forward_now(struct broadcast *b, kith_time now_us);

@@ -1,15 +1,15 @@
 #include "core/gossip/broadcast/broadcast_tree.h"
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 /* How long to wait for the parent's beacon when a new round arrives from another neighbour. */
 #define PARENT_GRACE (2 * KITH_SEC)
 /* Delay before publishing a shorter path within a round, as more improvements may follow. */
 #define PUBLISH_DELAY (50 * KITH_MS)
 /* Hysteresis: a path must be shorter by an eighth to change the parent. */
-#define SHORTER(a, b) ((a) < (b) - (b) / 8)
+#define IS_MUCH_SHORTER(a, b) ((a) < (b) - (b) / 8)
 /* On a link younger than this, the neighbour may not be subscribed to this peer's PUB yet, so beacons are also sent
  * directly. */
-#define YOUNG_LINK (5 * KITH_SEC)
+#define NEW_LINK_AGE (5 * KITH_SEC)
 /* Beacons with a larger distance are invalid. */
 #define DISTANCE_MAX ((uint64_t)KITH_MIN)
 /* How far a beacon's incarnation may be ahead of the root's member row. */
@@ -37,7 +37,7 @@ static uint64_t mean_rtt_us(const struct coord *coord, const struct coordinates_
 }
 
 /* Returns false if no sampled peer is better, or too few coordinates are known. */
-static bool find_better_root(const struct core *core, struct turn *t, struct ulid *ret)
+static bool find_better_root(const struct gossip_ctx *core, struct turn *t, struct ulid *ret)
 {
     struct coordinates_peer peers[COORDINATES_PEERS_MAX];
     size_t n = coordinates_list_peers(core->coordinates, peers);
@@ -49,7 +49,7 @@ static bool find_better_root(const struct core *core, struct turn *t, struct uli
     for (size_t i = 0; i < n; i++) {
         /* Rescale to exclude the candidate's distance to itself from the mean. */
         uint64_t us = mean_rtt_us(&peers[i].coord, peers, n) * n / (n - 1);
-        if (us >= best_us || !core_is_alive(core, &peers[i].id))
+        if (us >= best_us || !gossip_ctx_is_alive(core, &peers[i].id))
             continue;
         best_us = us;
         *ret = peers[i].id;
@@ -60,7 +60,7 @@ static bool find_better_root(const struct core *core, struct turn *t, struct uli
 
 /* ---- the tree ---- */
 
-void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
+void broadcast_tree_init(struct broadcast_tree *tr, struct gossip_ctx *core,
                          const struct neighbours *links)
 {
     *tr = (struct broadcast_tree){.core = core,
@@ -68,14 +68,14 @@ void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
                                   .parent = -1,
                                   .advertised_us = BROADCAST_TREE_NO_PATH,
                                   .parent_deadline_us = KITH_NEVER,
-                                  .beacon_us = KITH_NEVER,
-                                  .publish_us = KITH_NEVER};
+                                  .next_round_us = KITH_NEVER,
+                                  .publish_at_us = KITH_NEVER};
 }
 
 void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t)
 {
     broadcast_tree_init(tr, tr->core, tr->links);
-    tr->beacon_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)KITH_SEC);
+    tr->next_round_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)KITH_SEC);
 }
 
 void broadcast_tree_stop(struct broadcast_tree *tr)
@@ -88,7 +88,7 @@ uint32_t broadcast_tree_eager_mask(const struct broadcast_tree *tr)
     uint32_t eager = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (neighbours_is_used(tr->links, i) &&
-            (ulid_is_zero(&tr->root) || i == tr->parent || tr->hops[i].child))
+            (ulid_is_zero(&tr->root) || i == tr->parent || tr->beacons[i].is_child))
             eager |= 1u << i;
     }
     return eager;
@@ -102,7 +102,7 @@ static void encode_beacon(const struct broadcast_tree *tr, struct buf *out)
                        .round = tr->round,
                        .distance_us = tr->distance_us,
                        .term = tr->term,
-                       .heir = tr->heir};
+                       .next_root = tr->heir};
     if (tr->parent >= 0)
         b.parent = tr->links->slots[tr->parent].id;
     beacon_encode(out, &b);
@@ -116,21 +116,21 @@ static void send_beacon(const struct broadcast_tree *tr, struct turn *t, int slo
     buf_deinit(&payload);
 }
 
-static bool is_young(const struct broadcast_tree *tr, const struct turn *t, int slot)
+static bool is_new_link(const struct broadcast_tree *tr, const struct turn *t, int slot)
 {
-    return t->now_us - tr->links->slots[slot].since_us < YOUNG_LINK;
+    return t->now_us - tr->links->slots[slot].since_us < NEW_LINK_AGE;
 }
 
 static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
 {
     struct buf payload = {0};
     encode_beacon(tr, &payload);
-    tr->publish_us = KITH_NEVER;
+    tr->publish_at_us = KITH_NEVER;
     if (tr->distance_us < tr->advertised_us)
         tr->advertised_us = tr->distance_us;
     post_publish(t->post, t->out, WIRE_BEACON, buf_bytes(&payload));
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_is_used(tr->links, i) && is_young(tr, t, i))
+        if (neighbours_is_used(tr->links, i) && is_new_link(tr, t, i))
             neighbours_send(tr->links, t, i, WIRE_BEACON, buf_bytes(&payload));
     }
     buf_deinit(&payload);
@@ -141,7 +141,7 @@ static void publish_beacon(struct broadcast_tree *tr, struct turn *t)
 static uint64_t distance_via(const struct broadcast_tree *tr, int slot)
 {
     uint64_t step_us = (uint64_t)(neighbours_rtt_us(tr->links, slot) / 2 + BROADCAST_TREE_HOP_COST);
-    return tr->hops[slot].distance_us + step_us;
+    return tr->beacons[slot].distance_us + step_us;
 }
 
 /* The slot of the neighbour with the shortest path to the root in this round, or -1. Considers only neighbours whose
@@ -151,9 +151,9 @@ static int find_best_parent(const struct broadcast_tree *tr, const struct ulid *
 {
     int best = -1;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        const struct broadcast_tree_hop *h = &tr->hops[i];
+        const struct neighbour_beacon *h = &tr->beacons[i];
         if (!neighbours_is_used(tr->links, i) || !ulid_equal(&h->root, root) || h->round != round ||
-            h->distance_us >= below || h->child)
+            h->distance_us >= below || h->is_child)
             continue;
         if (best < 0 || distance_via(tr, i) < distance_via(tr, best))
             best = i;
@@ -163,7 +163,7 @@ static int find_best_parent(const struct broadcast_tree *tr, const struct ulid *
 
 static void begin_round(struct broadcast_tree *tr, struct turn *t)
 {
-    bool should_search = !tr->inherited || tr->root_rounds % BROADCAST_TREE_SEARCH_EVERY == 0;
+    bool should_search = !tr->was_heir || tr->root_rounds % BROADCAST_TREE_SEARCH_EVERY == 0;
     tr->root = tr->core->self;
     tr->heir = (struct ulid){{0}};
     if (tr->root_rounds++ > 0 && should_search && find_better_root(tr->core, t, &tr->heir))
@@ -173,15 +173,15 @@ static void begin_round(struct broadcast_tree *tr, struct turn *t)
     tr->round = (tr->round > min_round ? tr->round : min_round) + 1;
     tr->distance_us = tr->advertised_us = 0;
     tr->parent = -1;
-    tr->round_us = t->now_us;
+    tr->round_start_us = t->now_us;
     tr->parent_deadline_us = KITH_NEVER;
-    tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
+    tr->next_round_us = t->now_us + BROADCAST_TREE_ROUND;
     publish_beacon(tr, t);
 }
 
 static void become_root(struct broadcast_tree *tr, struct turn *t, bool inherited)
 {
-    tr->inherited = inherited;
+    tr->was_heir = inherited;
     tr->root_rounds = 0;
     tr->term++;
     begin_round(tr, t);
@@ -219,10 +219,10 @@ static void adopt_round(struct broadcast_tree *tr, struct turn *t, const struct 
     if (slot < 0)
         return;
     tr->root = *root;
-    tr->term = tr->hops[slot].term;
-    tr->heir = tr->hops[slot].heir;
+    tr->term = tr->beacons[slot].term;
+    tr->heir = tr->beacons[slot].heir;
     tr->round = round;
-    tr->round_us = t->now_us;
+    tr->round_start_us = t->now_us;
     tr->parent_deadline_us = KITH_NEVER;
     tr->root_rounds = 0;
     tr->advertised_us = BROADCAST_TREE_NO_PATH;
@@ -231,9 +231,9 @@ static void adopt_round(struct broadcast_tree *tr, struct turn *t, const struct 
         return;
     }
     /* The parent stays unless another is clearly nearer. */
-    if (tr->parent >= 0 && tr->hops[tr->parent].round == round &&
-        ulid_equal(&tr->hops[tr->parent].root, root) && !tr->hops[tr->parent].child &&
-        !SHORTER(distance_via(tr, slot), distance_via(tr, tr->parent)))
+    if (tr->parent >= 0 && tr->beacons[tr->parent].round == round &&
+        ulid_equal(&tr->beacons[tr->parent].root, root) && !tr->beacons[tr->parent].is_child &&
+        !IS_MUCH_SHORTER(distance_via(tr, slot), distance_via(tr, tr->parent)))
         slot = tr->parent;
     set_parent(tr, slot);
     publish_beacon(tr, t);
@@ -244,9 +244,9 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
 {
     uint64_t round = tr->round;
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->hops[i].root, &tr->root) &&
-            tr->hops[i].round > round)
-            round = tr->hops[i].round;
+        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->beacons[i].root, &tr->root) &&
+            tr->beacons[i].round > round)
+            round = tr->beacons[i].round;
     }
     return round;
 }
@@ -254,22 +254,23 @@ static uint64_t newest_round(const struct broadcast_tree *tr)
 static bool is_root_lost(const struct broadcast_tree *tr, const struct turn *t)
 {
     return ulid_is_zero(&tr->root) ||
-           t->now_us - tr->round_us >= BROADCAST_TREE_LOST + tr->core->extra_timeout_us ||
-           (!core_is_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
+           t->now_us - tr->round_start_us >=
+               BROADCAST_TREE_ROOT_TIMEOUT + tr->core->extra_timeout_us ||
+           (!gossip_ctx_is_alive(tr->core, &tr->root) && !ulid_equal(&tr->root, &tr->core->self));
 }
 
 /* Within the current round, adopts the path through this neighbour if it is shorter. */
 static void try_shorter_path(struct broadcast_tree *tr, struct turn *t, int slot)
 {
     uint64_t before = tr->distance_us;
-    if (tr->hops[slot].distance_us >= tr->advertised_us)
+    if (tr->beacons[slot].distance_us >= tr->advertised_us)
         return;
     if (slot == tr->parent && before < BROADCAST_TREE_NO_PATH)
         tr->distance_us = distance_via(tr, slot) < before ? distance_via(tr, slot) : before;
-    else if (SHORTER(distance_via(tr, slot), before))
+    else if (IS_MUCH_SHORTER(distance_via(tr, slot), before))
         set_parent(tr, slot);
     if (tr->distance_us != before)
-        tr->publish_us = kith_time_min(tr->publish_us, t->now_us + PUBLISH_DELAY);
+        tr->publish_at_us = kith_time_min(tr->publish_at_us, t->now_us + PUBLISH_DELAY);
 }
 
 /* The incarnation from which a root numbers its rounds. */
@@ -282,8 +283,8 @@ static uint64_t incarnation_of(uint64_t round)
 static bool is_superseded(const struct broadcast_tree *tr, const struct beacon *b)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->hops[i].root, &b->root) &&
-            incarnation_of(tr->hops[i].round) > incarnation_of(b->round))
+        if (neighbours_is_used(tr->links, i) && ulid_equal(&tr->beacons[i].root, &b->root) &&
+            incarnation_of(tr->beacons[i].round) > incarnation_of(b->round))
             return true;
     }
     return false;
@@ -296,7 +297,7 @@ static bool is_plausible(const struct broadcast_tree *tr, const struct beacon *b
 {
     const struct member *m = members_get(tr->core->members, &b->root);
     uint64_t incarnation = incarnation_of(b->round);
-    return !ulid_equal(&b->root, &tr->core->self) && core_is_alive(tr->core, &b->root) &&
+    return !ulid_equal(&b->root, &tr->core->self) && gossip_ctx_is_alive(tr->core, &b->root) &&
            incarnation >= m->incarnation && incarnation <= m->incarnation + INCARNATIONS_AHEAD &&
            !is_superseded(tr, b);
 }
@@ -310,10 +311,10 @@ static bool outranks_root(const struct broadcast_tree *tr, const struct beacon *
 static void handle_beacon(struct broadcast_tree *tr, struct turn *t, int slot,
                           const struct beacon *b)
 {
-    bool other = !ulid_equal(&b->root, &tr->root);
+    bool is_other_root = !ulid_equal(&b->root, &tr->root);
     if (!is_plausible(tr, b))
         return;
-    if (other) {
+    if (is_other_root) {
         if (is_root_lost(tr, t) || outranks_root(tr, b))
             adopt_round(tr, t, &b->root, b->round);
     } else if (b->round > tr->round) {
@@ -333,27 +334,28 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
     struct wire_error err;
     if (in->envelope->kind == WIRE_PRUNE) {
         if (slot >= 0)
-            tr->hops[slot].child = false;
+            tr->beacons[slot].is_child = false;
         return true;
     }
     if (in->envelope->kind != WIRE_BEACON)
         return false;
     if (beacon_decode(&b, in->payload, /* mem= */ NULL, &err) != 0) {
-        refusal_log_refuse(&tr->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s",
+        refusal_log_record(&tr->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s",
                            err.field, err.why);
         return true;
     }
-    bool possible = b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_NO_PATH;
-    if (slot < 0 || !possible || tr->beacon_us == KITH_NEVER)
+    bool is_valid_distance =
+        b.distance_us <= DISTANCE_MAX || b.distance_us == BROADCAST_TREE_NO_PATH;
+    if (slot < 0 || !is_valid_distance || tr->next_round_us == KITH_NEVER)
         return true;
-    struct broadcast_tree_hop *h = &tr->hops[slot];
-    h->child = ulid_equal(&b.parent, &tr->core->self);
+    struct neighbour_beacon *h = &tr->beacons[slot];
+    h->is_child = ulid_equal(&b.parent, &tr->core->self);
     h->root = b.root;
-    h->heir = b.heir;
+    h->heir = b.next_root;
     h->term = b.term;
     h->round = b.round;
     h->distance_us = b.distance_us;
-    if (slot == tr->parent && (h->child || h->distance_us == BROADCAST_TREE_NO_PATH))
+    if (slot == tr->parent && (h->is_child || h->distance_us == BROADCAST_TREE_NO_PATH))
         replace_lost_parent(tr, t);
     else
         handle_beacon(tr, t, slot, &b);
@@ -364,14 +366,14 @@ bool broadcast_tree_receive(struct broadcast_tree *tr, struct turn *t, const str
 
 void broadcast_tree_on_link_down(struct broadcast_tree *tr, struct turn *t, int slot)
 {
-    tr->hops[slot] = (struct broadcast_tree_hop){0};
+    tr->beacons[slot] = (struct neighbour_beacon){0};
     if (slot == tr->parent)
         replace_lost_parent(tr, t);
 }
 
 void broadcast_tree_on_link_up(struct broadcast_tree *tr, struct turn *t, int slot)
 {
-    tr->hops[slot] = (struct broadcast_tree_hop){0};
+    tr->beacons[slot] = (struct neighbour_beacon){0};
     if (!ulid_is_zero(&tr->root))
         send_beacon(tr, t, slot);
 }
@@ -382,7 +384,7 @@ static bool has_lowest_id(const struct broadcast_tree *tr)
 {
     const struct member *m = members_first(tr->core->members);
     for (; m && ulid_compare(&m->id, &tr->core->self) < 0; m = members_next(tr->core->members, m)) {
-        if (core_is_alive(tr->core, &m->id))
+        if (gossip_ctx_is_alive(tr->core, &m->id))
             return false;
     }
     return true;
@@ -396,11 +398,11 @@ void broadcast_tree_on_time(struct broadcast_tree *tr, struct turn *t)
         tr->parent_deadline_us = KITH_NEVER;
         adopt_round(tr, t, &tr->root, newest_round(tr));
     }
-    if (t->now_us >= tr->publish_us)
+    if (t->now_us >= tr->publish_at_us)
         publish_beacon(tr, t);
-    if (t->now_us < tr->beacon_us)
+    if (t->now_us < tr->next_round_us)
         return;
-    tr->beacon_us = t->now_us + BROADCAST_TREE_ROUND;
+    tr->next_round_us = t->now_us + BROADCAST_TREE_ROUND;
     if (ulid_equal(&tr->root, &tr->core->self))
         begin_round(tr, t);
     else if (is_root_lost(tr, t) && has_lowest_id(tr))
@@ -409,5 +411,6 @@ void broadcast_tree_on_time(struct broadcast_tree *tr, struct turn *t)
 
 kith_time broadcast_tree_deadline(const struct broadcast_tree *tr)
 {
-    return kith_time_min(kith_time_min(tr->parent_deadline_us, tr->publish_us), tr->beacon_us);
+    return kith_time_min(kith_time_min(tr->parent_deadline_us, tr->publish_at_us),
+                         tr->next_round_us);
 }

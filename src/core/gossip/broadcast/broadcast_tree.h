@@ -30,7 +30,7 @@
 
 #define BROADCAST_TREE_ROUND (5 * KITH_SEC)
 /* The root counts as lost after this long without a new round. Any other root is then accepted. */
-#define BROADCAST_TREE_LOST (16 * KITH_SEC)
+#define BROADCAST_TREE_ROOT_TIMEOUT (16 * KITH_SEC)
 /* The distance of a peer without a path to the root. */
 #define BROADCAST_TREE_NO_PATH UINT64_MAX
 /* Cost added to each hop's latency, because under packet loss every hop may need a retransmission. */
@@ -40,34 +40,34 @@
 #define BROADCAST_TREE_SEARCH_EVERY 60
 
 /* The contents of a neighbour's latest beacon. */
-struct broadcast_tree_hop {
+struct neighbour_beacon {
     struct ulid root, heir;
     uint32_t term;
     uint64_t round, distance_us;
-    bool child; /* the neighbour has chosen this peer as its parent */
+    bool is_child; /* the neighbour has chosen this peer as its parent */
 };
 
 struct broadcast_tree {
-    struct core *core;
+    struct gossip_ctx *core;
     const struct neighbours *links; /* borrowed */
-    struct broadcast_tree_hop hops[NEIGHBOURS_MAX];
+    struct neighbour_beacon beacons[NEIGHBOURS_MAX];
     struct ulid root; /* zero if unknown */
     struct ulid heir; /* the root's designated successor, or zero */
     uint32_t term;
     uint64_t round;
-    uint64_t distance_us;   /* BROADCAST_TREE_NO_PATH: no path; `parent` only carries payloads */
-    uint64_t advertised_us; /* the smallest distance that was published in this round */
-    bool inherited;         /* became the root as the previous root's heir */
-    uint32_t root_rounds;   /* consecutive rounds as the root */
-    int parent;             /* neighbour slot; -1 for the root, or if there is no parent */
-    kith_time round_us;     /* when the current round was adopted */
+    uint64_t distance_us;     /* BROADCAST_TREE_NO_PATH: no path; `parent` only carries payloads */
+    uint64_t advertised_us;   /* the smallest distance that was published in this round */
+    bool was_heir;            /* became the root as the previous root's heir */
+    uint32_t root_rounds;     /* consecutive rounds as the root */
+    int parent;               /* neighbour slot; -1 for the root, or if there is no parent */
+    kith_time round_start_us; /* when the current round was adopted */
     kith_time
-        parent_deadline_us; /* deadline for the parent's beacon of a new round, or KITH_NEVER */
-    kith_time beacon_us;    /* next round, or next check whether to become the root */
-    kith_time publish_us;   /* time of a deferred beacon, or KITH_NEVER */
+        parent_deadline_us;  /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    kith_time next_round_us; /* next round, or next check whether to become the root */
+    kith_time publish_at_us; /* time of a deferred beacon, or KITH_NEVER */
 };
 
-void broadcast_tree_init(struct broadcast_tree *tr, struct core *core,
+void broadcast_tree_init(struct broadcast_tree *tr, struct gossip_ctx *core,
                          const struct neighbours *links);
 void broadcast_tree_start(struct broadcast_tree *tr, struct turn *t);
 void broadcast_tree_stop(struct broadcast_tree *tr);

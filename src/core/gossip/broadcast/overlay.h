@@ -12,7 +12,7 @@
  * Membership rows are small and urgent: each peer to which one is new publishes it again. A row is new only once, so
  * nothing loops. All other rows are sent along a tree, one copy to each peer. They are announced on the PUBs and pulled
  * if they do not arrive (broadcast_tree.h, broadcast.h). The mode changes when the number of live members passes
- * OVERLAY_FULL_MAX, and changes back at OVERLAY_FULL_AGAIN. In between, a peer follows the peers that asked it to be
+ * OVERLAY_FULL_MAX, and changes back at OVERLAY_FULL_RESUME. In between, a peer follows the peers that asked it to be
  * their neighbour, so that all converge on the same mode.
  *
  * relay.h decides what is forwarded, by which of these paths, and when.
@@ -26,14 +26,14 @@
 /* The view is full with up to this many live members, including this peer. */
 #define OVERLAY_FULL_MAX 8
 /* Hysteresis: a partial view (only a few neighbours) becomes full again at this many live members. */
-#define OVERLAY_FULL_AGAIN 6
+#define OVERLAY_FULL_RESUME 6
 /* The subscription to a member that died or left is kept this long, in case it returns. */
 #define OVERLAY_LINGER (30 * KITH_SEC)
 
 struct overlay;
 
 /* Borrows `detect`, to relay verdicts (rows that declare a member dead) over its probe connections. */
-struct overlay *overlay_new(struct core *core, struct detect *detect);
+struct overlay *overlay_new(struct gossip_ctx *core, struct detect *detect);
 void overlay_free(struct overlay *o);
 
 /* A member's row or state changed. */

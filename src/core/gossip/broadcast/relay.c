@@ -4,11 +4,11 @@
 #include "lib/base/mem.h"
 
 /* Limits of a batch of rows to forward. Further rows are left to repair. */
-#define RELAY_MAX       2048
+#define RELAY_ROWS_MAX  2048
 #define RELAY_MAX_BYTES (1u << 20)
 /* Lower limit for membership rows while every peer relays them: a larger burst is a state transfer, not fresh
  * changes. */
-#define RELAY_NEWS_MAX 64
+#define RELAY_MEMBERSHIP_MAX 64
 /* Min interval between relayed membership frames. Without batching, a mass failure would cause a frame per host, and
  * on a lossy connection each frame can block those behind it. */
 #define RELAY_BATCH_DELAY (100 * KITH_MS)
@@ -26,29 +26,29 @@ enum verdict_path { VIA_PUB, VIA_OUTBOUND, VIA_INBOUND, VIA_COUNT };
 /* A batch of concatenated records. */
 struct record_batch {
     struct buf records;
-    uint32_t *len;
+    uint32_t *lengths;
     uint32_t n, capacity;
 };
 
 struct relay {
-    struct core *core;
+    struct gossip_ctx *core;
     const struct neighbours *links;
     struct detect *detect;
     struct broadcast *broadcast;
     bool muted;
     uint32_t rotation;                 /* round-robin counter for enum verdict_path */
     kith_time lingers_until_us;        /* see relay_linger() */
-    kith_time relayed_us;              /* when `membership` was last flushed */
+    kith_time flushed_us;              /* when `membership` was last flushed */
     kith_time redundant_at_us;         /* when to flush `redundant`, or KITH_NEVER */
     kith_time newcomers_at_us;         /* when to flush `for_newcomers`, or KITH_NEVER */
-    struct record_batch news;          /* membership rows to publish */
+    struct record_batch membership;    /* membership rows to publish */
     struct record_batch redundant;     /* verdicts that changed no member's state */
     struct record_batch pushed;        /* other rows, pushed by a peer in full view */
     struct record_batch for_newcomers; /* membership rows for newcomers and this peer's seed */
 };
 
-struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
-                        struct broadcast *broadcast)
+struct relay *relay_new(struct gossip_ctx *core, const struct neighbours *links,
+                        struct detect *detect, struct broadcast *broadcast)
 {
     struct relay *r = mem_alloc(sizeof(*r));
     r->core = core;
@@ -62,12 +62,12 @@ struct relay *relay_new(struct core *core, const struct neighbours *links, struc
 static void record_batch_deinit(struct record_batch *b)
 {
     buf_deinit(&b->records);
-    mem_free(b->len);
+    mem_free(b->lengths);
 }
 
 void relay_free(struct relay *r)
 {
-    record_batch_deinit(&r->news);
+    record_batch_deinit(&r->membership);
     record_batch_deinit(&r->redundant);
     record_batch_deinit(&r->pushed);
     record_batch_deinit(&r->for_newcomers);
@@ -85,10 +85,10 @@ static void record_batch_add(struct record_batch *b, struct bytes record, uint32
         return;
     if (b->n == b->capacity) {
         b->capacity = b->capacity ? 2 * b->capacity : 16;
-        b->len = mem_grow(b->len, b->capacity, sizeof(*b->len));
+        b->lengths = mem_grow(b->lengths, b->capacity, sizeof(*b->lengths));
     }
     buf_append(&b->records, record.data, record.len);
-    b->len[b->n++] = (uint32_t)record.len;
+    b->lengths[b->n++] = (uint32_t)record.len;
 }
 
 /* Moves the records into `mem`, and empties the batch. */
@@ -99,8 +99,8 @@ static struct rows record_batch_drain(struct record_batch *b, struct arena *mem)
     struct rows rows = {.records = records, .records_n = b->n};
     const uint8_t *at = all.data;
     for (uint32_t i = 0; i < b->n; i++) {
-        records[i] = bytes_of(at, b->len[i]);
-        at += b->len[i];
+        records[i] = bytes_of(at, b->lengths[i]);
+        at += b->lengths[i];
     }
     buf_reset(&b->records);
     b->n = 0;
@@ -117,10 +117,10 @@ static bool must_relay(const struct relay *r, const struct turn *t, bool partial
 static void queue_for_newcomers(struct relay *r, struct turn *t, const struct row *row)
 {
     bool own = ulid_equal(&row->origin, &r->core->self);
-    bool to_seed = t->now_us < r->core->connect_after_us && !own && !r->core->from_seed;
+    bool to_seed = t->now_us < r->core->connect_after_us && !own && !r->core->frame_from_seed;
     if (!to_seed && !newcomers_has_any(&r->core->newcomers, t->now_us))
         return;
-    record_batch_add(&r->for_newcomers, row->record, RELAY_MAX);
+    record_batch_add(&r->for_newcomers, row->record, RELAY_ROWS_MAX);
     r->newcomers_at_us = kith_time_min(r->newcomers_at_us, t->now_us + NEWCOMER_BATCH_DELAY);
 }
 
@@ -132,14 +132,14 @@ void relay_on_row(struct relay *r, struct turn *t, const struct row *row, bool m
     if (ulid_equal(&row->origin, &r->core->self))
         return;
     if (row->table == TABLE_ID_VERDICT && !member_changed && must_relay(r, t, partial)) {
-        record_batch_add(&r->redundant, row->record, RELAY_MAX);
+        record_batch_add(&r->redundant, row->record, RELAY_ROWS_MAX);
         r->redundant_at_us = kith_time_min(r->redundant_at_us, t->now_us + REDUNDANT_DELAY);
     } else if (is_membership_table(row->table)) {
-        if (must_relay(r, t, partial) || r->core->unicast)
-            record_batch_add(&r->news, row->record,
-                             must_relay(r, t, partial) ? RELAY_NEWS_MAX : RELAY_MAX);
-    } else if (partial && r->core->pushed) {
-        record_batch_add(&r->pushed, row->record, RELAY_MAX);
+        if (must_relay(r, t, partial) || r->core->frame_is_unicast)
+            record_batch_add(&r->membership, row->record,
+                             must_relay(r, t, partial) ? RELAY_MEMBERSHIP_MAX : RELAY_ROWS_MAX);
+    } else if (partial && r->core->frame_is_push) {
+        record_batch_add(&r->pushed, row->record, RELAY_ROWS_MAX);
     }
 }
 
@@ -162,15 +162,15 @@ static enum table_id table_of(struct bytes record)
 }
 
 static void send_to_neighbours(const struct relay *r, struct turn *t, enum verdict_path path,
-                               struct bytes news)
+                               struct bytes payload)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         if (!neighbours_is_used(r->links, i))
             continue;
         if (path == VIA_OUTBOUND)
-            neighbours_send(r->links, t, i, WIRE_NEWS, news);
+            neighbours_send(r->links, t, i, WIRE_MEMBER_GOSSIP, payload);
         else
-            neighbours_send_reverse(r->links, t, i, WIRE_NEWS, news);
+            neighbours_send_reverse(r->links, t, i, WIRE_MEMBER_GOSSIP, payload);
     }
 }
 
@@ -178,17 +178,18 @@ static void send_to_neighbours(const struct relay *r, struct turn *t, enum verdi
 static void publish_membership(struct relay *r, struct turn *t, const struct rows *rows,
                                bool partial)
 {
-    bool rotate = partial && core_has_packet_loss(r->core);
+    bool rotate = partial && gossip_ctx_has_packet_loss(r->core);
     enum verdict_path path = rotate ? (enum verdict_path)(r->rotation++ % VIA_COUNT) : VIA_PUB;
     struct arena mem = {0};
     struct bytes *others = arena_array(&mem, rows->records_n, sizeof(*others));
-    struct bytes verdicts[RELAY_NEWS_MAX];
-    struct news news = {.records = verdicts};
+    struct bytes verdicts[RELAY_MEMBERSHIP_MAX];
+    struct member_gossip verdict_msg = {.records = verdicts};
     struct rows rest = {.records = others};
     struct buf payload = {0};
     for (uint32_t i = 0; i < rows->records_n; i++) {
-        if (news.records_n < RELAY_NEWS_MAX && table_of(rows->records[i]) == TABLE_ID_VERDICT)
-            verdicts[news.records_n++] = rows->records[i];
+        if (verdict_msg.records_n < RELAY_MEMBERSHIP_MAX &&
+            table_of(rows->records[i]) == TABLE_ID_VERDICT)
+            verdicts[verdict_msg.records_n++] = rows->records[i];
         else
             others[rest.records_n++] = rows->records[i];
     }
@@ -196,11 +197,11 @@ static void publish_membership(struct relay *r, struct turn *t, const struct row
         publish_rows(t, rows);
     else if (rest.records_n > 0)
         publish_rows(t, &rest);
-    if (news.records_n > 0 && must_relay(r, t, partial)) {
-        news_encode(&payload, &news);
+    if (verdict_msg.records_n > 0 && must_relay(r, t, partial)) {
+        member_gossip_encode(&payload, &verdict_msg);
         if (path != VIA_PUB)
             send_to_neighbours(r, t, path, buf_bytes(&payload));
-        detect_send_random(r->detect, t, WIRE_NEWS, buf_bytes(&payload), PROBE_FANOUT);
+        detect_send_random(r->detect, t, WIRE_MEMBER_GOSSIP, buf_bytes(&payload), PROBE_FANOUT);
     }
     buf_deinit(&payload);
     arena_deinit(&mem);
@@ -212,16 +213,16 @@ static void broadcast_partial(struct relay *r, struct turn *t, const struct rows
 {
     struct bytes *membership = arena_array(mem, all->records_n, sizeof(*membership));
     struct bytes *rest = arena_array(mem, all->records_n, sizeof(*rest));
-    struct rows news = {.records = membership};
+    struct rows membership_rows = {.records = membership};
     uint32_t rest_n = 0;
     for (uint32_t i = 0; i < all->records_n; i++) {
         if (is_membership_table(table_of(all->records[i])))
-            membership[news.records_n++] = all->records[i];
+            membership[membership_rows.records_n++] = all->records[i];
         else
             rest[rest_n++] = all->records[i];
     }
-    if (news.records_n > 0)
-        publish_membership(r, t, &news, /* partial= */ true);
+    if (membership_rows.records_n > 0)
+        publish_membership(r, t, &membership_rows, /* partial= */ true);
     if (rest_n > 0)
         broadcast_originate(r->broadcast, t, rest, rest_n);
 }
@@ -246,16 +247,16 @@ void relay_broadcast(struct relay *r, struct turn *t, struct bytes rows_payload,
 static void flush_rows(struct relay *r, struct turn *t, bool partial)
 {
     struct arena mem = {0};
-    struct rows news = record_batch_drain(&r->news, &mem),
+    struct rows membership = record_batch_drain(&r->membership, &mem),
                 pushed = record_batch_drain(&r->pushed, &mem);
-    r->relayed_us = t->now_us;
-    r->core->counts.rows_relayed += news.records_n + pushed.records_n;
+    r->flushed_us = t->now_us;
+    r->core->counts.rows_relayed += membership.records_n + pushed.records_n;
     if (r->muted)
         r->core->counts.broadcasts_kept++;
     else {
         r->core->counts.broadcasts++;
-        if (news.records_n > 0)
-            publish_membership(r, t, &news, partial);
+        if (membership.records_n > 0)
+            publish_membership(r, t, &membership, partial);
         if (pushed.records_n > 0)
             broadcast_originate(r->broadcast, t, pushed.records, pushed.records_n);
     }
@@ -280,8 +281,8 @@ static void flush_newcomers(struct relay *r, struct turn *t)
     struct buf payload = {0};
     r->newcomers_at_us = KITH_NEVER;
     rows_encode(&payload, &rows);
-    bool settling = t->now_us < r->core->connect_after_us;
-    struct bytes seed_uri = settling ? buf_bytes(&r->core->seed_uri) : (struct bytes){0};
+    bool just_joined = t->now_us < r->core->connect_after_us;
+    struct bytes seed_uri = just_joined ? buf_bytes(&r->core->seed_uri) : (struct bytes){0};
     if (!r->muted)
         newcomers_send(&r->core->newcomers, t, buf_bytes(&payload), seed_uri);
     buf_deinit(&payload);
@@ -292,7 +293,7 @@ static kith_time flush_deadline(const struct relay *r)
 {
     if (r->pushed.n > 0)
         return 0;
-    return r->news.n > 0 ? r->relayed_us + RELAY_BATCH_DELAY : KITH_NEVER;
+    return r->membership.n > 0 ? r->flushed_us + RELAY_BATCH_DELAY : KITH_NEVER;
 }
 
 void relay_linger(struct relay *r, kith_time until_us)

@@ -14,14 +14,14 @@
  * left to repair (anti-entropy).
  */
 #include "core/gossip/broadcast/broadcast.h"
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/detector/detect.h"
 
 struct relay;
 
 /* All arguments are borrowed for the relay's lifetime. */
-struct relay *relay_new(struct core *core, const struct neighbours *links, struct detect *detect,
-                        struct broadcast *broadcast);
+struct relay *relay_new(struct gossip_ctx *core, const struct neighbours *links,
+                        struct detect *detect, struct broadcast *broadcast);
 void relay_free(struct relay *r);
 
 /* Call for each changed row. `member_changed`: the row changed a member. A verdict (a row that declares a member

@@ -25,20 +25,20 @@ struct coordinates {
     const struct ulid *self;
     struct vivaldi_self coord;
     struct neighbour_tree neighbours;
-    uint32_t measured;      /* number of updates of `coord` */
-    kith_time typical_us;   /* round trip, smoothed over all neighbours */
+    uint32_t update_count;  /* number of updates of `coord` */
+    kith_time mean_rtt_us;  /* round trip, smoothed over all neighbours */
     struct coord published; /* contents of this peer's row */
     /* Earliest next row write; KITH_NEVER until there are enough measurements. */
-    kith_time row_at_us;
-    kith_time row_gap_us;
+    kith_time publish_at_us;
+    kith_time backoff_us;
 };
 
 struct coordinates *coordinates_new(const struct ulid *self)
 {
     struct coordinates *c = mem_alloc(sizeof(*c));
     c->self = self;
-    c->row_at_us = KITH_NEVER;
-    c->row_gap_us = COORDINATES_ROW_FIRST;
+    c->publish_at_us = KITH_NEVER;
+    c->backoff_us = COORDINATES_BACKOFF_MIN;
     vivaldi_init(&c->coord);
     return c;
 }
@@ -95,15 +95,16 @@ static void update_position(struct coordinates *c, struct turn *t, const struct 
                             kith_time rtt_us)
 {
     vivaldi_update(&c->coord, remote, rtt_us, t->rng);
-    c->typical_us += (rtt_us - c->typical_us) / (c->measured < COORDINATES_SETTLED ? 2 : 16);
-    c->measured++;
+    c->mean_rtt_us +=
+        (rtt_us - c->mean_rtt_us) / (c->update_count < COORDINATES_MIN_UPDATES ? 2 : 16);
+    c->update_count++;
 }
 
 void coordinates_fill_probe(struct coordinates *c, struct turn *t, const struct ulid *to,
                             struct probe *p)
 {
     struct neighbour *n = touch_neighbour(c, t, to);
-    if (n->probes++ >= COORDINATES_EAGER && n->probes % COORDINATES_EVERY != 0)
+    if (n->probes++ >= COORDINATES_FIRST_PROBES && n->probes % COORDINATES_PROBE_STRIDE != 0)
         return;
     p->coord = vivaldi_to_coord(&c->coord);
     p->rtt_us = (uint64_t)median_rtt_us(n);
@@ -136,7 +137,7 @@ static bool has_moved_enough(const struct coordinates *c, const struct coord *cu
 {
     if (!vivaldi_is_known(&c->published))
         return true;
-    uint64_t bound_us = (uint64_t)c->typical_us / 8;
+    uint64_t bound_us = (uint64_t)c->mean_rtt_us / 8;
     if (bound_us < COORDINATES_MOVE_MIN_US)
         bound_us = COORDINATES_MOVE_MIN_US;
     return vivaldi_moved_us(&c->published, current) > bound_us;
@@ -154,35 +155,39 @@ static void write_row(struct coordinates *c, struct turn *t, const struct coord 
 
 void coordinates_on_time(struct coordinates *c, struct turn *t, size_t alive, bool loss)
 {
-    kith_time cycle_us = (kith_time)alive * COORDINATES_ROWS_APART;
-    kith_time interval_us = cycle_us > COORDINATES_ROWS_SPREAD ? cycle_us : COORDINATES_ROWS_SPREAD;
-    if (c->row_at_us == KITH_NEVER && c->measured >= COORDINATES_SETTLED)
-        c->row_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)interval_us + 1);
-    if (t->now_us < c->row_at_us)
+    kith_time cycle_us = (kith_time)alive * COORDINATES_CLUSTER_INTERVAL;
+    kith_time interval_us =
+        cycle_us > COORDINATES_MEMBER_INTERVAL ? cycle_us : COORDINATES_MEMBER_INTERVAL;
+    if (c->publish_at_us == KITH_NEVER && c->update_count >= COORDINATES_MIN_UPDATES)
+        c->publish_at_us = t->now_us + (kith_time)rng_below(t->rng, (uint64_t)interval_us + 1);
+    if (t->now_us < c->publish_at_us)
         return;
     struct neighbour *n, *next;
     TREE_FOREACH_SAFE(n, neighbour_tree, &c->neighbours, next)
     {
-        if (t->now_us - n->seen_us > COORDINATES_FORGET)
+        if (t->now_us - n->seen_us > COORDINATES_PEER_TTL)
             remove_neighbour(c, n);
     }
     struct coord current = vivaldi_to_coord(&c->coord);
-    kith_time wait_us = COORDINATES_ROW_FIRST;
-    if (loss && cycle_us > COORDINATES_ROW_FIRST && rng_below(t->rng, COORDINATES_ROWS_LOSS) != 0) {
+    kith_time wait_us = COORDINATES_BACKOFF_MIN;
+    if (loss && cycle_us > COORDINATES_BACKOFF_MIN &&
+        rng_below(t->rng, COORDINATES_LOSS_SLOWDOWN) != 0) {
         wait_us = interval_us;
     } else if (has_moved_enough(c, &current)) {
         write_row(c, t, &current);
-        wait_us = c->row_gap_us > interval_us ? c->row_gap_us : interval_us;
-        c->row_gap_us = kith_time_min(2 * c->row_gap_us, COORDINATES_ROW_MAX);
+        wait_us = c->backoff_us > interval_us ? c->backoff_us : interval_us;
+        c->backoff_us = kith_time_min(2 * c->backoff_us, COORDINATES_BACKOFF_MAX);
     }
     /* Jitter of 25 %, so that peers that started together do not write together. */
-    c->row_at_us =
+    c->publish_at_us =
         t->now_us + wait_us * 3 / 4 + (kith_time)rng_below(t->rng, (uint64_t)wait_us / 2);
 }
 
 kith_time coordinates_deadline(const struct coordinates *c)
 {
-    return c->row_at_us == KITH_NEVER && c->measured >= COORDINATES_SETTLED ? 0 : c->row_at_us;
+    return c->publish_at_us == KITH_NEVER && c->update_count >= COORDINATES_MIN_UPDATES
+               ? 0
+               : c->publish_at_us;
 }
 
 size_t coordinates_list_peers(const struct coordinates *c,
@@ -204,7 +209,7 @@ struct coord coordinates_get(const struct coordinates *c, const struct state *st
     struct coord coord = {0};
     struct wire_error err;
     if (ulid_equal(id, c->self))
-        return c->measured > 0 ? vivaldi_to_coord(&c->coord) : coord;
+        return c->update_count > 0 ? vivaldi_to_coord(&c->coord) : coord;
     const struct neighbour *n = find_neighbour(c, id);
     if (n && vivaldi_is_known(&n->coord))
         return n->coord;

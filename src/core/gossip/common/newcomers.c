@@ -47,11 +47,12 @@ void newcomers_send(const struct newcomers *nc, struct turn *t, struct bytes new
     uint64_t unstored = state_unstored_token(t->state);
     uint64_t saved_wait = effects_wait(t->out, unstored);
     if (seed_uri.len > 0)
-        post_send(t->post, t->out, seed_uri, WIRE_NEWS, news, /* correlation= */ 0);
+        post_send(t->post, t->out, seed_uri, WIRE_MEMBER_GOSSIP, news, /* correlation= */ 0);
     for (uint32_t i = 0; i < nc->n; i++) {
         uint64_t token = nc->list[i].token > unstored ? nc->list[i].token : unstored;
         effects_wait(t->out, token);
-        post_reply(t->post, t->out, nc->list[i].route, WIRE_NEWS, news, /* correlation= */ 0);
+        post_reply(t->post, t->out, nc->list[i].route, WIRE_MEMBER_GOSSIP, news,
+                   /* correlation= */ 0);
     }
     effects_wait(t->out, saved_wait);
 }

@@ -17,9 +17,9 @@
 /* How long a newcomer is sent changes. By then it has its own connections, and has run anti-entropy. */
 #define NEWCOMERS_TTL (5 * KITH_SEC)
 /* A newcomer opens no lasting connections until its seed has reported no change of members for this time. */
-#define NEWCOMERS_SETTLE (400 * KITH_MS)
+#define NEWCOMERS_CONNECT_DELAY (400 * KITH_MS)
 /* Upper limit of that wait, counted from the admission. */
-#define NEWCOMERS_SETTLE_MAX (1200 * KITH_MS)
+#define NEWCOMERS_CONNECT_DELAY_MAX (1200 * KITH_MS)
 
 struct newcomers {
     struct {

@@ -7,11 +7,11 @@
 /* Longer messages are truncated. */
 #define TEXT_MAX 400
 
-static const char *const names[REFUSALS] = {
+static const char *const names[REFUSAL_COUNT] = {
     [REFUSAL_GARBAGE] = "garbage", [REFUSAL_PAYLOAD] = "payload", [REFUSAL_KEY] = "key",
     [REFUSAL_REVOKED] = "revoked", [REFUSAL_SENDER] = "sender",   [REFUSAL_CLONE] = "clone",
     [REFUSAL_VERB] = "verb",       [REFUSAL_HELLO] = "hello",     [REFUSAL_RATE] = "rate",
-    [REFUSAL_OWNER] = "owner",     [REFUSAL_ROW] = "row",         [REFUSAL_AHEAD] = "ahead",
+    [REFUSAL_OWNER] = "owner",     [REFUSAL_ROW] = "row",         [REFUSAL_FUTURE_ROW] = "ahead",
 };
 
 const char *refusal_name(enum refusal why)
@@ -103,7 +103,7 @@ void refusal_log_write(struct refusal_log *rl, struct turn *t, enum refusal why,
     va_end(args);
 }
 
-void refusal_log_refuse(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
+void refusal_log_record(struct refusal_log *rl, struct turn *t, enum refusal why, struct bytes from,
                         const char *format, ...)
 {
     va_list args;

@@ -8,7 +8,8 @@
 struct path {
     struct ulid id;
     kith_time unanswered_since_us; /* 0 if no probe is outstanding */
-    kith_time tried_us;    /* when the other transports were last probed in this outage, or 0 */
+    kith_time
+        others_probed_us;  /* when the other transports were last probed in this outage, or 0 */
     kith_time failover_us; /* time of the last failover, or 0 */
     /* When to retry the preferred transports; KITH_NEVER if the best is in use. */
     kith_time failback_at_us;
@@ -79,7 +80,7 @@ static void probe_transport(struct turn *t, struct path *path, const struct memb
 {
     struct probe p = {
         .nonce = rng_u64(t->rng),
-        .about = m->id,
+        .target = m->id,
         .incarnation = m->incarnation,
         .sent_us = t->now_us,
     };
@@ -130,9 +131,9 @@ void transports_on_link(struct transports *tr, struct turn *t, const struct even
              !bytes_equal(member_uri(m, ADDR_ROLE_PUB), link->uri)))
             continue;
         struct path *path = get_or_add_path(tr, &m->id);
-        if (path->tried_us != 0)
+        if (path->others_probed_us != 0)
             continue; /* already probing the other transports */
-        path->tried_us = t->now_us;
+        path->others_probed_us = t->now_us;
         if (path->unanswered_since_us == 0)
             path->unanswered_since_us = t->now_us;
         probe_transport(t, path, m, m->path);
@@ -181,12 +182,12 @@ bool transports_on_ack(struct transports *tr, struct turn *t, const struct incom
         transport++;
     if (transport == count)
         return false;
-    bool failed = path->tried_us != 0;
-    if (transport > m->path && !failed)
+    bool current_failed = path->others_probed_us != 0;
+    if (transport > m->path && !current_failed)
         return is_own_nonce(path, ack->nonce); /* the current transport was only slow */
     if (transport != m->path)
         switch_transport(tr, t, path, m, transport);
-    path->unanswered_since_us = path->tried_us = 0;
+    path->unanswered_since_us = path->others_probed_us = 0;
     return is_own_nonce(path, ack->nonce);
 }
 
@@ -216,10 +217,10 @@ static kith_time probe_timeout(bool wan)
 static kith_time path_deadline(const struct path *path, bool wan)
 {
     kith_time at_us = path->failback_at_us;
-    if (path->unanswered_since_us != 0 && path->tried_us == 0)
+    if (path->unanswered_since_us != 0 && path->others_probed_us == 0)
         at_us = kith_time_min(at_us, path->unanswered_since_us + probe_timeout(wan));
     else if (path->unanswered_since_us != 0)
-        at_us = kith_time_min(at_us, path->tried_us + KITH_SEC);
+        at_us = kith_time_min(at_us, path->others_probed_us + KITH_SEC);
     return at_us;
 }
 
@@ -238,7 +239,7 @@ static void on_path_deadline(struct transports *tr, struct turn *t, struct path 
         probe_alternatives(t, path, m, m->path);
         return;
     }
-    path->tried_us = t->now_us;
+    path->others_probed_us = t->now_us;
     probe_alternatives(t, path, m, count);
 }
 

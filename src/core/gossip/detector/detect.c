@@ -20,7 +20,7 @@
 /* Records the round trip of a member's first ack. */
 static void record_first_ack(struct detect *d, kith_time took_us)
 {
-    d->first_acks++;
+    d->first_ack_count++;
     d->first_ack_max_us = took_us > d->first_ack_max_us ? took_us : d->first_ack_max_us;
 }
 
@@ -31,7 +31,7 @@ static kith_time base_timeout(const struct detect *d, const struct probe_state *
                               kith_time floor_us)
 {
     kith_time timeout_us = probe_state_timeout(ps, floor_us);
-    return ps->base_rtt_us == 0 && !ps->from_previous_run && d->first_acks >= FIRST_ACK_SAMPLES
+    return ps->base_rtt_us == 0 && !ps->from_previous_run && d->first_ack_count >= FIRST_ACK_SAMPLES
                ? kith_time_min(timeout_us, floor_us + FIRST_ACK_FACTOR * d->first_ack_max_us)
                : timeout_us;
 }
@@ -45,7 +45,7 @@ static kith_time current_timeout(const struct detect *d, const struct probe_stat
 {
     kith_time floor_us = d->core->wan ? TIMEOUT_WAN : TIMEOUT_LAN;
     kith_time timeout_us = base_timeout(d, ps, floor_us);
-    kith_time lag_us = ps->lag_us > d->core->lag_us ? ps->lag_us : d->core->lag_us;
+    kith_time lag_us = ps->lag_us > d->core->cpu_lag_us ? ps->lag_us : d->core->cpu_lag_us;
 
     if (failure_quorum_votes(ps, now_us) < DETECT_CONFIRM_VOTES)
         timeout_us = local_health_scale_timeout(&d->local_health, timeout_us);
@@ -56,11 +56,11 @@ static kith_time current_timeout(const struct detect *d, const struct probe_stat
 static void detect_send_probe(struct detect *d, struct turn *t, const struct ulid *id,
                               enum addr_role role, struct probe *p)
 {
-    struct bytes uri = core_member_uri(d->core, id, role);
+    struct bytes uri = gossip_ctx_member_uri(d->core, id, role);
     if (uri.len == 0)
         return;
     p->nonce = ++d->nonce;
-    p->about = *id;
+    p->target = *id;
     p->sent_us = t->now_us;
     struct buf payload = {0};
     probe_encode(&payload, p);
@@ -74,13 +74,13 @@ static void set_timer(struct detect *d, const struct probe_state *ps, int kind, 
 {
     timers_add(&d->timers, (struct timer){.at_us = at_us,
                                           .kind = (uint32_t)kind,
-                                          .generation = ps->generation,
+                                          .generation = ps->timer_generation,
                                           .key = ps->id});
 }
 
 void detect_arm_timer(struct detect *d, struct probe_state *ps, kith_time due_us)
 {
-    ps->generation = ++d->generation;
+    ps->timer_generation = ++d->timer_generation;
     set_timer(d, ps, TIMER_PROBE, due_us);
 }
 
@@ -119,7 +119,8 @@ static void check_quorum(struct detect *d, struct turn *t, struct probe_state *p
 /* A new suspect may be an observer of other suspects, which lowers their quorum. */
 static void check_all_quorums(struct detect *d, struct turn *t)
 {
-    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+    for (struct probe_state *ps = probe_state_first(&d->probe_states); ps;
+         ps = probe_state_next(ps)) {
         if (ps->suspected)
             check_quorum(d, t, ps);
     }
@@ -130,9 +131,9 @@ static void suspect_member(struct detect *d, struct turn *t, struct probe_state 
     struct ulid_text text;
     ps->suspected = true;
     d->core->counts.suspicions++;
-    d->suspects++;
+    d->suspect_count++;
     journal_add(t->journal, t->wall_us / KITH_MS, "member-suspect",
-                core_member_name(d->core, &ps->id, &text), "does not answer this host");
+                gossip_ctx_member_name(d->core, &ps->id, &text), "does not answer this host");
     failure_quorum_report(&d->failure_quorum, t, ps, true);
     probe_via(d, t, ps, ADDR_ROLE_BULK);
     check_all_quorums(d, t);
@@ -142,8 +143,8 @@ static void suspect_member(struct detect *d, struct turn *t, struct probe_state 
 /* Clears the suspicion and the outstanding probe. */
 static void clear_suspicion(struct detect *d, struct probe_state *ps)
 {
-    if (ps->suspected && d->suspects > 0)
-        d->suspects--;
+    if (ps->suspected && d->suspect_count > 0)
+        d->suspect_count--;
     probe_state_clear_suspicion(ps);
 }
 
@@ -203,27 +204,27 @@ static void on_verdict_timer(struct detect *d, struct turn *t, struct probe_stat
 #define REPORT_INTERVAL (3 * KITH_SEC)
 /* A subject is a member that this peer observes. Any other member is probed for this long after another observer
  * reports it. */
-#define EXTRA_WATCH_TTL (5 * KITH_SEC)
+#define REPORTED_PROBE_TTL (5 * KITH_SEC)
 /* A new subject gets its first probe within this time instead of at the next tick, because fast detection needs an
  * open connection. The delay is random, to spread the handshakes when a cluster starts. */
 #define FIRST_PROBE_JITTER (300 * KITH_MS)
 /* A probe that is outstanding for this long at a tick counts against this peer's local health. */
-#define ACK_LATE   (500 * KITH_MS)
-#define TICK_EARLY (2 * KITH_MS)
+#define ACK_LATE       (500 * KITH_MS)
+#define TICK_TOLERANCE (2 * KITH_MS)
 
-struct detect *detect_new(struct core *core)
+struct detect *detect_new(struct gossip_ctx *core)
 {
     struct detect *d = mem_alloc(sizeof(*d));
     d->core = core;
     d->rings = rings_new();
     d->failure_quorum =
-        (struct failure_quorum){.core = core, .rings = d->rings, .watches = &d->watches};
+        (struct failure_quorum){.core = core, .rings = d->rings, .probe_states = &d->probe_states};
     return d;
 }
 
 void detect_free(struct detect *d)
 {
-    probe_state_clear(&d->watches);
+    probe_state_clear(&d->probe_states);
     timers_deinit(&d->timers);
     rings_free(d->rings);
     mem_free(d);
@@ -234,7 +235,7 @@ void detect_on_join(struct detect *d, struct turn *t)
     d->started = true;
     d->nonce = rng_u64(t->rng);
     rings_set_member(d->rings, &d->core->self, true);
-    d->stale = true;
+    d->ring_changed = true;
     kith_time phase = (kith_time)rng_below(t->rng, (uint64_t)DETECT_PERIOD);
     timers_add(&d->timers, (struct timer){.at_us = t->now_us + phase, .kind = TIMER_TICK});
 }
@@ -242,22 +243,22 @@ void detect_on_join(struct detect *d, struct turn *t)
 /* Whether the condition that the timer was set for no longer holds. */
 static bool is_timer_obsolete(struct detect *d, const struct timer *timer)
 {
-    const struct probe_state *ps = probe_state_find(&d->watches, &timer->key);
+    const struct probe_state *ps = probe_state_find(&d->probe_states, &timer->key);
     if (timer->kind == TIMER_TICK || timer->kind == TIMER_FIRST_PROBE)
         return false;
     if (!ps)
         return true;
     if (timer->kind == TIMER_PROBE)
-        return ps->unanswered_since_us == 0 || timer->generation != ps->generation;
+        return ps->unanswered_since_us == 0 || timer->generation != ps->timer_generation;
     return timer->kind == TIMER_VERDICT ? !ps->verdict_pending : !ps->suspected;
 }
 
 /* Avoids needless wake-ups: about ten timeouts are set per second, and nearly all become obsolete. */
 static void drop_obsolete_timers(struct detect *d)
 {
-    struct timer gone;
+    struct timer discarded;
     while (timers_first(&d->timers) && is_timer_obsolete(d, timers_first(&d->timers)))
-        (void)timers_pop(&d->timers, KITH_NEVER, &gone);
+        (void)timers_pop(&d->timers, KITH_NEVER, &discarded);
 }
 
 /* Updates the list of the member's other observers. */
@@ -273,7 +274,8 @@ void detect_check_pause(struct detect *d, struct turn *t)
     if (!local_health_check_pause(&d->local_health, t->now_us, timers_next(&d->timers)))
         return;
     d->core->counts.pauses++;
-    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+    for (struct probe_state *ps = probe_state_first(&d->probe_states); ps;
+         ps = probe_state_next(ps)) {
         bool outstanding = ps->unanswered_since_us != 0;
         if (ps->report_sent_us > 0)
             failure_quorum_report(&d->failure_quorum, t, ps, false);
@@ -286,9 +288,9 @@ void detect_check_pause(struct detect *d, struct turn *t)
 
 static void propagate_lag(struct detect *d)
 {
-    d->core->lag_us = local_health_lag(&d->local_health);
-    d->core->counts.lag_us = (uint64_t)d->core->lag_us;
-    d->core->extra_timeout_us = local_health_extra_timeout(d->core->lag_us);
+    d->core->cpu_lag_us = local_health_lag(&d->local_health);
+    d->core->counts.lag_us = (uint64_t)d->core->cpu_lag_us;
+    d->core->extra_timeout_us = local_health_extra_timeout(d->core->cpu_lag_us);
     sync_set_overload(d->core->sync, local_health_overload(&d->local_health));
 }
 
@@ -298,28 +300,28 @@ void detect_on_sample(struct detect *d, const struct event_sample *sample)
     propagate_lag(d);
 }
 
-static void stop_watching(struct detect *d, struct probe_state *ps)
+static void stop_tracking(struct detect *d, struct probe_state *ps)
 {
     clear_suspicion(d, ps);
-    probe_state_drop(&d->watches, ps);
+    probe_state_drop(&d->probe_states, ps);
 }
 
 void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id)
 {
     bool self = ulid_equal(id, &d->core->self);
-    bool on_ring = self ? d->started && !d->core->leaving : core_is_alive(d->core, id);
+    bool on_ring = self ? d->started && !d->core->leaving : gossip_ctx_is_alive(d->core, id);
     const struct member *member = members_get(d->core->members, id);
 
     if ((self || member) &&
         rings_set_member(d->rings, self ? &d->core->self : &member->id, on_ring)) {
-        d->stale = true;
+        d->ring_changed = true;
         d->member_removed = d->member_removed || !on_ring;
     }
-    struct probe_state *ps = probe_state_find(&d->watches, id);
+    struct probe_state *ps = probe_state_find(&d->probe_states, id);
     if (!ps)
         return;
     if (!on_ring || !member) {
-        stop_watching(d, ps);
+        stop_tracking(d, ps);
         return;
     }
     if (member->incarnation == ps->incarnation)
@@ -329,7 +331,7 @@ void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id)
     ps->from_previous_run = false;
     clear_suspicion(d, ps);
     probe_state_clear_reports(ps);
-    if (ps->subject)
+    if (ps->is_subject)
         probe_member(d, t, ps);
 }
 
@@ -343,7 +345,8 @@ static bool has_uri(const struct member *m, struct bytes uri)
 void detect_on_link(struct detect *d, struct turn *t, const struct event_link *link)
 {
     kith_time timeout_us = d->core->wan ? TIMEOUT_CLOSED_WAN : TIMEOUT_CLOSED_LAN;
-    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+    for (struct probe_state *ps = probe_state_first(&d->probe_states); ps;
+         ps = probe_state_next(ps)) {
         const struct member *m = members_get(d->core->members, &ps->id);
         if (!m || !m->row || !has_uri(m, link->uri))
             continue;
@@ -351,7 +354,7 @@ void detect_on_link(struct detect *d, struct turn *t, const struct event_link *l
             ps->disconnected = !link->up;
             ps->connected_us = link->up ? t->now_us : ps->connected_us;
         }
-        if (link->up || !ps->subject || ps->suspected || ps->from_previous_run)
+        if (link->up || !ps->is_subject || ps->suspected || ps->from_previous_run)
             continue;
         probe_member(d, t, ps); /* a probe in flight may be lost */
         kith_time due_us = t->now_us + local_health_scale_timeout(&d->local_health, timeout_us) +
@@ -367,12 +370,12 @@ static void track_co_observers(struct detect *d, const struct probe_state *subje
                                kith_time now_us)
 {
     for (size_t i = 0; i < subject->observers_n; i++) {
-        struct probe_state *ps = probe_state_find(&d->watches, &subject->observers[i].id);
+        struct probe_state *ps = probe_state_find(&d->probe_states, &subject->observers[i].id);
         if (!ps) {
-            ps = probe_state_get_or_add(&d->watches, &subject->observers[i].id);
+            ps = probe_state_get_or_add(&d->probe_states, &subject->observers[i].id);
             ps->last_contact_us = now_us;
         }
-        ps->co_observer = true;
+        ps->is_co_observer = true;
     }
 }
 
@@ -380,8 +383,8 @@ static void track_co_observers(struct detect *d, const struct probe_state *subje
  * with no other observer left. */
 static void probe_inherited(struct detect *d, struct turn *t, const struct ulid *id)
 {
-    struct probe_state *ps = probe_state_find(&d->watches, id);
-    if (ps->unanswered_since_us == 0 && ps->probes == 0 && core_is_alive(d->core, id))
+    struct probe_state *ps = probe_state_find(&d->probe_states, id);
+    if (ps->unanswered_since_us == 0 && ps->probes == 0 && gossip_ctx_is_alive(d->core, id))
         probe_member(d, t, ps);
 }
 
@@ -402,8 +405,9 @@ static void send_first_probes(struct detect *d, struct turn *t)
         schedule_first_probes(d, t);
         return;
     }
-    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
-        if (ps->subject && ps->probes == 0)
+    for (struct probe_state *ps = probe_state_first(&d->probe_states); ps;
+         ps = probe_state_next(ps)) {
+        if (ps->is_subject && ps->probes == 0)
             probe_member(d, t, ps);
     }
 }
@@ -416,12 +420,12 @@ static void refresh_subjects(struct detect *d, struct turn *t)
                    ? rings_list_subjects(d->rings, &d->core->self, subjects)
                    : 0;
     struct probe_state *ps;
-    d->stale = false;
-    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps))
-        ps->subject = ps->co_observer = false;
+    d->ring_changed = false;
+    for (ps = probe_state_first(&d->probe_states); ps; ps = probe_state_next(ps))
+        ps->is_subject = ps->is_co_observer = false;
     for (size_t i = 0; i < n; i++) {
-        ps = probe_state_get_or_add(&d->watches, &subjects[i]);
-        ps->subject = true;
+        ps = probe_state_get_or_add(&d->probe_states, &subjects[i]);
+        ps->is_subject = true;
         update_observers(d, ps, t->now_us);
         ps->from_previous_run =
             ps->from_previous_run || (!d->had_subjects && d->core->connect_after_us == 0);
@@ -430,8 +434,8 @@ static void refresh_subjects(struct detect *d, struct turn *t)
     }
     d->had_subjects = d->had_subjects || n > 0;
     for (size_t i = 0; i < n; i++)
-        track_co_observers(d, probe_state_find(&d->watches, &subjects[i]), t->now_us);
-    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+        track_co_observers(d, probe_state_find(&d->probe_states, &subjects[i]), t->now_us);
+    for (ps = probe_state_first(&d->probe_states); ps; ps = probe_state_next(ps)) {
         const struct member *m = members_get(d->core->members, &ps->id);
         ps->incarnation = m ? m->incarnation : 0;
     }
@@ -446,7 +450,7 @@ static void probe_dead_member(struct detect *d, struct turn *t)
 {
     if (rng_below(t->rng, DETECT_DEAD_ONE_IN) != 0)
         return;
-    const struct member *m = core_random_dead(d->core, t);
+    const struct member *m = gossip_ctx_random_dead(d->core, t);
     if (!m)
         return;
     const struct row *verdict = state_get(t->state, TABLE_ID_VERDICT, ulid_bytes(&m->id));
@@ -464,7 +468,7 @@ static void tick_member(struct detect *d, struct turn *t, struct probe_state *ps
         failure_quorum_report(&d->failure_quorum, t, ps, true);
     bool was_reported = ps->report_received_us != 0;
     kith_time since_us = t->now_us - ps->probed_us;
-    if ((ps->subject || was_reported) &&
+    if ((ps->is_subject || was_reported) &&
         (ps->unanswered_since_us == 0 || since_us >= REPROBE_INTERVAL) &&
         since_us >= local_health_probe_gap(&d->local_health))
         probe_member(d, t, ps);
@@ -474,13 +478,13 @@ static void tick_member(struct detect *d, struct turn *t, struct probe_state *ps
 static kith_time next_tick_us(const struct detect *d, const struct turn *t)
 {
     uint32_t cluster = (uint32_t)hash64(ulid_bytes(&t->post->cluster));
-    uint32_t part = cluster + rings_arc_start(d->rings, &d->core->self);
-    kith_time phase_us = (kith_time)((uint64_t)part * DETECT_PERIOD >> 32);
+    uint32_t phase_fraction = cluster + rings_arc_start(d->rings, &d->core->self);
+    kith_time phase_us = (kith_time)((uint64_t)phase_fraction * DETECT_PERIOD >> 32);
     kith_time wait_us =
         DETECT_PERIOD - (kith_time)((uint64_t)(t->wall_us + phase_us) % DETECT_PERIOD);
 
     /* A wall clock that runs slow has not quite reached the time of this tick. */
-    return t->now_us + wait_us + (wait_us < TICK_EARLY ? DETECT_PERIOD : 0);
+    return t->now_us + wait_us + (wait_us < TICK_TOLERANCE ? DETECT_PERIOD : 0);
 }
 
 static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
@@ -491,16 +495,16 @@ static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
     if (t->now_us < d->core->connect_after_us)
         return;
 
-    for (ps = probe_state_first(&d->watches); ps; ps = next) {
+    for (ps = probe_state_first(&d->probe_states); ps; ps = next) {
         next = probe_state_next(ps);
-        if (ps->report_received_us != 0 && t->now_us - ps->report_received_us > EXTRA_WATCH_TTL)
+        if (ps->report_received_us != 0 && t->now_us - ps->report_received_us > REPORTED_PROBE_TTL)
             ps->report_received_us = 0;
-        if (!ps->subject && !ps->co_observer && ps->report_received_us == 0) {
-            stop_watching(d, ps);
+        if (!ps->is_subject && !ps->is_co_observer && ps->report_received_us == 0) {
+            stop_tracking(d, ps);
             continue;
         }
-        probed += ps->subject;
-        missed += ps->subject && ps->unanswered_since_us != 0 &&
+        probed += ps->is_subject;
+        missed += ps->is_subject && ps->unanswered_since_us != 0 &&
                   t->now_us - ps->unanswered_since_us >= ACK_LATE;
         tick_member(d, t, ps);
     }
@@ -523,10 +527,10 @@ static void run_tick(struct detect *d, struct turn *t, kith_time at_us)
 void detect_on_time(struct detect *d, struct turn *t)
 {
     struct timer timer;
-    if (d->stale)
+    if (d->ring_changed)
         refresh_subjects(d, t);
     while (timers_pop(&d->timers, t->now_us, &timer)) {
-        struct probe_state *ps = probe_state_find(&d->watches, &timer.key);
+        struct probe_state *ps = probe_state_find(&d->probe_states, &timer.key);
         if (is_timer_obsolete(d, &timer))
             continue;
         if (timer.kind == TIMER_TICK)
@@ -544,19 +548,19 @@ void detect_on_time(struct detect *d, struct turn *t)
 
 kith_time detect_deadline(const struct detect *d)
 {
-    return d->stale && d->started ? 0 : timers_next(&d->timers);
+    return d->ring_changed && d->started ? 0 : timers_next(&d->timers);
 }
 
 bool detect_is_suspected(const struct detect *d, const struct ulid *id)
 {
-    struct probe_state_tree tree = d->watches;
+    struct probe_state_tree tree = d->probe_states;
     const struct probe_state *ps = probe_state_find(&tree, id);
     return ps && ps->suspected;
 }
 
 uint64_t detect_rtt_us(const struct detect *d, const struct ulid *id)
 {
-    struct probe_state_tree tree = d->watches;
+    struct probe_state_tree tree = d->probe_states;
     const struct probe_state *ps = probe_state_find(&tree, id);
     return ps ? (uint64_t)ps->srtt_us : 0;
 }
@@ -575,7 +579,7 @@ bool detect_is_isolated(const struct detect *d)
 
 /* An ack that takes this much longer than 1.5 times the base round trip (to allow for jitter) indicates a lost
  * packet. TCP retransmits after 200 ms. */
-#define DELAY_OF_LOSS (150 * KITH_MS)
+#define LOSS_DELAY_MIN (150 * KITH_MS)
 /* A longer round trip indicates a faulty clock or peer. */
 #define ROUND_TRIP_MAX KITH_MIN
 
@@ -586,9 +590,9 @@ static void compare_digests(struct detect *d, struct turn *t, struct probe_state
 {
     uint64_t local = state_digest(t->state);
     if (local != remote && local == ps->local_digest && remote == ps->remote_digest &&
-        !core_is_surging(d->core, t->now_us)) {
+        !gossip_ctx_is_surging(d->core, t->now_us)) {
         d->core->counts.repairs_asked++;
-        sync_with(d->core->sync, t, core_member_uri(d->core, &ps->id, ADDR_ROLE_BULK));
+        sync_with(d->core->sync, t, gossip_ctx_member_uri(d->core, &ps->id, ADDR_ROLE_BULK));
     }
     ps->local_digest = local;
     ps->remote_digest = remote;
@@ -597,16 +601,18 @@ static void compare_digests(struct detect *d, struct turn *t, struct probe_state
 static void log_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
                               const struct ulid *expected)
 {
-    struct ulid_text is = ulid_text(&in->who.id), was = ulid_text(expected);
-    refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_SENDER, in->from,
-                       "answers as %s at the address of %s: the address was reused", is.s, was.s);
+    struct ulid_text actual_id = ulid_text(&in->who.id), expected_id = ulid_text(expected);
+    refusal_log_record(&d->core->refusal_log, t, REFUSAL_SENDER, in->from,
+                       "answers as %s at the address of %s: the address was reused", actual_id.s,
+                       expected_id.s);
 }
 
 /* Logs if a different node responds at the address of a probed member, live or dead. */
 static void check_address_reuse(struct detect *d, struct turn *t, const struct incoming *in,
                                 uint64_t nonce)
 {
-    for (struct probe_state *ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps)) {
+    for (struct probe_state *ps = probe_state_first(&d->probe_states); ps;
+         ps = probe_state_next(ps)) {
         if (probe_state_nonce_is_recent(ps, nonce))
             log_address_reuse(d, t, in, &ps->id);
     }
@@ -620,11 +626,11 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
     struct probe_ack ack;
     struct wire_error err;
     if (probe_ack_decode(&ack, in->payload, /* mem= */ NULL, &err) != 0) {
-        refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+        refusal_log_record(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return;
     }
-    struct probe_state *ps = probe_state_find(&d->watches, &in->who.id);
+    struct probe_state *ps = probe_state_find(&d->probe_states, &in->who.id);
     bool is_transport_probe = transports_on_ack(d->core->transports, t, in, &ack);
     if (!ps || (!is_transport_probe && !probe_state_nonce_is_recent(ps, ack.nonce))) {
         if (is_transport_probe)
@@ -642,8 +648,9 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
         probe_state_record_rtt(ps, rtt_us > 0 ? rtt_us : 1, established);
         if (established)
             coordinates_on_ack(d->core->coordinates, t, &ps->id, &ack, rtt_us > 0 ? rtt_us : 1);
-        core_record_rtt(d->core, &ps->id, rtt_us > 0 ? rtt_us : 1);
-        core_record_delay(d->core, rtt_us > ps->base_rtt_us + ps->base_rtt_us / 2 + DELAY_OF_LOSS);
+        gossip_ctx_record_rtt(d->core, &ps->id, rtt_us > 0 ? rtt_us : 1);
+        gossip_ctx_record_ack(d->core,
+                              rtt_us > ps->base_rtt_us + ps->base_rtt_us / 2 + LOSS_DELAY_MIN);
     }
     ps->disconnected = false;
     ps->lag_us = ack.lag_ms * KITH_MS;
@@ -659,23 +666,23 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
 /* Applies another observer's failure report. This peer probes the member even if it is not one of its subjects,
  * because views of the ring can briefly differ. */
 static void apply_report(struct detect *d, struct turn *t, const struct incoming *in,
-                         const struct miss *m)
+                         const struct probe_miss *report)
 {
-    const struct member *about = members_get(d->core->members, &m->about);
-    if (!d->started || !about || about->state != MEMBER_STATE_ALIVE || !about->row)
+    const struct member *member = members_get(d->core->members, &report->target);
+    if (!d->started || !member || member->state != MEMBER_STATE_ALIVE || !member->row)
         return;
-    struct probe_state *ps = probe_state_find(&d->watches, &m->about);
+    struct probe_state *ps = probe_state_find(&d->probe_states, &report->target);
     if (!ps) {
-        ps = probe_state_get_or_add(&d->watches, &m->about);
-        ps->incarnation = about->incarnation;
+        ps = probe_state_get_or_add(&d->probe_states, &report->target);
+        ps->incarnation = member->incarnation;
         update_observers(d, ps, t->now_us);
     }
-    size_t before = failure_quorum_votes(ps, t->now_us);
-    failure_quorum_on_report(&d->failure_quorum, t, in, m, ps);
-    if (before < DETECT_CONFIRM_VOTES &&
+    size_t votes_before = failure_quorum_votes(ps, t->now_us);
+    failure_quorum_on_report(&d->failure_quorum, t, in, report, ps);
+    if (votes_before < DETECT_CONFIRM_VOTES &&
         failure_quorum_votes(ps, t->now_us) >= DETECT_CONFIRM_VOTES)
         detect_shorten_timeout(d, t, ps);
-    if (m->missing && !ps->subject) {
+    if (report->missing && !ps->is_subject) {
         ps->report_received_us = t->now_us;
         if (ps->unanswered_since_us == 0)
             probe_member(d, t, ps);
@@ -686,14 +693,14 @@ static void apply_report(struct detect *d, struct turn *t, const struct incoming
 
 static void handle_report(struct detect *d, struct turn *t, const struct incoming *in)
 {
-    struct miss m;
+    struct probe_miss report;
     struct arena mem = {0};
     struct wire_error err;
-    if (miss_decode(&m, in->payload, &mem, &err) != 0)
-        refusal_log_refuse(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+    if (probe_miss_decode(&report, in->payload, &mem, &err) != 0)
+        refusal_log_record(&d->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     else
-        apply_report(d, t, in, &m);
+        apply_report(d, t, in, &report);
     arena_deinit(&mem);
 }
 
@@ -703,7 +710,7 @@ bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
     case WIRE_PROBE_ACK:
         handle_ack(d, t, in);
         return true;
-    case WIRE_MISS:
+    case WIRE_PROBE_MISS:
         handle_report(d, t, in);
         return true;
     default:
@@ -713,7 +720,7 @@ bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in)
 
 void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route)
 {
-    struct probe_state *ps = probe_state_find(&d->watches, from);
+    struct probe_state *ps = probe_state_find(&d->probe_states, from);
     d->core->last_contact_us = t->now_us;
     if (ps) {
         ps->last_contact_us = t->now_us;
@@ -727,7 +734,7 @@ void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, 
 
 static bool has_usable_link(const struct probe_state *ps)
 {
-    return !ps->suspected && (ps->subject || ps->route != 0);
+    return !ps->suspected && (ps->is_subject || ps->route != 0);
 }
 
 void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, struct bytes payload,
@@ -735,10 +742,10 @@ void detect_send_random(struct detect *d, struct turn *t, enum wire_kind kind, s
 {
     size_t left = 0;
     struct probe_state *ps;
-    for (ps = probe_state_first(&d->watches); ps; ps = probe_state_next(ps))
+    for (ps = probe_state_first(&d->probe_states); ps; ps = probe_state_next(ps))
         left += has_usable_link(ps);
     /* Selects exactly `count` peers, or all if there are fewer (Knuth's selection sampling). */
-    for (ps = probe_state_first(&d->watches); ps && count > 0; ps = probe_state_next(ps)) {
+    for (ps = probe_state_first(&d->probe_states); ps && count > 0; ps = probe_state_next(ps)) {
         if (!has_usable_link(ps))
             continue;
         if (rng_below(t->rng, left--) < count) {

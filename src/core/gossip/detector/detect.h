@@ -18,7 +18,7 @@
  * Peers in one arc of the ring tick at the same wall-clock time. A peer then sends and acks nearly all its probes in
  * one wake-up, and wake-ups cost more than frames. Clock skew only loses this saving.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 #define DETECT_PERIOD KITH_SEC
 /* Each tick probes a dead member with a probability of 1/N. */
@@ -26,7 +26,7 @@
 
 struct detect;
 
-struct detect *detect_new(struct core *core);
+struct detect *detect_new(struct gossip_ctx *core);
 void detect_free(struct detect *d);
 
 void detect_on_join(struct detect *d, struct turn *t); /* on joining; schedules the first tick */

@@ -12,24 +12,24 @@
 enum detect_timer { TIMER_TICK, TIMER_FIRST_PROBE, TIMER_PROBE, TIMER_QUORUM, TIMER_VERDICT };
 
 struct detect {
-    struct core *core;
+    struct gossip_ctx *core;
     struct rings *rings;
-    struct probe_state_tree watches;
+    struct probe_state_tree probe_states;
     struct failure_quorum failure_quorum;
     struct local_health local_health;
     struct timers timers;
     uint64_t nonce;
     struct ulid dead_probed; /* the dead member that was probed last */
     uint64_t dead_nonce;
-    uint32_t generation;
+    uint32_t timer_generation;
     bool started;
-    bool stale;                 /* the subjects (observed members) must be recomputed */
+    bool ring_changed;          /* the subjects (observed members) must be recomputed */
     bool member_removed;        /* that change removed a member */
     bool first_probe_armed;     /* TIMER_FIRST_PROBE is set */
     bool had_subjects;          /* subjects have been assigned at least once */
-    unsigned first_acks;        /* number of members that have sent a first ack */
+    unsigned first_ack_count;   /* number of members that have sent a first ack */
     kith_time first_ack_max_us; /* the slowest first ack, including connection setup */
-    size_t suspects;
+    size_t suspect_count;
 };
 
 /* Sets the member's probe timer to `due_us`, replacing any earlier timer. */

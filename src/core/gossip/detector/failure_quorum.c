@@ -9,13 +9,13 @@
 #define RELAYED_TTL     (1500 * KITH_MS)
 /* An observer of this peer probes it every second. It counts as silent after one period plus the time that a frame
  * may take. */
-#define SILENT_LAN (2500 * KITH_MS)
-#define SILENT_WAN (8 * KITH_SEC)
+#define SILENT_AFTER_LAN (2500 * KITH_MS)
+#define SILENT_AFTER_WAN (8 * KITH_SEC)
 /* A new observer is excluded for this long, because it must connect first and has a longer first timeout
- * (probe_state_timeout()). At most YOUNG_MAX are excluded, since nearly all are new when many hosts join together. */
-#define YOUNG_LAN (4 * KITH_SEC)
-#define YOUNG_WAN (16 * KITH_SEC)
-#define YOUNG_MAX 3
+ * (probe_state_timeout()). At most NEW_OBSERVERS_MAX are excluded, since nearly all are new when many hosts join together. */
+#define NEW_OBSERVER_AGE_LAN (4 * KITH_SEC)
+#define NEW_OBSERVER_AGE_WAN (16 * KITH_SEC)
+#define NEW_OBSERVERS_MAX    3
 /* A peer considers itself isolated after this long without any frame. The time quadruples after each withdrawal, so
  * that a peer with intermittent contact does not keep declaring all others dead and alive again. */
 #define ISOLATED_AFTER        (3 * KITH_SEC)
@@ -25,32 +25,33 @@
 #define STAGGER_LAN (10 * KITH_MS)
 #define STAGGER_WAN (150 * KITH_MS)
 
-size_t failure_quorum_size(size_t observers, size_t left)
+size_t failure_quorum_size(size_t observers, size_t eligible)
 {
-    size_t all = observers > FAILURE_QUORUM_ALL && left < observers ? FAILURE_QUORUM_REDUCED
-                                                                    : FAILURE_QUORUM_ALL;
-    size_t proportional = (7 * left + 9) / 10;
-    size_t minimum = left < all ? left : all;
+    size_t unanimous_max = observers > FAILURE_QUORUM_UNANIMOUS && eligible < observers
+                               ? FAILURE_QUORUM_REDUCED
+                               : FAILURE_QUORUM_UNANIMOUS;
+    size_t proportional = (7 * eligible + 9) / 10;
+    size_t minimum = eligible < unanimous_max ? eligible : unanimous_max;
     return proportional > minimum ? proportional : minimum;
 }
 
 static bool is_silent(const struct failure_quorum *q, const struct ulid *id, kith_time now_us)
 {
-    const struct probe_state *ps = probe_state_find(q->watches, id);
+    const struct probe_state *ps = probe_state_find(q->probe_states, id);
     if (!ps)
         return false;
-    if (ps->subject)
+    if (ps->is_subject)
         return ps->suspected;
     /* An overloaded host probes less often, and its probes are delayed too. */
     return now_us - ps->last_contact_us >=
-           (q->core->wan ? SILENT_WAN : SILENT_LAN) + q->core->extra_timeout_us;
+           (q->core->wan ? SILENT_AFTER_WAN : SILENT_AFTER_LAN) + q->core->extra_timeout_us;
 }
 
 void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
                          const struct probe_state *ps, enum wire_kind kind, struct bytes payload)
 {
-    if (ps->subject) {
-        struct bytes uri = core_member_uri(q->core, &ps->id, ADDR_ROLE_PROBE);
+    if (ps->is_subject) {
+        struct bytes uri = gossip_ctx_member_uri(q->core, &ps->id, ADDR_ROLE_PROBE);
         if (uri.len > 0)
             post_send(t->post, t->out, uri, kind, payload, /* correlation= */ 0);
     } else if (ps->route != 0 && !is_silent(q, &ps->id, t->now_us)) {
@@ -62,14 +63,14 @@ void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
 static void send_report(struct failure_quorum *q, struct turn *t, const struct ulid *to,
                         struct bytes payload)
 {
-    const struct probe_state *ps = probe_state_find(q->watches, to);
-    if (ps && (ps->subject || ps->route != 0)) {
-        failure_quorum_send(q, t, ps, WIRE_MISS, payload);
+    const struct probe_state *ps = probe_state_find(q->probe_states, to);
+    if (ps && (ps->is_subject || ps->route != 0)) {
+        failure_quorum_send(q, t, ps, WIRE_PROBE_MISS, payload);
         return;
     }
-    struct bytes uri = core_member_uri(q->core, to, ADDR_ROLE_PROBE);
+    struct bytes uri = gossip_ctx_member_uri(q->core, to, ADDR_ROLE_PROBE);
     if (uri.len > 0)
-        post_send(t->post, t->out, uri, WIRE_MISS, payload, /* correlation= */ 0);
+        post_send(t->post, t->out, uri, WIRE_PROBE_MISS, payload, /* correlation= */ 0);
 }
 
 static bool reports_failure(const struct observer_slot *s, kith_time now_us)
@@ -79,22 +80,24 @@ static bool reports_failure(const struct observer_slot *s, kith_time now_us)
 }
 
 void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *ps,
-                           bool missing)
+                           bool suspected)
 {
     struct ulid others[RINGS_OBSERVERS];
-    struct miss m = {
-        .about = ps->id, .incarnation = ps->incarnation, .missing = missing, .others = others};
-    for (size_t i = 0; missing && i < ps->observers_n; i++) {
+    struct probe_miss m = {.target = ps->id,
+                           .incarnation = ps->incarnation,
+                           .missing = suspected,
+                           .observers = others};
+    for (size_t i = 0; suspected && i < ps->observers_n; i++) {
         const struct observer_slot *s = &ps->observers[i];
         if (reports_failure(s, t->now_us) && !s->relayed &&
             t->now_us - s->reported_us < RELAYED_MAX_AGE)
-            others[m.others_n++] = s->id;
+            others[m.observers_n++] = s->id;
     }
     struct buf payload = {0};
-    miss_encode(&payload, &m);
+    probe_miss_encode(&payload, &m);
     for (size_t i = 0; i < ps->observers_n; i++)
         send_report(q, t, &ps->observers[i].id, buf_bytes(&payload));
-    ps->report_sent_us = missing ? t->now_us : 0;
+    ps->report_sent_us = suspected ? t->now_us : 0;
     buf_deinit(&payload);
 }
 
@@ -115,7 +118,7 @@ static void record_relayed_report(struct observer_slot *observer, kith_time now_
 }
 
 void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
-                              const struct miss *m, struct probe_state *ps)
+                              const struct probe_miss *m, struct probe_state *ps)
 {
     struct observer_slot *observer = probe_state_find_observer(ps, &in->who.id);
     q->core->counts.reports_received++;
@@ -124,25 +127,26 @@ void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const st
     observer->report = m->missing ? OBSERVED_FAILED : OBSERVED_ALIVE;
     observer->reported_us = t->now_us;
     observer->relayed = false;
-    for (uint32_t i = 0; m->missing && i < m->others_n; i++)
-        record_relayed_report(probe_state_find_observer(ps, &m->others[i]), t->now_us);
+    for (uint32_t i = 0; m->missing && i < m->observers_n; i++)
+        record_relayed_report(probe_state_find_observer(ps, &m->observers[i]), t->now_us);
 }
 
 /* Counts the observers that cannot vote: they are silent, or are too new to have probed long enough. */
 static size_t count_excluded(const struct failure_quorum *q, const struct probe_state *ps,
                              kith_time now_us)
 {
-    size_t silent = 0, young = 0;
+    size_t silent = 0, new_observers = 0;
     for (size_t i = 0; i < ps->observers_n; i++) {
         const struct observer_slot *s = &ps->observers[i];
         if (reports_failure(s, now_us))
             continue;
         if (is_silent(q, &s->id, now_us))
             silent++;
-        else if (s->since_us != 0 && now_us - s->since_us < (q->core->wan ? YOUNG_WAN : YOUNG_LAN))
-            young++;
+        else if (s->since_us != 0 && now_us - s->since_us < (q->core->wan ? NEW_OBSERVER_AGE_WAN
+                                                                          : NEW_OBSERVER_AGE_LAN))
+            new_observers++;
     }
-    return silent + (young < YOUNG_MAX ? young : YOUNG_MAX);
+    return silent + (new_observers < NEW_OBSERVERS_MAX ? new_observers : NEW_OBSERVERS_MAX);
 }
 
 size_t failure_quorum_votes(const struct probe_state *ps, kith_time now_us)
@@ -174,7 +178,7 @@ static bool has_quorum(const struct failure_quorum *q, const struct turn *t,
     if (agree >= failure_quorum_size(observers, observers))
         return true;
     if (agree < 2)
-        return q->unconfirmed_n < FAILURE_QUORUM_LOCAL_MAX && has_lost_contact(q, t);
+        return q->local_verdicts_n < FAILURE_QUORUM_LOCAL_MAX && has_lost_contact(q, t);
     return agree >= failure_quorum_size(observers, observers - excluded);
 }
 
@@ -196,7 +200,8 @@ static kith_time verdict_delay(const struct failure_quorum *q, const struct prob
 kith_time failure_quorum_evaluate(const struct failure_quorum *q, const struct turn *t,
                                   const struct probe_state *ps)
 {
-    if (!ps->subject || !ps->suspected || !core_is_alive(q->core, &ps->id) || !has_quorum(q, t, ps))
+    if (!ps->is_subject || !ps->suspected || !gossip_ctx_is_alive(q->core, &ps->id) ||
+        !has_quorum(q, t, ps))
         return -1;
     return verdict_delay(q, ps, t->now_us);
 }
@@ -232,9 +237,9 @@ void failure_quorum_declare_dead(struct failure_quorum *q, struct turn *t,
     if (put_verdict(t, &ps->id, ps->incarnation, &row) != 0)
         return;
     q->core->counts.verdicts_written++;
-    if (alone && !ps->disconnected && q->unconfirmed_n < FAILURE_QUORUM_LOCAL_MAX) {
-        q->unconfirmed[q->unconfirmed_n].id = ps->id;
-        q->unconfirmed[q->unconfirmed_n++].incarnation = ps->incarnation;
+    if (alone && !ps->disconnected && q->local_verdicts_n < FAILURE_QUORUM_LOCAL_MAX) {
+        q->local_verdicts[q->local_verdicts_n].id = ps->id;
+        q->local_verdicts[q->local_verdicts_n++].incarnation = ps->incarnation;
     }
 }
 
@@ -245,20 +250,20 @@ void failure_quorum_withdraw(struct failure_quorum *q, struct turn *t)
         .reason = bytes_str("withdrawn: its author could not reach any host"),
         .withdrawn = true,
     };
-    for (uint32_t i = 0; i < q->unconfirmed_n; i++) {
-        const struct member *m = members_get(q->core->members, &q->unconfirmed[i].id);
+    for (uint32_t i = 0; i < q->local_verdicts_n; i++) {
+        const struct member *m = members_get(q->core->members, &q->local_verdicts[i].id);
 
         if (m && m->forgotten) /* an operator's verdict has replaced this host's */
             continue;
-        if (put_verdict(t, &q->unconfirmed[i].id, q->unconfirmed[i].incarnation, &row) == 0)
+        if (put_verdict(t, &q->local_verdicts[i].id, q->local_verdicts[i].incarnation, &row) == 0)
             q->core->counts.verdicts_withdrawn++;
     }
-    if (q->unconfirmed_n > 0 && q->withdrawals < ISOLATED_BACKOFFS_MAX)
+    if (q->local_verdicts_n > 0 && q->withdrawals < ISOLATED_BACKOFFS_MAX)
         q->withdrawals++;
-    q->unconfirmed_n = 0;
+    q->local_verdicts_n = 0;
 }
 
 bool failure_quorum_is_isolated(const struct failure_quorum *q)
 {
-    return q->unconfirmed_n > 0;
+    return q->local_verdicts_n > 0;
 }

@@ -32,10 +32,11 @@ void local_health_on_round(struct local_health *h, size_t probed, size_t missed)
 void local_health_record_delay(struct local_health *h, kith_time late_us)
 {
     /* One late round is a pause. It takes two in a row to indicate a CPU shortage. */
-    kith_time both_us = kith_time_min(kith_time_min(late_us, h->last_delay_us), LOCAL_HEALTH_PAUSE);
+    kith_time sustained_us =
+        kith_time_min(kith_time_min(late_us, h->last_delay_us), LOCAL_HEALTH_PAUSE);
     kith_time decayed_us = h->lag_us - h->lag_us / 8;
 
-    h->lag_us = both_us > decayed_us ? both_us : decayed_us;
+    h->lag_us = sustained_us > decayed_us ? sustained_us : decayed_us;
     h->last_delay_us = late_us;
 }
 

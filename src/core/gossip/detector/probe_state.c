@@ -116,9 +116,9 @@ kith_time probe_state_timeout(const struct probe_state *ps, kith_time floor_us)
 {
     if (ps->base_rtt_us == 0)
         return PROBE_STATE_TIMEOUT_FIRST * floor_us;
-    kith_time near_us = kith_time_min(floor_us + 4 * ps->base_rtt_us, 2 * floor_us);
-    kith_time far_us = floor_us + 2 * ps->base_rtt_us;
-    return near_us > far_us ? near_us : far_us;
+    kith_time capped_us = kith_time_min(floor_us + 4 * ps->base_rtt_us, 2 * floor_us);
+    kith_time min_us = floor_us + 2 * ps->base_rtt_us;
+    return capped_us > min_us ? capped_us : min_us;
 }
 
 bool probe_state_nonce_is_recent(const struct probe_state *ps, uint64_t nonce)

@@ -31,8 +31,8 @@ struct probe_state {
     by_id;                     /* Next to the id and the per-frame fields, for cache locality. */
     kith_time last_contact_us; /* time of the member's last frame of any kind */
     uint64_t route;            /* reply route of its latest probe; 0 if it never sent one */
-    bool subject;              /* this peer observes (regularly probes) the member */
-    bool co_observer;          /* the member also observes one of this peer's subjects */
+    bool is_subject;           /* this peer observes (regularly probes) the member */
+    bool is_co_observer;       /* the member also observes one of this peer's subjects */
     bool disconnected;         /* the probe connection has closed and not reopened */
     kith_time connected_us;    /* when the probe connection opened; 0 if unknown */
     bool from_previous_run;    /* known from a previous run, with no contact since */
@@ -41,8 +41,8 @@ struct probe_state {
     kith_time probed_us;                 /* send time of the latest probe */
     bool suspected;                      /* a probe has timed out */
     uint64_t nonces[PROBE_STATE_NONCES]; /* ring buffer */
-    uint32_t probes;     /* total sent; the latest is nonces[(probes - 1) % PROBE_STATE_NONCES] */
-    uint32_t generation; /* identifies the current probe timer */
+    uint32_t probes; /* total sent; the latest is nonces[(probes - 1) % PROBE_STATE_NONCES] */
+    uint32_t timer_generation;    /* identifies the current probe timer */
     kith_time report_received_us; /* last failure report received while it is not a subject, or 0 */
     kith_time report_sent_us;     /* when this peer last sent a failure report, or 0 */
     bool verdict_pending;         /* quorum reached; the verdict timer is running */

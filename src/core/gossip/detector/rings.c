@@ -169,10 +169,11 @@ size_t rings_list_observers(struct rings *r, const struct ulid *id,
                             struct ulid ret[RINGS_OBSERVERS])
 {
     merge_pending(r);
-    size_t wanted = rings_observer_count(r->count), own = find_index(r->ring, r->count, id), n = 0;
+    size_t observer_count = rings_observer_count(r->count),
+           own_index = find_index(r->ring, r->count, id), n = 0;
 
-    for (size_t i = 0; i < r->count && n < wanted; i++) {
-        const struct ulid *observer = r->ring[(own + i) % r->count];
+    for (size_t i = 0; i < r->count && n < observer_count; i++) {
+        const struct ulid *observer = r->ring[(own_index + i) % r->count];
 
         if (!ulid_equal(observer, id))
             ret[n++] = *observer;
@@ -185,10 +186,11 @@ size_t rings_list_subjects(struct rings *r, const struct ulid *id, struct ulid r
     struct ulid observers[RINGS_OBSERVERS];
 
     merge_pending(r);
-    size_t wanted = rings_observer_count(r->count), own = find_index(r->ring, r->count, id), n = 0;
+    size_t observer_count = rings_observer_count(r->count),
+           own_index = find_index(r->ring, r->count, id), n = 0;
 
-    for (size_t i = 1; i <= wanted && i < r->count; i++) {
-        const struct ulid *subject = r->ring[(own + r->count - i) % r->count];
+    for (size_t i = 1; i <= observer_count && i < r->count; i++) {
+        const struct ulid *subject = r->ring[(own_index + r->count - i) % r->count];
 
         if (contains_id(observers, rings_list_observers(r, subject, observers), id))
             ret[n++] = *subject;

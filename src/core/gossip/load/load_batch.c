@@ -25,7 +25,7 @@ struct host_list {
 
 /* `order` is the host order that both sides share, or NULL if all hosts are identified by hash. */
 struct host_lists {
-    const struct roster_order *order;
+    const struct host_map_order *order;
     struct host_list by_hash, by_index;
 };
 
@@ -37,9 +37,9 @@ static uint32_t host_of(uint64_t key)
     return (uint32_t)(key >> 16);
 }
 
-static bool should_send(const struct load_update *u, uint8_t not_from)
+static bool should_send(const struct load_update *u, uint8_t skip_source)
 {
-    return not_from == LOAD_BATCH_OWN ? u->source == 0 : u->source != not_from;
+    return skip_source == LOAD_BATCH_OWN ? u->source == 0 : u->source != skip_source;
 }
 
 static void add_hash(struct host_list *l, uint32_t host)
@@ -63,10 +63,10 @@ static void add_index(struct host_list *l, size_t position)
 
 /* Returns the list that the host was added to, or NULL if that list is full. */
 static struct host_list *add_host(struct host_lists *ls, const struct load_update *u,
-                                  uint8_t tenths)
+                                  uint8_t age_tenths)
 {
     uint32_t host = host_of(u->key);
-    size_t position = ls->order ? roster_index(ls->order, host) : 0;
+    size_t position = ls->order ? host_map_index(ls->order, host) : 0;
     bool indexed = ls->order && position < ls->order->n && position >= ls->by_index.next_index;
     struct host_list *l = indexed ? &ls->by_index : &ls->by_hash;
     /* The limit also suits indexes: they take a byte per host, plus a byte per 255 of at most 65,536 positions. */
@@ -76,7 +76,7 @@ static struct host_list *add_host(struct host_lists *ls, const struct load_updat
         add_index(l, position);
     else
         add_hash(l, host);
-    const uint8_t value[VALUE_BYTES] = {tenths, (uint8_t)(u->load.value >> 8),
+    const uint8_t value[VALUE_BYTES] = {age_tenths, (uint8_t)(u->load.value >> 8),
                                         (uint8_t)u->load.value};
     buf_append(&l->hosts, value, sizeof(value));
     l->hosts_n++;
@@ -101,14 +101,14 @@ static void fill_lists(struct host_lists *ls, const struct loads *loads,
     size_t at = 0;
     struct host_list *last = NULL; /* list of the previous host, whose endpoints may follow */
     uint64_t host = 0;
-    while (target->all ? loads_next(loads, &at, now_us, &u)
-                       : loads_next_pending(loads, &at, now_us, &u)) {
-        kith_time tenths = (now_us - u.load.measured_us) / LOADS_TENTH;
+    while (target->include_unchanged ? loads_next(loads, &at, now_us, &u)
+                                     : loads_next_pending(loads, &at, now_us, &u)) {
+        kith_time age_tenths = (now_us - u.load.measured_us) / LOADS_TENTH;
         bool is_host = (u.key & 0xffff) == 0;
-        if (!should_send(&u, target->not_from) || tenths > AGE_MAX_TENTHS)
+        if (!should_send(&u, target->skip_source) || age_tenths > AGE_MAX_TENTHS)
             continue;
         if (is_host) {
-            last = add_host(ls, &u, (uint8_t)tenths);
+            last = add_host(ls, &u, (uint8_t)age_tenths);
             host = u.key;
         } else if (last && host == (u.key & ~UINT64_C(0xffff))) {
             add_endpoint(last, &u);
@@ -143,7 +143,7 @@ static void list_deinit(struct host_list *l)
 bool load_batch_write(struct buf *out, const struct loads *loads, const struct load_target *target,
                       kith_time now_us)
 {
-    const struct roster_order *own = &target->roster->current;
+    const struct host_map_order *own = &target->host_map->current;
     struct host_lists ls = {
         .order = own->digest != 0 && target->remote_digest == own->digest ? own : NULL};
     struct host_list *a = &ls.by_hash, *b = &ls.by_index;
@@ -156,7 +156,7 @@ bool load_batch_write(struct buf *out, const struct loads *loads, const struct l
     if (any)
         load_batch_encode(out, &(struct load_batch){.hosts = buf_bytes(&a->hosts),
                                                     .roster = own->digest,
-                                                    .places = buf_bytes(&b->hosts),
+                                                    .indexed_hosts = buf_bytes(&b->hosts),
                                                     .endpoints = buf_bytes(&endpoints)});
     buf_deinit(&endpoints);
     list_deinit(a);
@@ -174,7 +174,7 @@ struct reader {
     size_t host;            /* number of the next host in the message */
     struct bytes endpoints; /* in wire format */
     size_t at;              /* offset of the next endpoint, after its delta */
-    size_t owner;           /* that endpoint's host number; SIZE_MAX at the end */
+    size_t endpoint_host;   /* that endpoint's host number; SIZE_MAX at the end */
 };
 
 /* Reads the delta at *at, adds it to *position, and advances *at. Returns false if the list is exhausted or
@@ -190,11 +190,11 @@ static bool read_delta(struct bytes list, size_t *at, size_t *position)
 }
 
 /* Counts the hosts in the list by index. Returns false if the list is truncated. */
-static bool count_indexed(struct bytes places, size_t *ret)
+static bool count_indexed(struct bytes indexed_hosts, size_t *ret)
 {
     size_t at = 0, position = 0;
-    for (*ret = 0; at < places.len; (*ret)++) {
-        if (!read_delta(places, &at, &position) || places.len - at < VALUE_BYTES)
+    for (*ret = 0; at < indexed_hosts.len; (*ret)++) {
+        if (!read_delta(indexed_hosts, &at, &position) || indexed_hosts.len - at < VALUE_BYTES)
             return false;
         at += VALUE_BYTES;
     }
@@ -216,9 +216,9 @@ static bool are_endpoints_valid(struct bytes endpoints, size_t hosts)
 
 static bool is_batch_valid(const struct load_batch *b)
 {
-    size_t places;
-    return b->hosts.len % HOST_BYTES == 0 && count_indexed(b->places, &places) &&
-           are_endpoints_valid(b->endpoints, b->hosts.len / HOST_BYTES + places);
+    size_t indexed_count;
+    return b->hosts.len % HOST_BYTES == 0 && count_indexed(b->indexed_hosts, &indexed_count) &&
+           are_endpoints_valid(b->endpoints, b->hosts.len / HOST_BYTES + indexed_count);
 }
 
 static void apply_entry(struct reader *r, uint64_t key, const struct load_value *value)
@@ -226,14 +226,14 @@ static void apply_entry(struct reader *r, uint64_t key, const struct load_value 
     if (loads_put(r->loads, key, value, r->source, r->now_us))
         r->ret->updated++;
     else
-        r->ret->old++;
+        r->ret->outdated++;
 }
 
 /* Reads the host number of the next endpoint. */
-static void read_next_owner(struct reader *r)
+static void read_endpoint_host(struct reader *r)
 {
-    if (!read_delta(r->endpoints, &r->at, &r->owner))
-        r->owner = SIZE_MAX;
+    if (!read_delta(r->endpoints, &r->at, &r->endpoint_host))
+        r->endpoint_host = SIZE_MAX;
 }
 
 /* Reads the next host, whose value is at `at`, and its endpoints. */
@@ -245,8 +245,8 @@ static void read_host(struct reader *r, bool known, uint32_t host, const uint8_t
     if (known)
         apply_entry(r, key, &v);
     else
-        r->ret->unknown++;
-    for (; r->owner == r->host; read_next_owner(r)) {
+        r->ret->unknown_hosts++;
+    for (; r->endpoint_host == r->host; read_endpoint_host(r)) {
         const uint8_t *endpoint = r->endpoints.data + r->at;
         r->at += ENDPOINT_BYTES;
         v.value = read_be16(endpoint + 2);
@@ -267,17 +267,19 @@ static void read_hashes(struct reader *r, struct bytes hosts)
     }
 }
 
-static void read_indexed(struct reader *r, struct bytes places, const struct roster_order *order)
+static void read_indexed(struct reader *r, struct bytes indexed_hosts,
+                         const struct host_map_order *order)
 {
     size_t position = 0, i = 0;
-    for (; read_delta(places, &i, &position); i += VALUE_BYTES, position++) {
+    for (; read_delta(indexed_hosts, &i, &position); i += VALUE_BYTES, position++) {
         bool known = order && position < order->n;
-        read_host(r, known, known ? order->keys[position] : 0, places.data + i);
+        read_host(r, known, known ? order->keys[position] : 0, indexed_hosts.data + i);
     }
 }
 
-int load_batch_read(struct load_read_result *ret, struct loads *loads, const struct roster *roster,
-                    struct bytes payload, uint8_t source, kith_time now_us, struct wire_error *err)
+int load_batch_read(struct load_read_result *ret, struct loads *loads,
+                    const struct host_map *host_map, struct bytes payload, uint8_t source,
+                    kith_time now_us, struct wire_error *err)
 {
     struct load_batch b;
     struct arena mem = {0};
@@ -293,10 +295,10 @@ int load_batch_read(struct load_read_result *ret, struct loads *loads, const str
                            .source = source,
                            .now_us = now_us,
                            .endpoints = b.endpoints};
-        read_next_owner(&r);
-        ret->roster = b.roster;
+        read_endpoint_host(&r);
+        ret->sender_digest = b.roster;
         read_hashes(&r, b.hosts);
-        read_indexed(&r, b.places, roster_find(roster, b.roster));
+        read_indexed(&r, b.indexed_hosts, host_map_find_order(host_map, b.roster));
     }
     arena_deinit(&mem);
     return bad;

@@ -25,10 +25,10 @@ static const struct token_rate rate = {LOADCAST_BYTES, LOADCAST_BURST};
 struct loadcast_counts {
     uint64_t reports;         /* own reports to all peers */
     uint64_t updated;         /* received entries that were newer */
-    uint64_t old;             /* received entries that were not newer */
+    uint64_t outdated;        /* received entries that were not newer */
     uint64_t bytes_sent;      /* payloads and envelopes, of all copies */
     uint64_t unknown;         /* received entries with an unknown host index */
-    uint64_t waited;          /* sends deferred or skipped because of the budget */
+    uint64_t throttled;       /* sends deferred or skipped because of the budget */
     uint64_t direct_messages; /* to subscribers of services */
 };
 
@@ -40,19 +40,19 @@ struct local_endpoint { /* an instance of this host */
 };
 
 struct loadcast {
-    struct core *core;
+    struct gossip_ctx *core;
     struct overlay *overlay;
     struct topics *topics;
     struct event_sample sample;
     kith_time sampled_us; /* KITH_NEVER before the first sample */
-    struct local_endpoint own[LOADCAST_OWN_MAX];
-    size_t own_n;
+    struct local_endpoint endpoints[LOADCAST_ENDPOINTS_MAX];
+    size_t endpoints_n;
     bool rows_changed;
-    struct ulid links[LINKS_MAX];       /* links[i] is the peer with source number i + 1 */
-    uint32_t remote_digests[LINKS_MAX]; /* each link's last reported host map digest */
-    struct ulid eager[LINKS_MAX];       /* recipients of the last flush */
-    size_t eager_n;
-    struct roster roster;
+    struct ulid links[LINKS_MAX];           /* links[i] is the peer with source number i + 1 */
+    uint32_t remote_digests[LINKS_MAX];     /* each link's last reported host map digest */
+    struct ulid last_recipients[LINKS_MAX]; /* recipients of the last flush */
+    size_t last_recipients_n;
+    struct host_map host_map;
     size_t next_link;
     kith_time report_at_us, flush_at_us, expire_at_us;
     struct token_bucket budget;
@@ -63,13 +63,13 @@ struct loadcast {
 
 /* The load topics that a host subscribes to: one for each required or optional dependency of its instances. */
 
-struct load_needs {
+struct dependency_topics {
     struct arena mem;
     struct bytes topics[INTEREST_PATTERNS_MAX];
     size_t n;
 };
 
-static void add_load_topic(struct load_needs *needs, struct bytes service)
+static void add_load_topic(struct dependency_topics *needs, struct bytes service)
 {
     struct bytes topic =
         bytes_str(arena_printf(&needs->mem, "load/" BYTES_FMT, BYTES_ARG(service)));
@@ -82,8 +82,8 @@ static void add_load_topic(struct load_needs *needs, struct bytes service)
 }
 
 /* Adds the topics of this instance's dependencies. The caller frees needs->mem. */
-static void load_needs_add(struct load_needs *needs, const struct turn *t,
-                           const struct instance_row *i)
+static void add_dependency_topics(struct dependency_topics *needs, const struct turn *t,
+                                  const struct instance_row *i)
 {
     uint8_t key[2 * sizeof(struct ulid)];
     struct spec_row spec;
@@ -101,7 +101,8 @@ static void load_needs_add(struct load_needs *needs, const struct turn *t,
 
 /* ---- lifecycle ---- */
 
-struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct topics *topics)
+struct loadcast *loadcast_new(struct gossip_ctx *core, struct overlay *overlay,
+                              struct topics *topics)
 {
     struct loadcast *l = mem_alloc(sizeof(*l));
     l->core = core;
@@ -110,7 +111,7 @@ struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct
     l->sampled_us = KITH_NEVER;
     l->flush_at_us = l->report_at_us = KITH_NEVER;
     l->rows_changed = true;
-    roster_init(&l->roster);
+    host_map_init(&l->host_map);
     return l;
 }
 
@@ -122,9 +123,9 @@ static void drop_topic(struct local_endpoint *ep)
 
 void loadcast_free(struct loadcast *l)
 {
-    for (size_t i = 0; i < l->own_n; i++)
-        drop_topic(&l->own[i]);
-    roster_deinit(&l->roster);
+    for (size_t i = 0; i < l->endpoints_n; i++)
+        drop_topic(&l->endpoints[i]);
+    host_map_deinit(&l->host_map);
     mem_free(l);
 }
 
@@ -132,9 +133,9 @@ void loadcast_free(struct loadcast *l)
 
 static struct local_endpoint *find_endpoint(struct loadcast *l, const struct ulid *instance)
 {
-    for (size_t i = 0; i < l->own_n; i++) {
-        if (ulid_equal(&l->own[i].instance, instance))
-            return &l->own[i];
+    for (size_t i = 0; i < l->endpoints_n; i++) {
+        if (ulid_equal(&l->endpoints[i].instance, instance))
+            return &l->endpoints[i];
     }
     return NULL;
 }
@@ -143,44 +144,45 @@ void loadcast_on_check_result(struct loadcast *l, struct turn *t,
                               const struct event_checked *checked)
 {
     struct local_endpoint *ep = find_endpoint(l, &checked->instance);
-    if (!checked->ok || checked->took_us < 0)
+    if (!checked->ok || checked->duration_us < 0)
         return;
-    if (!ep && l->own_n == LOADCAST_OWN_MAX)
+    if (!ep && l->endpoints_n == LOADCAST_ENDPOINTS_MAX)
         return;
     if (!ep) {
-        ep = &l->own[l->own_n++];
-        *ep =
-            (struct local_endpoint){.instance = checked->instance, .latency_us = checked->took_us};
+        ep = &l->endpoints[l->endpoints_n++];
+        *ep = (struct local_endpoint){.instance = checked->instance,
+                                      .latency_us = checked->duration_us};
         l->rows_changed = true;
     }
-    ep->latency_us += (checked->took_us - ep->latency_us) / LATENCY_SMOOTHING;
+    ep->latency_us += (checked->duration_us - ep->latency_us) / LATENCY_SMOOTHING;
     ep->checked_us = t->now_us;
 }
 
 static void expire_endpoints(struct loadcast *l, kith_time now_us)
 {
     size_t n = 0;
-    for (size_t i = 0; i < l->own_n; i++) {
-        if (now_us - l->own[i].checked_us < ENDPOINT_TTL)
-            l->own[n++] = l->own[i];
+    for (size_t i = 0; i < l->endpoints_n; i++) {
+        if (now_us - l->endpoints[i].checked_us < ENDPOINT_TTL)
+            l->endpoints[n++] = l->endpoints[i];
         else
-            drop_topic(&l->own[i]);
+            drop_topic(&l->endpoints[i]);
     }
-    l->own_n = n;
+    l->endpoints_n = n;
 }
 
 /* ---- subscriptions ---- */
 
 void loadcast_on_members_changed(struct loadcast *l)
 {
-    roster_invalidate(&l->roster);
+    host_map_invalidate(&l->host_map);
 }
 
 void loadcast_on_row(struct loadcast *l, const struct row *row)
 {
     bool own = row->table == TABLE_ID_INSTANCE && row->key.len >= sizeof(l->core->self.b) &&
                memcmp(row->key.data, l->core->self.b, sizeof(l->core->self.b)) == 0;
-    if (own || ((row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC) && l->own_n > 0))
+    if (own ||
+        ((row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC) && l->endpoints_n > 0))
         l->rows_changed = true;
 }
 
@@ -202,7 +204,7 @@ static void refresh_topics(struct loadcast *l, struct turn *t)
 {
     struct bytes prefix = ulid_bytes(&l->core->self);
     const struct row *row = state_first(t->state, TABLE_ID_INSTANCE, prefix);
-    struct load_needs needs = {0};
+    struct dependency_topics needs = {0};
     for (; row; row = state_next(t->state, row, prefix)) {
         struct instance_row i;
         struct wire_error err;
@@ -214,7 +216,7 @@ static void refresh_topics(struct loadcast *l, struct turn *t)
         struct local_endpoint *ep = find_endpoint(l, &id);
         if (ep)
             set_topic(ep, t, &i, &needs.mem);
-        load_needs_add(&needs, t, &i);
+        add_dependency_topics(&needs, t, &i);
     }
     topics_set_own_patterns(l->topics, t, needs.topics, needs.n);
     arena_deinit(&needs.mem);
@@ -232,12 +234,12 @@ static uint16_t latency_value(int64_t latency_us)
 
 static bool is_small_cluster(const struct loadcast *l)
 {
-    return members_alive_count(l->core->members) <= LOADCAST_SMALL;
+    return members_alive_count(l->core->members) <= LOADCAST_SMALL_CLUSTER;
 }
 
 static kith_time flush_interval(const struct loadcast *l)
 {
-    return is_small_cluster(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->lag_us;
+    return is_small_cluster(l) ? LOADCAST_FLUSH_SMALL : LOADCAST_FLUSH + l->core->cpu_lag_us;
 }
 
 /* The report interval that keeps the combined traffic of all hosts within the budget. */
@@ -265,10 +267,10 @@ static void report_own_load(struct loadcast *l, struct turn *t)
         .value = loads_host_value(l->sample.cpu_permille, l->sample.memory_permille),
         .measured_us = l->sampled_us};
     loads_put(t->loads, key, &own, /* source= */ 0, t->now_us);
-    for (size_t i = 0; i < l->own_n; i++) {
-        own.value = latency_value(l->own[i].latency_us);
-        loads_put(t->loads, key | loads_endpoint_key(&l->own[i].instance), &own, /* source= */ 0,
-                  t->now_us);
+    for (size_t i = 0; i < l->endpoints_n; i++) {
+        own.value = latency_value(l->endpoints[i].latency_us);
+        loads_put(t->loads, key | loads_endpoint_key(&l->endpoints[i].instance), &own,
+                  /* source= */ 0, t->now_us);
     }
     l->counts.reports++;
     l->report_at_us = t->now_us + report_interval(l, t);
@@ -295,7 +297,7 @@ static bool spend_budget(struct loadcast *l, kith_time now_us, size_t bytes)
 {
     uint32_t cost = bytes > LOADCAST_BURST ? LOADCAST_BURST : (uint32_t)bytes;
     if (!token_bucket_take(&l->budget, rate, now_us, cost, /* reserve_permille= */ 0)) {
-        l->counts.waited++;
+        l->counts.throttled++;
         return false;
     }
     l->counts.bytes_sent += bytes;
@@ -306,11 +308,11 @@ static bool spend_budget(struct loadcast *l, kith_time now_us, size_t bytes)
 static bool flush_full_view(struct loadcast *l, struct turn *t)
 {
     struct buf payload = {0};
-    const struct load_target target = {.not_from = LOAD_BATCH_OWN, .roster = &l->roster};
+    const struct load_target target = {.skip_source = LOAD_BATCH_OWN, .host_map = &l->host_map};
     bool sent = true;
     if (load_batch_write(&payload, t->loads, &target, t->now_us)) {
-        sent =
-            spend_budget(l, t->now_us, (payload.len + ENVELOPE_BYTES) * core_count_others(l->core));
+        sent = spend_budget(l, t->now_us,
+                            (payload.len + ENVELOPE_BYTES) * gossip_ctx_count_others(l->core));
         if (sent)
             post_publish(t->post, t->out, WIRE_LOAD_BATCH, buf_bytes(&payload));
     }
@@ -321,8 +323,8 @@ static bool flush_full_view(struct loadcast *l, struct turn *t)
 /* Whether the link became eager since the last flush, so that the peer may have missed earlier entries. */
 static bool is_new_link(const struct loadcast *l, const struct ulid *id)
 {
-    for (size_t i = 0; i < l->eager_n; i++) {
-        if (ulid_equal(&l->eager[i], id))
+    for (size_t i = 0; i < l->last_recipients_n; i++) {
+        if (ulid_equal(&l->last_recipients[i], id))
             return false;
     }
     return true;
@@ -335,9 +337,9 @@ static bool flush_tree(struct loadcast *l, struct turn *t)
     size_t n = overlay_list_eager(l->overlay, links, LINKS_MAX), bytes = 0;
     for (size_t i = 0; i < n; i++) {
         uint8_t source = source_of(l, &links[i]);
-        const struct load_target target = {.not_from = source,
-                                           .all = is_new_link(l, &links[i]),
-                                           .roster = &l->roster,
+        const struct load_target target = {.skip_source = source,
+                                           .include_unchanged = is_new_link(l, &links[i]),
+                                           .host_map = &l->host_map,
                                            .remote_digest = l->remote_digests[source - 1]};
         if (load_batch_write(&payloads[i], t->loads, &target, t->now_us))
             bytes += payloads[i].len + ENVELOPE_BYTES;
@@ -350,15 +352,15 @@ static bool flush_tree(struct loadcast *l, struct turn *t)
         buf_deinit(&payloads[i]);
     }
     if (sent) {
-        memcpy(l->eager, links, n * sizeof(*links));
-        l->eager_n = n;
+        memcpy(l->last_recipients, links, n * sizeof(*links));
+        l->last_recipients_n = n;
     }
     return sent;
 }
 
 static void flush_updates(struct loadcast *l, struct turn *t)
 {
-    roster_refresh(&l->roster, l->core->members);
+    host_map_refresh(&l->host_map, l->core->members);
     bool sent = overlay_has_full_view(l->overlay) ? flush_full_view(l, t) : flush_tree(l, t);
     l->flush_at_us = sent ? KITH_NEVER : t->now_us + flush_interval(l);
     if (sent)
@@ -382,16 +384,16 @@ bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming 
     if (in->envelope->kind != WIRE_LOAD_BATCH)
         return false;
     uint8_t source = source_of(l, &in->who.id);
-    roster_refresh(&l->roster, l->core->members);
-    if (load_batch_read(&read, t->loads, &l->roster, in->payload, source, t->now_us, &err) != 0) {
-        refusal_log_refuse(&l->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+    host_map_refresh(&l->host_map, l->core->members);
+    if (load_batch_read(&read, t->loads, &l->host_map, in->payload, source, t->now_us, &err) != 0) {
+        refusal_log_record(&l->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return true;
     }
     l->counts.updated += read.updated;
-    l->counts.old += read.old;
-    l->counts.unknown += read.unknown;
-    l->remote_digests[source - 1] = read.roster;
+    l->counts.outdated += read.outdated;
+    l->counts.unknown += read.unknown_hosts;
+    l->remote_digests[source - 1] = read.sender_digest;
     if (read.updated > 0)
         schedule_flush(l, t->now_us + batch_delay_us(l));
     return true;
@@ -402,7 +404,7 @@ bool loadcast_receive(struct loadcast *l, struct turn *t, const struct incoming 
 static bool is_duplicate_topic(const struct loadcast *l, size_t i)
 {
     for (size_t k = 0; k < i; k++) {
-        if (bytes_equal(l->own[k].topic, l->own[i].topic))
+        if (bytes_equal(l->endpoints[k].topic, l->endpoints[i].topic))
             return true;
     }
     return false;
@@ -419,10 +421,11 @@ static void publish_service_load(struct loadcast *l, struct turn *t, struct byte
                             .endpoints = endpoints,
                             .age_ms = (uint32_t)((t->now_us - l->sampled_us) / KITH_MS)};
     struct buf payload = {0};
-    for (size_t i = 0; i < l->own_n && r.endpoints_n < LOAD_REPORT_ENDPOINTS_MAX_ITEMS; i++) {
-        if (bytes_equal(l->own[i].topic, topic))
-            endpoints[r.endpoints_n++] = (struct load_endpoint){
-                .instance = l->own[i].instance, .latency_us = (uint64_t)l->own[i].latency_us};
+    for (size_t i = 0; i < l->endpoints_n && r.endpoints_n < LOAD_REPORT_ENDPOINTS_MAX_ITEMS; i++) {
+        if (bytes_equal(l->endpoints[i].topic, topic))
+            endpoints[r.endpoints_n++] =
+                (struct load_endpoint){.instance = l->endpoints[i].instance,
+                                       .latency_us = (uint64_t)l->endpoints[i].latency_us};
     }
     load_report_encode(&payload, &r);
     struct bytes bytes = buf_bytes(&payload);
@@ -437,8 +440,8 @@ static void publish_service_load(struct loadcast *l, struct turn *t, struct byte
 
 static void publish_to_subscribers(struct loadcast *l, struct turn *t)
 {
-    for (size_t i = 0; i < l->own_n; i++) {
-        struct bytes topic = l->own[i].topic;
+    for (size_t i = 0; i < l->endpoints_n; i++) {
+        struct bytes topic = l->endpoints[i].topic;
         if (topic.len > 0 && !is_duplicate_topic(l, i) && topics_has_subscribers(l->topics, topic))
             publish_service_load(l, t, topic);
     }
@@ -459,20 +462,20 @@ static void apply_report(struct turn *t, const struct load_report *r)
 
 void loadcast_drain_topics(struct loadcast *l, struct turn *t)
 {
-    struct topics_load_report note;
+    struct topics_load_report message;
     struct ulid_text text;
-    while (topics_next_load_report(l->topics, &note)) {
+    while (topics_next_load_report(l->topics, &message)) {
         struct load_report r;
         struct arena mem = {0};
         struct wire_error err;
         /* A payload that does not decode may be a user's message on the same topic. */
-        bool is_report = !ulid_equal(&note.origin, &l->core->self) &&
-                         load_report_decode(&r, note.payload, &mem, &err) == 0;
-        if (is_report && ulid_equal(&r.node, &note.origin))
+        bool is_report = !ulid_equal(&message.origin, &l->core->self) &&
+                         load_report_decode(&r, message.payload, &mem, &err) == 0;
+        if (is_report && ulid_equal(&r.node, &message.origin))
             apply_report(t, &r);
         else if (is_report)
-            refusal_log_refuse(&l->core->refusal_log, t, REFUSAL_OWNER,
-                               core_member_name(l->core, &note.origin, &text),
+            refusal_log_record(&l->core->refusal_log, t, REFUSAL_OWNER,
+                               gossip_ctx_member_name(l->core, &message.origin, &text),
                                "reports another host's load");
         arena_deinit(&mem);
     }
@@ -532,10 +535,10 @@ void loadcast_add_counters(const struct loadcast *l, struct info *ret, struct ar
         counters[i] = ret->counters[i];
     add_counter(counters, &n, "load.reports", c->reports);
     add_counter(counters, &n, "load.news", c->updated);
-    add_counter(counters, &n, "load.old", c->old);
+    add_counter(counters, &n, "load.old", c->outdated);
     add_counter(counters, &n, "load.unknown", c->unknown);
     add_counter(counters, &n, "load.bytes_sent", c->bytes_sent);
-    add_counter(counters, &n, "load.waited", c->waited);
+    add_counter(counters, &n, "load.waited", c->throttled);
     add_counter(counters, &n, "load.direct_messages", c->direct_messages);
     ret->counters = counters;
     ret->counters_n = n;

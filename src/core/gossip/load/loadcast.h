@@ -31,14 +31,15 @@
 #define LOADCAST_FLUSH       (400 * KITH_MS)
 #define LOADCAST_FLUSH_SMALL (1200 * KITH_MS)
 /* In a small cluster, a flush may run this much early to share a wake-up, such as that of the probes each second. */
-#define LOADCAST_EARLY_SMALL KITH_SEC
-#define LOADCAST_FLUSH_LINK  (100 * KITH_MS) /* per link, if the total exceeds the delay above */
-#define LOADCAST_SMALL       64              /* max live members of a small cluster */
-#define LOADCAST_OWN_MAX     256             /* max local endpoints reported */
+#define LOADCAST_EARLY_SMALL   KITH_SEC
+#define LOADCAST_FLUSH_LINK    (100 * KITH_MS) /* per link, if the total exceeds the delay above */
+#define LOADCAST_SMALL_CLUSTER 64              /* max live members of a small cluster */
+#define LOADCAST_ENDPOINTS_MAX 256             /* max local endpoints reported */
 
 struct loadcast;
 
-struct loadcast *loadcast_new(struct core *core, struct overlay *overlay, struct topics *topics);
+struct loadcast *loadcast_new(struct gossip_ctx *core, struct overlay *overlay,
+                              struct topics *topics);
 void loadcast_free(struct loadcast *l);
 
 /* Handles EVENT_SAMPLE, about once a second. Reports are created here, so that they are fresh. */

@@ -43,9 +43,9 @@ struct unknown_sender {
 };
 
 struct admit {
-    struct core *core;
-    struct unknown_sender unknown[ADMIT_UNKNOWN_MAX];
-    uint32_t unknown_n;
+    struct gossip_ctx *core;
+    struct unknown_sender unknown_senders[ADMIT_UNKNOWN_MAX];
+    uint32_t unknown_senders_n;
     struct key_tree keys;
     struct id_tree ids;
     struct hello_context hello;
@@ -53,12 +53,12 @@ struct admit {
     struct ring_keys ring;
 };
 
-struct admit *admit_new(struct core *core, const struct rotated *rotated)
+struct admit *admit_new(struct gossip_ctx *core, const struct peer_keyring *keyring)
 {
     struct admit *a = mem_alloc(sizeof(*a));
     a->core = core;
     a->hello.core = core;
-    a->hello.rotated = rotated;
+    a->hello.keyring = keyring;
     return a;
 }
 
@@ -71,8 +71,8 @@ void admit_free(struct admit *a)
         mem_free(k->name);
         mem_free(k);
     }
-    for (uint32_t i = 0; i < a->unknown_n; i++)
-        mem_free(a->unknown[i].from);
+    for (uint32_t i = 0; i < a->unknown_senders_n; i++)
+        mem_free(a->unknown_senders[i].from);
     keys_wipe(&a->hello.ring_secret, sizeof(a->hello.ring_secret));
     keys_wipe(&a->ring, sizeof(a->ring));
     mem_free(a);
@@ -96,7 +96,7 @@ void admit_set_ring(struct admit *a, const struct key32 *ring_public,
 
 const struct ring_keys *admit_ring_keys(struct admit *a)
 {
-    a->ring.latest = a->hello.rotated->ring.public_key;
+    a->ring.latest = a->hello.keyring->ring.public_key;
     return &a->ring;
 }
 
@@ -138,13 +138,13 @@ static void remove_key(struct admit *a, struct admitted_key *k)
 static void emit_admit_effect(struct turn *t, const struct key32 *key, bool allowed)
 {
     struct effect effect = {.kind = EFFECT_ADMIT, .wait = t->out->wait};
-    effect.admit = (struct effect_admit){.key = *key, .on = allowed};
+    effect.admit = (struct effect_admit){.key = *key, .allow = allowed};
     effects_add(t->out, &effect);
 }
 
 void admit_apply_row(struct admit *a, struct turn *t, const struct row *row)
 {
-    struct admission_row ad;
+    struct admission_row admission;
     struct arena mem = {0};
     struct wire_error err;
     struct key32 key;
@@ -156,17 +156,18 @@ void admit_apply_row(struct admit *a, struct turn *t, const struct row *row)
     struct admitted_key *k = find_key(a, &key);
     if (k)
         remove_key(a, k);
-    bool allowed = row->value.len > 0 && admission_row_decode(&ad, row->value, &mem, &err) == 0;
+    bool allowed =
+        row->value.len > 0 && admission_row_decode(&admission, row->value, &mem, &err) == 0;
     if (allowed) {
         k = mem_alloc(sizeof(*k));
         *k = (struct admitted_key){.key = key,
-                                   .id = ad.id,
-                                   .kind = ad.kind,
-                                   .revoked = ad.revoked,
-                                   .name = bytes_to_str(ad.name)};
+                                   .id = admission.id,
+                                   .kind = admission.kind,
+                                   .revoked = admission.revoked,
+                                   .name = bytes_to_str(admission.name)};
         TREE_INSERT(key_tree, &a->keys, k);
         TREE_INSERT(id_tree, &a->ids, k);
-        allowed = !ad.revoked;
+        allowed = !admission.revoked;
     }
     emit_admit_effect(t, &key, allowed);
     arena_deinit(&mem);
@@ -186,12 +187,12 @@ void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id)
     while ((k = find_valid_key(a, id))) {
         struct bytes key = bytes_of(k->key.b, sizeof(k->key.b));
         const struct row *row = state_get(t->state, TABLE_ID_ADMISSION, key);
-        struct admission_row ad;
+        struct admission_row admission;
         struct arena mem = {0};
         struct wire_error err;
-        if (row && admission_row_decode(&ad, row->value, &mem, &err) == 0) {
-            ad.revoked = true;
-            hello_put_admission(t, &k->key, &ad);
+        if (row && admission_row_decode(&admission, row->value, &mem, &err) == 0) {
+            admission.revoked = true;
+            hello_put_admission(t, &k->key, &admission);
         }
         arena_deinit(&mem);
         k->revoked = true; /* admit_apply_row() confirms this when it gets the row */
@@ -219,7 +220,7 @@ static bool identify_by_connection(struct admit *a, struct turn *t, const struct
 {
     struct ulid_text text = ulid_text(&e->sender);
     if (f->socket == SOCKET_SUB && (!publisher || !ulid_equal(publisher, &e->sender))) {
-        refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_SENDER, f->from,
+        refusal_log_record(&a->core->refusal_log, t, REFUSAL_SENDER, f->from,
                            "publishes as %s, which is not the member known at this address",
                            text.s);
         return false;
@@ -227,12 +228,12 @@ static bool identify_by_connection(struct admit *a, struct turn *t, const struct
     struct admitted_key *k = find_valid_key(a, &e->sender);
     /* Accepting the rows of a revoked member, even in a hello_ok, would revive that member. */
     if (is_id_revoked(a, &e->sender)) {
-        refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_REVOKED, f->from,
+        refusal_log_record(&a->core->refusal_log, t, REFUSAL_REVOKED, f->from,
                            "answers as %s, whose key was revoked", text.s);
         return false;
     }
     if (!k && !is_hello_response(e)) {
-        refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_KEY, f->from,
+        refusal_log_record(&a->core->refusal_log, t, REFUSAL_KEY, f->from,
                            "answers as %s, which is not admitted", text.s);
         return false;
     }
@@ -245,26 +246,27 @@ static void record_unknown_key(struct admit *a, struct turn *t, const struct eve
                                const struct envelope *e)
 {
     refusal_log_count(&a->core->refusal_log, REFUSAL_KEY);
-    for (uint32_t i = 0; i < a->unknown_n; i++) {
-        if (keys_equal(&a->unknown[i].key, &f->key))
+    for (uint32_t i = 0; i < a->unknown_senders_n; i++) {
+        if (keys_equal(&a->unknown_senders[i].key, &f->key))
             return;
     }
-    if (a->unknown_n == ADMIT_UNKNOWN_MAX)
+    if (a->unknown_senders_n == ADMIT_UNKNOWN_MAX)
         return; /* counted, but not logged */
-    a->unknown[a->unknown_n++] = (struct unknown_sender){.key = f->key,
-                                                         .id = e->sender,
-                                                         .message_kind = frame_kind_name(e->kind),
-                                                         .from = bytes_to_str(f->from),
-                                                         .log_at_us = t->now_us + ADMIT_LOG_DELAY};
+    a->unknown_senders[a->unknown_senders_n++] =
+        (struct unknown_sender){.key = f->key,
+                                .id = e->sender,
+                                .message_kind = frame_kind_name(e->kind),
+                                .from = bytes_to_str(f->from),
+                                .log_at_us = t->now_us + ADMIT_LOG_DELAY};
 }
 
 void admit_on_time(struct admit *a, struct turn *t)
 {
     uint32_t kept = 0;
-    for (uint32_t i = 0; i < a->unknown_n; i++) {
-        struct unknown_sender *u = &a->unknown[i];
+    for (uint32_t i = 0; i < a->unknown_senders_n; i++) {
+        struct unknown_sender *u = &a->unknown_senders[i];
         if (u->log_at_us > t->now_us) {
-            a->unknown[kept++] = *u;
+            a->unknown_senders[kept++] = *u;
             continue;
         }
         struct ulid_text text = ulid_text(&u->id);
@@ -275,13 +277,13 @@ void admit_on_time(struct admit *a, struct turn *t)
                 u->message_kind, text.s);
         mem_free(u->from);
     }
-    a->unknown_n = kept;
+    a->unknown_senders_n = kept;
 }
 
 /* The entries are in arrival order, so the first is due first. */
 kith_time admit_deadline(const struct admit *a)
 {
-    return a->unknown_n > 0 ? a->unknown[0].log_at_us : KITH_NEVER;
+    return a->unknown_senders_n > 0 ? a->unknown_senders[0].log_at_us : KITH_NEVER;
 }
 
 static bool identify_by_key(struct admit *a, struct turn *t, const struct event_frame *f,
@@ -292,19 +294,20 @@ static bool identify_by_key(struct admit *a, struct turn *t, const struct event_
     struct ulid_text text = ulid_text(&e->sender);
 
     if (e->kind == WIRE_HELLO) {
-        a->sender.revoked = (k && k->revoked) || rotated_is_revoked(a->hello.rotated, &f->key);
+        a->sender.revoked = (k && k->revoked) || peer_keyring_is_revoked(a->hello.keyring, &f->key);
         a->sender.admitted = k && !k->revoked && ulid_equal(&k->id, &e->sender);
         a->sender.known_client = a->sender.admitted && k->kind != PRINCIPAL_KIND_NODE;
-        ret->kind = PRINCIPAL_KIND_NOBODY;
+        ret->kind = PRINCIPAL_KIND_UNAUTHENTICATED;
         return true;
     }
     /* A key rotation; its sender may have joined while this peer was away. */
-    if (e->kind == WIRE_RING_NEWS) {
-        ret->kind = PRINCIPAL_KIND_NOBODY;
+    if (e->kind == WIRE_ROTATION_NOTICE) {
+        ret->kind = PRINCIPAL_KIND_UNAUTHENTICATED;
         return true;
     }
-    if (!k && e->kind == WIRE_BEARING) { /* the bearer token in the payload identifies the sender */
-        ret->kind = PRINCIPAL_KIND_NOBODY;
+    if (!k && e->kind ==
+                  WIRE_BEARER_REQUEST) { /* the bearer token in the payload identifies the sender */
+        ret->kind = PRINCIPAL_KIND_UNAUTHENTICATED;
         return true;
     }
     if (!k) {
@@ -312,12 +315,12 @@ static bool identify_by_key(struct admit *a, struct turn *t, const struct event_
         return false;
     }
     if (k->revoked) {
-        refusal_log_refuse(refusal_log, t, REFUSAL_REVOKED, f->from,
+        refusal_log_record(refusal_log, t, REFUSAL_REVOKED, f->from,
                            "sends with the revoked key of %s (%s)", k->name, text.s);
         return false;
     }
     if (!ulid_equal(&k->id, &e->sender)) {
-        refusal_log_refuse(refusal_log, t, REFUSAL_SENDER, f->from,
+        refusal_log_record(refusal_log, t, REFUSAL_SENDER, f->from,
                            "sends as %s with the key of %s", text.s, k->name);
         return false;
     }
@@ -338,7 +341,7 @@ static bool authorize_frame(struct admit *a, struct turn *t, const struct event_
         turn_fail(t, &in, FAIL_CODE_NOT_ALLOWED, "a %s may not ask for %s",
                   principal_kind_name(who->kind), frame_kind_name(e->kind));
     }
-    refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_VERB, f->from, "a %s may not send %s",
+    refusal_log_record(&a->core->refusal_log, t, REFUSAL_VERB, f->from, "a %s may not send %s",
                        principal_kind_name(who->kind), frame_kind_name(e->kind));
     return false;
 }
@@ -349,8 +352,8 @@ static bool has_own_id(struct admit *a, struct turn *t, const struct event_frame
 {
     if (!ulid_equal(&e->sender, &a->core->self))
         return false;
-    if (!ulid_equal(&e->boot, &a->core->boot))
-        refusal_log_refuse(&a->core->refusal_log, t, REFUSAL_CLONE, f->from,
+    if (!ulid_equal(&e->boot, &a->core->boot_id))
+        refusal_log_record(&a->core->refusal_log, t, REFUSAL_CLONE, f->from,
                            "another live host has this host's id: was its data directory copied?");
     return true;
 }
@@ -361,7 +364,7 @@ static void refuse_clone(struct admit *a, struct turn *t, const struct event_fra
 {
     struct ulid_text text = ulid_text(&e->sender);
     const struct row *row = state_get(t->state, TABLE_ID_MEMBER, ulid_bytes(&e->sender));
-    refusal_log_refuse(
+    refusal_log_record(
         &a->core->refusal_log, t, REFUSAL_CLONE, f->from,
         "is the second of two live hosts with the id %s: was a data directory copied?", text.s);
     if (f->route == 0 || !row || e->lane != WIRE_LANE_MEMBER)
@@ -373,8 +376,9 @@ static void refuse_clone(struct admit *a, struct turn *t, const struct event_fra
     buf_deinit(&payload);
 }
 
-bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *f,
-                    const struct envelope *e, const struct ulid *publisher, struct principal *ret)
+bool admit_authenticate(struct admit *a, struct turn *t, const struct event_frame *f,
+                        const struct envelope *e, const struct ulid *publisher,
+                        struct principal *ret)
 {
     *ret = (struct principal){.id = e->sender};
     a->sender = (struct hello_sender){.key = f->key};

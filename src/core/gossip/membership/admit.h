@@ -15,8 +15,8 @@
  * rows of members, verdicts (declarations that a member is dead) and admissions. Every frame passes
  * authority_may_send() here. core/control/access/authorize.h then checks what a client's roles allow.
  */
-#include "core/gossip/common/core.h"
-#include "core/gossip/membership/rotated.h"
+#include "core/gossip/common/gossip_ctx.h"
+#include "core/gossip/membership/peer_keyring.h"
 #include "core/pki/certificate.h"
 #include "lib/base/token_bucket.h"
 
@@ -35,7 +35,7 @@
 struct admit;
 
 /* Both arguments are borrowed. */
-struct admit *admit_new(struct core *core, const struct rotated *rotated);
+struct admit *admit_new(struct gossip_ctx *core, const struct peer_keyring *keyring);
 void admit_free(struct admit *a);
 
 /* Sets the cluster id and issuer that certificates are verified against. */
@@ -56,9 +56,9 @@ void admit_revoke(struct admit *a, struct turn *t, const struct ulid *id);
 
 /* Implements gossip_authenticate(). On SOCKET_SUB, `publisher` is the member whose PUB sent the frame, or NULL if
  * unknown. */
-bool admit_identify(struct admit *a, struct turn *t, const struct event_frame *frame,
-                    const struct envelope *envelope, const struct ulid *publisher,
-                    struct principal *ret);
+bool admit_authenticate(struct admit *a, struct turn *t, const struct event_frame *frame,
+                        const struct envelope *envelope, const struct ulid *publisher,
+                        struct principal *ret);
 
 void admit_on_time(struct admit *a, struct turn *t);
 kith_time admit_deadline(const struct admit *a);

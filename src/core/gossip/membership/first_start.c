@@ -5,13 +5,13 @@
 
 #include <string.h>
 
-void first_start_load(struct core *core, const struct event_start *start)
+void first_start_load(struct gossip_ctx *core, const struct event_start *start)
 {
-    for (size_t i = 0; i < start->locals_n; i++) {
-        struct bytes name = start->locals[i].name, value = start->locals[i].value;
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        struct bytes name = start->local_rows[i].name, value = start->local_rows[i].value;
 
-        if (bytes_equal_str(name, FIRST_START_STORE) && value.len == sizeof(core->store))
-            memcpy(&core->store, value.data, sizeof(core->store));
+        if (bytes_equal_str(name, FIRST_START_STORE) && value.len == sizeof(core->store_id))
+            memcpy(&core->store_id, value.data, sizeof(core->store_id));
         if (bytes_equal_str(name, FIRST_START_LOCAL) && value.len == 1 && !start->insecure) {
             core->first_start.stage = FIRST_START_WAITS;
             core->first_start.founder = value.data[0] != 0;
@@ -19,19 +19,19 @@ void first_start_load(struct core *core, const struct event_start *start)
     }
 }
 
-void first_start_begin(struct core *core, struct turn *t, bool founder)
+void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder)
 {
     uint8_t byte = founder;
 
     core->first_start.stage = FIRST_START_WAITS;
     core->first_start.founder = founder;
-    core->store = hash64(ulid_bytes(&core->boot)) | 1;
+    core->store_id = hash64(ulid_bytes(&core->boot_id)) | 1;
     state_put_local(t->state, bytes_str(FIRST_START_LOCAL), bytes_of(&byte, 1));
     state_put_local(t->state, bytes_str(FIRST_START_STORE),
-                    bytes_of(&core->store, sizeof(core->store)));
+                    bytes_of(&core->store_id, sizeof(core->store_id)));
 }
 
-void first_start_end(struct core *core, struct turn *t)
+void first_start_end(struct gossip_ctx *core, struct turn *t)
 {
     if (core->first_start.stage == FIRST_START_OVER)
         return;
@@ -45,16 +45,17 @@ static bool has_voter_set(const struct turn *t)
     return state_get(t->state, TABLE_ID_VOTERS, bytes_str(VOTERS_KEY)) != NULL;
 }
 
-bool first_start_awaits_seed(const struct core *core, const struct seed *seed)
+bool first_start_awaits_seed(const struct gossip_ctx *core, const struct seed *seed)
 {
     return core->first_start.stage != FIRST_START_OVER && core->first_start.founder &&
-           !ulid_equal(&seed->responder, &core->self) && !core_is_alive(core, &seed->responder);
+           !ulid_equal(&seed->responder, &core->self) &&
+           !gossip_ctx_is_alive(core, &seed->responder);
 }
 
-void first_start_update(struct core *core, struct turn *t, const struct seeds *seeds)
+void first_start_update(struct gossip_ctx *core, struct turn *t, const struct seeds *seeds)
 {
     struct first_start *f = &core->first_start;
-    bool alone = core_count_others(core) == 0;
+    bool alone = gossip_ctx_count_others(core) == 0;
 
     if (f->stage != FIRST_START_OVER && has_voter_set(t))
         first_start_end(core, t);
@@ -75,18 +76,18 @@ void first_start_update(struct core *core, struct turn *t, const struct seeds *s
         first_start_end(core, t);
 }
 
-static bool can_have_voter_set(const struct core *core)
+static bool can_have_voter_set(const struct gossip_ctx *core)
 {
     return members_alive_count(core->members) + members_dead_count(core->members) <= VOTERS_MAX &&
            members_feature_level(core->members) >= FEATURE_VOTERS;
 }
 
-bool first_start_must_requery(const struct core *core)
+bool first_start_must_requery(const struct gossip_ctx *core)
 {
     return core->first_start.stage == FIRST_START_WAITS && !can_have_voter_set(core);
 }
 
-bool first_start_expects_voters(const struct core *core, const struct turn *t)
+bool first_start_expects_voters(const struct gossip_ctx *core, const struct turn *t)
 {
     return !has_voter_set(t) &&
            (core->first_start.stage != FIRST_START_OVER || can_have_voter_set(core));

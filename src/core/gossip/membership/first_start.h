@@ -17,7 +17,7 @@
  * The wait outlasts restarts. Two clusters with one id can therefore arise only if every seed loses its data. Without
  * keys (--insecure) there is no wait: every host begins as a cluster of one.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/membership/seeds.h"
 
 #define FIRST_START_LOCAL                                                                          \
@@ -26,20 +26,20 @@
 #define FIRST_START_STORE "node/store"
 
 /* Sets core->first_start and core->store from what a previous run stored. */
-void first_start_load(struct core *core, const struct event_start *start);
+void first_start_load(struct gossip_ctx *core, const struct event_start *start);
 /* Begins the wait. Call it when the host starts with an empty registry and a valid token. */
-void first_start_begin(struct core *core, struct turn *t, bool founder);
+void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder);
 /* Ends the wait, for example after a member has reported that the cluster has its voter set, or will have none. */
-void first_start_end(struct core *core, struct turn *t);
+void first_start_end(struct gossip_ctx *core, struct turn *t);
 /* Reevaluates the conditions above. Call it when a seed has responded, a member has changed, or a voter set has
  * arrived. */
-void first_start_update(struct core *core, struct turn *t, const struct seeds *seeds);
+void first_start_update(struct gossip_ctx *core, struct turn *t, const struct seeds *seeds);
 /* Whether a founder still needs this seed's response. */
-bool first_start_awaits_seed(const struct core *core, const struct seed *seed);
+bool first_start_awaits_seed(const struct gossip_ctx *core, const struct seed *seed);
 /* True if the host waits for a voter set that the cluster may never form (too many members, or old versions), so it
  * must query its seeds again. */
-bool first_start_must_requery(const struct core *core);
+bool first_start_must_requery(const struct gossip_ctx *core);
 /* Whether the cluster's first voter set is still expected. Sent as hello_ok.set_pending. */
-bool first_start_expects_voters(const struct core *core, const struct turn *t);
+bool first_start_expects_voters(const struct gossip_ctx *core, const struct turn *t);
 
 #endif

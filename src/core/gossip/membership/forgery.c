@@ -15,19 +15,19 @@ struct pending_row {
 };
 
 struct forgery {
-    struct core *core;
-    struct self *self;
+    struct gossip_ctx *core;
+    struct self_member *self;
     struct pending_row pending[FORGERY_PENDING_MAX];
     size_t pending_n;
 };
 
 /* The verified sender of a frame. */
-struct source {
+struct row_sender {
     const struct member *member; /* NULL: only its address is known */
     struct bytes name;
 };
 
-struct forgery *forgery_new(struct core *core, struct self *self)
+struct forgery *forgery_new(struct gossip_ctx *core, struct self_member *self)
 {
     struct forgery *f = mem_alloc(sizeof(*f));
 
@@ -68,14 +68,14 @@ static bool is_from_member(const struct event_frame *frame, const struct member_
     return false;
 }
 
-static struct source source_of(const struct core *core, const struct event_frame *frame,
-                               const struct ulid *sender)
+static struct row_sender verify_sender(const struct gossip_ctx *core,
+                                       const struct event_frame *frame, const struct ulid *sender)
 {
     const struct member *m = members_get(core->members, sender);
 
     if (m && m->row && is_from_member(frame, m->row))
-        return (struct source){m, m->row->name};
-    return (struct source){NULL, frame->from};
+        return (struct row_sender){m, m->row->name};
+    return (struct row_sender){NULL, frame->from};
 }
 
 #define COMPROMISE_HINT                                                                            \
@@ -83,13 +83,13 @@ static struct source source_of(const struct core *core, const struct event_frame
     "compromised: see `kith forget --revoke`"
 
 /* All cases share one format string, so that the refusal log reports each sender only once. */
-static void log_refused_row(struct core *core, struct turn *t, struct bytes sender,
+static void log_refused_row(struct gossip_ctx *core, struct turn *t, struct bytes sender,
                             enum table_id table, const struct ulid *owner, const char *why)
 {
     struct ulid_text text;
-    struct bytes name = core_member_name(core, owner, &text);
+    struct bytes name = gossip_ctx_member_name(core, owner, &text);
 
-    refusal_log_refuse(&core->refusal_log, t, REFUSAL_OWNER, sender,
+    refusal_log_record(&core->refusal_log, t, REFUSAL_OWNER, sender,
                        "sends a row in the name of " BYTES_FMT " (table %s), which is refused: %s",
                        BYTES_ARG(name), table_id_name(table), why);
 }
@@ -104,7 +104,7 @@ static const char *const refusal_reasons[] = {
 
 static void sync_with_owner(struct forgery *f, struct turn *t, struct pending_row *p)
 {
-    sync_with(f->core->sync, t, core_member_uri(f->core, &p->owner, ADDR_ROLE_BULK));
+    sync_with(f->core->sync, t, gossip_ctx_member_uri(f->core, &p->owner, ADDR_ROLE_BULK));
     p->check_at_us = t->now_us + FORGERY_SYNC_TIMEOUT;
 }
 
@@ -137,7 +137,7 @@ static void mark_owner_seen(struct forgery *f, struct turn *t, const struct even
 {
     for (struct pending_row *p = f->pending; p < f->pending + f->pending_n; p++) {
         if (p->owner_seen || !ulid_equal(&p->owner, sender) ||
-            !source_of(f->core, frame, sender).member)
+            !verify_sender(f->core, frame, sender).member)
             continue;
         p->owner_seen = true;
         sync_with_owner(f, t, p);
@@ -202,7 +202,7 @@ kith_time forgery_deadline(const struct forgery *f)
 
 /* Corrects a refused row in this peer's name. Peers that verify signatures refuse an unsigned row anyway, so (except
  * for member rows) it is overwritten only if its sender does not verify. */
-static void correct_own_row(struct forgery *f, struct turn *t, const struct source *source,
+static void correct_own_row(struct forgery *f, struct turn *t, const struct row_sender *source,
                             const struct refused_row *r)
 {
     uint64_t incarnation = r->row.version.major;
@@ -210,19 +210,19 @@ static void correct_own_row(struct forgery *f, struct turn *t, const struct sour
     if (r->reason == OWNERS_REPLAYED) {
         owners_supersede(t->state, &r->row);
     } else if (r->row.table == TABLE_ID_MEMBER) {
-        self_supersede_forged(f->self, t, incarnation);
+        self_member_refute_forgery(f->self, t, incarnation);
     } else if (source->member && key32_is_zero(&source->member->row->signer)) {
-        self_supersede_forged(f->self, t, incarnation);
+        self_member_refute_forgery(f->self, t, incarnation);
         if (incarnation < state_incarnation(t->state))
             owners_supersede(t->state, &r->row);
     }
 }
 
-static void trust_row(const struct forgery *f, struct turn *t, const struct source *source,
+static void trust_row(const struct forgery *f, struct turn *t, const struct row_sender *source,
                       const struct refused_row *r)
 {
     struct ulid_text text;
-    struct bytes name = core_member_name(f->core, &r->row.origin, &text);
+    struct bytes name = gossip_ctx_member_name(f->core, &r->row.origin, &text);
 
     if (owners_merge_trusted(t->state, r->row.record) == 0 && r->reason == OWNERS_UNSIGNED &&
         r->row.table == TABLE_ID_MEMBER)
@@ -233,7 +233,7 @@ static void trust_row(const struct forgery *f, struct turn *t, const struct sour
             BYTES_ARG(name), BYTES_ARG(source->name));
 }
 
-static void handle_refused_row(struct forgery *f, struct turn *t, const struct source *source,
+static void handle_refused_row(struct forgery *f, struct turn *t, const struct row_sender *source,
                                const struct refused_row *r)
 {
     const struct ulid *owner = &r->row.origin;
@@ -258,6 +258,6 @@ void forgery_process_refused(struct forgery *f, struct turn *t, const struct eve
     mark_owner_seen(f, t, frame, sender);
     if (!r)
         return;
-    for (struct source source = source_of(f->core, frame, sender); r; r = r->next)
+    for (struct row_sender source = verify_sender(f->core, frame, sender); r; r = r->next)
         handle_refused_row(f, t, &source, r);
 }

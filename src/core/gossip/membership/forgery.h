@@ -17,7 +17,7 @@
  * At most FORGERY_PENDING_MAX pairs of sender and owner are tracked, each for at most FORGERY_PENDING_TTL. Anti-entropy
  * redelivers the rows of untracked pairs.
  */
-#include "core/gossip/membership/self.h"
+#include "core/gossip/membership/self_member.h"
 #include "core/state/owners.h"
 
 #define FORGERY_SYNC_TIMEOUT  (10 * KITH_SEC) /* longer than a sync is retried (core/state/sync.h) */
@@ -28,7 +28,7 @@
 struct forgery;
 
 /* Both arguments are borrowed. */
-struct forgery *forgery_new(struct core *core, struct self *self);
+struct forgery *forgery_new(struct gossip_ctx *core, struct self_member *self);
 void forgery_free(struct forgery *f);
 
 /* Processes the rows that were refused while the frame was handled. Call it after every frame. */

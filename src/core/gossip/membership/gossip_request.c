@@ -1,6 +1,6 @@
 #include "core/gossip/membership/gossip_request.h"
 
-#include "core/gossip/membership/distance.h"
+#include "core/gossip/membership/rtt_query.h"
 #include "core/gossip/membership/seeds.h"
 #include "lib/base/plant.h"
 
@@ -54,7 +54,7 @@ static const struct load_info *load_of(const struct turn *t, const struct ulid *
 }
 
 /* NULL if the host's Vivaldi coordinate is not known yet. */
-static const struct coord *coord_of(const struct request *r, const struct turn *t,
+static const struct coord *coord_of(const struct gossip_request *r, const struct turn *t,
                                     const struct ulid *node, struct arena *mem)
 {
     struct coord *coord = arena_alloc(mem, sizeof(*coord));
@@ -68,8 +68,8 @@ static bool may_run_instances(const struct member *m)
     return m->state == MEMBER_STATE_ALIVE || m->restarting;
 }
 
-static void fill_member_info(const struct request *r, const struct turn *t, const struct member *m,
-                             struct member_info *ret, struct arena *mem)
+static void fill_member_info(const struct gossip_request *r, const struct turn *t,
+                             const struct member *m, struct member_info *ret, struct arena *mem)
 {
     *ret = (struct member_info){
         .id = m->id,
@@ -79,13 +79,13 @@ static void fill_member_info(const struct request *r, const struct turn *t, cons
         .rtt_estimate_us =
             coordinates_rtt_us(r->core->coordinates, t->state, &r->core->self, &m->id),
         .since_ms = m->changed_wall_us / KITH_MS,
-        .back_ms = members_restart_deadline(r->core->members, m) / KITH_MS,
+        .return_by_ms = members_restart_deadline(r->core->members, m) / KITH_MS,
         .instances = may_run_instances(m) ? count_instances(t, &m->id) : 0,
         .load = load_of(t, &m->id, mem),
         .coord = coord_of(r, t, &m->id, mem),
         .drained = cordon_is_drained(t->state, &m->id),
-        .rests_ms = cordon_quarantined_until(t->state, &m->id, t->wall_us / KITH_MS),
-        .votes = r->core->first_start.stage == FIRST_START_OVER && votes_is_voter(t->state, m),
+        .quarantine_until_ms = cordon_quarantined_until(t->state, &m->id, t->wall_us / KITH_MS),
+        .is_voter = r->core->first_start.stage == FIRST_START_OVER && votes_is_voter(t->state, m),
     };
     if (m->state == MEMBER_STATE_ALIVE && detect_is_suspected(r->detect, &m->id))
         ret->state = MEMBER_STATE_SUSPECT;
@@ -97,7 +97,7 @@ static void fill_member_info(const struct request *r, const struct turn *t, cons
     ret->tags_n = m->row->tags_n;
     ret->capacity = m->row->capacity;
     ret->started_ms = m->row->started_ms;
-    ret->clock_off_ms = m->row->clock_off_ms;
+    ret->clock_offset_ms = m->row->clock_offset_ms;
     ret->version = m->row->version;
     ret->architecture = m->row->architecture;
 }
@@ -115,7 +115,8 @@ static void reply_and_free(struct turn *t, const struct incoming *in, enum wire_
     buf_deinit(payload);
 }
 
-static void handle_get_members(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_get_members(const struct gossip_request *r, struct turn *t,
+                               const struct incoming *in)
 {
     struct get_members get;
     struct wire_error err;
@@ -141,7 +142,7 @@ static void handle_get_members(const struct request *r, struct turn *t, const st
     arena_deinit(&mem);
 }
 
-static void handle_join(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_join(const struct gossip_request *r, struct turn *t, const struct incoming *in)
 {
     struct join join;
     struct wire_error err;
@@ -170,7 +171,7 @@ static void handle_join(const struct request *r, struct turn *t, const struct in
 }
 
 /* Adds the forget command to the command history. Returns 0 or an error of state_put(). */
-static int record_command(const struct request *r, struct turn *t, const struct incoming *in,
+static int record_command(const struct gossip_request *r, struct turn *t, const struct incoming *in,
                           const struct ulid *id, struct bytes node)
 {
     struct pair arg = {.key = bytes_str("node"), .value = node};
@@ -206,8 +207,8 @@ static int record_command(const struct request *r, struct turn *t, const struct 
 
 /* A reinstalled host shares its name with its predecessor. Returns the predecessor if there is exactly one, and
  * otherwise `alive`. */
-static const struct member *find_predecessor(const struct request *r, const struct member *alive,
-                                             struct bytes name)
+static const struct member *find_predecessor(const struct gossip_request *r,
+                                             const struct member *alive, struct bytes name)
 {
     const struct member *found = NULL;
     uint32_t n = 0;
@@ -223,7 +224,7 @@ static const struct member *find_predecessor(const struct request *r, const stru
 }
 
 /* Returns the member to forget, or NULL after sending an error response. */
-static const struct member *find_member_to_forget(const struct request *r, struct turn *t,
+static const struct member *find_member_to_forget(const struct gossip_request *r, struct turn *t,
                                                   const struct incoming *in, struct bytes name)
 {
     const struct member *m = members_find(r->core->members, name);
@@ -246,8 +247,8 @@ static const struct member *find_member_to_forget(const struct request *r, struc
 /* Whether forgetting this voter must be refused because no majority is alive. The missing voters may be the
  * majority, on the other side of a partition, and would delete their registries when it heals. A revocation is never
  * refused, and the survivor of two hosts has no majority to wait for. */
-static bool needs_majority(const struct request *r, const struct turn *t, const struct member *m,
-                           bool revoke)
+static bool needs_majority(const struct gossip_request *r, const struct turn *t,
+                           const struct member *m, bool revoke)
 {
     return !revoke && votes_voter_count(t->state) > 2 &&
            votes_is_in_stalled_set(t->state, r->core->members, &m->id) &&
@@ -266,7 +267,7 @@ static const char *forgotten_text(bool revoked, bool no_majority)
     return no_majority ? "forgotten" NO_MAJORITY : "forgotten";
 }
 
-static void handle_forget(const struct request *r, struct turn *t, const struct incoming *in)
+static void handle_forget(const struct gossip_request *r, struct turn *t, const struct incoming *in)
 {
     struct forget forget;
     struct wire_error err;
@@ -288,7 +289,7 @@ static void handle_forget(const struct request *r, struct turn *t, const struct 
     struct ulid node = m->id;
     struct changed changed = {.command = ulid_is_zero(&forget.id) ? turn_ulid(t) : forget.id};
     if (record_command(r, t, in, &changed.command, forget.node) != 0 ||
-        core_forget_member(r->core, t, m, forget.revoke, "forgotten by an operator") != 0) {
+        gossip_ctx_forget_member(r->core, t, m, forget.revoke, "forgotten by an operator") != 0) {
         turn_fail(t, in, FAIL_CODE_NOT_READY,
                   "this host cannot write now: check its clock, or use another host");
         return;
@@ -297,18 +298,19 @@ static void handle_forget(const struct request *r, struct turn *t, const struct 
         admit_revoke(r->admit, t, &node);
     changed.text = bytes_str(
         forgotten_text(forget.revoke, votes_is_in_stalled_set(t->state, r->core->members, &node)));
-    r->done->ack = forget.ack;
-    changed_encode(&r->done->changed, &changed);
+    r->deferred->ack = forget.ack;
+    changed_encode(&r->deferred->changed, &changed);
 }
 
-bool gossip_request_handle(const struct request *r, struct turn *t, const struct incoming *in)
+bool gossip_request_handle(const struct gossip_request *r, struct turn *t,
+                           const struct incoming *in)
 {
     switch (in->envelope->kind) {
     case WIRE_GET_MEMBERS:
         handle_get_members(r, t, in);
         return true;
     case WIRE_GET_RTT:
-        distance_handle_get_rtt(r, t, in);
+        rtt_query_handle(r, t, in);
         return true;
     case WIRE_JOIN:
         handle_join(r, t, in);

@@ -2,7 +2,7 @@
 #define KITH_GOSSIP_REQUEST_H
 /* Handles users' requests about membership: get_members, get_rtt (rtt_query.h), join (add a seed address) and forget
  * (remove a dead or departed host from the member list). The requests are already authorized. */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/detector/detect.h"
 #include "core/gossip/membership/admit.h"
 #include "core/gossip/membership/joiner.h"
@@ -15,15 +15,16 @@ struct deferred_response {
 };
 
 /* The components that the request handlers use. All are borrowed. */
-struct request {
-    struct core *core;
+struct gossip_request {
+    struct gossip_ctx *core;
     struct admit *admit;
     struct joiner *joiner;
     const struct detect *detect;
-    struct deferred_response *done; /* output, owned by the caller */
+    struct deferred_response *deferred; /* output, owned by the caller */
 };
 
 /* Returns false for other message kinds. */
-bool gossip_request_handle(const struct request *r, struct turn *t, const struct incoming *in);
+bool gossip_request_handle(const struct gossip_request *r, struct turn *t,
+                           const struct incoming *in);
 
 #endif

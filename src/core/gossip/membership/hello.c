@@ -5,7 +5,7 @@
 #include "lib/base/mem.h"
 
 static const struct token_rate key_rate = {ADMIT_HELLOS_KEY, ADMIT_HELLOS_KEY_BURST};
-static const struct token_rate all_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
+static const struct token_rate total_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
 
 int hello_put_admission(struct turn *t, const struct key32 *curve, const struct admission_row *row)
 {
@@ -21,7 +21,7 @@ static void refuse_hello(struct hello_context *h, struct turn *t, const struct i
                          const char *why, bool final)
 {
     h->core->counts.hellos_refused++;
-    refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_HELLO, in->from, "hello refused: %s", why);
+    refusal_log_record(&h->core->refusal_log, t, REFUSAL_HELLO, in->from, "hello refused: %s", why);
     struct hello_refused refused = {.why = bytes_str(why), .final = final};
     struct buf payload = {0};
     hello_refused_encode(&payload, &refused);
@@ -49,7 +49,7 @@ static size_t collect_records(struct turn *t, enum table_id table, struct bytes 
 static void send_hello_ok(struct hello_context *h, struct turn *t, const struct incoming *in,
                           const struct key32 *key, bool node)
 {
-    bool is_rotated = h->rotated->chain.n > 0;
+    bool is_rotated = h->keyring->chain.n > 0;
     struct buf rotations = {0};
     struct bytes *records = mem_alloc(HELLO_ROWS_MAX * sizeof(*records));
     size_t bytes_left = HELLO_ROWS_BYTES;
@@ -62,26 +62,26 @@ static void send_hello_ok(struct hello_context *h, struct turn *t, const struct 
         n = collect_records(t, TABLE_ID_VERDICT, records, n, &bytes_left);
     }
     if (node && is_rotated)
-        (void)rotated_encode_news(&rotations, h->rotated, t->state, key);
+        (void)peer_keyring_serialize(&rotations, h->keyring, t->state, key);
 
     struct hello_ok ok = {
         .cluster = t->post->cluster,
-        .ring_public = is_rotated ? h->rotated->ring.public_key : h->ring_public,
+        .ring_public = is_rotated ? h->keyring->ring.public_key : h->ring_public,
         .rotated = buf_bytes(&rotations),
         .ring_secret = node ? h->ring_secret : (struct key32){{0}},
         .rows = records,
         .rows_n = (uint32_t)n,
-        .set_pending = node && !h->core->insecure && first_start_expects_voters(h->core, t),
+        .voters_pending = node && !h->core->insecure && first_start_expects_voters(h->core, t),
     };
     struct buf payload = {0};
     hello_ok_encode(&payload, &ok);
-    uint64_t token = state_unstored_token(t->state);
-    uint64_t before = effects_wait(t->out, token);
+    uint64_t store_token = state_unstored_token(t->state);
+    uint64_t previous_wait = effects_wait(t->out, store_token);
     post_reply(t->post, t->out, in->route, WIRE_HELLO_OK, buf_bytes(&payload),
                in->envelope->correlation);
-    effects_wait(t->out, before);
+    effects_wait(t->out, previous_wait);
     if (node)
-        newcomers_add(&h->core->newcomers, t->now_us, in->route, token);
+        newcomers_add(&h->core->newcomers, t->now_us, in->route, store_token);
     keys_wipe(payload.data, payload.len);
     buf_deinit(&payload);
     buf_deinit(&rotations);
@@ -120,7 +120,7 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
     /* An admitted key stays valid after its token has expired or the issuer was rotated. */
     struct certificate_trust trust = h->trust;
     if (!sender->admitted)
-        trust.endorser = h->rotated->issuer;
+        trust.endorser = h->keyring->issuer;
     int64_t at = sender->admitted ? CERTIFICATE_ANY_TIME : t->wall_us / KITH_MS;
     int problem = certificate_verify(&facts, hello->certificate, &trust, at, mem);
     if (problem != 0)
@@ -137,7 +137,7 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
 void hello_receive(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
                    const struct incoming *in)
 {
-    struct token_bucket *own = &h->by_key[sender->key.b[0] % HELLO_BUCKETS];
+    struct token_bucket *key_bucket = &h->key_buckets[sender->key.b[0] % HELLO_BUCKETS];
     if (in->route == 0 || !h->core->is_member)
         return;
     /* No rate limit: without verification or rows, this costs no more than any other request. */
@@ -150,9 +150,9 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
         return;
     /* With --insecure there are no keys, so only the shared bucket applies. Only loopback can exhaust it. */
     if ((!h->core->insecure &&
-         !token_bucket_take(own, key_rate, t->now_us, 1, /* reserve_permille= */ 0)) ||
-        !token_bucket_take(&h->all, all_rate, t->now_us, 1, /* reserve_permille= */ 0)) {
-        refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_RATE, in->from,
+         !token_bucket_take(key_bucket, key_rate, t->now_us, 1, /* reserve_permille= */ 0)) ||
+        !token_bucket_take(&h->total_bucket, total_rate, t->now_us, 1, /* reserve_permille= */ 0)) {
+        refusal_log_record(&h->core->refusal_log, t, REFUSAL_RATE, in->from,
                            "sends hellos faster than the rate limit");
         return;
     }
@@ -160,7 +160,7 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
     struct arena mem = {0};
     struct wire_error err;
     if (hello_decode(&hello, in->payload, &mem, &err) != 0)
-        refusal_log_refuse(&h->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+        refusal_log_record(&h->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     else if (h->core->insecure)
         send_hello_ok(h, t, in, &sender->key, /* node= */ true);

@@ -5,8 +5,8 @@
  * decides what its holder receives. A host receives the membership rows and the secret of the ring key, the key pair
  * that all members share. Called by admit.c, which tracks the keys that are already admitted.
  */
-#include "core/gossip/common/core.h"
-#include "core/gossip/membership/rotated.h"
+#include "core/gossip/common/gossip_ctx.h"
+#include "core/gossip/membership/peer_keyring.h"
 #include "core/pki/certificate.h"
 #include "lib/base/token_bucket.h"
 
@@ -22,12 +22,12 @@
 
 /* The cluster's keys and the rate limits that hellos are checked against. */
 struct hello_context {
-    struct core *core;
+    struct gossip_ctx *core;
     struct certificate_trust trust;
     /* The key pair that all members share, before any rotation. */
     struct key32 ring_public, ring_secret;
-    const struct rotated *rotated;
-    struct token_bucket all, by_key[HELLO_BUCKETS];
+    const struct peer_keyring *keyring;
+    struct token_bucket total_bucket, key_buckets[HELLO_BUCKETS];
 };
 
 /* The key of a hello's sender, and its admission state. */

@@ -14,10 +14,10 @@
 static const struct ulid insecure_cluster = {"\0insecure  kith"};
 
 struct joiner {
-    struct core *core;
+    struct gossip_ctx *core;
     struct admit *admit;
     struct rekey *rekey;
-    struct self *self;
+    struct self_member *self;
     struct seeds seeds;
     struct buf certificate; /* encoded; empty if there is none */
     struct buf name;
@@ -29,8 +29,8 @@ struct joiner {
     kith_time warn_at_us;    /* when to warn that no seed has responded */
 };
 
-struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
-                          struct self *self)
+struct joiner *joiner_new(struct gossip_ctx *core, struct admit *admit, struct rekey *rekey,
+                          struct self_member *self)
 {
     struct joiner *j = mem_alloc(sizeof(*j));
     j->core = core;
@@ -55,9 +55,9 @@ int joiner_add_seed(struct joiner *j, struct turn *t, struct bytes addr)
 
 static struct bytes find_local_row(const struct event_start *start, const char *name)
 {
-    for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, name))
-            return start->locals[i].value;
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        if (bytes_equal_str(start->local_rows[i].name, name))
+            return start->local_rows[i].value;
     }
     return (struct bytes){0};
 }
@@ -145,7 +145,7 @@ static bool has_newer_token(const struct event_start *start)
     bool is_newer = start->token.len > 0 &&
                     token_open(&token, &grant, start->token, /* wall_ms= */ 0, &mem) == 0 &&
                     grant.kind == PRINCIPAL_KIND_NODE &&
-                    token.rotation > rotated_stored_count(start) &&
+                    token.rotation > peer_keyring_stored_count(start) &&
                     bytes_equal(ulid_bytes(&grant.cluster), find_local_row(start, "cluster/id"));
     arena_deinit(&mem);
     return is_newer;
@@ -317,7 +317,7 @@ static void handle_hello_refused(struct joiner *j, struct turn *t, const struct 
     struct arena mem = {0};
     struct wire_error err;
     if (hello_refused_decode(&r, in->payload, &mem, &err) == 0) {
-        refusal_log_refuse(&j->core->refusal_log, t, REFUSAL_HELLO, in->from,
+        refusal_log_record(&j->core->refusal_log, t, REFUSAL_HELLO, in->from,
                            "refuses to admit this host: " BYTES_FMT, BYTES_ARG(r.why));
         struct seed *seed = seeds_find(&j->seeds, in->from);
         if (r.final && seed)
@@ -331,10 +331,10 @@ static void handle_hello_refused(struct joiner *j, struct turn *t, const struct 
  * misses no update in between. */
 static void schedule_first_sync(struct joiner *j, const struct turn *t, const struct incoming *in)
 {
-    struct core *c = j->core;
+    struct gossip_ctx *c = j->core;
     if (members_alive_count(c->members) <= 1) {
-        c->connect_after_us = t->now_us + NEWCOMERS_SETTLE;
-        c->connect_after_max_us = t->now_us + NEWCOMERS_SETTLE_MAX;
+        c->connect_after_us = t->now_us + NEWCOMERS_CONNECT_DELAY;
+        c->connect_after_max_us = t->now_us + NEWCOMERS_CONNECT_DELAY_MAX;
         buf_reset(&c->seed_uri);
         buf_append(&c->seed_uri, in->from.data, in->from.len);
     }
@@ -359,14 +359,14 @@ static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incom
     bool secret_missing = false;
     struct seed *seed = seeds_find(&j->seeds, in->from);
     if (hello_ok_decode(&ok, in->payload, &mem, &err) != 0) {
-        refusal_log_refuse(&j->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+        refusal_log_record(&j->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
     } else if (seed && ulid_equal(&ok.cluster, &t->post->cluster)) {
         seeds_record_response(seed, t->now_us, &in->who.id);
         rekey_apply_rotations(j->rekey, t, ok.rotated, /* recipient= */ NULL);
         if (!j->core->is_member) {
             const struct key32 *ring =
-                ok.rotated.len > 0 ? &rekey_rotations(j->rekey)->ring.public_key : &j->ring_public;
+                ok.rotated.len > 0 ? &rekey_keyring(j->rekey)->ring.public_key : &j->ring_public;
             secret_missing = key32_is_zero(&ok.ring_secret) || !keys_equal(&ok.ring_public, ring);
             if (!secret_missing)
                 become_member(j, t, &ok.ring_secret);
@@ -375,7 +375,7 @@ static void handle_hello_ok(struct joiner *j, struct turn *t, const struct incom
             schedule_first_sync(j, t, in);
         for (uint32_t i = 0; !secret_missing && i < ok.rows_n; i++)
             (void)state_merge(t->state, ok.rows[i]); /* outdated rows are ignored */
-        if (!secret_missing && !ok.set_pending)
+        if (!secret_missing && !ok.voters_pending)
             first_start_end(j->core, t);
         first_start_update(j->core, t, &j->seeds);
     }
@@ -417,20 +417,21 @@ void joiner_receive_own(struct joiner *j, struct turn *t, const struct envelope 
 }
 
 /* Other hosts are still joining: delay this peer's connections so that their handshakes go first. */
-static void postpone_connections(struct core *c, kith_time now_us)
+static void postpone_connections(struct gossip_ctx *c, kith_time now_us)
 {
     if (now_us < c->connect_after_us)
-        c->connect_after_us = kith_time_min(now_us + NEWCOMERS_SETTLE, c->connect_after_max_us);
+        c->connect_after_us =
+            kith_time_min(now_us + NEWCOMERS_CONNECT_DELAY, c->connect_after_max_us);
 }
 
 void joiner_on_change(struct joiner *j, struct turn *t, const struct ulid *member)
 {
-    if (member && j->core->from_seed)
+    if (member && j->core->frame_from_seed)
         postpone_connections(j->core, t->now_us);
     if (j->core->first_start.stage == FIRST_START_OVER)
         return;
     first_start_update(j->core, t, &j->seeds);
-    if (!member || !core_is_alive(j->core, member))
+    if (!member || !gossip_ctx_is_alive(j->core, member))
         return;
     for (uint32_t i = 0; i < j->seeds.n; i++) { /* the member may be an awaited seed */
         struct seed *seed = &j->seeds.list[i];
@@ -468,14 +469,15 @@ static void warn_no_seed(struct joiner *j, struct turn *t)
 
 static void try_seed(struct joiner *j, struct turn *t, struct seed *s)
 {
-    struct core *c = j->core;
+    struct gossip_ctx *c = j->core;
     bool may_retry = seeds_may_retry(s, c->members, t->rng);
-    bool lost = c->is_member && seeds_needs_hello(&j->seeds, s, c->members, t->now_us);
-    bool needed = !c->is_member || first_start_awaits_seed(c, s) || first_start_must_requery(c);
+    bool has_no_member = c->is_member && seeds_needs_hello(&j->seeds, s, c->members, t->now_us);
+    bool needs_response =
+        !c->is_member || first_start_awaits_seed(c, s) || first_start_must_requery(c);
 
-    if (needed || (lost && may_retry))
+    if (needs_response || (has_no_member && may_retry))
         send_hello(j, t, s);
-    seeds_reschedule(s, t->now_us, needed || lost, c->is_member, t->rng);
+    seeds_reschedule(s, t->now_us, needs_response || has_no_member, c->is_member, t->rng);
 }
 
 /* A newcomer uses the connection of its hello. A returning member uses a regular, lasting connection. */
@@ -483,9 +485,10 @@ static void announce_self(struct joiner *j, struct turn *t)
 {
     j->must_announce = false;
     if (j->core->connect_after_us > t->now_us)
-        self_send_row_to_seed(j->self, t, buf_bytes(&j->core->seed_uri));
+        self_member_send_to_seed(j->self, t, buf_bytes(&j->core->seed_uri));
     else
-        self_send_row(j->self, t, core_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK));
+        self_member_send_row(j->self, t,
+                             gossip_ctx_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK));
 }
 
 void joiner_on_time(struct joiner *j, struct turn *t)
@@ -495,7 +498,7 @@ void joiner_on_time(struct joiner *j, struct turn *t)
     if (j->must_announce)
         announce_self(j, t);
     if (t->now_us >= first_sync_at_us(j)) {
-        struct bytes uri = core_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK);
+        struct bytes uri = gossip_ctx_member_uri(j->core, &j->accepted_by, ADDR_ROLE_BULK);
         if (uri.len > 0)
             sync_with(j->core->sync, t, uri);
         j->accepted_by = (struct ulid){{0}};

@@ -11,10 +11,10 @@
  * used. Members keep contacting the seeds at which no live member responds (seeds.h). A host that gets a token with
  * newer keys than its stored ones requests admission again, and keeps all its other state (rekey.h).
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/membership/admit.h"
 #include "core/gossip/membership/rekey.h"
-#include "core/gossip/membership/self.h"
+#include "core/gossip/membership/self_member.h"
 
 #define JOINER_MEMBER_SEEDS 16 /* known members used as extra seeds by a host that rejoins */
 #define JOINER_WARN_AFTER   (10 * KITH_SEC) /* warn if no seed has responded for this long */
@@ -26,8 +26,8 @@ struct joiner;
 /* Whether a previous run stored the cluster's id and keys, so that no token is needed. */
 bool joiner_has_stored_keys(const struct event_start *start);
 
-struct joiner *joiner_new(struct core *core, struct admit *admit, struct rekey *rekey,
-                          struct self *self);
+struct joiner *joiner_new(struct gossip_ctx *core, struct admit *admit, struct rekey *rekey,
+                          struct self_member *self);
 void joiner_free(struct joiner *j);
 
 /* Sets core->is_member if this peer needs no admission. */

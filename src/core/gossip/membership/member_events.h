@@ -13,13 +13,13 @@
  * other's verdicts against its own members, which refute them immediately. Members that leave and new members are
  * reported individually. Source for treating several failures as one change: Rapid (Suresh et al., 2018).
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 #define MEMBER_EVENTS_UNGROUPED     2
 #define MEMBER_EVENTS_QUIET         (4 * KITH_SEC) /* deaths are detected within 2 to 4 s */
 #define MEMBER_EVENTS_SPLIT_PERCENT 40
 /* A grouped event lists this many names, and counts the rest. */
-#define MEMBER_EVENTS_NAMED 8
+#define MEMBER_EVENTS_NAMES_MAX 8
 
 /* Deaths, or returns, that are close together in time. */
 struct member_events_burst {
@@ -28,19 +28,19 @@ struct member_events_burst {
         bool reported;
     } * list; /* in order of occurrence */
     size_t n, cap;
-    size_t reported; /* entries that were reported individually */
+    size_t reported_count; /* entries that were reported individually */
     kith_time last_us;
 };
 
 struct member_events { /* valid when zeroed */
-    struct member_events_burst lost, returned;
+    struct member_events_burst deaths, returns;
 };
 
 void member_events_deinit(struct member_events *ev);
 /* A member's state changed from `before`. */
-void member_events_record(struct member_events *ev, const struct core *core, struct turn *t,
+void member_events_record(struct member_events *ev, const struct gossip_ctx *core, struct turn *t,
                           const struct member *before, const struct member *now);
-void member_events_on_time(struct member_events *ev, const struct core *core, struct turn *t);
+void member_events_on_time(struct member_events *ev, const struct gossip_ctx *core, struct turn *t);
 kith_time member_events_deadline(const struct member_events *ev);
 
 #endif

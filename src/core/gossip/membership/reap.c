@@ -1,9 +1,9 @@
 #include "core/gossip/membership/reap.h"
 
-static bool has_lowest_live_id(const struct core *core)
+static bool has_lowest_live_id(const struct gossip_ctx *core)
 {
     const struct member *m = members_first(core->members);
-    while (m && !core_is_alive(core, &m->id))
+    while (m && !gossip_ctx_is_alive(core, &m->id))
         m = members_next(core->members, m);
     return m && ulid_equal(&m->id, &core->self);
 }
@@ -22,17 +22,17 @@ static bool is_reapable(const struct reaper *r, const struct member *m, kith_tim
            (m->state == MEMBER_STATE_DEAD && gone_us >= horizon_us(r));
 }
 
-static void forget_member(struct core *core, struct turn *t, const struct member *m)
+static void forget_member(struct gossip_ctx *core, struct turn *t, const struct member *m)
 {
     struct ulid_text text;
-    struct bytes name = core_member_name(core, &m->id, &text);
+    struct bytes name = gossip_ctx_member_name(core, &m->id, &text);
     bool left = m->state == MEMBER_STATE_LEFT;
     const char *why = left ? "left a day ago" : "dead for longer than the horizon";
-    if (core_forget_member(core, t, m, /* permanent= */ false, why) == 0)
+    if (gossip_ctx_forget_member(core, t, m, /* permanent= */ false, why) == 0)
         effect_log(t->out, LOG_INFO_, BYTES_FMT " is forgotten: %s", BYTES_ARG(name), why);
 }
 
-void reap_on_time(struct reaper *r, struct core *core, struct turn *t)
+void reap_on_time(struct reaper *r, struct gossip_ctx *core, struct turn *t)
 {
     if (t->now_us < r->next_check_us)
         return;

@@ -13,7 +13,7 @@
  * A consensus voter is not forgotten while no majority is alive: it would drop its data on its return, and could not
  * restore the majority.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 #define REAP_LEFT_AFTER (24 * KITH_HOUR)
 #define REAP_DEAD_AFTER (30 * 24 * KITH_HOUR) /* the default horizon */
@@ -24,7 +24,7 @@ struct reaper {           /* valid when zeroed */
     kith_time next_check_us;
 };
 
-void reap_on_time(struct reaper *r, struct core *core, struct turn *t);
+void reap_on_time(struct reaper *r, struct gossip_ctx *core, struct turn *t);
 kith_time reap_deadline(const struct reaper *r);
 
 #endif

@@ -8,25 +8,25 @@
 #include <string.h>
 
 /* True if the member row left by the previous run does not acknowledge the reset yet. */
-static bool is_first_run_after_reset(const struct core *core, const struct turn *t)
+static bool is_first_run_after_reset(const struct gossip_ctx *core, const struct turn *t)
 {
     const struct row *row = state_get(t->state, TABLE_ID_MEMBER, ulid_bytes(&core->self));
     struct arena mem = {0};
     struct member_row own;
     struct wire_error err;
     bool first = !row || member_row_decode(&own, row->value, &mem, &err) != 0 ||
-                 own.anew < core->forgotten_stamp;
+                 own.reset_stamp < core->forgotten_stamp;
 
     arena_deinit(&mem);
     return first;
 }
 
-void rejoin_start(struct core *core, struct turn *t, const struct event_start *start)
+void rejoin_start(struct gossip_ctx *core, struct turn *t, const struct event_start *start)
 {
-    for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, REJOIN_LOCAL) &&
-            start->locals[i].value.len == sizeof(core->forgotten_stamp))
-            memcpy(&core->forgotten_stamp, start->locals[i].value.data,
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        if (bytes_equal_str(start->local_rows[i].name, REJOIN_LOCAL) &&
+            start->local_rows[i].value.len == sizeof(core->forgotten_stamp))
+            memcpy(&core->forgotten_stamp, start->local_rows[i].value.data,
                    sizeof(core->forgotten_stamp));
     }
     if (core->forgotten_stamp != 0 && is_first_run_after_reset(core, t))
@@ -54,7 +54,7 @@ static void print_row(struct buf *out, const struct row *row)
 
 /* Prints one line for each row that this peer wrote. RULE_OWN tables are skipped: they only describe its own past
  * state. */
-static size_t print_own_rows(const struct core *core, const struct turn *t, struct buf *out)
+static size_t print_own_rows(const struct gossip_ctx *core, const struct turn *t, struct buf *out)
 {
     size_t n = 0;
 
@@ -74,7 +74,7 @@ static size_t print_own_rows(const struct core *core, const struct turn *t, stru
     return n;
 }
 
-static void export_own_rows(const struct core *core, struct turn *t,
+static void export_own_rows(const struct gossip_ctx *core, struct turn *t,
                             const struct verdict_row *verdict)
 {
     struct effect effect = {.kind = EFFECT_EXPORT};
@@ -91,7 +91,7 @@ static void export_own_rows(const struct core *core, struct turn *t,
     buf_deinit(&text);
 }
 
-bool rejoin_check_verdict(struct core *core, struct turn *t, const struct row *row)
+bool rejoin_check_verdict(struct gossip_ctx *core, struct turn *t, const struct row *row)
 {
     struct verdict_row verdict;
     struct arena mem = {0};
@@ -119,11 +119,12 @@ void rejoin_send_verdict(struct turn *t, const struct member *m, uint64_t route)
     if (!verdict || (uri.len == 0 && route == 0))
         return;
     rows_encode(&payload, &(struct rows){.records = &verdict->record, .records_n = 1});
-    uint64_t before = effects_wait(t->out, state_row_token(t->state, verdict));
+    uint64_t previous_wait = effects_wait(t->out, state_row_token(t->state, verdict));
     if (uri.len > 0)
         post_send(t->post, t->out, uri, WIRE_ROWS, buf_bytes(&payload), /* correlation= */ 0);
     else /* `news` has the same fields as `rows` */
-        post_reply(t->post, t->out, route, WIRE_NEWS, buf_bytes(&payload), /* correlation= */ 0);
-    effects_wait(t->out, before);
+        post_reply(t->post, t->out, route, WIRE_MEMBER_GOSSIP, buf_bytes(&payload),
+                   /* correlation= */ 0);
+    effects_wait(t->out, previous_wait);
     buf_deinit(&payload);
 }

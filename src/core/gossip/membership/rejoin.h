@@ -11,17 +11,17 @@
  * it wrote to shared tables (EFFECT_EXPORT), because it cannot know which of them reached the others. It backs up its
  * registry, drops all rows except those with the other members' addresses, and restarts its daemon.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 /* A local (unreplicated) row: the timestamp of the last verdict that caused a reset. */
 #define REJOIN_LOCAL "node/anew"
 
 /* Loads the timestamp in REJOIN_LOCAL into `core`, and records an event if the previous run ended with a reset. Call
  * it after the state is loaded. */
-void rejoin_start(struct core *core, struct turn *t, const struct event_start *start);
+void rejoin_start(struct gossip_ctx *core, struct turn *t, const struct event_start *start);
 /* Returns true if the changed row is a verdict that forces this peer to reset. In that case its rows have been
  * exported, and `core` holds the verdict's timestamp. */
-bool rejoin_check_verdict(struct core *core, struct turn *t, const struct row *row);
+bool rejoin_check_verdict(struct gossip_ctx *core, struct turn *t, const struct row *row);
 /* Sends a forgotten member its verdict. If its address was dropped with its rows, replies on `route`, the connection
  * of its probe. */
 void rejoin_send_verdict(struct turn *t, const struct member *m, uint64_t route);

@@ -3,24 +3,24 @@
 #include "lib/base/mem.h"
 #include "lib/base/token_bucket.h"
 
-#define NEWS_KEY         "news" /* key of the row in TABLE_ID_ROTATION that lists all rotations */
+#define CHAIN_ROW_KEY    "news" /* key of the row in TABLE_ID_ROTATION that lists all rotations */
 #define ROTATION_ROW_TTL KITH_HOUR /* far longer than a row takes to reach a live member */
 #define ISOLATED_AFTER                                                                             \
     (3 * KITH_SEC) /* a peer that has received nothing for this long is isolated */
 
 /* Any sender may announce a rotation, and each announcement costs a signature check. */
-static const struct token_rate checks_rate = {20, 40};
+static const struct token_rate verify_rate = {20, 40};
 
 struct rekey {
-    struct core *core;
-    struct rotated known;
+    struct gossip_ctx *core;
+    struct peer_keyring keyring;
     struct key32 first_issuer, first_ring; /* the original public keys */
-    uint32_t active;                       /* number of the rotation whose key the sockets use */
+    uint32_t active_rotation;              /* number of the rotation whose key the sockets use */
     kith_time switch_at_us, push_at_us;
-    struct token_bucket checks;
+    struct token_bucket verify_budget;
 };
 
-struct rekey *rekey_new(struct core *core)
+struct rekey *rekey_new(struct gossip_ctx *core)
 {
     struct rekey *r = mem_alloc(sizeof(*r));
 
@@ -31,13 +31,13 @@ struct rekey *rekey_new(struct core *core)
 
 void rekey_free(struct rekey *r)
 {
-    rotated_deinit(&r->known);
+    peer_keyring_deinit(&r->keyring);
     mem_free(r);
 }
 
 void rekey_start(struct rekey *r, const struct event_start *start)
 {
-    rotated_start(&r->known, start);
+    peer_keyring_load(&r->keyring, start);
 }
 
 void rekey_set_issuer(struct rekey *r, const struct key32 *issuer)
@@ -45,9 +45,9 @@ void rekey_set_issuer(struct rekey *r, const struct key32 *issuer)
     r->first_issuer = *issuer;
 }
 
-const struct rotated *rekey_rotations(const struct rekey *r)
+const struct peer_keyring *rekey_keyring(const struct rekey *r)
 {
-    return &r->known;
+    return &r->keyring;
 }
 
 /* ---- rotation numbers of the members ---- */
@@ -65,13 +65,13 @@ static uint32_t rotation_number_of(const struct turn *t, const struct ulid *node
     return decoded.number;
 }
 
-static void publish_own_number(const struct rekey *r, struct turn *t)
+static void publish_active_rotation(const struct rekey *r, struct turn *t)
 {
     struct buf value = {0};
 
-    if (rotation_number_of(t, &r->core->self) == r->active)
+    if (rotation_number_of(t, &r->core->self) == r->active_rotation)
         return;
-    rotated_row_encode(&value, &(struct rotated_row){r->active});
+    rotated_row_encode(&value, &(struct rotated_row){r->active_rotation});
     (void)state_put(t->state, TABLE_ID_ROTATED, ulid_bytes(&r->core->self), buf_bytes(&value),
                     /* major= */ 0, /* expires_ms= */ 0);
     buf_deinit(&value);
@@ -88,18 +88,18 @@ static bool next_host(struct host_iter *h, const struct rekey *r, const struct t
 {
     struct admission_row admission;
 
-    while (rotated_walk_hosts(t->state, &h->row, &h->key, &admission)) {
+    while (peer_keyring_walk_hosts(t->state, &h->row, &h->key, &admission)) {
         h->member = members_get(r->core->members, &admission.id);
         if (h->member && h->member->row && !h->member->forgotten && !admission.revoked &&
-            !rotated_is_revoked(&r->known, &h->key))
+            !peer_keyring_is_revoked(&r->keyring, &h->key))
             return true;
     }
     return false;
 }
 
-static bool is_behind(const struct host_iter *h, const struct rekey *r, const struct turn *t)
+static bool is_lagging(const struct host_iter *h, const struct rekey *r, const struct turn *t)
 {
-    return rotation_number_of(t, &h->member->id) < r->known.chain.n;
+    return rotation_number_of(t, &h->member->id) < r->keyring.chain.n;
 }
 
 /* ---- switching keys ---- */
@@ -126,9 +126,9 @@ void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *fi
     struct curve_pair derived;
 
     r->first_ring = first->public_key;
-    r->active = r->known.chain.n;
-    emit_ring_keys(t, r->active ? &r->known.ring : first, wait);
-    if (!r->active)
+    r->active_rotation = r->keyring.chain.n;
+    emit_ring_keys(t, r->active_rotation ? &r->keyring.ring : first, wait);
+    if (!r->active_rotation)
         return;
     /* A token issued after a rotation carries the latest public key, which was stored as is. Derive the original one
      * from the secret. */
@@ -141,20 +141,20 @@ void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *fi
 static void switch_keys(struct rekey *r, struct turn *t)
 {
     r->switch_at_us = KITH_NEVER;
-    r->active = r->known.chain.n;
-    emit_ring_keys(t, &r->known.ring, state_unstored_token(t->state));
-    publish_own_number(r, t);
+    r->active_rotation = r->keyring.chain.n;
+    emit_ring_keys(t, &r->keyring.ring, state_unstored_token(t->state));
+    publish_active_rotation(r, t);
     schedule_push(r, t);
     effect_log(t->out, LOG_INFO_,
                "the cluster's keys were rotated: this host has those of rotation %u",
-               (unsigned)r->active);
+               (unsigned)r->active_rotation);
 }
 
 /* ---- applying a rotation ---- */
 
 static void put_row(const struct rekey *r, struct turn *t, struct bytes key, struct buf *value)
 {
-    (void)state_put(t->state, TABLE_ID_ROTATION, key, buf_bytes(value), r->known.chain.n,
+    (void)state_put(t->state, TABLE_ID_ROTATION, key, buf_bytes(value), r->keyring.chain.n,
                     (t->wall_us + ROTATION_ROW_TTL) / KITH_MS);
     buf_reset(value);
 }
@@ -162,7 +162,7 @@ static void put_row(const struct rekey *r, struct turn *t, struct bytes key, str
 /* If a row cannot be written or does not arrive, a direct push delivers the rotation a few seconds later. */
 static void publish_rotation(const struct rekey *r, struct turn *t)
 {
-    const struct key32 *secret = &r->known.ring.secret;
+    const struct key32 *secret = &r->keyring.ring.secret;
     uint8_t sealed[SEALED_KEY_BYTES];
     struct buf value = {0};
 
@@ -170,11 +170,11 @@ static void publish_rotation(const struct rekey *r, struct turn *t)
         if (h.member->state != MEMBER_STATE_ALIVE ||
             !sealed_key_make(sealed, secret, &h.key, secret))
             continue;
-        ring_box_row_encode(&value, &(struct ring_box_row){bytes_of(sealed, sizeof(sealed))});
+        ring_secret_row_encode(&value, &(struct ring_secret_row){bytes_of(sealed, sizeof(sealed))});
         put_row(r, t, bytes_of(h.key.b, sizeof(h.key.b)), &value);
     }
-    if (rotated_encode_news(&value, &r->known, t->state, /* host= */ NULL))
-        put_row(r, t, bytes_str(NEWS_KEY), &value);
+    if (peer_keyring_serialize(&value, &r->keyring, t->state, /* host= */ NULL))
+        put_row(r, t, bytes_str(CHAIN_ROW_KEY), &value);
     buf_deinit(&value);
 }
 
@@ -185,20 +185,20 @@ static bool has_live_peers(const struct rekey *r, const struct turn *t)
 }
 
 /* `in_registry`: the other members get the rotation from the registry, so it need not be published here. Returns the
- * result of rotated_apply(). */
-static int apply_rotation(struct rekey *r, struct turn *t, const struct ring_news *news,
+ * result of peer_keyring_apply(). */
+static int apply_rotation(struct rekey *r, struct turn *t, const struct rotation_notice *news,
                           const struct curve_pair *recipient, bool in_registry)
 {
-    int problem =
-        rotated_apply(&r->known, t, news, &r->first_issuer, recipient ? recipient : &r->known.own);
+    int problem = peer_keyring_apply(&r->keyring, t, news, &r->first_issuer,
+                                     recipient ? recipient : &r->keyring.host_pair);
 
     if (problem != 0 || !r->core->is_member)
         return problem;
-    bool together = in_registry || has_live_peers(r, t);
+    bool switch_with_peers = in_registry || has_live_peers(r, t);
 
-    if (together && !in_registry)
+    if (switch_with_peers && !in_registry)
         publish_rotation(r, t);
-    r->switch_at_us = t->now_us + (together ? REKEY_DELAY : 0);
+    r->switch_at_us = t->now_us + (switch_with_peers ? REKEY_DELAY : 0);
     return 0;
 }
 
@@ -207,8 +207,8 @@ static int apply_encoded(struct rekey *r, struct turn *t, struct bytes encoded,
 {
     struct arena mem = {0};
     struct wire_error err;
-    struct ring_news news;
-    int problem = r->core->insecure || ring_news_decode(&news, encoded, &mem, &err) != 0
+    struct rotation_notice news;
+    int problem = r->core->insecure || rotation_notice_decode(&news, encoded, &mem, &err) != 0
                       ? ROTATION_FORGED
                       : apply_rotation(r, t, &news, recipient, /* in_registry= */ false);
 
@@ -226,21 +226,22 @@ void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
 /* Applies a rotation once both of its rows have arrived: the list of rotations, and the secret sealed to this host. */
 static void apply_from_rows(struct rekey *r, struct turn *t, const struct row *row)
 {
-    struct bytes own = bytes_of(r->known.own.public_key.b, sizeof(r->known.own.public_key.b));
+    struct bytes own =
+        bytes_of(r->keyring.host_pair.public_key.b, sizeof(r->keyring.host_pair.public_key.b));
     struct arena mem = {0};
     struct wire_error err;
-    struct ring_news news;
-    struct ring_box_row sealed;
+    struct rotation_notice news;
+    struct ring_secret_row sealed;
     struct row news_row, sealed_row;
 
-    if (row->version.major <= r->known.chain.n || r->core->insecure ||
-        !(bytes_equal(row->key, own) || bytes_equal_str(row->key, NEWS_KEY)))
+    if (row->version.major <= r->keyring.chain.n || r->core->insecure ||
+        !(bytes_equal(row->key, own) || bytes_equal_str(row->key, CHAIN_ROW_KEY)))
         return;
-    if (state_get_into(t->state, TABLE_ID_ROTATION, bytes_str(NEWS_KEY), &news_row) &&
+    if (state_get_into(t->state, TABLE_ID_ROTATION, bytes_str(CHAIN_ROW_KEY), &news_row) &&
         state_get_into(t->state, TABLE_ID_ROTATION, own, &sealed_row) &&
-        ring_news_decode(&news, news_row.value, &mem, &err) == 0 &&
-        ring_box_row_decode(&sealed, sealed_row.value, &mem, &err) == 0) {
-        news.box = sealed.box;
+        rotation_notice_decode(&news, news_row.value, &mem, &err) == 0 &&
+        ring_secret_row_decode(&sealed, sealed_row.value, &mem, &err) == 0) {
+        news.sealed_secret = sealed.sealed_secret;
         (void)apply_rotation(r, t, &news, /* recipient= */ NULL, /* in_registry= */ true);
     }
     arena_deinit(&mem);
@@ -251,15 +252,16 @@ static void apply_from_rows(struct rekey *r, struct turn *t, const struct row *r
 /* The member's row may be stale, so half of the attempts use a random key among those that it could have by now. */
 static void push_rotation(const struct rekey *r, struct turn *t, const struct host_iter *h)
 {
-    uint32_t reported = rotation_number_of(t, &h->member->id), left = r->known.chain.n - reported;
+    uint32_t reported = rotation_number_of(t, &h->member->id),
+             missed = r->keyring.chain.n - reported;
     uint32_t number =
-        rng_below(t->rng, 2) ? reported : reported + (uint32_t)rng_below(t->rng, left);
-    struct key32 key = number ? rotation_at(r->known.chain, number).ring_public : r->first_ring;
+        rng_below(t->rng, 2) ? reported : reported + (uint32_t)rng_below(t->rng, missed);
+    struct key32 key = number ? rotation_at(r->keyring.chain, number).ring_public : r->first_ring;
     struct bytes uri = member_uri(h->member, ADDR_ROLE_PROBE);
     struct buf news = {0};
 
-    if (uri.len > 0 && rotated_encode_news(&news, &r->known, t->state, &h->key))
-        post_send_remote(t->post, t->out, uri, &key, WIRE_RING_NEWS, buf_bytes(&news));
+    if (uri.len > 0 && peer_keyring_serialize(&news, &r->keyring, t->state, &h->key))
+        post_send_remote(t->post, t->out, uri, &key, WIRE_ROTATION_NOTICE, buf_bytes(&news));
     buf_deinit(&news);
 }
 
@@ -267,22 +269,23 @@ static void push_rotation(const struct rekey *r, struct turn *t, const struct ho
 static void push_to_lagging(struct rekey *r, struct turn *t)
 {
     struct host_iter sample[REKEY_PUSH_MAX];
-    uint32_t behind = 0;
+    uint32_t lagging_count = 0;
 
-    publish_own_number(r, t);
+    publish_active_rotation(r, t);
     for (struct host_iter h = {0}; next_host(&h, r, t);) {
-        if (!is_behind(&h, r, t) || ulid_equal(&h.member->id, &r->core->self))
+        if (!is_lagging(&h, r, t) || ulid_equal(&h.member->id, &r->core->self))
             continue;
-        uint64_t pos = behind < REKEY_PUSH_MAX ? behind : rng_below(t->rng, behind + 1);
+        uint64_t pos =
+            lagging_count < REKEY_PUSH_MAX ? lagging_count : rng_below(t->rng, lagging_count + 1);
 
         if (pos < REKEY_PUSH_MAX)
             sample[pos] = h;
-        behind++;
+        lagging_count++;
     }
-    for (uint32_t i = 0; i < behind && i < REKEY_PUSH_MAX; i++)
+    for (uint32_t i = 0; i < lagging_count && i < REKEY_PUSH_MAX; i++)
         push_rotation(r, t, &sample[i]);
     r->push_at_us = KITH_NEVER;
-    if (behind > 0)
+    if (lagging_count > 0)
         schedule_push(r, t);
 }
 
@@ -290,8 +293,8 @@ void rekey_on_row(struct rekey *r, struct turn *t, const struct row *row)
 {
     if (row->table == TABLE_ID_ROTATION)
         apply_from_rows(r, t, row);
-    else if ((row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_ADMISSION) && r->active > 0 &&
-             r->push_at_us == KITH_NEVER)
+    else if ((row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_ADMISSION) &&
+             r->active_rotation > 0 && r->push_at_us == KITH_NEVER)
         schedule_push(r, t); /* the member may have joined behind a partition */
 }
 
@@ -313,38 +316,38 @@ kith_time rekey_deadline(const struct rekey *r)
 static void handle_ring_news(struct rekey *r, struct turn *t, const struct incoming *in)
 {
     if (!r->core->is_member ||
-        !token_bucket_take(&r->checks, checks_rate, t->now_us, 1, /* reserve_permille= */ 0))
+        !token_bucket_take(&r->verify_budget, verify_rate, t->now_us, 1, /* reserve_permille= */ 0))
         return;
     int problem = apply_encoded(r, t, in->payload, /* recipient= */ NULL);
 
     if (problem != 0 && problem != ROTATION_KNOWN)
-        refusal_log_refuse(
+        refusal_log_record(
             &r->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "announces new keys that %s",
-            problem == ROTATED_UNDECRYPTABLE ? "this host cannot decrypt"
-                                             : "do not follow from this host's keys");
+            problem == PEER_KEYRING_UNDECRYPTABLE ? "this host cannot decrypt"
+                                                  : "do not follow from this host's keys");
 }
 
 static void handle_get_rotation(const struct rekey *r, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
-    struct bytes *names = arena_array(&mem, ROTATION_INFO_BEHIND_MAX_ITEMS, sizeof(*names));
-    uint32_t n = r->known.chain.n;
+    struct bytes *names = arena_array(&mem, ROTATION_INFO_PENDING_HOSTS_MAX_ITEMS, sizeof(*names));
+    uint32_t n = r->keyring.chain.n;
     struct rotation_info info = {
         .cluster = t->post->cluster,
         .number = n,
-        .made_ms = rotation_at(r->known.chain, n).made_ms,
-        .ring_public = n ? r->known.ring.public_key : r->first_ring,
-        .behind = names,
-        .seal_to = r->known.own.public_key,
-        .may = members_feature_level(r->core->members) >= FEATURE_ROTATION,
+        .created_ms = rotation_at(r->keyring.chain, n).created_ms,
+        .ring_public = n ? r->keyring.ring.public_key : r->first_ring,
+        .pending_hosts = names,
+        .seal_to = r->keyring.host_pair.public_key,
+        .supported = members_feature_level(r->core->members) >= FEATURE_ROTATION,
     };
     struct buf out = {0};
 
     for (struct host_iter h = {0}; next_host(&h, r, t);) {
-        if (!is_behind(&h, r, t))
+        if (!is_lagging(&h, r, t))
             info.hosts++;
-        else if (info.behind_n < ROTATION_INFO_BEHIND_MAX_ITEMS)
-            names[info.behind_n++] = h.member->row->name;
+        else if (info.pending_hosts_n < ROTATION_INFO_PENDING_HOSTS_MAX_ITEMS)
+            names[info.pending_hosts_n++] = h.member->row->name;
     }
     rotation_info_encode(&out, &info);
     turn_reply(t, in, WIRE_ROTATION_INFO, buf_bytes(&out), /* wait= */ 0);
@@ -357,11 +360,11 @@ static const char *try_put_rotation(struct rekey *r, struct turn *t, const struc
                                     struct arena *mem)
 {
     struct put_rotation request;
-    struct ring_news news;
+    struct rotation_notice news;
     struct wire_error err;
 
     if (put_rotation_decode(&request, in->payload, mem, &err) != 0 ||
-        ring_news_decode(&news, request.news, mem, &err) != 0)
+        rotation_notice_decode(&news, request.notice, mem, &err) != 0)
         return "the rotation cannot be read";
     if (members_feature_level(r->core->members) < FEATURE_ROTATION)
         return "hosts with an earlier version of Kith would be locked out: upgrade them first";
@@ -369,7 +372,7 @@ static const char *try_put_rotation(struct rekey *r, struct turn *t, const struc
 
     if (problem == 0)
         publish_rotation(r, t);
-    if (problem == ROTATED_UNDECRYPTABLE)
+    if (problem == PEER_KEYRING_UNDECRYPTABLE)
         return "the new keys were encrypted for another host: run the command again";
     return problem == 0 || problem == ROTATION_KNOWN
                ? NULL
@@ -395,9 +398,9 @@ bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
 
-    if (kind != WIRE_RING_NEWS && kind != WIRE_GET_ROTATION && kind != WIRE_PUT_ROTATION)
+    if (kind != WIRE_ROTATION_NOTICE && kind != WIRE_GET_ROTATION && kind != WIRE_PUT_ROTATION)
         return false;
-    if (kind == WIRE_RING_NEWS)
+    if (kind == WIRE_ROTATION_NOTICE)
         handle_ring_news(r, t, in);
     else if (r->core->insecure)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster runs with --insecure and has no keys");

@@ -1,7 +1,7 @@
 #ifndef KITH_GOSSIP_REKEY_H
 #define KITH_GOSSIP_REKEY_H
 /*
- * Moves all members to the cluster's latest keys (rotated.h) without downtime.
+ * Moves all members to the cluster's latest keys (peer_keyring.h) without downtime.
  *
  * A socket has one ring key (the CURVE key shared by all members), so hosts with different keys cannot connect. The
  * peer that receives a rotation writes it to the registry, with the ring's new secret sealed to each live member. Each
@@ -17,8 +17,8 @@
  * A host that cannot be reached in this way, because its address changed or it was forgotten, needs a new token
  * (joiner.h).
  */
-#include "core/gossip/common/core.h"
-#include "core/gossip/membership/rotated.h"
+#include "core/gossip/common/gossip_ctx.h"
+#include "core/gossip/membership/peer_keyring.h"
 
 #define REKEY_DELAY (2 * KITH_SEC)
 /* Each peer pushes to up to REKEY_PUSH_MAX members per interval. Above four live members, the interval grows in
@@ -28,14 +28,14 @@
 
 struct rekey;
 
-struct rekey *rekey_new(struct core *core);
+struct rekey *rekey_new(struct gossip_ctx *core);
 void rekey_free(struct rekey *r);
 void rekey_start(struct rekey *r, const struct event_start *start);
 /* Sets the cluster's original issuer, the root from which the chain of rotations is verified. */
 void rekey_set_issuer(struct rekey *r, const struct key32 *issuer);
 
 /* The result is borrowed, and is updated in place as rotations arrive. */
-const struct rotated *rekey_rotations(const struct rekey *r);
+const struct peer_keyring *rekey_keyring(const struct rekey *r);
 
 /* Applies an encoded ring_news (all rotations, and the sealed secret) from a hello_ok or a founder's token.
  * `recipient` is the token's key pair, which unseals the secret, or NULL to use this host's. */

@@ -38,9 +38,9 @@ static bool pop_string(struct bytes *list, struct bytes *ret)
 
 static bool is_own_uri(const struct seeds *s, struct bytes uri)
 {
-    struct bytes all = buf_bytes(&s->own_uris), one;
-    while (pop_string(&all, &one)) {
-        if (bytes_equal(one, uri))
+    struct bytes all = buf_bytes(&s->own_uris), entry;
+    while (pop_string(&all, &entry)) {
+        if (bytes_equal(entry, uri))
             return true;
     }
     return false;
@@ -138,9 +138,9 @@ int seeds_add_address(struct seeds *s, kith_time now_us, struct bytes addr)
 
 void seeds_add_stored(struct seeds *s, kith_time now_us, struct bytes list)
 {
-    struct bytes one;
-    while (pop_string(&list, &one))
-        (void)seeds_add_address(s, now_us, one);
+    struct bytes entry;
+    while (pop_string(&list, &entry))
+        (void)seeds_add_address(s, now_us, entry);
 }
 
 void seeds_stagger(struct seeds *s, kith_time now_us, struct rng *rng)
@@ -216,13 +216,13 @@ bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct me
     return m == NULL;
 }
 
-void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool member,
+void seeds_reschedule(struct seed *seed, kith_time now_us, bool needs_hello, bool has_joined,
                       struct rng *rng)
 {
-    kith_time every_us = member && seed->backoff_us < KITH_SEC ? KITH_SEC : seed->backoff_us;
+    kith_time every_us = has_joined && seed->backoff_us < KITH_SEC ? KITH_SEC : seed->backoff_us;
     seed->backoff_us =
-        wanted ? kith_time_min(2 * seed->backoff_us, SEEDS_BACKOFF_MAX) : SEEDS_BACKOFF_MIN;
-    if (!wanted)
+        needs_hello ? kith_time_min(2 * seed->backoff_us, SEEDS_BACKOFF_MAX) : SEEDS_BACKOFF_MIN;
+    if (!needs_hello)
         every_us = SEEDS_BACKOFF_MAX;
     /* Jitter of 25 % either way, so that hosts that started together do not retry together. */
     seed->next_check_us =

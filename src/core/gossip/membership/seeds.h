@@ -77,7 +77,7 @@ bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct me
                        kith_time now_us);
 /* Schedules the seed's next check, with exponential backoff while `needs_hello` is set. `has_joined`: this peer is
  * already a member. */
-void seeds_reschedule(struct seed *seed, kith_time now_us, bool wanted, bool member,
+void seeds_reschedule(struct seed *seed, kith_time now_us, bool needs_hello, bool has_joined,
                       struct rng *rng);
 /* Appends the URIs of the seeds without a known member. Returns false if there are none. */
 bool seeds_list_unreachable(const struct seeds *s, struct buf *ret_names);

@@ -2,7 +2,7 @@
 
 #include "lib/base/plant.h"
 
-static bool read_row(const struct turn *t, const struct ulid *id, struct confirm_row *ret)
+static bool read_confirmation(const struct turn *t, const struct ulid *id, struct confirm_row *ret)
 {
     const struct row *row = state_get(t->state, TABLE_ID_CONFIRM, ulid_bytes(id));
     struct wire_error err;
@@ -10,14 +10,14 @@ static bool read_row(const struct turn *t, const struct ulid *id, struct confirm
     return row && confirm_row_decode(ret, row->value, /* mem= */ NULL, &err) == 0;
 }
 
-void tombstone_gc_start(struct tombstone_gc *gc, struct core *core, struct turn *t,
+void tombstone_gc_start(struct tombstone_gc *gc, struct gossip_ctx *core, struct turn *t,
                         kith_time period_us)
 {
     struct confirm_row own;
 
     *gc = (struct tombstone_gc){.core = core,
                                 .period_us = period_us ? period_us : TOMBSTONE_GC_PERIOD};
-    if (read_row(t, &core->self, &own))
+    if (read_confirmation(t, &core->self, &own))
         /* A previous run's confirmation still binds this peer. */
         state_confirm_tombstones(t->state, own.until_ms);
 }
@@ -35,12 +35,13 @@ static bool is_same_confirmation(const struct confirm_row *a, const struct confi
     return a->until_ms == b->until_ms && a->digest == b->digest && a->count == b->count;
 }
 
-static void write_row(const struct tombstone_gc *gc, struct turn *t, const struct confirm_row *row)
+static void write_confirmation(const struct tombstone_gc *gc, struct turn *t,
+                               const struct confirm_row *row)
 {
     struct confirm_row stored;
     struct buf value = {0};
 
-    if (read_row(t, &gc->core->self, &stored) && is_same_confirmation(&stored, row) &&
+    if (read_confirmation(t, &gc->core->self, &stored) && is_same_confirmation(&stored, row) &&
         stored.collected_ms == row->collected_ms)
         return;
     state_confirm_tombstones(t->state, row->until_ms);
@@ -58,7 +59,7 @@ static int64_t latest_collected_ms(const struct tombstone_gc *gc, const struct t
 
     for (const struct member *m = members_first(gc->core->members); m;
          m = members_next(gc->core->members, m)) {
-        if (!m->forgotten && read_row(t, &m->id, &row) && row.collected_ms > latest_ms)
+        if (!m->forgotten && read_confirmation(t, &m->id, &row) && row.collected_ms > latest_ms)
             latest_ms = row.collected_ms;
     }
     return latest_ms;
@@ -73,7 +74,8 @@ static bool have_all_confirmed(const struct tombstone_gc *gc, const struct turn 
         return true;
     for (const struct member *m = members_first(gc->core->members); m;
          m = members_next(gc->core->members, m)) {
-        if (!m->forgotten && (!read_row(t, &m->id, &row) || !is_same_confirmation(&row, own)))
+        if (!m->forgotten &&
+            (!read_confirmation(t, &m->id, &row) || !is_same_confirmation(&row, own)))
             return false;
     }
     return true;
@@ -98,16 +100,16 @@ static void confirm_and_collect(struct tombstone_gc *gc, struct turn *t)
     if (own.count > 0 && t->now_us < gc->quiet_until_us)
         return;
     if (own.count > 0) {
-        write_row(gc, t, &own);
+        write_confirmation(gc, t, &own);
         if (have_all_confirmed(gc, t, &own)) {
             gc->core->counts.tombstones_collected += state_collect(t->state, own.until_ms);
             own.collected_ms = state_collected_ms(t->state);
-            write_row(gc, t, &own);
+            write_confirmation(gc, t, &own);
         }
-    } else if (read_row(t, &gc->core->self, &own) &&
+    } else if (read_confirmation(t, &gc->core->self, &own) &&
                own.collected_ms < state_collected_ms(t->state)) {
         own.collected_ms = state_collected_ms(t->state);
-        write_row(gc, t, &own);
+        write_confirmation(gc, t, &own);
     }
 }
 

@@ -14,7 +14,7 @@
  * returns starts again. A cluster in which nothing is deleted writes no such rows. A peer with a wrong clock delays its
  * confirmation until the clock is right.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 /* With all members present, a tombstone stays for one to two periods: far longer than any frame is in flight. */
 #define TOMBSTONE_GC_PERIOD KITH_HOUR
@@ -28,7 +28,7 @@
 #define TOMBSTONE_GC_QUIET_DIVISOR 6
 
 struct tombstone_gc {
-    struct core *core;
+    struct gossip_ctx *core;
     kith_time period_us;
     kith_time next_check_us;
     kith_time quiet_until_us; /* nothing is confirmed before this time */
@@ -36,7 +36,7 @@ struct tombstone_gc {
 };
 
 /* period_us: 0 for the default. */
-void tombstone_gc_start(struct tombstone_gc *gc, struct core *core, struct turn *t,
+void tombstone_gc_start(struct tombstone_gc *gc, struct gossip_ctx *core, struct turn *t,
                         kith_time period_us);
 void tombstone_gc_on_time(struct tombstone_gc *gc, struct turn *t);
 kith_time tombstone_gc_deadline(const struct tombstone_gc *gc);

@@ -90,7 +90,7 @@ const struct nearby_entry *nearby_pick_unmeasured(struct nearby *n, const struct
         struct nearby_entry *e = &n->entries[i];
         if (e->rtt_us > 0 || !is_eligible(e, except, except_n))
             continue;
-        if (e->pings++ < NEARBY_PINGS_MAX)
+        if (e->pings_sent++ < NEARBY_PINGS_MAX)
             return e;
         *e = (struct nearby_entry){0};
     }

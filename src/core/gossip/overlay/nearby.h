@@ -18,7 +18,7 @@ struct nearby_entry {
     struct ulid id;        /* zero: free */
     kith_time rtt_us;      /* the smallest; 0: not measured */
     kith_time retry_at_us; /* no link request before this time, after a recent one */
-    uint32_t pings;
+    uint32_t pings_sent;
 };
 
 struct nearby { /* valid and empty when zeroed */

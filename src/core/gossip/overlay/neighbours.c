@@ -1,20 +1,20 @@
 #include "core/gossip/overlay/neighbours.h"
 
+#include "core/gossip/overlay/near_search.h"
 #include "core/gossip/overlay/neighbours_internal.h"
-#include "core/gossip/overlay/scout.h"
 
 #include <assert.h>
 
 /* The tick interval during the warmup, and while links are missing. */
 #define TICK KITH_SEC
 /* A link is closed after this many ping rounds without a frame from the neighbour. */
-#define PINGS_MAX 3
+#define SILENT_ROUNDS_MAX 3
 /* With fewer RTT samples, all of them may have been delayed. */
 #define SAMPLES_BEFORE_SKIP 3
 /* Delay before a near link is requested from the same candidate again. */
 #define NEAR_RETRY_DELAY KITH_MIN
 
-void neighbours_init(struct neighbours *n, struct core *core)
+void neighbours_init(struct neighbours *n, struct gossip_ctx *core)
 {
     *n = (struct neighbours){.core = core, .tick_us = KITH_NEVER, .deadline_us = KITH_NEVER};
 }
@@ -41,7 +41,7 @@ bool neighbours_is_used(const struct neighbours *n, int slot)
 int neighbours_find_slot(const struct neighbours *n, const struct ulid *id)
 {
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
-        if (n->tags[i] == id->b[sizeof(id->b) - 1] && ulid_equal(&n->slots[i].id, id) &&
+        if (n->id_last_bytes[i] == id->b[sizeof(id->b) - 1] && ulid_equal(&n->slots[i].id, id) &&
             neighbours_is_used(n, i))
             return i;
     }
@@ -67,7 +67,8 @@ size_t neighbours_count_near(const struct neighbours *n)
 static kith_time min_rtt_sample(const struct neighbour *nb)
 {
     kith_time best = 0;
-    uint32_t have = nb->samples < NEIGHBOURS_RTT_SAMPLES ? nb->samples : NEIGHBOURS_RTT_SAMPLES;
+    uint32_t have =
+        nb->sample_count < NEIGHBOURS_RTT_SAMPLES ? nb->sample_count : NEIGHBOURS_RTT_SAMPLES;
     for (uint32_t i = 0; i < have; i++) {
         if (best == 0 || nb->rtts_us[i] < best)
             best = nb->rtts_us[i];
@@ -83,7 +84,7 @@ kith_time neighbours_rtt_us(const struct neighbours *n, int slot)
 
 void neighbours_add_rtt_sample(struct neighbour *nb, kith_time rtt_us)
 {
-    nb->rtts_us[nb->samples++ % NEIGHBOURS_RTT_SAMPLES] = rtt_us > 0 ? rtt_us : 1;
+    nb->rtts_us[nb->sample_count++ % NEIGHBOURS_RTT_SAMPLES] = rtt_us > 0 ? rtt_us : 1;
 }
 
 void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id, bool near,
@@ -99,10 +100,10 @@ void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id,
                              .since_us = t->now_us,
                              .last_seen_us = t->now_us,
                              .extra_ping_us = t->now_us + KITH_SEC};
-    n->tags[slot] = id->b[sizeof(id->b) - 1];
+    n->id_last_bytes[slot] = id->b[sizeof(id->b) - 1];
     if (rtt_us > 0)
         neighbours_add_rtt_sample(nb, rtt_us);
-    n->added |= 1u << slot;
+    n->added_mask |= 1u << slot;
     schedule_tick(n, nb->extra_ping_us);
     n->core->counts.neighbours++;
     n->core->counts.links_made++;
@@ -112,11 +113,11 @@ void neighbours_add(struct neighbours *n, struct turn *t, const struct ulid *id,
 static void free_slot(struct neighbours *n, int slot)
 {
     assert(slot >= 0);
-    if (n->added & 1u << slot)
-        n->added &= ~(1u << slot); /* the addition was never reported */
+    if (n->added_mask & 1u << slot)
+        n->added_mask &= ~(1u << slot); /* the addition was never reported */
     else {
         n->previous[slot] = n->slots[slot].id;
-        n->removed |= 1u << slot;
+        n->removed_mask |= 1u << slot;
     }
     n->slots[slot] = (struct neighbour){0};
     n->core->counts.neighbours--;
@@ -126,9 +127,9 @@ static void free_slot(struct neighbours *n, int slot)
 
 void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32_t *ret_added)
 {
-    *ret_removed = n->removed;
-    *ret_added = n->added;
-    n->removed = n->added = 0;
+    *ret_removed = n->removed_mask;
+    *ret_added = n->added_mask;
+    n->removed_mask = n->added_mask = 0;
 }
 
 /* ---- sending ---- */
@@ -136,7 +137,7 @@ void neighbours_take_changes(struct neighbours *n, uint32_t *ret_removed, uint32
 static void send_to(const struct neighbours *n, struct turn *t, const struct ulid *id,
                     enum wire_kind kind, struct bytes payload)
 {
-    struct bytes uri = core_member_uri(n->core, id, ADDR_ROLE_BULK);
+    struct bytes uri = gossip_ctx_member_uri(n->core, id, ADDR_ROLE_BULK);
     if (uri.len > 0)
         post_send(t->post, t->out, uri, kind, payload, /* correlation= */ 0);
 }
@@ -159,8 +160,8 @@ void neighbours_send_reverse(const struct neighbours *n, struct turn *t, int slo
 static void send_link_end(const struct neighbours *n, struct turn *t, const struct ulid *id)
 {
     struct buf payload = {0};
-    link_end_encode(&payload, &(struct link_end){0});
-    send_to(n, t, id, WIRE_LINK_END, buf_bytes(&payload));
+    link_close_encode(&payload, &(struct link_close){0});
+    send_to(n, t, id, WIRE_LINK_CLOSE, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
@@ -199,11 +200,12 @@ static void request_link(struct neighbours *n, struct turn *t, const struct ulid
     if (!r)
         return;
     *r = (struct link_request){
-        .id = *id, .near = near, .until_us = t->now_us + link_request_timeout(n)};
-    struct link_ask a = {.near = near, .need = neighbours_count(n) < 2, .rtt_us = (uint64_t)rtt_us};
+        .id = *id, .near = near, .expires_us = t->now_us + link_request_timeout(n)};
+    struct link_open_request a = {
+        .near = near, .urgent = neighbours_count(n) < 2, .rtt_us = (uint64_t)rtt_us};
     struct buf payload = {0};
-    link_ask_encode(&payload, &a);
-    send_to(n, t, id, WIRE_LINK_ASK, buf_bytes(&payload));
+    link_open_request_encode(&payload, &a);
+    send_to(n, t, id, WIRE_LINK_OPEN_REQUEST, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
@@ -241,7 +243,7 @@ static const struct member *pick_random_member(const struct neighbours *n, struc
     struct ulid excluded[NEIGHBOURS_MAX + NEIGHBOURS_REQUESTS + 1];
     size_t count = list_excluded(n, excluded);
     for (int i = 0; i < 8; i++) {
-        const struct member *m = core_random_alive(n->core, t);
+        const struct member *m = gossip_ctx_random_alive(n->core, t);
         if (m && m->row && !contains_id(excluded, count, &m->id))
             return m;
     }
@@ -288,7 +290,7 @@ static void fill_near(struct neighbours *n, struct turn *t)
         if (!c)
             break;
         int linked = nearest_random_slot(n);
-        if (linked >= 0 && !scout_is_nearer(c->rtt_us, neighbours_rtt_us(n, linked))) {
+        if (linked >= 0 && !near_search_is_nearer(c->rtt_us, neighbours_rtt_us(n, linked))) {
             n->slots[linked].near = true; /* a new link would cost four connections for no gain */
             continue;
         }
@@ -371,7 +373,7 @@ static void request_nearer_link(struct neighbours *n, struct turn *t)
     if (worst < 0 || neighbours_count_near(n) + count_requests(n, true) > NEIGHBOURS_NEAR)
         return;
     const struct nearby_entry *c = best_candidate(n, t->now_us);
-    if (!c || !scout_is_nearer(c->rtt_us, neighbours_rtt_us(n, worst)))
+    if (!c || !near_search_is_nearer(c->rtt_us, neighbours_rtt_us(n, worst)))
         return;
     struct ulid id = c->id;
     nearby_defer(&n->nearby, &id, t->now_us + NEAR_RETRY_DELAY);
@@ -384,8 +386,8 @@ static void explore_candidates(struct neighbours *n, struct turn *t)
     size_t count = list_excluded(n, excluded);
     int worst = farthest_near_slot(n);
     bool full = worst >= 0 && neighbours_count_near(n) >= NEIGHBOURS_NEAR;
-    const struct ulid *id = scout_next_candidate(&n->nearby, n->core, t, excluded, count,
-                                                 full ? neighbours_rtt_us(n, worst) : KITH_MIN);
+    const struct ulid *id = near_search_next_candidate(
+        &n->nearby, n->core, t, excluded, count, full ? neighbours_rtt_us(n, worst) : KITH_MIN);
     if (id)
         send_ping(n, t, id, false);
     request_nearer_link(n, t);
@@ -419,13 +421,13 @@ void neighbours_mark_seen(struct neighbours *n, const struct ulid *id, kith_time
     if (slot < 0)
         return;
     n->slots[slot].last_seen_us = now_us;
-    n->slots[slot].pings = 0;
+    n->slots[slot].silent_rounds = 0;
 }
 
 void neighbours_on_member(struct neighbours *n, struct turn *t, const struct ulid *id)
 {
     (void)t;
-    if (core_is_alive(n->core, id))
+    if (gossip_ctx_is_alive(n->core, id))
         return;
     nearby_forget(&n->nearby, id);
     struct link_request *r = find_request(n, id);
@@ -443,8 +445,8 @@ void neighbours_on_link(struct neighbours *n, struct turn *t, const struct event
     for (int i = 0; i < NEIGHBOURS_MAX; i++) {
         struct neighbour *nb = &n->slots[i];
         if (neighbours_is_used(n, i) &&
-            (bytes_equal(core_member_uri(n->core, &nb->id, ADDR_ROLE_BULK), link->uri) ||
-             bytes_equal(core_member_uri(n->core, &nb->id, ADDR_ROLE_PUB), link->uri))) {
+            (bytes_equal(gossip_ctx_member_uri(n->core, &nb->id, ADDR_ROLE_BULK), link->uri) ||
+             bytes_equal(gossip_ctx_member_uri(n->core, &nb->id, ADDR_ROLE_PUB), link->uri))) {
             nb->extra_ping_us = t->now_us;
             schedule_tick(n, 0);
         }
@@ -462,7 +464,8 @@ void neighbours_ping_early(struct neighbours *n, kith_time now_us)
 /* A skipped round still counts as a ping, so a silent link ends no later. */
 static bool can_skip_ping(const struct neighbour *nb)
 {
-    return nb->in_sync && nb->extra_ping_us == KITH_NEVER && nb->samples >= SAMPLES_BEFORE_SKIP;
+    return nb->in_sync && nb->extra_ping_us == KITH_NEVER &&
+           nb->sample_count >= SAMPLES_BEFORE_SKIP;
 }
 
 static void ping_all(struct neighbours *n, struct turn *t)
@@ -477,7 +480,8 @@ static void ping_all(struct neighbours *n, struct turn *t)
         bool skip = due && can_skip_ping(nb);
         nb->extra_ping_us = KITH_NEVER;
         nb->in_sync = false;
-        if (due && nb->pings++ >= PINGS_MAX + n->core->extra_timeout_us / NEIGHBOURS_PING)
+        if (due &&
+            nb->silent_rounds++ >= SILENT_ROUNDS_MAX + n->core->extra_timeout_us / NEIGHBOURS_PING)
             close_link(n, t, i);
         else if (!skip)
             send_ping(n, t, &nb->id, true);
@@ -505,7 +509,7 @@ void neighbours_on_time(struct neighbours *n, struct turn *t)
     if (!n->enabled || n->core->leaving || t->now_us < n->tick_us)
         return;
     for (size_t i = 0; i < NEIGHBOURS_REQUESTS; i++) {
-        if (n->requests[i].until_us <= t->now_us)
+        if (n->requests[i].expires_us <= t->now_us)
             n->requests[i] = (struct link_request){0};
     }
     ping_all(n, t);
@@ -545,7 +549,7 @@ static bool accept_near(struct neighbours *n, struct turn *t, const struct ulid 
         neighbours_trim(n, t);
         return true;
     }
-    if (worst >= 0 && scout_is_nearer(rtt_us, neighbours_rtt_us(n, worst))) {
+    if (worst >= 0 && near_search_is_nearer(rtt_us, neighbours_rtt_us(n, worst))) {
         if (!has_free_slot)
             close_link(n, t, worst);
         neighbours_add(n, t, id, true, rtt_us);
@@ -571,49 +575,49 @@ static bool accept_random(struct neighbours *n, struct turn *t, const struct uli
 }
 
 static bool accept_link(struct neighbours *n, struct turn *t, const struct ulid *id,
-                        const struct link_ask *a)
+                        const struct link_open_request *a)
 {
-    if (!n->enabled || !core_is_alive(n->core, id))
+    if (!n->enabled || !gossip_ctx_is_alive(n->core, id))
         return false;
     if (neighbours_find_slot(n, id) >= 0)
         return true;
     kith_time rtt_us = a->rtt_us < (uint64_t)KITH_MIN ? (kith_time)a->rtt_us : 0;
     if (a->near && rtt_us > 0)
         return accept_near(n, t, id, rtt_us);
-    return accept_random(n, t, id, a->need);
+    return accept_random(n, t, id, a->urgent);
 }
 
 static void handle_link_request(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
-    struct link_ask a;
+    struct link_open_request a;
     struct wire_error err;
-    if (link_ask_decode(&a, in->payload, /* mem= */ NULL, &err) != 0) {
-        refusal_log_refuse(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+    if (link_open_request_decode(&a, in->payload, /* mem= */ NULL, &err) != 0) {
+        refusal_log_record(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return;
     }
-    struct link_answer answer = {.yes = accept_link(n, t, &in->who.id, &a)};
+    struct link_open_response answer = {.accepted = accept_link(n, t, &in->who.id, &a)};
     struct buf payload = {0};
-    link_answer_encode(&payload, &answer);
-    post_reply(t->post, t->out, in->route, WIRE_LINK_ANSWER, buf_bytes(&payload),
+    link_open_response_encode(&payload, &answer);
+    post_reply(t->post, t->out, in->route, WIRE_LINK_OPEN_RESPONSE, buf_bytes(&payload),
                in->envelope->correlation);
     buf_deinit(&payload);
 }
 
 static void handle_link_response(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
-    struct link_answer a;
+    struct link_open_response a;
     struct wire_error err;
     struct link_request *r = find_request(n, &in->who.id);
-    if (link_answer_decode(&a, in->payload, /* mem= */ NULL, &err) != 0) {
-        refusal_log_refuse(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+    if (link_open_response_decode(&a, in->payload, /* mem= */ NULL, &err) != 0) {
+        refusal_log_record(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return;
     }
     bool near = r && r->near;
     if (r)
         *r = (struct link_request){0};
-    if (!a.yes || neighbours_find_slot(n, &in->who.id) >= 0)
+    if (!a.accepted || neighbours_find_slot(n, &in->who.id) >= 0)
         return;
     if (!r || !n->enabled || neighbours_count(n) == NEIGHBOURS_MAX) {
         /* The request has expired, or the link is no longer wanted. */
@@ -640,7 +644,7 @@ static void handle_ping(struct neighbours *n, struct turn *t, const struct incom
     struct ulid near[LINK_PONG_NEAR_MAX_ITEMS];
     struct link_pong pong = {.near = near, .digest = state_digest(t->state)};
     if (link_ping_decode(&p, in->payload, /* mem= */ NULL, &err) != 0) {
-        refusal_log_refuse(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+        refusal_log_record(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         return;
     }
@@ -668,8 +672,8 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
 {
     uint64_t local = state_digest(t->state);
     /* During a surge of writes, rows in flight explain the difference. Only the regular pings count then. */
-    bool surging = core_is_surging(n->core, t->now_us);
-    bool quiet = !surging && local == nb->local_digest && remote == nb->remote_digest;
+    bool surging = gossip_ctx_is_surging(n->core, t->now_us);
+    bool digests_stable = !surging && local == nb->local_digest && remote == nb->remote_digest;
     nb->local_digest = local;
     nb->remote_digest = remote;
     nb->in_sync = local == remote;
@@ -679,11 +683,11 @@ static void compare_digests(struct neighbours *n, struct turn *t, struct neighbo
         return;
     }
     nb->mismatches++;
-    if (quiet || nb->mismatches >= (n->repaired ? MISMATCHES_MAX : 2)) {
+    if (digests_stable || nb->mismatches >= (n->has_synced ? MISMATCHES_MAX : 2)) {
         nb->mismatches = 0;
-        n->repaired = true;
+        n->has_synced = true;
         n->core->counts.repairs_asked++;
-        sync_with(n->core->sync, t, core_member_uri(n->core, &nb->id, ADDR_ROLE_BULK));
+        sync_with(n->core->sync, t, gossip_ctx_member_uri(n->core, &nb->id, ADDR_ROLE_BULK));
         return;
     }
     if (surging)
@@ -698,7 +702,7 @@ static void handle_pong(struct neighbours *n, struct turn *t, const struct incom
     struct arena mem = {0};
     struct wire_error err;
     if (link_pong_decode(&p, in->payload, &mem, &err) != 0) {
-        refusal_log_refuse(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
+        refusal_log_record(&n->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err.field,
                            err.why);
         arena_deinit(&mem);
         return;
@@ -710,7 +714,7 @@ static void handle_pong(struct neighbours *n, struct turn *t, const struct incom
     else if (rtt_us >= 0 && rtt_us < KITH_MIN)
         nearby_update(&n->nearby, &in->who.id, rtt_us > 0 ? rtt_us : 1);
     for (uint32_t i = 0; i < p.near_n && slot >= 0 && n->slots[slot].near; i++) {
-        if (!ulid_equal(&p.near[i], &n->core->self) && core_is_alive(n->core, &p.near[i]))
+        if (!ulid_equal(&p.near[i], &n->core->self) && gossip_ctx_is_alive(n->core, &p.near[i]))
             nearby_update(&n->nearby, &p.near[i], /* rtt_us= */ 0);
     }
     if (slot >= 0 && !p.linked && t->now_us - n->slots[slot].since_us > link_request_timeout(n))
@@ -730,10 +734,10 @@ static void handle_link_end(struct neighbours *n, const struct incoming *in)
 bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incoming *in)
 {
     switch (in->envelope->kind) {
-    case WIRE_LINK_ASK:
+    case WIRE_LINK_OPEN_REQUEST:
         handle_link_request(n, t, in);
         return true;
-    case WIRE_LINK_ANSWER:
+    case WIRE_LINK_OPEN_RESPONSE:
         handle_link_response(n, t, in);
         return true;
     case WIRE_LINK_PING:
@@ -742,7 +746,7 @@ bool neighbours_receive(struct neighbours *n, struct turn *t, const struct incom
     case WIRE_LINK_PONG:
         handle_pong(n, t, in);
         return true;
-    case WIRE_LINK_END:
+    case WIRE_LINK_CLOSE:
         handle_link_end(n, in);
         return true;
     default:

@@ -7,7 +7,7 @@
  *
  * Sources: HyParView (Leitao, Pereira, Rodrigues, 2007) for symmetric links, urgent and optional requests, and
  * replacement by random members; X-BOT (Leitao et al., 2009) for exchanging neighbours for nearer ones, here between
- * two peers instead of four. scout.h searches for near members. There is no passive view and no shuffling, because the
+ * two peers instead of four. near_search.h searches for near members. There is no passive view and no shuffling, because the
  * replicated member list is a complete passive view.
  *
  * A link is established when the other peer accepts the request. Both ping it every NEIGHBOURS_PING, and close it after
@@ -23,7 +23,7 @@
  * NEIGHBOURS_NEAR_INTERVAL: each opens a connection, and a peer that is far from all others would keep trying all of
  * them.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/overlay/nearby.h"
 
 #define NEIGHBOURS_NEAR   2
@@ -53,8 +53,8 @@ struct neighbour {
     kith_time since_us;
     kith_time last_seen_us; /* when the neighbour's last frame arrived */
     kith_time rtts_us[NEIGHBOURS_RTT_SAMPLES];
-    uint32_t samples;                     /* total number of samples taken */
-    uint32_t pings;                       /* ping rounds since `last_seen_us` */
+    uint32_t sample_count;                /* total number of samples taken */
+    uint32_t silent_rounds;               /* ping rounds since `last_seen_us` */
     uint64_t route;                       /* connection of the neighbour's last ping; 0: none yet */
     kith_time extra_ping_us;              /* time of an extra ping, or KITH_NEVER */
     uint64_t remote_digest, local_digest; /* state digests at the last pong */
@@ -65,17 +65,17 @@ struct neighbour {
 struct link_request {
     struct ulid id; /* zero: free */
     bool near;
-    kith_time until_us;
+    kith_time expires_us;
 };
 
 struct neighbours {
-    struct core *core;
+    struct gossip_ctx *core;
     bool enabled;
     /* The last byte of each slot's id, to rule out most other ids quickly. */
-    uint8_t tags[NEIGHBOURS_MAX];
+    uint8_t id_last_bytes[NEIGHBOURS_MAX];
     struct neighbour slots[NEIGHBOURS_MAX];
     struct ulid previous[NEIGHBOURS_MAX]; /* each slot's previous occupant */
-    uint32_t added, removed;              /* bitmasks of slots, since neighbours_take_changes() */
+    uint32_t added_mask, removed_mask;    /* bitmasks of slots, since neighbours_take_changes() */
     /* Bitmask of the slots that carry broadcast payloads, set by overlay.c. These links are closed last. */
     uint32_t eager_mask;
     struct link_request requests[NEIGHBOURS_REQUESTS];
@@ -84,10 +84,10 @@ struct neighbours {
     kith_time tick_us;         /* when work is next due */
     kith_time deadline_us;     /* the wakeup deadline: `tick_us` plus any slack */
     kith_time near_request_us; /* earliest time to request a missing near link */
-    bool repaired;             /* anti-entropy with a neighbour has run since the start */
+    bool has_synced;           /* anti-entropy with a neighbour has run since the start */
 };
 
-void neighbours_init(struct neighbours *n, struct core *core);
+void neighbours_init(struct neighbours *n, struct gossip_ctx *core);
 
 /* Starts to build links. Call it when the cluster has become large. */
 void neighbours_start(struct neighbours *n, struct turn *t);

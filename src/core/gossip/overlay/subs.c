@@ -25,13 +25,13 @@ TREE_DEFINE(sub_tree, sub, by_id, compare_id)
 TREE_DEFINE(uri_tree, sub, by_uri, compare_uri)
 
 struct subs {
-    struct core *core;
+    struct gossip_ctx *core;
     struct sub_tree ids;
     struct uri_tree uris;
     kith_time next_expiry_us; /* lower bound of all `expires_us` */
 };
 
-struct subs *subs_new(struct core *core)
+struct subs *subs_new(struct gossip_ctx *core)
 {
     struct subs *s = mem_alloc(sizeof(*s));
     s->core = core;
@@ -100,7 +100,7 @@ static void end_subscription(struct subs *s, struct turn *t, struct sub *sub)
 void subs_subscribe(struct subs *s, struct turn *t, const struct ulid *id)
 {
     struct sub *sub = find_id(s, id);
-    struct bytes uri = core_member_uri(s->core, id, ADDR_ROLE_PUB);
+    struct bytes uri = gossip_ctx_member_uri(s->core, id, ADDR_ROLE_PUB);
 
     if (uri.len == 0)
         return;

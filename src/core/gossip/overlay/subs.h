@@ -4,11 +4,11 @@
  * This peer's subscriptions to the ZeroMQ PUB sockets of other members, indexed by member id and by address. overlay.h
  * chooses the members. A subscription that is no longer wanted may linger for a while.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 
 struct subs;
 
-struct subs *subs_new(struct core *core);
+struct subs *subs_new(struct gossip_ctx *core);
 void subs_free(struct subs *s);
 
 /* Subscribes to the member's current PUB address, if it advertises one. */

@@ -19,22 +19,22 @@
 #define FANOUT_DIRECT 12
 #define FANOUT_PARTS  8
 #define FANOUT_NARROW 2 /* replaces both limits above */
-#define FANOUT_AVOID                                                                               \
+#define FANOUT_UNRELIABLE_MAX                                                                      \
     2 /* Up to this many unreliable peers at the start of a range get the message directly, and forward nothing. */
-#define FANOUT_MAX (FANOUT_PARTS * (1 + FANOUT_AVOID))
+#define FANOUT_MAX (FANOUT_PARTS * (1 + FANOUT_UNRELIABLE_MAX))
 
-struct fanout {
+struct fanout_target {
     struct ulid to;
-    struct ulid before; /* exclusive end of the range that `to` serves; zero: no range */
+    struct ulid range_end; /* exclusive end of the range that `to` serves; zero: no range */
 };
 
 /* Whether a peer should not be relied on for forwarding. */
-typedef bool fanout_avoid(void *arg, const struct ulid *id);
+typedef bool fanout_unreliable_fn(void *arg, const struct ulid *id);
 
-struct fanout_plan {
+struct fanout_options {
     bool narrow;
-    fanout_avoid *avoid; /* may be NULL */
-    void *arg;           /* passed to `is_unreliable` */
+    fanout_unreliable_fn *is_unreliable; /* may be NULL */
+    void *arg;                           /* passed to `is_unreliable` */
 };
 
 /* The largest number of recipients that are all sent to directly. */
@@ -45,8 +45,8 @@ size_t fanout_direct_max(bool narrow);
  * `peers` is sorted in ascending order. Returns the number of direct recipients stored in `ret`. *ret_served is the
  * number of peers covered.
  */
-size_t fanout(const struct ulid *peers, size_t n, const struct ulid *self,
-              const struct ulid *before, const struct fanout_plan *plan,
-              struct fanout ret[FANOUT_MAX], size_t *ret_served);
+size_t fanout_pick_targets(const struct ulid *peers, size_t n, const struct ulid *self,
+                           const struct ulid *range_end, const struct fanout_options *options,
+                           struct fanout_target ret[FANOUT_MAX], size_t *ret_served);
 
 #endif

@@ -32,7 +32,7 @@ struct cached_topic { /* a cached result of interest_find_peers() */
 
 struct own_pattern { /* a pattern in this peer's row */
     struct bytes text;
-    kith_time until_us; /* KITH_NEVER while it has a subscriber */
+    kith_time expires_us; /* KITH_NEVER while it has a subscriber */
 };
 
 static int compare_shared(const struct shared_pattern *a, const struct shared_pattern *b)
@@ -55,7 +55,7 @@ TREE_DEFINE(node_tree, node, by_id, compare_node)
 TREE_DEFINE(known_tree, cached_topic, by_text, compare_cached)
 
 struct interest {
-    struct core *core;
+    struct gossip_ctx *core;
     struct shared_tree shared;
     struct node_tree nodes;
     struct known_tree cache;
@@ -64,7 +64,7 @@ struct interest {
     struct own_pattern *own; /* sorted by text */
     size_t own_n;
     kith_time write_at_us, written_us;
-    bool written;
+    bool has_written_row;
 };
 
 static struct bytes copy_text(struct bytes text)
@@ -77,7 +77,7 @@ static void free_text(struct bytes text)
     mem_free((void *)(uintptr_t)text.data);
 }
 
-struct interest *interest_new(struct core *core)
+struct interest *interest_new(struct gossip_ctx *core)
 {
     struct interest *in = mem_alloc(sizeof(*in));
     in->core = core;
@@ -269,7 +269,8 @@ static void filter_live_peers(struct interest *in, struct cached_topic *c)
 {
     size_t n = 0;
     for (size_t i = 0; i < c->peers_n; i++) {
-        if (!ulid_equal(&c->peers[i], &in->core->self) && core_is_alive(in->core, &c->peers[i]))
+        if (!ulid_equal(&c->peers[i], &in->core->self) &&
+            gossip_ctx_is_alive(in->core, &c->peers[i]))
             c->peers[n++] = c->peers[i];
     }
     c->peers_n = n;
@@ -321,19 +322,19 @@ static bool add_own_pattern(struct interest *in, struct bytes text)
 {
     size_t at = own_pattern_index(in, text);
     if (at < in->own_n && bytes_equal(in->own[at].text, text)) {
-        in->own[at].until_us = KITH_NEVER;
+        in->own[at].expires_us = KITH_NEVER;
         return false;
     }
     in->own = mem_grow(in->own, in->own_n + 1, sizeof(*in->own));
     memmove(in->own + at + 1, in->own + at, (in->own_n - at) * sizeof(*in->own));
-    in->own[at] = (struct own_pattern){.text = copy_text(text), .until_us = KITH_NEVER};
+    in->own[at] = (struct own_pattern){.text = copy_text(text), .expires_us = KITH_NEVER};
     in->own_n++;
     return true;
 }
 
 static void schedule_write(struct interest *in, kith_time at_us)
 {
-    if (in->written && at_us < in->written_us + INTEREST_WRITE_INTERVAL)
+    if (in->has_written_row && at_us < in->written_us + INTEREST_WRITE_INTERVAL)
         at_us = in->written_us + INTEREST_WRITE_INTERVAL;
     in->write_at_us = kith_time_min(in->write_at_us, at_us);
 }
@@ -341,12 +342,12 @@ static void schedule_write(struct interest *in, kith_time at_us)
 void interest_set_patterns(struct interest *in, struct turn *t, const struct bytes *patterns,
                            size_t n)
 {
-    bool grows = false;
+    bool has_new_pattern = false;
     for (size_t i = 0; i < in->own_n; i++)
-        in->own[i].until_us = kith_time_min(in->own[i].until_us, t->now_us + INTEREST_LINGER);
+        in->own[i].expires_us = kith_time_min(in->own[i].expires_us, t->now_us + INTEREST_LINGER);
     for (size_t i = 0; i < n; i++)
-        grows = add_own_pattern(in, patterns[i]) || grows;
-    if (grows)
+        has_new_pattern = add_own_pattern(in, patterns[i]) || has_new_pattern;
+    if (has_new_pattern)
         schedule_write(in, t->now_us);
     else
         schedule_write(in, t->now_us + INTEREST_LINGER);
@@ -356,7 +357,7 @@ static void expire_patterns(struct interest *in, kith_time now_us)
 {
     size_t n = 0;
     for (size_t i = 0; i < in->own_n; i++) {
-        if (in->own[i].until_us > now_us)
+        if (in->own[i].expires_us > now_us)
             in->own[n++] = in->own[i];
         else
             free_text(in->own[i].text);
@@ -369,7 +370,7 @@ static kith_time next_expiry(const struct interest *in)
 {
     kith_time at_us = KITH_NEVER;
     for (size_t i = 0; i < in->own_n; i++)
-        at_us = kith_time_min(at_us, in->own[i].until_us);
+        at_us = kith_time_min(at_us, in->own[i].expires_us);
     return at_us;
 }
 
@@ -402,7 +403,7 @@ static void write_row(struct interest *in, struct turn *t)
     bool same = stored ? bytes_equal(stored->value, buf_bytes(&out)) : value.patterns_n == 0;
     if (!same && state_put(t->state, TABLE_ID_INTEREST, key, buf_bytes(&out), /* major= */ 0,
                            /* expires_ms= */ 0) == 0) {
-        in->written = true;
+        in->has_written_row = true;
         in->written_us = t->now_us;
     }
     buf_deinit(&out);

@@ -10,7 +10,7 @@
  * ones at most once a second. An unused pattern stays for INTEREST_LINGER, so that a returning subscriber causes no
  * change.
  */
-#include "core/gossip/common/core.h"
+#include "core/gossip/common/gossip_ctx.h"
 #include "lib/base/pattern.h"
 
 #define INTEREST_PATTERNS_MAX   INTEREST_ROW_PATTERNS_MAX_ITEMS
@@ -20,7 +20,7 @@
 
 struct interest;
 
-struct interest *interest_new(struct core *core);
+struct interest *interest_new(struct gossip_ctx *core);
 void interest_free(struct interest *in);
 
 /* Updates the index from a row of the table, which may be a tombstone. */

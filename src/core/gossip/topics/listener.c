@@ -14,14 +14,14 @@ struct listener {
     struct ulid client;
     uint64_t number;
     uint64_t route, correlation;
-    struct bytes texts[LISTENER_PATTERNS];
+    struct bytes pattern_texts[LISTENER_PATTERNS];
     struct pattern patterns[LISTENER_PATTERNS];
     uint32_t patterns_n;
     bool for_bus; /* messages from the message bus are not echoed to this subscriber */
     kith_time expires_us, lease_us;
-    struct queued_message *head, **end;
-    uint32_t waiting;
-    size_t waiting_bytes;
+    struct queued_message *head, **tail;
+    uint32_t queued_count;
+    size_t queued_bytes;
     uint64_t sent, acked; /* messages */
     uint64_t sent_bytes, acked_bytes;
     uint32_t sizes[LISTENER_WINDOW]; /* of unacknowledged messages, a ring buffer */
@@ -42,8 +42,8 @@ struct listeners {
     size_t count;
     uint64_t dropped;
     kith_time next_expiry_us;
-    bool changed;
-    bool pending; /* a queue may have messages that can be sent */
+    bool patterns_changed;
+    bool needs_flush; /* a queue may have messages that can be sent */
 };
 
 struct listeners *listeners_new(void)
@@ -58,9 +58,9 @@ static void drop_oldest(struct listener *sub)
     struct queued_message *first = sub->head;
     sub->head = first->next;
     if (!sub->head)
-        sub->end = &sub->head;
-    sub->waiting--;
-    sub->waiting_bytes -= first->bytes;
+        sub->tail = &sub->head;
+    sub->queued_count--;
+    sub->queued_bytes -= first->bytes;
     arena_deinit(&first->mem);
     mem_free(first);
 }
@@ -68,7 +68,7 @@ static void drop_oldest(struct listener *sub)
 static void clear_patterns(struct listener *sub)
 {
     for (uint32_t i = 0; i < sub->patterns_n; i++)
-        mem_free((void *)(uintptr_t)sub->texts[i].data);
+        mem_free((void *)(uintptr_t)sub->pattern_texts[i].data);
     sub->patterns_n = 0;
 }
 
@@ -76,7 +76,7 @@ static void remove_listener(struct listeners *l, struct listener *sub)
 {
     TREE_REMOVE(listener_tree, &l->tree, sub);
     l->count--;
-    l->changed = true;
+    l->patterns_changed = true;
     while (sub->head)
         drop_oldest(sub);
     clear_patterns(sub);
@@ -115,7 +115,7 @@ static bool same_patterns(const struct listener *sub, const struct subscribe *s)
 {
     bool same = sub->patterns_n == s->patterns_n;
     for (uint32_t i = 0; same && i < s->patterns_n; i++)
-        same = bytes_equal(sub->texts[i], s->patterns[i]);
+        same = bytes_equal(sub->pattern_texts[i], s->patterns[i]);
     return same;
 }
 
@@ -126,11 +126,11 @@ static void set_patterns(struct listeners *l, struct listener *sub, const struct
     clear_patterns(sub);
     for (uint32_t i = 0; i < s->patterns_n; i++) {
         struct bytes text = s->patterns[i];
-        sub->texts[i] = bytes_of(mem_copy(text.data, text.len), text.len);
+        sub->pattern_texts[i] = bytes_of(mem_copy(text.data, text.len), text.len);
         (void)pattern_parse(&sub->patterns[i], text); /* already validated */
     }
     sub->patterns_n = s->patterns_n;
-    l->changed = true;
+    l->patterns_changed = true;
 }
 
 static struct listener *find_or_add_listener(struct listeners *l, const struct ulid *client,
@@ -142,7 +142,7 @@ static struct listener *find_or_add_listener(struct listeners *l, const struct u
     sub = mem_alloc(sizeof(*sub));
     sub->client = *client;
     sub->number = number;
-    sub->end = &sub->head;
+    sub->tail = &sub->head;
     TREE_INSERT(listener_tree, &l->tree, sub);
     l->count++;
     return sub;
@@ -186,7 +186,7 @@ void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint6
 }
 
 void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
-                   const struct taken *taken)
+                   const struct delivery_ack *taken)
 {
     struct listener *sub = find_listener(l, client, taken->subscription);
     if (!sub)
@@ -194,7 +194,7 @@ void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *clien
     while (sub->acked < taken->count && sub->acked < sub->sent)
         sub->acked_bytes += sub->sizes[sub->acked++ % LISTENER_WINDOW];
     sub->expires_us = t->now_us + sub->lease_us; /* an acknowledgement renews the lease */
-    l->pending = true;
+    l->needs_flush = true;
 }
 
 /* ---- messages ---- */
@@ -214,19 +214,19 @@ static void enqueue_message(struct listeners *l, struct listener *sub,
     struct queued_message *entry = mem_alloc(sizeof(*entry));
     topic_delivery_copy(&entry->mem, &entry->message, message);
     entry->bytes = message->payload.len + message->topic.len + sizeof(*entry);
-    *sub->end = entry;
-    sub->end = &entry->next;
-    sub->waiting++;
-    sub->waiting_bytes += entry->bytes;
-    while (sub->waiting > LISTENER_WAITING || sub->waiting_bytes > LISTENER_WAITING_BYTES) {
+    *sub->tail = entry;
+    sub->tail = &entry->next;
+    sub->queued_count++;
+    sub->queued_bytes += entry->bytes;
+    while (sub->queued_count > LISTENER_QUEUE_MAX || sub->queued_bytes > LISTENER_QUEUE_BYTES) {
         drop_oldest(sub);
         sub->dropped++;
         l->dropped++;
     }
 }
 
-uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
-                         const struct topic_delivery *message)
+uint32_t listeners_enqueue(struct listeners *l, const struct topic *topic,
+                           const struct topic_delivery *message)
 {
     struct listener *sub;
     uint32_t n = 0;
@@ -236,7 +236,7 @@ uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
             n++;
         }
     }
-    l->pending = l->pending || n > 0;
+    l->needs_flush = l->needs_flush || n > 0;
     return n;
 }
 
@@ -259,13 +259,13 @@ static bool is_window_open(const struct listener *sub)
 /* Sends one delivery frame with as many messages as fit. */
 static void send_delivery(struct listener *sub, struct turn *t)
 {
-    struct topic_delivery messages[LISTENER_FRAME];
+    struct topic_delivery messages[LISTENER_FRAME_MESSAGES];
     struct delivery delivery = {
         .subscription = sub->number, .messages = messages, .dropped = sub->dropped};
     struct buf payload = {0};
     size_t bytes = 0;
     const struct queued_message *entry = sub->head;
-    while (entry && delivery.messages_n < LISTENER_FRAME && bytes < LISTENER_FRAME_BYTES &&
+    while (entry && delivery.messages_n < LISTENER_FRAME_MESSAGES && bytes < LISTENER_FRAME_BYTES &&
            is_window_open(sub)) {
         messages[delivery.messages_n++] = entry->message;
         bytes += entry->bytes;
@@ -283,9 +283,9 @@ static void send_delivery(struct listener *sub, struct turn *t)
 void listeners_flush(struct listeners *l, struct turn *t)
 {
     struct listener *sub;
-    if (!l->pending)
+    if (!l->needs_flush)
         return;
-    l->pending = false;
+    l->needs_flush = false;
     TREE_FOREACH (sub, listener_tree, &l->tree) {
         while (sub->head && is_window_open(sub))
             send_delivery(sub, t);
@@ -303,7 +303,7 @@ size_t listeners_list_patterns(const struct listeners *l, struct arena *mem,
     size_t n = 0;
     TREE_FOREACH (sub, listener_tree, &tree) {
         for (uint32_t i = 0; i < sub->patterns_n; i++)
-            texts[n++] = sub->texts[i];
+            texts[n++] = sub->pattern_texts[i];
     }
     *ret = texts;
     return n;
@@ -311,8 +311,8 @@ size_t listeners_list_patterns(const struct listeners *l, struct arena *mem,
 
 bool listeners_take_changed(struct listeners *l)
 {
-    bool changed = l->changed;
-    l->changed = false;
+    bool changed = l->patterns_changed;
+    l->patterns_changed = false;
     return changed;
 }
 

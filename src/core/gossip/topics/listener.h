@@ -11,17 +11,17 @@
 #include "core/state/turn.h"
 #include "lib/base/pattern.h"
 
-#define LISTENERS_MAX          1024 /* subscriptions at one peer */
-#define LISTENER_PATTERNS      SUBSCRIBE_PATTERNS_MAX_ITEMS
-#define LISTENER_LEASE         (10 * KITH_SEC)
-#define LISTENER_LEASE_MIN     KITH_SEC
-#define LISTENER_LEASE_MAX     (60 * KITH_SEC)
-#define LISTENER_WINDOW        1024 /* unacknowledged messages */
-#define LISTENER_WINDOW_BYTES  (1u << 20)
-#define LISTENER_WAITING       4096 /* messages queued behind a full window */
-#define LISTENER_WAITING_BYTES (4u << 20)
-#define LISTENER_FRAME         128 /* messages in one delivery */
-#define LISTENER_FRAME_BYTES   (256u << 10)
+#define LISTENERS_MAX           1024 /* subscriptions at one peer */
+#define LISTENER_PATTERNS       SUBSCRIBE_PATTERNS_MAX_ITEMS
+#define LISTENER_LEASE          (10 * KITH_SEC)
+#define LISTENER_LEASE_MIN      KITH_SEC
+#define LISTENER_LEASE_MAX      (60 * KITH_SEC)
+#define LISTENER_WINDOW         1024 /* unacknowledged messages */
+#define LISTENER_WINDOW_BYTES   (1u << 20)
+#define LISTENER_QUEUE_MAX      4096 /* messages queued behind a full window */
+#define LISTENER_QUEUE_BYTES    (4u << 20)
+#define LISTENER_FRAME_MESSAGES 128 /* messages in one delivery */
+#define LISTENER_FRAME_BYTES    (256u << 10)
 
 struct listeners;
 
@@ -38,14 +38,14 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number);
 /* Applies a client's cumulative acknowledgement (message `taken`), which advances the window. */
 void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
-                   const struct taken *taken);
+                   const struct delivery_ack *taken);
 
 /* Handles subscribe, taken and unsubscribe (listener_requests.c). Returns false for other message kinds. */
 bool listeners_on_request(struct listeners *l, struct turn *t, const struct incoming *in);
 
 /* Queues the message for each matching subscription, and returns their number. */
-uint32_t listeners_offer(struct listeners *l, const struct topic *topic,
-                         const struct topic_delivery *message);
+uint32_t listeners_enqueue(struct listeners *l, const struct topic *topic,
+                           const struct topic_delivery *message);
 /* The number of subscriptions that match the topic. */
 uint32_t listeners_count_matching(const struct listeners *l, const struct topic *topic);
 /* Sends queued messages as far as the windows allow. Call it at the end of each step. */

@@ -41,9 +41,9 @@ static void handle_subscribe(struct listeners *l, struct turn *t, const struct i
 /* Handles `taken`, the client's cumulative acknowledgement of delivered messages. */
 static void handle_ack(struct listeners *l, struct turn *t, const struct incoming *in)
 {
-    struct taken taken;
+    struct delivery_ack taken;
     struct wire_error err;
-    if (taken_decode(&taken, in->payload, /* mem= */ NULL, &err) != 0)
+    if (delivery_ack_decode(&taken, in->payload, /* mem= */ NULL, &err) != 0)
         fail_bad_request(t, in, &err);
     else
         listeners_ack(l, t, &in->envelope->sender, &taken);
@@ -65,7 +65,7 @@ bool listeners_on_request(struct listeners *l, struct turn *t, const struct inco
     case WIRE_SUBSCRIBE:
         handle_subscribe(l, t, in);
         return true;
-    case WIRE_TAKEN:
+    case WIRE_DELIVERY_ACK:
         handle_ack(l, t, in);
         return true;
     case WIRE_UNSUBSCRIBE:

@@ -7,11 +7,11 @@
 #include <zstd.h>
 
 struct queued_item {
-    size_t from, len; /* the message's position in `bytes` */
+    size_t offset, len; /* the message's position in `bytes` */
     uint8_t hops;
     /* Routing fields of topic_item: whether it is a broadcast, or else the end of its fan-out range (fanout.h). */
-    bool tree;
-    struct ulid before;
+    bool is_broadcast;
+    struct ulid range_end;
 };
 
 struct peer_queue {
@@ -37,7 +37,7 @@ struct topic_batcher {
     void *send_arg;
     struct topic_batching_tree tree;
     kith_time due_us; /* the earliest of all queues */
-    kith_time prune_us;
+    kith_time next_prune_us;
     struct topic_batching_counts counts;
 };
 
@@ -87,10 +87,10 @@ static void encode_batch(const struct peer_queue *q, struct buf *ret)
     struct topic_item items[TOPIC_BATCHING_ITEMS];
     for (uint32_t i = 0; i < q->items_n; i++) {
         const struct queued_item *part = &q->items[i];
-        items[i] = (struct topic_item){.message = bytes_of(q->bytes.data + part->from, part->len),
+        items[i] = (struct topic_item){.message = bytes_of(q->bytes.data + part->offset, part->len),
                                        .hops = part->hops,
-                                       .before = part->before,
-                                       .tree = part->tree};
+                                       .range_end = part->range_end,
+                                       .tree = part->is_broadcast};
     }
     topic_batch_encode(ret, &(struct topic_batch){.items = items, .items_n = q->items_n});
 }
@@ -108,7 +108,7 @@ static void compress_batch(struct topic_batcher *b, struct buf *payload)
         struct topic_batch batch = {.packed = bytes_of(packed, n), .unpacked_bytes = (uint32_t)len};
         buf_reset(payload);
         topic_batch_encode(payload, &batch);
-        b->counts.packed++;
+        b->counts.compressed_frames++;
         b->counts.saved_bytes += len - payload->len;
     }
     mem_free(packed);
@@ -142,11 +142,11 @@ void topic_batching_add(struct topic_batcher *b, struct turn *t, const struct ul
 {
     struct peer_queue *q = find_or_add_queue(b, to);
     struct queued_item *part = &q->items[q->items_n++];
-    *part = (struct queued_item){.from = q->bytes.len,
+    *part = (struct queued_item){.offset = q->bytes.len,
                                  .len = item->message.len,
                                  .hops = item->hops,
-                                 .before = item->before,
-                                 .tree = item->tree};
+                                 .range_end = item->range_end,
+                                 .is_broadcast = item->tree};
     buf_append(&q->bytes, item->message.data, item->message.len);
     if (is_batch_full(q)) {
         send_batch(b, t, q);
@@ -160,9 +160,9 @@ void topic_batching_add(struct topic_batcher *b, struct turn *t, const struct ul
 static void prune_idle_queues(struct topic_batcher *b, kith_time now_us)
 {
     struct peer_queue *q, *next;
-    if (now_us < b->prune_us)
+    if (now_us < b->next_prune_us)
         return;
-    b->prune_us = now_us + TOPIC_BATCHING_WARM;
+    b->next_prune_us = now_us + TOPIC_BATCHING_WARM;
     TREE_FOREACH_SAFE(q, topic_batching_tree, &b->tree, next)
     {
         if (q->items_n == 0 && now_us - q->sent_us > TOPIC_BATCHING_WARM)

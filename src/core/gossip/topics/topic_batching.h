@@ -23,8 +23,8 @@
 struct topic_batcher;
 
 struct topic_batching_counts {
-    uint64_t frames, messages, bytes; /* sent; payload bytes after compression */
-    uint64_t packed, saved_bytes;     /* compressed frames, and the bytes saved */
+    uint64_t frames, messages, bytes;        /* sent; payload bytes after compression */
+    uint64_t compressed_frames, saved_bytes; /* compressed frames, and the bytes saved */
 };
 
 /* Sends an encoded topic_batch. Returns whether it used the connection that is dedicated to pub/sub traffic (the

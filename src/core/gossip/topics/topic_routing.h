@@ -1,7 +1,7 @@
 #ifndef KITH_GOSSIP_TOPIC_ROUTING_H
 #define KITH_GOSSIP_TOPIC_ROUTING_H
 /*
- * Chooses the path and the connection by which messages reach the peers that have subscribers. storm.h decides whether
+ * Chooses the path and the connection by which messages reach the peers that have subscribers. topic_quota.h decides whether
  * they may be sent.
  *
  * Paths. If at least TOPIC_ROUTING_DENSE_PERMILLE of the live peers have subscribers of a topic, its messages are
@@ -36,33 +36,33 @@
 struct topic_routing;
 
 /* Whether the failure detector suspects a peer. Suspected peers are avoided as forwarders. */
-typedef bool topic_routing_suspect(void *arg, const struct ulid *id);
+typedef bool topic_routing_suspect_fn(void *arg, const struct ulid *id);
 
 /* All arguments are borrowed, and must outlive the result. */
-struct topic_routing *topic_routing_new(struct core *core, struct overlay *overlay,
-                                        struct interest *interest, topic_routing_suspect *suspect,
-                                        void *arg);
+struct topic_routing *topic_routing_new(struct gossip_ctx *core, struct overlay *overlay,
+                                        struct interest *interest,
+                                        topic_routing_suspect_fn *suspect, void *arg);
 void topic_routing_free(struct topic_routing *r);
 
-struct route { /* the next hops of a message */
-    struct fanout to[FANOUT_MAX];
-    size_t n;         /* entries in `to`; the PUB is one entry */
-    size_t copies;    /* sent by this peer; the PUB counts once per receiver */
-    uint8_t hops;     /* hop limit of those copies */
-    bool tree;        /* the targets have no ranges */
-    bool out_of_hops; /* the hop limit prevents further forwarding */
+struct topic_route { /* the next hops of a message */
+    struct fanout_target to[FANOUT_MAX];
+    size_t n;          /* entries in `to`; the PUB is one entry */
+    size_t copies;     /* sent by this peer; the PUB counts once per receiver */
+    uint8_t hops;      /* hop limit of those copies */
+    bool is_broadcast; /* the targets have no ranges */
+    bool out_of_hops;  /* the hop limit prevents further forwarding */
 };
 
 /* Routes a locally published message. `hops` is the hop limit, or 0 for the default. `words` is the parsed `topic`. */
 void topic_routing_route(struct topic_routing *r, kith_time now_us, struct bytes topic,
-                         const struct topic *words, uint8_t hops, struct route *ret);
+                         const struct topic *words, uint8_t hops, struct topic_route *ret);
 /* Routes a message received from the peer `from`. */
 void topic_routing_route_next(struct topic_routing *r, struct bytes topic,
                               const struct topic *words, const struct topic_item *item,
-                              const struct ulid *from, struct route *ret);
+                              const struct ulid *from, struct topic_route *ret);
 
 /* Queues a message. An `urgent` one is not delayed for batching. */
-void topic_routing_send(struct topic_routing *r, struct turn *t, const struct route *route,
+void topic_routing_send(struct topic_routing *r, struct turn *t, const struct topic_route *route,
                         struct bytes message, bool urgent);
 
 /* topic_routing_decode() decodes a topic_batch or topic_express into `mem`. It returns 0, TOPIC_ROUTING_OTHER for
@@ -79,7 +79,7 @@ void topic_routing_flush(struct topic_routing *r, struct turn *t);
 kith_time topic_routing_deadline(const struct topic_routing *r);
 
 struct topic_routing_counts {
-    uint64_t express, along_tree; /* express frames; publish requests that were broadcast */
+    uint64_t express, broadcasts; /* express frames; publish requests that were broadcast */
 };
 const struct topic_routing_counts *topic_routing_counts(const struct topic_routing *r);
 const struct topic_batching_counts *topic_routing_batch_counts(const struct topic_routing *r);

@@ -30,14 +30,14 @@ bool topic_tap_set_patterns(struct topic_tap *tap, const struct bytes *patterns,
     return true;
 }
 
-bool topic_tap_offer(struct topic_tap *tap, const struct topic_message *message,
-                     const struct topic *topic)
+bool topic_tap_capture(struct topic_tap *tap, const struct topic_message *message,
+                       const struct topic *topic)
 {
     uint32_t i = 0;
 
     while (i < tap->texts_n && !pattern_match(&tap->patterns[i], topic))
         i++;
-    if (i == tap->texts_n || message->abroad)
+    if (i == tap->texts_n || message->remote)
         return true;
     if (tap->messages_n == TOPIC_TAP_MAX)
         return false;

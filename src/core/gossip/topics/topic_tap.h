@@ -22,8 +22,8 @@ void topic_tap_deinit(struct topic_tap *tap);
 bool topic_tap_set_patterns(struct topic_tap *tap, const struct bytes *patterns, size_t n);
 /* Copies the message if it matches and was published in this cluster. Returns false if it was dropped because the
  * tap is full. */
-bool topic_tap_offer(struct topic_tap *tap, const struct topic_message *message,
-                     const struct topic *topic);
+bool topic_tap_capture(struct topic_tap *tap, const struct topic_message *message,
+                       const struct topic *topic);
 void topic_tap_clear(struct topic_tap *tap);
 
 #endif

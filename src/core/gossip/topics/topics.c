@@ -1,8 +1,8 @@
 #include "core/gossip/topics/topics.h"
 
 #include "core/gossip/topics/listener.h"
-#include "core/gossip/topics/meter.h"
-#include "core/gossip/topics/seen.h"
+#include "core/gossip/topics/topic_dedup.h"
+#include "core/gossip/topics/topic_metrics.h"
 #include "core/gossip/topics/topic_tap.h"
 #include "lib/base/mem.h"
 
@@ -27,41 +27,41 @@ struct topics_counts {
 };
 
 struct topics {
-    struct core *core;
+    struct gossip_ctx *core;
     struct interest *interest;
     struct listeners *listeners;
     struct topic_routing *topic_routing;
-    struct seen *seen;
-    struct meter *meter;
+    struct topic_dedup *dedup;
+    struct topic_metrics *metrics;
     uint64_t seq;
-    struct storm storm;
+    struct topic_quota quota;
     struct topics_counts counts;
     struct bytes patterns[INTEREST_PATTERNS_MAX]; /* this peer's own subscriptions */
     size_t patterns_n;
-    struct arena inbox_mem;
-    struct topics_load_report inbox[TOPICS_INBOX];
-    size_t inbox_n, inbox_at;
+    struct arena load_reports_mem;
+    struct topics_load_report load_reports[TOPICS_LOAD_REPORTS_MAX];
+    size_t load_reports_n, next_load_report;
     struct topic_tap tap; /* for other clusters */
 };
 
 /* A message that this peer is delivering or forwarding. */
-struct transit {
+struct message_in_transit {
     struct topic_message message;
     struct bytes encoded;
     struct topic topic;
-    struct meter_topic *meter;
+    struct topic_counters *counters;
 };
 
-struct topics *topics_new(struct core *core, struct overlay *overlay,
-                          topic_routing_suspect *suspect, void *arg)
+struct topics *topics_new(struct gossip_ctx *core, struct overlay *overlay,
+                          topic_routing_suspect_fn *suspect, void *arg)
 {
     struct topics *tp = mem_alloc(sizeof(*tp));
     tp->core = core;
     tp->interest = interest_new(core);
     tp->listeners = listeners_new();
     tp->topic_routing = topic_routing_new(core, overlay, tp->interest, suspect, arg);
-    tp->seen = seen_new();
-    tp->meter = meter_new();
+    tp->dedup = topic_dedup_new();
+    tp->metrics = topic_metrics_new();
     return tp;
 }
 
@@ -76,9 +76,9 @@ void topics_free(struct topics *tp)
 {
     clear_patterns(tp);
     topic_tap_deinit(&tp->tap);
-    arena_deinit(&tp->inbox_mem);
-    meter_free(tp->meter);
-    seen_free(tp->seen);
+    arena_deinit(&tp->load_reports_mem);
+    topic_metrics_free(tp->metrics);
+    topic_dedup_free(tp->dedup);
     topic_routing_free(tp->topic_routing);
     listeners_free(tp->listeners);
     interest_free(tp->interest);
@@ -151,28 +151,28 @@ void topics_clear_tap(struct topics *tp)
     topic_tap_clear(&tp->tap);
 }
 
-static void buffer_load_report(struct topics *tp, const struct transit *tr)
+static void buffer_load_report(struct topics *tp, const struct message_in_transit *tr)
 {
     if (tr->topic.words_n != 2 || !bytes_equal_str(tr->topic.words[0], "load"))
         return;
-    if (tp->inbox_n == TOPICS_INBOX) {
+    if (tp->load_reports_n == TOPICS_LOAD_REPORTS_MAX) {
         tp->counts.inbox_dropped++;
         return;
     }
-    tp->inbox[tp->inbox_n++] =
-        (struct topics_load_report){.origin = tr->message.origin,
-                                    .topic = arena_bytes(&tp->inbox_mem, tr->message.topic),
-                                    .payload = arena_bytes(&tp->inbox_mem, tr->message.payload)};
+    tp->load_reports[tp->load_reports_n++] = (struct topics_load_report){
+        .origin = tr->message.origin,
+        .topic = arena_bytes(&tp->load_reports_mem, tr->message.topic),
+        .payload = arena_bytes(&tp->load_reports_mem, tr->message.payload)};
 }
 
 bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret)
 {
-    if (tp->inbox_at == tp->inbox_n) {
-        tp->inbox_at = tp->inbox_n = 0;
-        arena_reset(&tp->inbox_mem);
+    if (tp->next_load_report == tp->load_reports_n) {
+        tp->next_load_report = tp->load_reports_n = 0;
+        arena_reset(&tp->load_reports_mem);
         return false;
     }
-    *ret = tp->inbox[tp->inbox_at++];
+    *ret = tp->load_reports[tp->next_load_report++];
     return true;
 }
 
@@ -187,7 +187,7 @@ bool topics_has_subscribers(struct topics *tp, struct bytes topic)
 
 /* ---- local delivery ---- */
 
-static void deliver_locally(struct topics *tp, struct turn *t, const struct transit *tr)
+static void deliver_locally(struct topics *tp, struct turn *t, const struct message_in_transit *tr)
 {
     const struct topic_message *m = &tr->message;
     int64_t latency_us = t->wall_us - m->stamp_us;
@@ -196,7 +196,7 @@ static void deliver_locally(struct topics *tp, struct turn *t, const struct tran
         .topic = m->topic,
         .payload = m->payload,
         .origin = m->origin,
-        .origin_name = core_member_name(tp->core, &m->origin, &text),
+        .origin_name = gossip_ctx_member_name(tp->core, &m->origin, &text),
         .seq = m->seq,
         .priority = m->priority,
         .stamp_ms = m->stamp_us / KITH_MS,
@@ -204,30 +204,30 @@ static void deliver_locally(struct topics *tp, struct turn *t, const struct tran
         .bus = m->bus,
         .trace = m->trace,
     };
-    uint32_t n = listeners_offer(tp->listeners, &tr->topic, &delivery);
+    uint32_t n = listeners_enqueue(tp->listeners, &tr->topic, &delivery);
     buffer_load_report(tp, tr);
-    tp->counts.inbox_dropped += !topic_tap_offer(&tp->tap, m, &tr->topic);
-    tr->meter->delivered += n;
+    tp->counts.inbox_dropped += !topic_tap_capture(&tp->tap, m, &tr->topic);
+    tr->counters->delivered += n;
     tp->counts.delivered += n;
 }
 
 /* ---- forwarding ---- */
 
-static void send_along_route(struct topics *tp, struct turn *t, const struct transit *tr,
-                             const struct route *route)
+static void send_along_route(struct topics *tp, struct turn *t, const struct message_in_transit *tr,
+                             const struct topic_route *route)
 {
     topic_routing_send(tp->topic_routing, t, route, tr->encoded,
                        tr->message.priority == TOPIC_PRIORITY_HIGH);
 }
 
-static void forward_message(struct topics *tp, struct turn *t, const struct transit *tr,
+static void forward_message(struct topics *tp, struct turn *t, const struct message_in_transit *tr,
                             const struct topic_item *item, const struct ulid *from)
 {
-    uint32_t cost = storm_cost(tr->message.topic, tr->message.payload);
-    struct route route;
+    uint32_t cost = topic_quota_cost(tr->message.topic, tr->message.payload);
+    struct topic_route route;
     topic_routing_route_next(tp->topic_routing, tr->message.topic, &tr->topic, item, from, &route);
     tp->counts.hops_ended += route.out_of_hops;
-    if (!storm_charge_forward(&tp->storm, t->now_us, cost, route.copies)) {
+    if (!topic_quota_charge_forward(&tp->quota, t->now_us, cost, route.copies)) {
         tp->counts.not_passed_on++;
         return;
     }
@@ -247,12 +247,13 @@ static void flush_queues(struct topics *tp, struct turn *t)
 /* ---- publishing ---- */
 
 /* Assigns the sequence number, and delivers and sends the message. Returns false if it exceeds a rate limit. */
-static bool publish_one(struct topics *tp, struct turn *t, struct transit *tr,
-                        const struct route *route)
+static bool publish_one(struct topics *tp, struct turn *t, struct message_in_transit *tr,
+                        const struct topic_route *route)
 {
     struct buf encoded = {0};
-    uint32_t cost = storm_cost(tr->message.topic, tr->message.payload);
-    if (!storm_charge_publish(&tp->storm, t->now_us, tr->message.priority, cost, route->copies))
+    uint32_t cost = topic_quota_cost(tr->message.topic, tr->message.payload);
+    if (!topic_quota_charge_publish(&tp->quota, t->now_us, tr->message.priority, cost,
+                                    route->copies))
         return false;
     tr->message.seq = ++tp->seq;
     deliver_locally(tp, t, tr);
@@ -265,21 +266,22 @@ static bool publish_one(struct topics *tp, struct turn *t, struct transit *tr,
     return true;
 }
 
-struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struct publish *publish)
+struct topics_publish_result topics_publish(struct topics *tp, struct turn *t,
+                                            const struct publish *publish)
 {
-    struct topics_sent sent = {0};
+    struct topics_publish_result sent = {0};
     const struct ulid *peers;
-    struct route route;
-    struct transit tr = {.message = {.origin = tp->core->self,
-                                     .boot = tp->core->boot,
-                                     .topic = publish->topic,
-                                     .priority = publish->priority,
-                                     .bus = publish->bus,
-                                     .trace = publish->trace,
-                                     .stamp_us = t->wall_us}};
+    struct topic_route route;
+    struct message_in_transit tr = {.message = {.origin = tp->core->self,
+                                                .boot = tp->core->boot_id,
+                                                .topic = publish->topic,
+                                                .priority = publish->priority,
+                                                .bus = publish->bus,
+                                                .trace = publish->trace,
+                                                .stamp_us = t->wall_us}};
     if (topic_split(&tr.topic, publish->topic) != 0)
         return sent;
-    tr.meter = meter_get(tp->meter, publish->topic);
+    tr.counters = topic_metrics_get(tp->metrics, publish->topic);
     topic_routing_route(tp->topic_routing, t->now_us, publish->topic, &tr.topic, publish->hops,
                         &route);
     for (uint32_t i = 0; i < publish->payloads_n; i++) {
@@ -291,8 +293,8 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
     }
     sent.peers = (uint32_t)interest_find_peers(tp->interest, publish->topic, &tr.topic, &peers);
     sent.local = listeners_count_matching(tp->listeners, &tr.topic);
-    tr.meter->published += sent.accepted;
-    tr.meter->dropped += sent.dropped;
+    tr.counters->published += sent.accepted;
+    tr.counters->dropped += sent.dropped;
     tp->counts.published += sent.accepted;
     tp->counts.dropped_at_origin += sent.dropped;
     flush_queues(tp, t);
@@ -304,42 +306,43 @@ struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struc
 static void refuse_payload(struct topics *tp, struct turn *t, const struct incoming *in,
                            const struct wire_error *err)
 {
-    refusal_log_refuse(&tp->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err->field,
+    refusal_log_record(&tp->core->refusal_log, t, REFUSAL_PAYLOAD, in->from, "%s: %s", err->field,
                        err->why);
 }
 
 /* The topic of a message from another cluster has the form TOPIC@CLUSTER. */
-static int parse_topic(struct transit *tr)
+static int parse_topic(struct message_in_transit *tr)
 {
-    return tr->message.abroad ? topic_split_remote(&tr->topic, tr->message.topic)
+    return tr->message.remote ? topic_split_remote(&tr->topic, tr->message.topic)
                               : topic_split(&tr->topic, tr->message.topic);
 }
 
 static void handle_message(struct topics *tp, struct turn *t, const struct incoming *in,
-                           const struct topic_item *item, struct transit *tr)
+                           const struct topic_item *item, struct message_in_transit *tr)
 {
     const struct topic_message *m = &tr->message;
     if (ulid_equal(&m->origin, &tp->core->self))
         return;
-    switch (seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us)) {
-    case SEEN_NEW:
-        tr->meter = meter_get(tp->meter, m->topic);
-        tr->meter->received++;
-        meter_add_latency(tr->meter, t->wall_us - m->stamp_us);
+    switch (topic_dedup_record(tp->dedup, &m->origin, &m->boot, m->seq, topic_quota_receive_rate,
+                               t->now_us)) {
+    case TOPIC_DEDUP_NEW:
+        tr->counters = topic_metrics_get(tp->metrics, m->topic);
+        tr->counters->received++;
+        topic_metrics_add_latency(tr->counters, t->wall_us - m->stamp_us);
         tp->counts.received++;
         deliver_locally(tp, t, tr);
         forward_message(tp, t, tr, item, &in->who.id);
         break;
     /* This copy took another path, and may carry another fan-out range (fanout.h). */
-    case SEEN_DUPLICATE:
+    case TOPIC_DEDUP_DUPLICATE:
         tp->counts.received_again++;
         if (!item->tree)
             forward_message(tp, t, tr, item, &in->who.id);
         break;
-    case SEEN_STALE:
+    case TOPIC_DEDUP_STALE:
         tp->counts.received_stale++;
         break;
-    case SEEN_TOO_MANY:
+    case TOPIC_DEDUP_THROTTLED:
         tp->counts.received_too_many++;
         break;
     }
@@ -349,28 +352,28 @@ void topics_import(struct topics *tp, struct turn *t, const struct topic_message
                    struct bytes cluster)
 {
     struct arena mem = {0};
-    struct transit tr = {.message = *message};
+    struct message_in_transit tr = {.message = *message};
     struct topic_message *m = &tr.message;
     struct buf encoded = {0};
-    struct route route;
+    struct topic_route route;
 
     m->topic = bytes_str(
         arena_printf(&mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(m->topic), BYTES_ARG(cluster)));
-    m->abroad = true;
+    m->remote = true;
     if (m->topic.len <= TOPIC_MAX_BYTES && !parse_topic(&tr) &&
-        seen_record(tp->seen, &m->origin, &m->boot, m->seq, storm_receive_rate, t->now_us) ==
-            SEEN_NEW) {
-        uint32_t cost = storm_cost(m->topic, m->payload);
+        topic_dedup_record(tp->dedup, &m->origin, &m->boot, m->seq, topic_quota_receive_rate,
+                           t->now_us) == TOPIC_DEDUP_NEW) {
+        uint32_t cost = topic_quota_cost(m->topic, m->payload);
 
-        tr.meter = meter_get(tp->meter, m->topic);
-        tr.meter->received++;
+        tr.counters = topic_metrics_get(tp->metrics, m->topic);
+        tr.counters->received++;
         tp->counts.received++;
         deliver_locally(tp, t, &tr);
         topic_routing_route(tp->topic_routing, t->now_us, m->topic, &tr.topic, /* hops= */ 0,
                             &route);
         topic_message_encode(&encoded, m);
         tr.encoded = buf_bytes(&encoded);
-        if (route.n && storm_charge_forward(&tp->storm, t->now_us, cost, route.copies))
+        if (route.n && topic_quota_charge_forward(&tp->quota, t->now_us, cost, route.copies))
             send_along_route(tp, t, &tr, &route);
         buf_deinit(&encoded);
     }
@@ -389,7 +392,7 @@ bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in
     if (result != 0)
         refuse_payload(tp, t, in, &err);
     for (uint32_t i = 0; i < batch.items_n; i++) {
-        struct transit tr = {.encoded = batch.items[i].message};
+        struct message_in_transit tr = {.encoded = batch.items[i].message};
         int bad = topic_message_decode(&tr.message, tr.encoded, &mem, &err);
         if (bad == 0 && parse_topic(&tr) != 0) {
             err = (struct wire_error){"topic_message.topic", "is invalid"};
@@ -424,7 +427,7 @@ static void handle_publish(struct topics *tp, struct turn *t, const struct incom
     } else {
         if (ulid_is_zero(&publish.trace))
             publish.trace = in->envelope->trace;
-        struct topics_sent sent = topics_publish(tp, t, &publish);
+        struct topics_publish_result sent = topics_publish(tp, t, &publish);
         published_encode(&payload, &(struct published){.accepted = sent.accepted,
                                                        .dropped = sent.dropped,
                                                        .peers = sent.peers,
@@ -483,11 +486,11 @@ void topics_add_counters(const struct topics *tp, struct info *ret, struct arena
     add_counter(ret, counters, mem, "dropped_for_slow_clients", listeners_dropped(tp->listeners));
     add_counter(ret, counters, mem, "frames_sent", batching->frames);
     add_counter(ret, counters, mem, "frames_by_express", c->express);
-    add_counter(ret, counters, mem, "requests_along_tree", c->along_tree);
+    add_counter(ret, counters, mem, "requests_along_tree", c->broadcasts);
     add_counter(ret, counters, mem, "messages_sent", batching->messages);
     add_counter(ret, counters, mem, "bytes_sent", batching->bytes);
-    add_counter(ret, counters, mem, "frames_packed", batching->packed);
+    add_counter(ret, counters, mem, "frames_packed", batching->compressed_frames);
     add_counter(ret, counters, mem, "bytes_saved", batching->saved_bytes);
     ret->counters = counters;
-    ret->topics_n = meter_read(tp->meter, mem, &ret->topics);
+    ret->topics_n = topic_metrics_list(tp->metrics, mem, &ret->topics);
 }

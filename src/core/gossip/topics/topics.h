@@ -3,21 +3,21 @@
 /*
  * Topic channels (pub/sub). Messages that are published here or arrive from other peers go to the local subscribers
  * (listener.h), and on to the peers that have subscribers. interest.h finds those peers, topic_routing.h chooses paths
- * and frames, and storm.h limits the rate. Messages over the limit are dropped at the origin, counted, and reported to
- * the publisher. Receivers limit each origin to somewhat more than its budget, whatever it sends (seen.h).
+ * and frames, and topic_quota.h limits the rate. Messages over the limit are dropped at the origin, counted, and reported to
+ * the publisher. Receivers limit each origin to somewhat more than its budget, whatever it sends (topic_dedup.h).
  *
  * Delivery is at most once: a message that is lost with a connection, or with a forwarding peer, is not sent again.
  */
-#include "core/gossip/topics/storm.h"
+#include "core/gossip/topics/topic_quota.h"
 #include "core/gossip/topics/topic_routing.h"
 
-#define TOPICS_INBOX 256 /* load reports buffered for topics_next_load_report() */
+#define TOPICS_LOAD_REPORTS_MAX 256 /* load reports buffered for topics_next_load_report() */
 
 struct topics;
 
 /* The arguments are those of topic_routing_new(). */
-struct topics *topics_new(struct core *core, struct overlay *overlay,
-                          topic_routing_suspect *suspect, void *arg);
+struct topics *topics_new(struct gossip_ctx *core, struct overlay *overlay,
+                          topic_routing_suspect_fn *suspect, void *arg);
 void topics_free(struct topics *tp);
 
 /* Starts to advertise this peer's patterns. Call it once this peer is a member. */
@@ -32,13 +32,14 @@ bool topics_receive(struct topics *tp, struct turn *t, const struct incoming *in
  * other message kinds. */
 bool topics_on_request(struct topics *tp, struct turn *t, const struct incoming *in);
 
-struct topics_sent {
+struct topics_publish_result {
     /* Messages accepted and dropped; other peers with subscribers; matching local subscriptions. */
     uint32_t accepted, dropped, peers, local;
 };
 
 /* Publishes on behalf of a component of this peer. The topic must be well-formed. */
-struct topics_sent topics_publish(struct topics *tp, struct turn *t, const struct publish *publish);
+struct topics_publish_result topics_publish(struct topics *tp, struct turn *t,
+                                            const struct publish *publish);
 /* Replaces the patterns to which this peer itself subscribes, in addition to those of its clients. */
 void topics_set_own_patterns(struct topics *tp, struct turn *t, const struct bytes *patterns,
                              size_t n);
@@ -48,7 +49,7 @@ struct topics_load_report {
     struct bytes topic, payload;
 };
 
-/* Pops the next report, which is valid until the next call. Returns false if there is none. At most TOPICS_INBOX are
+/* Pops the next report, which is valid until the next call. Returns false if there is none. At most TOPICS_LOAD_REPORTS_MAX are
  * buffered per step. */
 bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret);
 /* The tap (topic_tap.h) captures this cluster's messages for other clusters. These functions set its patterns,

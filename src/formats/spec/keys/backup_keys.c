@@ -8,13 +8,13 @@
 #define FIELD(type, name) .offset = offsetof(struct type, name)
 #define KEEP(name)                                                                                 \
     {                                                                                              \
-#name, #name ": 7", SCHEMA_U32, FIELD(backup_keep, name), .max = KEEP_MAX                  \
+#name, #name ": 7", SCHEMA_U32, FIELD(backup_retention, name), .max = KEEP_MAX             \
     }
 
 static const struct backup_spec defaults = {
-    .every_ms = 3600 * 1000,
+    .interval_ms = 3600 * 1000,
     .keep = {.last = 3, .hourly = 24, .daily = 7, .weekly = 4, .monthly = 6},
-    .before.timeout_ms = 30 * 60 * 1000,
+    .pre_hook.timeout_ms = 30 * 60 * 1000,
     .pause_ms = 30 * 1000,
 };
 
@@ -25,7 +25,7 @@ static void read_target(struct schema_context *c, const struct schema_key *key,
 
     if (!schema_expect(c, key, node, YAML_TEXT))
         return;
-    const char *error = node->text.len > BACKUP_SPEC_TO_MAX
+    const char *error = node->text.len > BACKUP_SPEC_DESTINATION_MAX
                             ? "is too long"
                             : backup_target_parse(&target, node->text);
 
@@ -44,12 +44,12 @@ static const struct schema keep_schema = {"keep", "backup.keep.", keep_keys,
 static void read_keep(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
-    struct backup_keep *keep = field;
-    struct schema_key last = {key->name, key->example, SCHEMA_U32, FIELD(backup_keep, last),
+    struct backup_retention *keep = field;
+    struct schema_key last = {key->name, key->example, SCHEMA_U32, FIELD(backup_retention, last),
                               .max = KEEP_MAX};
     uint32_t errors = c->errors->count;
 
-    *keep = (struct backup_keep){0};
+    *keep = (struct backup_retention){0};
     if (node->kind == YAML_MAP)
         schema_read(c, &keep_schema, node, keep);
     else
@@ -83,13 +83,13 @@ static const struct schema before_schema = {"before", "backup.before.", before_k
                                             SCHEMA_COUNT(before_keys)};
 
 static const struct schema_key backup_keys[] = {
-    {"to", "to: /mnt/backups", SCHEMA_CUSTOM, .required = true, FIELD(backup_spec, to),
+    {"to", "to: /mnt/backups", SCHEMA_CUSTOM, .required = true, FIELD(backup_spec, destination),
      .read = read_target},
-    {"every", "every: 1h", SCHEMA_DURATION_MS, FIELD(backup_spec, every_ms),
+    {"every", "every: 1h", SCHEMA_DURATION_MS, FIELD(backup_spec, interval_ms),
      .min = BACKUP_EVERY_MIN_MS, .max = 31 * DAY_MS},
     {"keep", "keep: {hourly: 24, daily: 7}, or keep: 10", SCHEMA_CUSTOM, FIELD(backup_spec, keep),
      .read = read_keep, .sub = &keep_schema},
-    {"before", "before: {exec: [prog, arg]}", SCHEMA_MAP, FIELD(backup_spec, before),
+    {"before", "before: {exec: [prog, arg]}", SCHEMA_MAP, FIELD(backup_spec, pre_hook),
      .sub = &before_schema},
     {"pause", "pause: 30s, or off", SCHEMA_CUSTOM, FIELD(backup_spec, pause_ms), .read = read_pause,
      .min = 1, .max = 3600 * 1000},
@@ -110,8 +110,8 @@ void backup_keys_read(struct schema_context *c, const struct schema_key *key,
     if (node->kind == YAML_MAP)
         schema_read(c, &backup_schema, node, backup);
     else
-        read_target(c, key, node, &backup->to);
-    if (backup_target_parse(&target, backup->to))
+        read_target(c, key, node, &backup->destination);
+    if (backup_target_parse(&target, backup->destination))
         return; /* already reported */
     if (target.kind == BACKUP_TARGET_S3 && !backup->credentials.len)
         spec_error(c->errors, node->at,

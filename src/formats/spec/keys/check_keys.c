@@ -69,13 +69,13 @@ static const struct schema_key check_keys[] = {
      .max_items = CHECK_SPEC_ARGV_MAX_ITEMS},
     {"ttl", "use http, tcp or exec", .type = SCHEMA_UNSUPPORTED},
     {"port", "port: NAME, as in ports", SCHEMA_NAME, FIELD(port)},
-    {"every", "every: 1s", SCHEMA_DURATION_MS, FIELD(every_ms), .min = 50, .max = DAY_MS},
+    {"every", "every: 1s", SCHEMA_DURATION_MS, FIELD(interval_ms), .min = 50, .max = DAY_MS},
     {"timeout", "timeout: 500ms", SCHEMA_DURATION_MS, FIELD(timeout_ms), .min = 1, .max = DAY_MS},
-    {"fail", "fail: 3", SCHEMA_U32, FIELD(fail), .min = 1, .max = 1000},
-    {"pass", "pass: 1", SCHEMA_U32, FIELD(pass), .min = 1, .max = 1000},
+    {"fail", "fail: 3", SCHEMA_U32, FIELD(failure_threshold), .min = 1, .max = 1000},
+    {"pass", "pass: 1", SCHEMA_U32, FIELD(success_threshold), .min = 1, .max = 1000},
     {"start_period", "start_period: 30s", SCHEMA_DURATION_MS, FIELD(start_period_ms),
      .max = DAY_MS},
-    {"start_every", "start_every: 500ms", SCHEMA_DURATION_MS, FIELD(start_every_ms), .min = 50,
+    {"start_every", "start_every: 500ms", SCHEMA_DURATION_MS, FIELD(start_interval_ms), .min = 50,
      .max = DAY_MS},
 };
 const struct schema check_schema = {"check", "check.", check_keys, SCHEMA_COUNT(check_keys)};
@@ -102,7 +102,7 @@ struct check_spec check_keys_startup_defaults(void)
 {
     struct check_spec check = service_defaults.check;
 
-    check.fail = 60;
+    check.failure_threshold = 60;
     return check;
 }
 
@@ -120,7 +120,7 @@ void check_keys_read_liveness(struct schema_context *c, const struct schema_key 
     struct service_spec *spec = field;
 
     spec->liveness = read_optional_check(c, key, node, service_defaults.check);
-    if (spec->liveness && spec->liveness->pass != 1)
+    if (spec->liveness && spec->liveness->success_threshold != 1)
         spec_error(c->errors, yaml_get(node, "pass")->at,
                    "liveness.pass: one success always resets the failure count: remove it");
 }

@@ -73,7 +73,7 @@ void container_read_args(struct schema_context *c, const struct schema_key *key,
     list.offset = offsetof(struct service_spec, argv);
     list.offset_n = offsetof(struct service_spec, argv_n);
     schema_read_value(c, &list, node, spec);
-    spec->container.arguments = true;
+    spec->container.use_entrypoint = true;
 }
 
 /* ---- volumes ---- */
@@ -85,11 +85,11 @@ struct volume_entry { /* an item of `volumes` in the file */
 
 static const struct schema_key volume_keys[] = {
     {"data", "data: /var/lib/x", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, data),
-     .min = 1, .max = VOLUME_SPEC_AT_MAX},
+     .min = 1, .max = VOLUME_SPEC_TARGET_MAX},
     {"host", "host: /srv/x", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, host), .min = 1,
      .max = VOLUME_SPEC_HOST_MAX},
     {"at", "at: /srv", SCHEMA_TEXT, .offset = offsetof(struct volume_entry, at), .min = 1,
-     .max = VOLUME_SPEC_AT_MAX},
+     .max = VOLUME_SPEC_TARGET_MAX},
     {"read_only", "read_only: true", SCHEMA_BOOL,
      .offset = offsetof(struct volume_entry, read_only)},
 };
@@ -115,12 +115,12 @@ static void read_volume(struct schema_context *c, const struct schema_key *key,
         return;
     schema_read(c, &container_volume_schema, node, &v);
     *ret = (struct volume_spec){
-        .at = v.data.len ? v.data : v.at, .host = v.host, .read_only = v.read_only};
+        .target = v.data.len ? v.data : v.at, .host = v.host, .read_only = v.read_only};
     if (!v.data.len == !v.host.len || (v.data.len && v.at.len))
         schema_refuse(c, key, node->at,
                       "a volume must be {data: PATH}, which is stored in the slot's data "
                       "directory, or {host: DIRECTORY, at: PATH}");
-    else if (!is_absolute(ret->at) || ret->at.len == 1 || has_dot_dot(ret->at) ||
+    else if (!is_absolute(ret->target) || ret->target.len == 1 || has_dot_dot(ret->target) ||
              (v.host.len && !is_absolute(v.host)))
         schema_refuse(c, key, node->at, "paths must be absolute, and cannot be / itself");
 }
@@ -180,7 +180,7 @@ void container_read_port(struct schema_context *c, const struct schema_key *key,
     (void)key;
     schema_read(c, &container_port_schema, node, &port);
     ret->port = (uint16_t)port.port;
-    ret->inside = (uint16_t)port.inside;
+    ret->container_port = (uint16_t)port.inside;
 }
 
 /* ---- constraints between keys ---- */
@@ -249,7 +249,7 @@ void container_check(struct schema_context *c, const struct service_spec *spec,
         refuse_without_image(c, yaml_get(document, "mounts"), "mounts");
         refuse_without_image(c, yaml_get(document, "container"), "container");
         for (uint32_t i = 0; i < spec->ports_n; i++) {
-            if (spec->ports[i].inside)
+            if (spec->ports[i].container_port)
                 refuse_without_image(c, yaml_get(document, "ports"), "ports.inside");
         }
         if (!exec && !args && !yaml_get(run, "function"))

@@ -34,7 +34,7 @@ static void refuse_state(struct schema_context *c, const struct schema_key *key,
 
 static const struct schema_key keys[] = {
     {"copies", "copies: 1", SCHEMA_U32, FIELD(count), .min = 1, .max = COPIES_MAX},
-    {"every", "every: 10s", SCHEMA_DURATION_MS, FIELD(every_ms), .min = COPIES_EVERY_MIN_MS,
+    {"every", "every: 10s", SCHEMA_DURATION_MS, FIELD(interval_ms), .min = COPIES_EVERY_MIN_MS,
      .max = COPIES_EVERY_MAX_MS},
     {"max_loss", "max_loss: 1m", SCHEMA_DURATION_MS, FIELD(max_loss_ms), .min = 1,
      .max = (uint64_t)31 * COPIES_EVERY_MAX_MS},
@@ -59,7 +59,7 @@ static void read_without_copies(struct schema_context *c, const struct yaml_node
     }
     if (!copies->snapshots)
         spec_error(c->errors, map->at, "data.snapshots: must be at least 1 without `copies`");
-    copies->every_ms = 0;
+    copies->interval_ms = 0;
 }
 
 void copy_keys_read(struct schema_context *c, const struct yaml_node *map,
@@ -67,7 +67,7 @@ void copy_keys_read(struct schema_context *c, const struct yaml_node *map,
 {
     struct copies_spec *copies = arena_alloc(c->mem, sizeof(*copies));
 
-    *copies = (struct copies_spec){.every_ms = DEFAULT_EVERY_MS, .snapshots = DEFAULT_SNAPSHOTS};
+    *copies = (struct copies_spec){.interval_ms = DEFAULT_EVERY_MS, .snapshots = DEFAULT_SNAPSHOTS};
     spec->copies = copies;
     schema_read(c, &data_schema, map, copies);
 
@@ -75,12 +75,12 @@ void copy_keys_read(struct schema_context *c, const struct yaml_node *map,
         read_without_copies(c, map, copies);
         return;
     }
-    uint32_t passes_ms = LOSS_PASSES * copies->every_ms;
-    uint32_t margin_ms = copies->every_ms + LOSS_MARGIN_MS;
+    uint32_t passes_ms = LOSS_PASSES * copies->interval_ms;
+    uint32_t margin_ms = copies->interval_ms + LOSS_MARGIN_MS;
 
     if (!copies->max_loss_ms)
         copies->max_loss_ms = passes_ms > margin_ms ? passes_ms : margin_ms;
-    else if (copies->max_loss_ms < copies->every_ms + COPIES_FAILOVER_MS)
+    else if (copies->max_loss_ms < copies->interval_ms + COPIES_FAILOVER_MS)
         spec_error(c->errors, yaml_get(map, "max_loss")->at,
                    "data.max_loss: must be at least `every` plus %u s, because a copy ages "
                    "while the failover waits for the lease of the dead host",

@@ -118,7 +118,7 @@ bool file_keys_uses_data_dir(const struct service_spec *spec)
 static bool is_in_volume(const struct container_spec *container, struct bytes path)
 {
     for (uint32_t i = 0; i < container->volumes_n; i++) {
-        struct bytes at = container->volumes[i].at;
+        struct bytes at = container->volumes[i].target;
 
         if (bytes_starts(path, at) && (path.len == at.len || path.data[at.len] == '/'))
             return true;

@@ -61,8 +61,8 @@ static void read_schema(struct schema_context *c, const struct schema_key *key,
 
 static const struct schema_key keys[] = {
     {"version", "version: 1.2.0", SCHEMA_CUSTOM, FIELD(version), .read = read_version},
-    {"about", "about: what an order costs", SCHEMA_TEXT, FIELD(about), .min = 1,
-     .max = FUNCTION_SPEC_ABOUT_MAX},
+    {"about", "about: what an order costs", SCHEMA_TEXT, FIELD(description), .min = 1,
+     .max = FUNCTION_SPEC_DESCRIPTION_MAX},
     {"input", "input: {type: object}", SCHEMA_CUSTOM, FIELD(input), .read = read_schema,
      .max = FUNCTION_SPEC_INPUT_MAX},
     {"output", "output: {type: number}", SCHEMA_CUSTOM, FIELD(output), .read = read_schema,
@@ -107,7 +107,7 @@ void functions_read(struct schema_context *c, const struct schema_key *key,
         if (item->kind != YAML_NULL && schema_expect(c, key, item, YAML_MAP))
             schema_read(c, &function_schema, item, f);
     }
-    spec->bus.uses = true;
+    spec->bus.enabled = true;
 }
 
 /* ---- run.function: one process per call ---- */
@@ -230,9 +230,9 @@ void functions_write(struct buf *out, const struct service_spec *s)
 
         buf_printf(out, "  " BYTES_FMT ":\n    version: " BYTES_FMT "\n", BYTES_ARG(f->name),
                    BYTES_ARG(f->version));
-        if (f->about.len) {
+        if (f->description.len) {
             buf_str(out, "    about: ");
-            yaml_write(out, f->about);
+            yaml_write(out, f->description);
             buf_byte(out, '\n');
         }
         write_schema(out, "input", f->input);

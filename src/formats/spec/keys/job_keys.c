@@ -44,7 +44,7 @@ static void read_every(struct schema_context *c, const struct schema_key *key,
     if (units_parse_duration_us(node->text, &us) || us < KITH_SEC || us / KITH_MS > YEAR_MS)
         schema_refuse(c, key, node->at, "must be a duration from 1s to a year");
     else
-        job->every_ms = (uint64_t)(us / KITH_MS);
+        job->interval_ms = (uint64_t)(us / KITH_MS);
 }
 
 static void read_zone(struct schema_context *c, const struct schema_key *key,
@@ -82,8 +82,9 @@ static const struct schema_choice overlaps[] = {{"skip", OVERLAP_SKIP, false},
                                                 {"allow", 0, true},
                                                 {"replace", 0, true},
                                                 {NULL, 0, false}};
-static const struct schema_choice missed[] = {
-    {"once", MISSED_ONCE, false}, {"skip", MISSED_SKIP, false}, {NULL, 0, false}};
+static const struct schema_choice missed[] = {{"once", MISSED_RUN_POLICY_ONCE, false},
+                                              {"skip", MISSED_RUN_POLICY_SKIP, false},
+                                              {NULL, 0, false}};
 
 static void read_timeout(struct schema_context *c, const struct schema_key *key,
                          const struct yaml_node *node, void *field)

@@ -89,17 +89,20 @@ static void read_status(struct schema_context *c, const struct schema_key *key,
         status > CONFIG_RULES_STATUS_MAX)
         schema_refuse(c, key, node->at, "must be an HTTP status from 200 to 599");
     else
-        ((struct mesh_answer *)field)->status = (uint16_t)status;
+        ((struct mesh_fallback_response *)field)->status = (uint16_t)status;
 }
 
 static const struct schema_key response_keys[] = {
     {"status", "status: 503", SCHEMA_CUSTOM, .read = read_status},
-    {"text", "text: \"back soon\"", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, text),
-     .max = MESH_ANSWER_TEXT_MAX},
-    {"type", "type: application/json", SCHEMA_TEXT, .offset = offsetof(struct mesh_answer, type),
-     .min = 1, .max = MESH_ANSWER_TYPE_MAX},
-    {"stale", "stale: 1h", SCHEMA_DURATION_MS, .offset = offsetof(struct mesh_answer, stale_ms),
-     .min = 1000, .max = CONFIG_RULES_DAY_MS},
+    {"text", "text: \"back soon\"", SCHEMA_TEXT,
+     .offset = offsetof(struct mesh_fallback_response, text),
+     .max = MESH_FALLBACK_RESPONSE_TEXT_MAX},
+    {"type", "type: application/json", SCHEMA_TEXT,
+     .offset = offsetof(struct mesh_fallback_response, type), .min = 1,
+     .max = MESH_FALLBACK_RESPONSE_TYPE_MAX},
+    {"stale", "stale: 1h", SCHEMA_DURATION_MS,
+     .offset = offsetof(struct mesh_fallback_response, stale_ms), .min = 1000,
+     .max = CONFIG_RULES_DAY_MS},
 };
 const struct schema mesh_fallback_schema = {"a response", "fallback.", response_keys,
                                             SCHEMA_COUNT(response_keys)};
@@ -110,9 +113,9 @@ void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
     struct mesh_spec *m = &((struct service_spec *)field)->mesh;
 
     if (node->kind == YAML_MAP) {
-        m->answer.status = 503;
-        schema_read(c, &mesh_fallback_schema, node, &m->answer);
-        if (m->answer.stale_ms && m->answer.status != 503)
+        m->fallback_response.status = 503;
+        schema_read(c, &mesh_fallback_schema, node, &m->fallback_response);
+        if (m->fallback_response.stale_ms && m->fallback_response.status != 503)
             schema_refuse(c, key, node->at, "must have status 503 if stale is set");
     } else if (node->kind == YAML_TEXT && schema_is_name(node->text)) {
         m->fallback = node->text;
@@ -133,14 +136,14 @@ void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at, "has more than %u items", key->max_items);
         return;
     }
-    struct mesh_share *shares = arena_array(c->mem, node->count, sizeof(*shares));
+    struct mesh_split *shares = arena_array(c->mem, node->count, sizeof(*shares));
 
     for (const struct yaml_node *item = node->items; item; item = item->next) {
-        struct mesh_share *share = &shares[m->traffic_n++];
+        struct mesh_split *share = &shares[m->traffic_n++];
 
         share->tag = item->key;
         if (item->kind != YAML_TEXT || units_parse_percent(item->text, &share->ppm) ||
-            item->key.len > MESH_SHARE_TAG_MAX || !item->key.len)
+            item->key.len > MESH_SPLIT_TAG_MAX || !item->key.len)
             schema_refuse(c, key, item->at, "must be a percentage of the requests, up to 100 %%");
         total_ppm += share->ppm;
     }
@@ -304,9 +307,9 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
     if (m->kind == MESH_KIND_TCP && (m->header.len || m->cookie.len))
         spec_error(c->errors, balance->at,
                    "balance: headers and cookies require mesh: http; write hash");
-    if (m->kind == MESH_KIND_TCP && m->answer_ms)
+    if (m->kind == MESH_KIND_TCP && m->response_timeout_ms)
         spec_error(c->errors, mesh->at, "answer_timeout: requires mesh: http");
-    if (m->kind == MESH_KIND_TCP && m->answer.status)
+    if (m->kind == MESH_KIND_TCP && m->fallback_response.status)
         spec_error(c->errors, mesh->at,
                    "fallback: a fixed response requires mesh: http; name a service instead");
 }
@@ -315,19 +318,19 @@ static void write_fallback(struct buf *out, const struct mesh_spec *m)
 {
     if (m->fallback.len)
         buf_printf(out, "fallback: " BYTES_FMT "\n", BYTES_ARG(m->fallback));
-    if (!m->answer.status)
+    if (!m->fallback_response.status)
         return;
-    buf_printf(out, "fallback: {status: %u", m->answer.status);
-    if (m->answer.text.len) {
+    buf_printf(out, "fallback: {status: %u", m->fallback_response.status);
+    if (m->fallback_response.text.len) {
         buf_str(out, ", text: ");
-        yaml_write(out, m->answer.text);
+        yaml_write(out, m->fallback_response.text);
     }
-    if (m->answer.type.len) {
+    if (m->fallback_response.type.len) {
         buf_str(out, ", type: ");
-        yaml_write(out, m->answer.type);
+        yaml_write(out, m->fallback_response.type);
     }
-    if (m->answer.stale_ms)
-        buf_printf(out, ", stale: %ums", (unsigned)m->answer.stale_ms);
+    if (m->fallback_response.stale_ms)
+        buf_printf(out, ", stale: %ums", (unsigned)m->fallback_response.stale_ms);
     buf_str(out, "}\n");
 }
 
@@ -347,12 +350,12 @@ static void write_traffic(struct buf *out, const struct mesh_spec *m)
 
 static void write_ingress(struct buf *out, const struct mesh_spec *m)
 {
-    buf_str(out, m->more_names_n ? "ingress: {host: [" : "ingress: {host: ");
+    buf_str(out, m->extra_names_n ? "ingress: {host: [" : "ingress: {host: ");
     for (uint32_t i = 0; i < ingress_names_count(m); i++) {
         buf_str(out, i ? ", " : "");
         yaml_write(out, ingress_names_get(m, i).host);
     }
-    buf_str(out, m->more_names_n ? "], path: " : ", path: ");
+    buf_str(out, m->extra_names_n ? "], path: " : ", path: ");
     yaml_write(out, m->path.len ? m->path : bytes_str("/"));
     if (m->certificate.len) {
         buf_str(out, ", certificate: ");
@@ -376,8 +379,8 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
         buf_str(out, "]\n");
     if (m->sheds_load)
         buf_str(out, "shed_load: true\n");
-    if (m->answer_ms)
-        buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->answer_ms);
+    if (m->response_timeout_ms)
+        buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->response_timeout_ms);
     if (m->host.len)
         write_ingress(out, m);
     if (m->header.len)

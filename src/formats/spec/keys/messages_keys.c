@@ -44,7 +44,7 @@ static void check_streams(struct schema_context *c, const struct bus_spec *s,
 void messages_read(struct schema_context *c, const struct schema_key *key,
                    const struct yaml_node *node, void *field)
 {
-    struct bus_spec s = {.uses = true};
+    struct bus_spec s = {.enabled = true};
 
     if (!schema_expect(c, key, node, YAML_MAP))
         return;
@@ -76,7 +76,7 @@ void messages_check_variable(struct schema_context *c, const struct service_spec
         spec_error(
             c->errors, at,
             "unknown variable; use ${messages.key}, ${messages.password} or ${messages.authority}");
-    } else if (!spec->bus.uses) {
+    } else if (!spec->bus.enabled) {
         spec_error(c->errors, at,
                    "${messages." BYTES_FMT
                    "}: the service has no bus permissions; write messages: {subscribe: [orders.>]}",

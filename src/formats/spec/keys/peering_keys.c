@@ -3,12 +3,13 @@
 #include "formats/spec/yaml_write.h"
 
 #define LIST(field)                                                                                \
-    .offset = offsetof(struct abroad_spec, field),                                                 \
-    .offset_n = offsetof(struct abroad_spec, field##_n)
+    .offset = offsetof(struct remote_spec, field),                                                 \
+    .offset_n = offsetof(struct remote_spec, field##_n)
 
 static bool is_cluster(struct bytes text)
 {
-    return bytes_equal_str(text, "*") || (schema_is_name(text) && text.len <= ABROAD_SPEC_TO_MAX);
+    return bytes_equal_str(text, "*") ||
+           (schema_is_name(text) && text.len <= REMOTE_SPEC_EXPORT_TO_MAX);
 }
 
 static void add_cluster(struct schema_context *c, const struct schema_key *key,
@@ -44,33 +45,34 @@ static void read_list(struct schema_context *c, const struct schema_key *key,
 static void read_export_targets(struct schema_context *c, const struct schema_key *key,
                                 const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *peering = field;
+    struct remote_spec *peering = field;
 
-    read_list(c, key, node, ABROAD_SPEC_TO_MAX_ITEMS, &peering->to, &peering->to_n);
+    read_list(c, key, node, REMOTE_SPEC_EXPORT_TO_MAX_ITEMS, &peering->export_to,
+              &peering->export_to_n);
 }
 
 static void read_failover_targets(struct schema_context *c, const struct schema_key *key,
                                   const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *peering = field;
+    struct remote_spec *peering = field;
 
-    read_list(c, key, node, ABROAD_SPEC_FAILOVER_MAX_ITEMS, &peering->failover,
+    read_list(c, key, node, REMOTE_SPEC_FAILOVER_MAX_ITEMS, &peering->failover,
               &peering->failover_n);
 }
 
 static void read_when(struct schema_context *c, const struct schema_key *key,
                       const struct yaml_node *node, void *field)
 {
-    struct abroad_spec *peering = field;
+    struct remote_spec *peering = field;
 
-    peering->busy = node->kind == YAML_TEXT && bytes_equal_str(node->text, "busy");
-    if (!peering->busy && !(node->kind == YAML_TEXT && bytes_equal_str(node->text, "down")))
+    peering->on_overload = node->kind == YAML_TEXT && bytes_equal_str(node->text, "busy");
+    if (!peering->on_overload && !(node->kind == YAML_TEXT && bytes_equal_str(node->text, "down")))
         schema_refuse(c, key, node->at, "must be down or busy");
 }
 
 static const struct schema_key export_keys[] = {
     {"to", "to: [us]", SCHEMA_CUSTOM, .read = read_export_targets, .required = true},
-    {"ports", "ports: [http]", SCHEMA_NAMES, LIST(ports), .max_items = ABROAD_SPEC_PORTS_MAX_ITEMS},
+    {"ports", "ports: [http]", SCHEMA_NAMES, LIST(ports), .max_items = REMOTE_SPEC_PORTS_MAX_ITEMS},
 };
 const struct schema export_schema = {"an export", "export.", export_keys,
                                      SCHEMA_COUNT(export_keys)};
@@ -105,15 +107,15 @@ void peering_keys_check(struct schema_context *c, const struct service_spec *spe
 {
     const struct yaml_node *node = yaml_get(document, "export");
 
-    for (uint32_t i = 0; i < spec->abroad.ports_n; i++) {
+    for (uint32_t i = 0; i < spec->remote.ports_n; i++) {
         uint32_t k = 0;
 
-        while (k < spec->ports_n && !bytes_equal(spec->ports[k].name, spec->abroad.ports[i]))
+        while (k < spec->ports_n && !bytes_equal(spec->ports[k].name, spec->remote.ports[i]))
             k++;
         if (k == spec->ports_n)
             spec_error(c->errors, node->at,
                        "export.ports: there is no port " BYTES_FMT "; declare it in ports",
-                       BYTES_ARG(spec->abroad.ports[i]));
+                       BYTES_ARG(spec->remote.ports[i]));
     }
 }
 
@@ -125,12 +127,12 @@ static void write_list(struct buf *out, const char *name, const struct bytes *li
     }
 }
 
-void peering_keys_write(struct buf *out, const struct abroad_spec *peering)
+void peering_keys_write(struct buf *out, const struct remote_spec *peering)
 {
-    write_list(out, "export: {to: [", peering->to, peering->to_n);
+    write_list(out, "export: {to: [", peering->export_to, peering->export_to_n);
     write_list(out, "], ports: [", peering->ports, peering->ports_n);
-    buf_str(out, peering->to_n ? "]}\n" : "");
+    buf_str(out, peering->export_to_n ? "]}\n" : "");
     write_list(out, "failover: {to: [", peering->failover, peering->failover_n);
     if (peering->failover_n)
-        buf_printf(out, "], when: %s}\n", peering->busy ? "busy" : "down");
+        buf_printf(out, "], when: %s}\n", peering->on_overload ? "busy" : "down");
 }

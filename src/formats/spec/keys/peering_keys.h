@@ -22,7 +22,7 @@ void peering_keys_check(struct schema_context *c, const struct service_spec *spe
                         const struct yaml_node *document);
 
 /* Writes these keys in service file syntax. */
-void peering_keys_write(struct buf *out, const struct abroad_spec *peering);
+void peering_keys_write(struct buf *out, const struct remote_spec *peering);
 
 extern const struct schema export_schema;
 extern const struct schema failover_schema;

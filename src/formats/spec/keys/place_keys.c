@@ -68,8 +68,9 @@ static const struct schema_key keys[] = {
      .max_items = SERVICE_SPEC_REQUIRE_MAX_ITEMS},
     {"prefer", "prefer: {zone: eu}", SCHEMA_PAIRS, LIST(prefer),
      .max_items = SERVICE_SPEC_PREFER_MAX_ITEMS},
-    {"over", "over: zone", SCHEMA_TEXT, FIELD(over), .min = 1, .max = SERVICE_SPEC_OVER_MAX},
-    {"apart", "apart: true", SCHEMA_BOOL, FIELD(apart)},
+    {"over", "over: zone", SCHEMA_TEXT, FIELD(spread_tag), .min = 1,
+     .max = SERVICE_SPEC_SPREAD_TAG_MAX},
+    {"apart", "apart: true", SCHEMA_BOOL, FIELD(distinct_hosts)},
     {"with", "with: [cache]", SCHEMA_CUSTOM, .read = read_rules},
     {"not_with", "not_with: [batch]", SCHEMA_CUSTOM, .read = read_rules},
     {"near", "near: [cache]", SCHEMA_CUSTOM, .read = read_rules},
@@ -155,9 +156,9 @@ void place_keys_write(struct buf *out, const struct service_spec *s)
         write_tags(add_key(&items, "require"), s->require, s->require_n);
     if (s->prefer_n)
         write_tags(add_key(&items, "prefer"), s->prefer, s->prefer_n);
-    if (s->over.len)
-        yaml_write(add_key(&items, "over"), s->over);
-    if (s->apart)
+    if (s->spread_tag.len)
+        yaml_write(add_key(&items, "over"), s->spread_tag);
+    if (s->distinct_hosts)
         buf_str(add_key(&items, "apart"), "true");
     for (enum affinity_kind kind = AFFINITY_KIND_WITH; kind < KINDS; kind++)
         write_rules(&items, s, kind);

@@ -30,9 +30,9 @@ static const struct schema_key keys[] = {
     {"min", "min: 1", SCHEMA_U32, FIELD(min), .max = SERVICE_FILE_MAX_COUNT},
     {"max", "max: 10", SCHEMA_U32, .required = true, FIELD(max), .min = 1,
      .max = SERVICE_FILE_MAX_COUNT},
-    {"by", "by: cpu, requests or latency", SCHEMA_CHOICE, FIELD(by), .choices = choices},
+    {"by", "by: cpu, requests or latency", SCHEMA_CHOICE, FIELD(metric), .choices = choices},
     {"strict", "strict: true", SCHEMA_BOOL, FIELD(strict)},
-    {"at_once", "at_once: 20", SCHEMA_U32, FIELD(at_once), .min = 1, .max = 100000},
+    {"at_once", "at_once: 20", SCHEMA_U32, FIELD(concurrency), .min = 1, .max = 100000},
     {"cpu", "cpu: {min: 0.1, max: 2}", SCHEMA_MAP, .sub = &cpu_schema},
     {"memory", "memory: {min: 64MiB, max: 1GiB}", SCHEMA_MAP, .sub = &memory_schema},
 };
@@ -49,14 +49,14 @@ void scale_read(struct schema_context *c, const struct schema_key *key,
     if (scale.max && scale.min > scale.max)
         spec_error(c->errors, node->at, "scale: min %u is greater than max %u", scale.min,
                    scale.max);
-    if (scale.at_once && scale.by == SCALE_BY_CPU)
+    if (scale.concurrency && scale.metric == SCALE_BY_CPU)
         spec_error(c->errors, node->at,
                    "scale.at_once: applies only to by: requests or latency: remove it");
     if (scale.cpu_max && scale.cpu_min > scale.cpu_max)
         spec_error(c->errors, node->at, "scale.cpu: min is greater than max");
     if (scale.memory_max && scale.memory_min > scale.memory_max)
         spec_error(c->errors, node->at, "scale.memory: min is greater than max");
-    if (scale.cpu_max && scale.by == SCALE_BY_CPU && scale.min < scale.max)
+    if (scale.cpu_max && scale.metric == SCALE_BY_CPU && scale.min < scale.max)
         spec_error(c->errors, node->at,
                    "scale.cpu: the instance count already scales by CPU: write by: requests, or "
                    "set min equal to max");
@@ -79,10 +79,11 @@ void scale_check(struct schema_context *c, struct service_spec *spec,
         spec_error(c->errors, count->at,
                    "count: cannot be used with scale, which sets the count: remove one");
     spec->count = spec->scale.min ? spec->scale.min : 1;
-    if (spec->scale.by == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
+    if (spec->scale.metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         spec_error(c->errors, scale->at,
                    "scale.by: latency requires an SLO: write sla: {latency_p95: 200ms}");
-    if (!spec->scale.min && (spec->scale.by == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
+    if (!spec->scale.min &&
+        (spec->scale.metric == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
         spec_error(c->errors, scale->at,
                    "scale.min: 0 requires `mesh:` and by: requests, so that a request can start "
                    "the service");
@@ -115,9 +116,9 @@ static void write_sizes(struct buf *out, const char *what, uint64_t min, uint64_
 
 void scale_write(struct buf *out, const struct scale_spec *s)
 {
-    buf_printf(out, "scale: {min: %u, max: %u, by: %s", s->min, s->max, scale_by_name(s->by));
-    if (s->at_once)
-        buf_printf(out, ", at_once: %u", s->at_once);
+    buf_printf(out, "scale: {min: %u, max: %u, by: %s", s->min, s->max, scale_by_name(s->metric));
+    if (s->concurrency)
+        buf_printf(out, ", at_once: %u", s->concurrency);
     write_sizes(out, "cpu", s->cpu_min, s->cpu_max, /* bytes= */ false);
     write_sizes(out, "memory", s->memory_min, s->memory_max, /* bytes= */ true);
     buf_str(out, s->strict ? ", strict: true}\n" : "}\n");

@@ -136,7 +136,7 @@ static void read_data(struct schema_context *c, const struct schema_key *key,
         copy_keys_read(c, node, spec);
         return;
     }
-    spec->data = DATA_KIND_STATE;
+    spec->data = DATA_KIND_PERSISTENT;
     if (node->kind == YAML_TEXT && bytes_equal_str(node->text, "cache"))
         spec->data = DATA_KIND_CACHE;
     else if (wait && node->count == 1 && wait->kind == YAML_TEXT &&
@@ -179,8 +179,8 @@ static const struct schema_key run_keys[] = {
      .max_items = SERVICE_SPEC_ARGV_MAX_ITEMS, .max = SERVICE_SPEC_ARGV_MAX},
     {"workdir", "workdir: /app", SCHEMA_TEXT, FIELD(service_spec, container.workdir), .min = 1,
      .max = CONTAINER_SPEC_WORKDIR_MAX},
-    {"hosts", "hosts: {db: \"${endpoint.db}\"}", SCHEMA_PAIRS, LIST(service_spec, container.hosts),
-     .max_items = CONTAINER_SPEC_HOSTS_MAX_ITEMS},
+    {"hosts", "hosts: {db: \"${endpoint.db}\"}", SCHEMA_PAIRS,
+     LIST(service_spec, container.extra_hosts), .max_items = CONTAINER_SPEC_EXTRA_HOSTS_MAX_ITEMS},
     UNSUPPORTED("oci", "use image: \"oci:PATH:TAG\""),
 };
 static const struct schema run_schema = {"run", "run.", TABLE(run_keys)};
@@ -273,7 +273,7 @@ static const struct schema_key restart_keys[] = {
     {"backoff", "backoff: [2s, 4s, 8s]", SCHEMA_DURATIONS_MS, LIST(restart_policy, backoff_ms),
      .max_items = RESTART_POLICY_BACKOFF_MS_MAX_ITEMS, .max = DAY_MS},
     {"max", "max: 3, or 0 for no limit", SCHEMA_U32, FIELD(restart_policy, max), .max = 1000000},
-    {"per", "per: 10m", SCHEMA_DURATION_MS, FIELD(restart_policy, per_ms), .min = 1000,
+    {"per", "per: 10m", SCHEMA_DURATION_MS, FIELD(restart_policy, window_ms), .min = 1000,
      .max = 7 * DAY_MS},
     {"unhealthy", "unhealthy: 1m", SCHEMA_DURATION_MS, FIELD(restart_policy, unhealthy_ms),
      .min = 1000, .max = DAY_MS},
@@ -283,7 +283,7 @@ static const struct schema restart_schema = {"restart", "restart.", TABLE(restar
 static const struct schema_key stop_keys[] = {
     {"signal", "signal: TERM", SCHEMA_CUSTOM, FIELD(stop_policy, signal), .read = read_signal},
     {"grace", "grace: 10s", SCHEMA_DURATION_MS, FIELD(stop_policy, grace_ms), .max = DAY_MS},
-    {"after", "after: 1s, or off", SCHEMA_CUSTOM, FIELD(stop_policy, after_ms),
+    {"after", "after: 1s, or off", SCHEMA_CUSTOM, FIELD(stop_policy, drain_delay_ms),
      .read = read_duration_or_off, .min = 1, .max = DAY_MS},
 };
 static const struct schema stop_schema = {"stop", "stop.", TABLE(stop_keys)};
@@ -398,12 +398,12 @@ static const struct schema_key service_keys[] = {
     {"promote", "promote: 10m", SCHEMA_DURATION_MS, FIELD(service_spec, mesh.promote_ms),
      .min = 1000, .max = 7 * DAY_MS},
     {"answer_timeout", "answer_timeout: 15m", SCHEMA_DURATION_MS,
-     FIELD(service_spec, mesh.answer_ms), .min = 1, .max = DAY_MS},
+     FIELD(service_spec, mesh.response_timeout_ms), .min = 1, .max = DAY_MS},
     {"traffic", "traffic: {api-v2: 10 %}", SCHEMA_CUSTOM, .read = mesh_read_traffic,
      .max_items = MESH_SPEC_TRAFFIC_MAX_ITEMS},
-    {"export", "export: {to: [us], ports: [http]}", SCHEMA_CUSTOM, FIELD(service_spec, abroad),
+    {"export", "export: {to: [us], ports: [http]}", SCHEMA_CUSTOM, FIELD(service_spec, remote),
      .read = peering_keys_read_export, .sub = &export_schema},
-    {"failover", "failover: {to: [us], when: busy}", SCHEMA_CUSTOM, FIELD(service_spec, abroad),
+    {"failover", "failover: {to: [us], when: busy}", SCHEMA_CUSTOM, FIELD(service_spec, remote),
      .read = peering_keys_read_failover, .sub = &failover_schema},
     {"priority", "priority: 10", SCHEMA_U32, FIELD(service_spec, priority),
      .max = SERVICE_FILE_MAX_PRIORITY},
@@ -454,9 +454,12 @@ static const uint32_t default_backoff_ms[] = {1000, 2000, 4000, 8000, 15000, 300
 
 const struct service_spec service_defaults = {
     .count = 1,
-    .check = {.every_ms = 1000, .timeout_ms = 500, .fail = 3, .pass = 1},
+    .check = {.interval_ms = 1000,
+              .timeout_ms = 500,
+              .failure_threshold = 3,
+              .success_threshold = 1},
     .restart = {.backoff_ms = default_backoff_ms,
                 .backoff_ms_n = SCHEMA_COUNT(default_backoff_ms),
-                .per_ms = 10 * 60 * 1000},
+                .window_ms = 10 * 60 * 1000},
     .stop = {.signal = SIGTERM, .grace_ms = 10000},
 };

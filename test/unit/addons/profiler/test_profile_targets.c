@@ -34,12 +34,12 @@ static void output_is_collected_until_the_exit_or_three_timeouts(void **state)
 
     assert_null(profile_targets_add(&all, "a", &(struct instances){0}));
     assert_null(profile_targets_add(&all, "b", &(struct instances){0}));
-    profile_target_receive(good, WIRE_EXEC_SAID,
-                           &(struct exec_said){.output = bytes_str("{\"x\":")});
-    assert_int_equal(good->request.output_from, 5);
+    profile_target_receive(good, WIRE_EXEC_RESPONSE,
+                           &(struct exec_response){.output = bytes_str("{\"x\":")});
+    assert_int_equal(good->request.output_offset, 5);
     assert_int_equal(good->request.profile_ms, 0); /* it must not start again */
-    profile_target_receive(good, WIRE_EXEC_SAID,
-                           &(struct exec_said){.output = bytes_str("1}"), .ended = true});
+    profile_target_receive(good, WIRE_EXEC_RESPONSE,
+                           &(struct exec_response){.output = bytes_str("1}"), .exited = true});
     json_t *profile = profile_target_result(good, &why);
 
     assert_string_equal(json_string_value(json_object_get(profile, "name")), "a");

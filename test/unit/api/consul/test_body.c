@@ -37,8 +37,8 @@ static void service_fields_are_parsed(void **state)
     assert_true(bytes_equal_str(r.meta[1].key, LOOKUP_META_WEIGHTS));
     assert_true(bytes_equal_str(r.meta[1].value, "10 1"));
     assert_int_equal(r.ttl_ms, 15000);
-    assert_int_equal(r.reap_ms, 90 * 60 * 1000);
-    assert_true(r.keep);
+    assert_int_equal(r.deregister_after_ms, 90 * 60 * 1000);
+    assert_true(r.keep_on_expiry);
     assert_int_equal(r.health, ENDPOINT_HEALTH_PASSING);
 }
 
@@ -50,7 +50,7 @@ static void omitted_fields_get_consul_defaults(void **state)
     assert_int_equal(r.addr.len, 0);
     assert_int_equal(r.ports_n, 0);
     assert_int_equal(r.health, ENDPOINT_HEALTH_PASSING); /* no check */
-    assert_false(r.keep);
+    assert_false(r.keep_on_expiry);
     assert_int_equal(read_body("{\"Name\":\"web\",\"Check\":null,\"Tags\":null,\"Port\":0}"), 0);
     assert_int_equal(r.ports_n, 0);
     assert_int_equal(read_body("{\"name\":\"web\",\"check\":{\"ttl\":\"5s\",\"http\":\"\","
@@ -58,7 +58,7 @@ static void omitted_fields_get_consul_defaults(void **state)
                      0);
     /* Until the check is reported as passing. */
     assert_int_equal(r.health, ENDPOINT_HEALTH_CRITICAL);
-    assert_int_equal(r.reap_ms, 60000);
+    assert_int_equal(r.deregister_after_ms, 60000);
     assert_int_equal(read_body("{\"Name\":\"web\",\"Checks\":[{\"TTL\":\"5s\"}]}"), 0);
     assert_int_equal(r.ttl_ms, 5000);
 }
@@ -77,14 +77,14 @@ static void several_checks_are_named_as_consul_names_them(void **state)
                                "\"DeregisterCriticalServiceAfter\":\"1m\"}]}"),
                      0);
     assert_int_equal(r.checks_n, 3);
-    assert_false(r.keep);
+    assert_false(r.keep_on_expiry);
     assert_true(called(0, "service:web-1:1", ""));
     assert_true(called(1, "disk", "Disk") && bytes_equal_str(r.checks[1].notes, "/var"));
     assert_true(called(2, "service:web-1:3", ""));
     assert_int_equal(r.checks[0].health, ENDPOINT_HEALTH_CRITICAL);
     assert_int_equal(r.checks[1].health, ENDPOINT_HEALTH_PASSING);
     assert_int_equal(r.checks[2].ttl_ms, 7000);
-    assert_int_equal(r.checks[2].reap_ms, 60000);
+    assert_int_equal(r.checks[2].deregister_after_ms, 60000);
     assert_int_equal(read_body("{\"Name\":\"web\",\"Check\":{\"TTL\":\"5s\",\"Name\":\"alive\"}}"),
                      0);
     assert_int_equal(r.checks_n, 1);
@@ -150,16 +150,16 @@ static void check_definitions_are_parsed(void **state)
     assert_int_equal(r.checks_n, 3);
     const struct check_plan *http = r.checks[0].plan, *script = r.checks[1].plan;
 
-    assert_int_equal(http->kind, RUN_KIND_HTTP);
-    assert_true(http->unverified && bytes_equal_str(http->method, "PUT"));
+    assert_int_equal(http->kind, CHECK_PLAN_KIND_HTTP);
+    assert_true(http->tls_skip_verify && bytes_equal_str(http->method, "PUT"));
     assert_int_equal(http->headers_n, 2);
     assert_true(bytes_equal_str(http->headers[1].value, "2"));
-    assert_true(http->every_ms == 5000 && http->timeout_ms == 2000);
-    assert_true(http->pass == 2 && http->fail == 3);
+    assert_true(http->interval_ms == 5000 && http->timeout_ms == 2000);
+    assert_true(http->success_threshold == 2 && http->failure_threshold == 3);
     assert_int_equal(script->argv_n, 3);
     assert_true(bytes_equal_str(script->argv[2], "rm x"));
-    assert_int_equal(script->every_ms, 30000);
-    assert_int_equal(r.checks[2].plan->kind, RUN_KIND_ALIAS);
+    assert_int_equal(script->interval_ms, 30000);
+    assert_int_equal(r.checks[2].plan->kind, CHECK_PLAN_KIND_ALIAS);
     assert_true(bytes_equal_str(r.checks[2].id, "service:a:3"));
 }
 
@@ -276,7 +276,7 @@ static void a_check_alone_belongs_to_a_service_or_the_host(void **state)
             bytes_str("{\"name\":\"m\",\"serviceid\":\"a\",\"tcp\":\"x:1\",\"interval\":\"1s\"}"),
             &mem, &why),
         0);
-    assert_int_equal(c.plan->kind, RUN_KIND_TCP);
+    assert_int_equal(c.plan->kind, CHECK_PLAN_KIND_TCP);
     arena_deinit(&mem);
 }
 

@@ -328,7 +328,7 @@ static void registration_is_visible_before_its_response(void **state)
 
     (void)state;
     s.hub.token = (struct bytes){0};
-    registered_encode(&reply, &(struct registered){.name = bytes_str("api-4"), .told = 3});
+    registered_encode(&reply, &(struct registered){.name = bytes_str("api-4"), .lookup_seq = 3});
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/check/register", NULL,
                                "{\"Name\": \"memory\", \"ServiceID\": \"api-4\", \"TTL\": \"1s\"}"),
                      0);
@@ -417,7 +417,7 @@ static void tell_attic(const char *address)
     struct effect_lookup e = {.members = &m, .members_n = 1};
 
     if (address) {
-        m.foreign = true;
+        m.external = true;
         m.state = MEMBER_STATE_ALIVE;
         m.name = bytes_str("attic");
         m.host = bytes_str(address);
@@ -504,19 +504,19 @@ static void blocking_query_wakes_for_a_host_without_services(void **state)
 
 static void maintenance_is_forwarded_to_the_peer(void **state)
 {
-    struct maintain m;
+    struct set_maintenance m;
     struct wire_error err;
 
     (void)state;
     s.hub.token = (struct bytes){0};
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/maintenance?enable=true&reason=power", NULL, NULL), 0);
-    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
-    assert_true(m.on && m.name.len == 0 && bytes_equal_str(m.reason, "power"));
+    assert_int_equal(set_maintenance_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
+    assert_true(m.enable && m.name.len == 0 && bytes_equal_str(m.reason, "power"));
     assert_int_equal(
         stand_ask(&s, "PUT", "/v1/agent/service/maintenance/api-3?enable=false", NULL, NULL), 0);
-    assert_int_equal(maintain_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
-    assert_true(!m.on && bytes_equal_str(m.name, "api-3"));
+    assert_int_equal(set_maintenance_decode(&m, buf_bytes(&s.x.call), &mem, &err), 0);
+    assert_true(!m.enable && bytes_equal_str(m.name, "api-3"));
     assert_int_equal(stand_ask(&s, "PUT", "/v1/agent/maintenance", NULL, NULL), 400);
     arena_deinit(&mem);
 }
@@ -671,7 +671,7 @@ static void host_check_is_shown_with_every_service_of_the_host(void **state)
     (void)state;
     tell_host(ENDPOINT_HEALTH_CRITICAL);
     e.registration = bytes_str("one");
-    e.by_host = true; /* by its own checks, of which it has none, it passes */
+    e.health_from_host = true; /* by its own checks, of which it has none, it passes */
     stand_tell(&s, "one", &e, 1);
     stand_get(&s, "/v1/health/service/one");
     assert_int_equal(stand_count(&s), 1);

@@ -12,7 +12,7 @@
 static struct stand s;
 static uint64_t number;
 
-static void tell(const struct told_key *keys, uint32_t n)
+static void tell(const struct key_update *keys, uint32_t n)
 {
     key_cache_apply(&s.hub.key_cache,
                     &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
@@ -21,7 +21,7 @@ static void tell(const struct told_key *keys, uint32_t n)
 static int begin(void **state)
 {
     static const struct ulid session = {{0x01, 0x23, 0x45}};
-    struct told_key keys[] = {
+    struct key_update keys[] = {
         {.info = {.key = bytes_str("app/a"), .value = bytes_str("one"), .created = 5, .index = 7}},
         {.info = {.key = bytes_str("app/b/1"),
                   .value = bytes_str("two!"),
@@ -36,7 +36,7 @@ static int begin(void **state)
     (void)state;
     number = 0;
     stand_init(&s);
-    key_cache_apply(&s.hub.key_cache, &(struct effect_keys){.anew = true, .whole = true});
+    key_cache_apply(&s.hub.key_cache, &(struct effect_keys){.full_begin = true, .full_end = true});
     tell(keys, 3);
     return 0;
 }
@@ -90,8 +90,8 @@ static void a_read_waits_for_its_own_key(void **state)
 {
     (void)state;
     char target[64];
-    struct told_key a = {.info = {.key = bytes_str("app/a"), .index = 10}};
-    struct told_key c = {.info = {.key = bytes_str("app/c"), .index = 11}};
+    struct key_update a = {.info = {.key = bytes_str("app/a"), .index = 10}};
+    struct key_update c = {.info = {.key = bytes_str("app/c"), .index = 11}};
 
     stand_get(&s, "/v1/kv/app/a");
     snprintf(target, sizeof(target), "/v1/kv/app/a?index=%llu",
@@ -112,7 +112,7 @@ static void read_blocks_on_the_modify_index_of_its_key(void **state)
 {
     (void)state;
     uint64_t stamp = hlc_from_wall(INT64_C(1795326674768) * KITH_MS) + 3;
-    struct told_key a = {.info = {.key = bytes_str("app/new"), .index = stamp}};
+    struct key_update a = {.info = {.key = bytes_str("app/new"), .index = stamp}};
     char target[64];
 
     tell(&a, 1);
@@ -197,8 +197,8 @@ static void a_consistent_read_has_an_index_and_waits(void **state)
     struct key_info info = {.key = bytes_str("app/a"), .index = 7};
     struct key_info both[] = {{.key = bytes_str("app/b/2"), .index = 9},
                               {.key = bytes_str("app/a"), .index = 7}};
-    struct told_key a = {.info = {.key = bytes_str("app/a"), .index = 12}};
-    struct keys_changed one = {.done = true, .results = &info, .results_n = 1};
+    struct key_update a = {.info = {.key = bytes_str("app/a"), .index = 12}};
+    struct keys_changed one = {.succeeded = true, .results = &info, .results_n = 1};
     char target[64];
 
     assert_int_equal(stand_get(&s, "/v1/kv/app/a?consistent"), 0);
@@ -215,7 +215,7 @@ static void a_consistent_read_has_an_index_and_waits(void **state)
     assert_int_equal(stand_get(&s, "/v1/kv/app/?keys&separator=/&consistent"), 0);
     assert_int_equal(asked().kind, KEY_OP_KIND_GET_TREE);
     assert_int_equal(
-        answered(&(struct keys_changed){.done = true, .results = both, .results_n = 2}), 200);
+        answered(&(struct keys_changed){.succeeded = true, .results = both, .results_n = 2}), 200);
     assert_string_equal(stand_body(&s), "[\"app/a\",\"app/b/\"]");
     snprintf(target, sizeof(target), "/v1/kv/app/?keys&separator=/&consistent&index=%llu",
              (unsigned long long)s.x.response.index);
@@ -223,7 +223,7 @@ static void a_consistent_read_has_an_index_and_waits(void **state)
     assert_int_equal(s.x.state, EXCHANGE_PARKED);
 
     assert_int_equal(stand_get(&s, "/v1/kv/none?consistent"), 0);
-    assert_int_equal(answered(&(struct keys_changed){.done = true}), 404);
+    assert_int_equal(answered(&(struct keys_changed){.succeeded = true}), 404);
     assert_non_null(s.x.response.resource);
 }
 
@@ -257,10 +257,11 @@ static void invalid_requests_are_rejected(void **state)
 static void response_waits_until_the_write_is_locally_readable(void **state)
 {
     (void)state;
-    struct told_key a = {.info = {.key = bytes_str("app/a"), .value = bytes_str("new")}};
+    struct key_update a = {.info = {.key = bytes_str("app/a"), .value = bytes_str("new")}};
 
     stand_ask(&s, "PUT", "/v1/kv/app/a", TOKEN, "new");
-    assert_int_equal(answered(&(struct keys_changed){.done = true, .told = number + 1}), 0);
+    assert_int_equal(answered(&(struct keys_changed){.succeeded = true, .keys_seq = number + 1}),
+                     0);
     tell(&a, 1);
     assert_int_equal(s.woken, 1);
     assert_int_equal(stand_resume(&s), 200);
@@ -306,7 +307,7 @@ static void a_transaction_is_read_and_answered(void **state)
     assert_true(bytes_equal_str(request.ops[0].value, "one"));
     assert_int_equal(request.ops[0].index, 3);
     assert_int_equal(
-        answered(&(struct keys_changed){.done = true, .results = &info, .results_n = 1}), 200);
+        answered(&(struct keys_changed){.succeeded = true, .results = &info, .results_n = 1}), 200);
     assert_string_equal(stand_text(&s, "Results/0/KV/Key"), "a");
     stand_ask(&s, "PUT", "/v1/txn", TOKEN, body);
     assert_int_equal(answered(&(struct keys_changed){.errors = &error, .errors_n = 1}), 409);
@@ -351,12 +352,12 @@ static void sessions_are_opened_as_consul_does(void **state)
     struct session_row plain = opened_with(NULL);
 
     assert_int_equal(plain.delay_ms, 15000);
-    assert_false(plain.deletes || plain.unwatched || plain.ttl_ms);
+    assert_false(plain.delete_keys || plain.survives_host || plain.ttl_ms);
     struct session_row all =
         opened_with("{\"Name\":\"job\",\"Node\":\"a\",\"TTL\":\"20s\",\"LockDelay\":\"1s\","
                     "\"Behavior\":\"delete\",\"Checks\":[]}");
 
-    assert_true(bytes_equal_str(all.name, "job") && all.deletes && all.unwatched);
+    assert_true(bytes_equal_str(all.name, "job") && all.delete_keys && all.survives_host);
     assert_int_equal(all.ttl_ms, 20000);
     assert_int_equal(all.delay_ms, 1000);
     assert_int_equal(stand_ask(&s, "PUT", "/v1/session/create", TOKEN, "{\"Node\":\"b\"}"), 400);
@@ -369,7 +370,7 @@ static void sessions_are_opened_as_consul_does(void **state)
 static void sessions_are_listed(void **state)
 {
     (void)state;
-    struct told_session t = {
+    struct session_update t = {
         .id = {{1}}, .node = stand_b, .session = {.name = bytes_str("job"), .ttl_ms = 15000}};
 
     key_cache_apply(&s.hub.key_cache,

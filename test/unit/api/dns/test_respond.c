@@ -54,12 +54,12 @@ static void tell_service(const char *name, uint32_t n, uint16_t port)
                                            .port_name = bytes_str(i % 2 ? "admin" : "http"),
                                            .port = (uint16_t)(port + i),
                                            .weight = 100,
-                                           .distance_us = i * 1000,
+                                           .rtt_us = i * 1000,
                                            .own_tags = true,
                                            .tags = tags,
                                            .tags_n = 1 + i % 2};
     }
-    struct lookup_service s = {.space = bytes_str("default"),
+    struct lookup_service s = {.name_space = bytes_str("default"),
                                .name = bytes_str(name),
                                .endpoints = list,
                                .endpoints_n = n};
@@ -75,9 +75,11 @@ static void tell_one(const char *name, const char *addr, uint16_t port)
                                 .port_name = bytes_str(port ? "main" : ""),
                                 .port = port,
                                 .weight = 70000,
-                                .distance_us = LOOKUP_FAR};
-    struct lookup_service s = {
-        .space = bytes_str("default"), .name = bytes_str(name), .endpoints = &e, .endpoints_n = 1};
+                                .rtt_us = LOOKUP_FAR};
+    struct lookup_service s = {.name_space = bytes_str("default"),
+                               .name = bytes_str(name),
+                               .endpoints = &e,
+                               .endpoints_n = 1};
 
     assert_int_equal(lookup_file_put(file, &s), 0);
 }
@@ -85,7 +87,7 @@ static void tell_one(const char *name, const char *addr, uint16_t port)
 static void tell_gone(const char *name)
 {
     struct lookup_service s = {
-        .space = bytes_str("default"), .name = bytes_str(name), .gone = true};
+        .name_space = bytes_str("default"), .name = bytes_str(name), .gone = true};
 
     assert_int_equal(lookup_file_put(file, &s), 0);
 }

@@ -117,10 +117,10 @@ void stand_init(struct stand *s)
     s->hub.event_feed = &s->happenings;
     key_cache_init(&s->hub.key_cache, &s->hub.directory);
     event_list_init(&s->hub.events, &s->hub.directory);
-    directory_apply(&s->hub.directory, &(struct effect_lookup){.anew = true});
+    directory_apply(&s->hub.directory, &(struct effect_lookup){.full_begin = true});
     stand_tell_member(s, &stand_a, MEMBER_STATE_ALIVE, "a");
     stand_tell_member(s, &stand_b, MEMBER_STATE_ALIVE, "b");
-    directory_apply(&s->hub.directory, &(struct effect_lookup){.whole = true});
+    directory_apply(&s->hub.directory, &(struct effect_lookup){.full_end = true});
 }
 
 static void end_exchange(struct stand *s)
@@ -159,7 +159,7 @@ struct lookup_endpoint stand_endpoint(unsigned number, const struct ulid *node,
                                     .port_name = bytes_str("http"),
                                     .port = (uint16_t)(8000 + number),
                                     .weight = LOOKUP_WEIGHT,
-                                    .distance_us = here ? 0 : LOOKUP_FAR,
+                                    .rtt_us = here ? 0 : LOOKUP_FAR,
                                     .health = health};
 }
 
@@ -169,7 +169,7 @@ void stand_tell(struct stand *s, const char *name, const struct lookup_endpoint 
 {
     static const struct bytes tags[] = {{(const uint8_t *)"v1", 2}};
     struct lookup_endpoint good[LIST_MAX], failing[LIST_MAX];
-    struct lookup_service service = {.space = bytes_str("default"),
+    struct lookup_service service = {.name_space = bytes_str("default"),
                                      .name = bytes_str(name),
                                      .tags = tags,
                                      .tags_n = 1,

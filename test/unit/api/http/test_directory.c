@@ -38,13 +38,12 @@ static void an_index_changes_when_the_answer_does_and_only_then(void **state)
     uint64_t first = index_of("api");
 
     stand_tell(&s, "api", turned, 2); /* the same endpoints in a different order */
-    e[1].distance_us = 200;
+    e[1].rtt_us = 200;
     stand_tell(&s, "api", e, 2);
     stand_tell(&s, "web", e, 1);
     assert_int_equal(index_of("api"), first);
     assert_int_equal(
-        directory_read_service(&s.hub.directory, bytes_str("api"))->info.endpoints[1].distance_us,
-        200);
+        directory_read_service(&s.hub.directory, bytes_str("api"))->info.endpoints[1].rtt_us, 200);
     e[1].health = ENDPOINT_HEALTH_CRITICAL;
     stand_tell(&s, "api", e, 2);
     uint64_t second = index_of("api");
@@ -192,11 +191,11 @@ static void resync_removes_omitted_entries(void **state)
     stand_tell(&s, "web", &e, 1);
     uint64_t web = index_of("web");
 
-    directory_apply(d, &(struct effect_lookup){.anew = true});
+    directory_apply(d, &(struct effect_lookup){.full_begin = true});
     stand_tell(&s, "web", &e, 1);
     stand_tell_member(&s, &stand_a, MEMBER_STATE_ALIVE, "a");
     assert_non_null(directory_read_service(d, bytes_str("api")));
-    directory_apply(d, &(struct effect_lookup){.whole = true});
+    directory_apply(d, &(struct effect_lookup){.full_end = true});
     assert_null(directory_read_service(d, bytes_str("api")));
     assert_null(directory_member(d, &stand_b));
     assert_non_null(directory_member(d, &stand_a));
@@ -215,14 +214,14 @@ static void changes_during_a_resync_apply_at_its_end(void **state)
     uint64_t api = index_of("api"), list = d->service_list.index;
 
     directory_watch(directory_resource(d, bytes_str("api")), &w);
-    directory_apply(d, &(struct effect_lookup){.anew = true});
+    directory_apply(d, &(struct effect_lookup){.full_begin = true});
     e.port = 1;
     stand_tell(&s, "api", &e, 1);
     stand_tell(&s, "new", &e, 1);
     assert_int_equal(index_of("api"), api);
     assert_int_equal(d->service_list.index, list);
     assert_int_equal(s.woken, 0);
-    directory_apply(d, &(struct effect_lookup){.whole = true});
+    directory_apply(d, &(struct effect_lookup){.full_end = true});
     assert_true(index_of("api") > api);
     assert_true(d->service_list.index > list);
     assert_int_equal(s.woken, 1);

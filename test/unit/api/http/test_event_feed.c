@@ -40,7 +40,7 @@ static void tell(uint64_t first, uint64_t last)
 
     for (uint64_t at = first; at <= last; at++)
         list[answer.events_n++] = (struct event_info){
-            .position = at, .what = bytes_str("placed"), .subject = bytes_str("web")};
+            .position = at, .type = bytes_str("placed"), .subject = bytes_str("web")};
     events_encode(&payload, &answer);
     s.happenings.pending = QUESTION;
     assert_true(event_feed_receive(&s.happenings, QUESTION, WIRE_EVENTS, buf_bytes(&payload)));

@@ -34,14 +34,14 @@ static int end(void **state)
 
 /* ---- updates from the peer ---- */
 
-static void tell(const struct told_key *keys, uint32_t n)
+static void tell(const struct key_update *keys, uint32_t n)
 {
     key_cache_apply(&s, &(struct effect_keys){.number = ++number, .keys = keys, .keys_n = n});
 }
 
 static void put(const char *name, const char *value, uint64_t index)
 {
-    struct told_key k = {
+    struct key_update k = {
         .info = {.key = bytes_str(name), .value = bytes_str(value), .created = 1, .index = index}};
 
     tell(&k, 1);
@@ -49,14 +49,14 @@ static void put(const char *name, const char *value, uint64_t index)
 
 static void lose(const char *name)
 {
-    struct told_key k = {.gone = true, .info = {.key = bytes_str(name)}};
+    struct key_update k = {.gone = true, .info = {.key = bytes_str(name)}};
 
     tell(&k, 1);
 }
 
 static void tell_session(uint8_t id, uint8_t node, bool gone)
 {
-    struct told_session t = {.gone = gone, .id = {{id}}, .node = {{node}}};
+    struct session_update t = {.gone = gone, .id = {{id}}, .node = {{node}}};
 
     key_cache_apply(&s, &(struct effect_keys){.number = ++number, .sessions = &t, .sessions_n = 1});
 }
@@ -190,14 +190,15 @@ static void sessions_come_and_go(void **state)
 static void resync_replaces_all_entries(void **state)
 {
     (void)state;
-    struct told_key k = {.info = {.key = bytes_str("b"), .index = 2}};
+    struct key_update k = {.info = {.key = bytes_str("b"), .index = 2}};
 
     put("a", "", 1);
     tell_session(1, 9, false);
-    key_cache_apply(&s, &(struct effect_keys){.number = 7, .anew = true, .keys = &k, .keys_n = 1});
+    key_cache_apply(
+        &s, &(struct effect_keys){.number = 7, .full_begin = true, .keys = &k, .keys_n = 1});
     assert_non_null(key_cache_find(&s, bytes_str("a")));
     assert_false(s.ready);
-    key_cache_apply(&s, &(struct effect_keys){.number = 8, .whole = true});
+    key_cache_apply(&s, &(struct effect_keys){.number = 8, .full_end = true});
     assert_null(key_cache_find(&s, bytes_str("a")));
     assert_non_null(key_cache_find(&s, bytes_str("b")));
     assert_null(key_cache_first_session(&s));

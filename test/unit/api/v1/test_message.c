@@ -50,7 +50,7 @@ static void fields_are_parsed_by_name(void **state)
     assert_true(bytes_equal_str(r.meta[0].value, "eu"));
     assert_int_equal(r.ttl_ms, 9000);
     assert_int_equal(r.health, ENDPOINT_HEALTH_WARNING);
-    assert_true(r.keep);
+    assert_true(r.keep_on_expiry);
 }
 
 /* Query parameters arrive as strings. */

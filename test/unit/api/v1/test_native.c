@@ -19,7 +19,7 @@ static int begin(void **state)
         stand_endpoint(3, &stand_a, ENDPOINT_HEALTH_WARNING),
     };
 
-    e[0].distance_us = 300;
+    e[0].rtt_us = 300;
     stand_tell(&s, "api", e, 3);
     return 0;
 }

@@ -142,7 +142,7 @@ static void check_is_run_and_its_result_returned(void **state)
     struct check_result both[] = {{.instance = stand_a,
                                    .ok = true,
                                    .state = INSTANCE_STATE_RUNNING,
-                                   .took_us = 1500,
+                                   .duration_us = 1500,
                                    .output = bytes_str("GET / -> 200")},
                                   {.instance = stand_b, .problem = bytes_str("its host is gone")}};
     struct check_results results = {.results = both, .results_n = 1};
@@ -154,7 +154,7 @@ static void check_is_run_and_its_result_returned(void **state)
     assert_int_equal(stand_ask(&s, "POST", "/api/v1/instances/web/check", TOKEN, NULL), 0);
     assert_int_equal(s.x.call_kind, WIRE_CHECK_NOW);
     assert_int_equal(check_now_decode(&asked, buf_bytes(&s.x.call), &mem, &err), 0);
-    assert_true(bytes_equal_str(asked.what, "web"));
+    assert_true(bytes_equal_str(asked.target, "web"));
     assert_int_equal(reply(WIRE_CHECK_RESULTS, &check_results_struct, &results), 200);
     assert_string_equal(stand_text(&s, "instance"), ulid_text(&stand_a).s);
     assert_string_equal(stand_text(&s, "output"), "GET / -> 200");

@@ -17,7 +17,7 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
 
     switch (kind) {
     case WIRE_GET_AUDIT_SETTINGS:
-        return fake_daemon_reply(WIRE_AUDIT_SETTINGS, &(struct audit_settings){.on = true});
+        return fake_daemon_reply(WIRE_AUDIT_SETTINGS, &(struct audit_settings){.enabled = true});
     case WIRE_GET_MEMBERS:
         return fake_daemon_reply(WIRE_MEMBER_LIST,
                                  &(struct member_list){.members = members, .members_n = 3});
@@ -27,7 +27,7 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
                                                   .file = !query->file});
     case WIRE_GET_AUDIT_HEADS:
         return fake_daemon_reply(WIRE_AUDIT_HEADS,
-                                 &(struct audit_heads){.notes = &head, .notes_n = 1});
+                                 &(struct audit_heads){.signed_heads = &head, .signed_heads_n = 1});
     default:
         return KITH_CLIENT_TIMEOUT;
     }

@@ -53,8 +53,8 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
         buf_str(&changes, "restore ");
         return fake_daemon_reply(WIRE_DONE, &(struct done){0});
     case WIRE_GET_ROLLOUT:
-        return fake_daemon_reply(WIRE_ROLLOUT,
-                                 &(struct rollout){.settled = true, .wanted = runs, .well = runs});
+        return fake_daemon_reply(
+            WIRE_ROLLOUT, &(struct rollout){.settled = true, .desired = runs, .healthy = runs});
     case WIRE_GET_BACKUPS:
         return fake_daemon_reply(WIRE_BACKUP_LIST,
                                  &(struct backup_list){.backups = &backup, .backups_n = 1});

@@ -32,8 +32,8 @@ static struct connection *create_cluster(const char *directory)
     assert_int_equal(credentials_create_cluster(&keys, conn, (struct key_options){.name = "ada"}),
                      KITH_DONE);
     keys_curve_pair_from_secret(&host, &(struct key32){{7}});
-    cluster =
-        (struct rotation_info){.cluster = keys.cluster, .may = true, .seal_to = host.public_key};
+    cluster = (struct rotation_info){
+        .cluster = keys.cluster, .supported = true, .seal_to = host.public_key};
     accepts_keys = true;
     return conn;
 }

@@ -13,10 +13,10 @@ static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
     int fds[2];
 
     assert_int_equal(pipe(fds), 0);
-    stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_SAID,
-              &(struct exec_said){.output = bytes_str("one "), .node = {{7}}});
-    stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_SAID,
-              &(struct exec_said){.output = bytes_str("two"), .ended = true, .status = -9});
+    stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_RESPONSE,
+              &(struct exec_response){.output = bytes_str("one "), .node = {{7}}});
+    stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_RESPONSE,
+              &(struct exec_response){.output = bytes_str("two"), .exited = true, .status = -9});
     stage_start(&s->stage);
     assert_int_equal(exec_piped(&s->conn, "web", (const char *[]){"ls", NULL}, -1, fds[1]), 137);
     assert_int_equal(read(fds[0], output, sizeof(output) - 1), 7);
@@ -27,7 +27,7 @@ static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
                                  &s->mem, &err),
                      0);
     assert_int_equal(second.argv_n, 0); /* the program is not started again */
-    assert_int_equal(second.output_from, 4);
+    assert_int_equal(second.output_offset, 4);
     assert_int_equal(second.node.b[0], 7);
     close(fds[0]);
     close(fds[1]);

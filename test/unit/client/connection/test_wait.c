@@ -16,7 +16,7 @@ static void wait_polls_until_the_rollout_has_settled(void **state)
 {
     struct staged *s = *state;
 
-    stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.wanted = 2});
+    stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.desired = 2});
     stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.settled = true});
     assert_int_equal(wait_for_web(s, (struct wait){0}, KITH_MIN), KITH_DONE);
     assert_int_equal(staged_count(s, WIRE_GET_ROLLOUT), 2);
@@ -27,7 +27,7 @@ static void a_rollback_fails_a_new_version(void **state)
     struct staged *s = *state;
 
     stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT,
-              &(struct rollout){.settled = true, .back = bytes_str("it exited")});
+              &(struct rollout){.settled = true, .rollback_reason = bytes_str("it exited")});
     assert_int_equal(wait_for_web(s, (struct wait){.fail_on_rollback = true}, KITH_MIN),
                      KITH_FAILED);
 }
@@ -44,7 +44,7 @@ static void the_deadline_ends_the_wait(void **state)
 {
     struct staged *s = *state;
 
-    stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.wanted = 2});
+    stage_say(&s->stage, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.desired = 2});
     assert_int_equal(wait_for_web(s, (struct wait){0}, 0), KITH_FAILED);
     assert_int_equal(staged_count(s, WIRE_GET_ROLLOUT), 1);
 }

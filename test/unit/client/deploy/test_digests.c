@@ -15,7 +15,7 @@ static void expect_digest(struct staged *s, const char *image, bool pull, const 
         .container = {.image = bytes_str("app:1"), .digest = bytes_str(RUNNING)}};
     struct service_spec next = {.name = running.name, .container.image = bytes_str(image)};
     struct service_file file = {.specs = &next, .count = 1};
-    struct image_facts facts = {.reference = bytes_str(image), .digest = bytes_str(RESOLVED)};
+    struct image_metadata facts = {.reference = bytes_str(image), .digest = bytes_str(RESOLVED)};
 
     stage_say(&s->stage, WIRE_GET_SERVICES, WIRE_SERVICES,
               &(struct services){.services =

@@ -7,7 +7,7 @@
 
 static struct mount_spec add_file(struct upload_set *set, const char *path)
 {
-    struct mount_spec mount = {.kind = MOUNT_KIND_CONTENT, .at = bytes_str("/etc/app.conf")};
+    struct mount_spec mount = {.kind = MOUNT_KIND_CONTENT, .target = bytes_str("/etc/app.conf")};
 
     assert_int_equal(
         upload_mount(set, &mount, path, &(struct service_spec){.name = bytes_str("web")}),

@@ -20,8 +20,8 @@ static void half_of_the_voters_are_no_quorum(void **state)
 {
     (void)state;
     struct member_info members[] = {
-        {.name = bytes_str("h1"), .state = MEMBER_STATE_ALIVE, .votes = true},
-        {.name = bytes_str("h2"), .state = MEMBER_STATE_LEFT, .votes = true}};
+        {.name = bytes_str("h1"), .state = MEMBER_STATE_ALIVE, .is_voter = true},
+        {.name = bytes_str("h2"), .state = MEMBER_STATE_LEFT, .is_voter = true}};
     struct findings f = {0};
     struct buf out = {0};
 

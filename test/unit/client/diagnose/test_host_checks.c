@@ -45,7 +45,7 @@ static void a_clock_that_differs_from_the_cluster_fails(void **state)
     (void)state;
     struct findings f = {0};
 
-    host_check_clock(&f, &(struct info){.clock_off_ms = -90000});
+    host_check_clock(&f, &(struct info){.clock_offset_ms = -90000});
     assert_int_equal(f.failures, 1);
     assert_true(bytes_equal_str(f.items[0].text, "it differs from the other hosts by -90 s"));
     findings_deinit(&f);

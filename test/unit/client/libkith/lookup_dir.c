@@ -70,9 +70,9 @@ int lookup_dir_put(struct lookup_file *f, const char *name, uint32_t count, uint
                                            .port_name = bytes_str(i % 2 ? "http" : "admin"),
                                            .port = (uint16_t)(i + 1),
                                            .weight = round,
-                                           .distance_us = i / 2 * 1000};
+                                           .rtt_us = i / 2 * 1000};
     }
-    return lookup_file_put(f, &(struct lookup_service){.space = bytes_str("default"),
+    return lookup_file_put(f, &(struct lookup_service){.name_space = bytes_str("default"),
                                                        .name = bytes_str(name),
                                                        .tags = tags,
                                                        .tags_n = 2,
@@ -83,7 +83,7 @@ int lookup_dir_put(struct lookup_file *f, const char *name, uint32_t count, uint
 void lookup_dir_delete(struct lookup_file *f, const char *name)
 {
     struct lookup_service s = {
-        .space = bytes_str("default"), .name = bytes_str(name), .gone = true};
+        .name_space = bytes_str("default"), .name = bytes_str(name), .gone = true};
 
     assert_int_equal(lookup_file_put(f, &s), 0);
 }

@@ -122,7 +122,7 @@ static void stop(struct redis *r)
 static void put(struct lookup_dir *p, uint16_t port)
 {
     struct lookup_endpoint e = {.addr = bytes_str("127.0.0.1"), .port = port, .weight = 100};
-    struct lookup_service s = {.space = bytes_str("default"),
+    struct lookup_service s = {.name_space = bytes_str("default"),
                                .name = bytes_str("cache"),
                                .endpoints = &e,
                                .endpoints_n = 1};

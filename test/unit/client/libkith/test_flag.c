@@ -17,7 +17,7 @@ static void put(struct lookup_dir *p, const char *name, enum flag_kind kind, con
         .name = bytes_str(name), .kind = kind, .value = {bytes_str(text ? text : ""), bits}};
     struct flag_words words = flag_pack(&spec, &(struct flag_progress){0}, bytes_str("h1"), &mem);
     struct pair says = {.value = bytes_of(words.at, words.n * sizeof(*words.at))};
-    struct lookup_service row = {.space = bytes_str(FLAG_SPACE),
+    struct lookup_service row = {.name_space = bytes_str(FLAG_SPACE),
                                  .name = spec.name,
                                  .gone = !text,
                                  .meta = &says,

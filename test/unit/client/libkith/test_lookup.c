@@ -82,7 +82,7 @@ static void an_endpoint_can_have_tags_of_its_own(void **state)
         {.addr = bytes_str("10.0.0.2"), .own_tags = true, .tags = &old, .tags_n = 1},
         {.addr = bytes_str("10.0.0.3"), .own_tags = true},
     };
-    const struct lookup_service s = {.space = bytes_str("default"),
+    const struct lookup_service s = {.name_space = bytes_str("default"),
                                      .name = bytes_str("db"),
                                      .tags = &v1,
                                      .tags_n = 1,
@@ -124,7 +124,7 @@ static void many_endpoints_can_have_tags_of_their_own(void **state)
             .port = (uint16_t)(i + 1), .own_tags = true, .tags = &tags[i], .tags_n = 1};
     }
     lookup_dir_start(p);
-    const struct lookup_service s = {.space = bytes_str("default"),
+    const struct lookup_service s = {.name_space = bytes_str("default"),
                                      .name = bytes_str("db"),
                                      .endpoints = list,
                                      .endpoints_n = MANY};

@@ -57,7 +57,7 @@ static void told(struct lookup_dir *p, const struct instance *all, uint32_t n)
     if (!p->file)
         lookup_dir_start(p);
     assert_int_equal(
-        lookup_file_put(p->file, &(struct lookup_service){.space = bytes_str("default"),
+        lookup_file_put(p->file, &(struct lookup_service){.name_space = bytes_str("default"),
                                                           .name = bytes_str("prices"),
                                                           .endpoints = list,
                                                           .endpoints_n = n}),

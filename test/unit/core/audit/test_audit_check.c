@@ -260,7 +260,8 @@ static bool takes(struct bytes line, const char *who, const char *object)
 {
     struct audit_filter f;
 
-    audit_filter_init(&f, &(struct get_audit){.who = bytes_str(who), .object = bytes_str(object)});
+    audit_filter_init(&f,
+                      &(struct get_audit){.caller = bytes_str(who), .object = bytes_str(object)});
     bool does = audit_filter_matches(&f, line);
 
     audit_filter_deinit(&f);

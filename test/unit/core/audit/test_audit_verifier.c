@@ -48,7 +48,7 @@ static void each_log_of_an_export_gets_its_own_verdict(void **state)
     assert_int_equal(v.verdicts_n, 4);
     for (uint8_t i = 0; i < 4; i++) {
         assert_int_equal(v.verdicts[i].node.b[0], i + 1);
-        assert_int_equal(v.verdicts[i].good, i % 2 == 0);
+        assert_int_equal(v.verdicts[i].valid, i % 2 == 0);
     }
     assert_int_equal(v.verdicts[1].bad_line, 4);
     assert_int_equal(uncovered, 1);
@@ -68,7 +68,7 @@ static void a_log_that_cannot_be_read_to_its_end_is_not_good(void **state)
     audit_verifier_begin_log(&v, &(struct ulid){{1}}, bytes_str("h1"));
     audit_verifier_add_lines(&v, buf_bytes(&lines));
     audit_verifier_end_log(&v, "no response");
-    assert_false(v.verdicts[0].good);
+    assert_false(v.verdicts[0].valid);
     assert_true(bytes_equal_str(v.verdicts[0].why, "it cannot be verified: no response"));
     audit_verifier_deinit(&v);
     buf_deinit(&lines);

@@ -34,7 +34,8 @@ static void permission_matrix_is_as_expected(void **state)
     };
 
     for (size_t i = 0; i < sizeof(table) / sizeof(table[0]); i++) {
-        assert_true(authority_may_send(PRINCIPAL_KIND_NOBODY, table[i].verb) == table[i].nobody);
+        assert_true(authority_may_send(PRINCIPAL_KIND_UNAUTHENTICATED, table[i].verb) ==
+                    table[i].nobody);
         assert_true(authority_may_send(PRINCIPAL_KIND_NODE, table[i].verb) == table[i].node);
         assert_true(authority_may_send(PRINCIPAL_KIND_OPERATOR, table[i].verb) ==
                     table[i].operator_);
@@ -64,7 +65,7 @@ static void every_frame_kind_maps_to_a_verb(void **state)
     assert_int_equal(authority_verb_of(WIRE_FORGET), AUTHORITY_FORGET);
     assert_int_equal(authority_verb_of(WIRE_PUBLISH), AUTHORITY_PUBLISH);
     assert_int_equal(authority_verb_of(WIRE_SUBSCRIBE), AUTHORITY_SUBSCRIBE);
-    assert_int_equal(authority_verb_of(WIRE_TAKEN), AUTHORITY_SUBSCRIBE);
+    assert_int_equal(authority_verb_of(WIRE_DELIVERY_ACK), AUTHORITY_SUBSCRIBE);
     assert_int_equal(authority_verb_of(WIRE_TOPIC_BATCH), AUTHORITY_GOSSIP);
     assert_int_equal(authority_verb_of(9999), AUTHORITY_NOTHING);
     for (uint32_t i = 0; i < wire_kinds_n; i++)
@@ -95,8 +96,9 @@ static void give(const char *name, bool policy, const char *text)
     for (char *right; (right = strsep(&rest, " ")) != NULL && *right;) {
         struct access_rule *rule = &rules[row->rules_n++];
 
-        assert_true(!strcmp(right, "deny") || access_read_permission(&rule->may, bytes_str(right)));
-        rule->on = object(strsep(&rest, " "));
+        assert_true(!strcmp(right, "deny") ||
+                    access_read_permission(&rule->permission, bytes_str(right)));
+        rule->object = object(strsep(&rest, " "));
     }
     who.roles[who.roles_n++] = (struct authority_role){.name = bytes_str(name), .row = row};
 }
@@ -104,11 +106,11 @@ static void give(const char *name, bool policy, const char *text)
 /* The highest right on it. */
 static const char *most(const char *text)
 {
-    enum access_right right = ACCESS_RIGHT_GRANT;
+    enum access_permission right = ACCESS_PERMISSION_GRANT;
 
-    while (right > ACCESS_RIGHT_DENY && !authority_allows(&who, right, object(text), NULL))
+    while (right > ACCESS_PERMISSION_DENY && !authority_allows(&who, right, object(text), NULL))
         right--;
-    return right ? access_right_name(right) : "none";
+    return right ? access_permission_name(right) : "none";
 }
 
 static int forget(void **state)
@@ -146,10 +148,10 @@ static void roles_add_up_and_deny_wins(void **state)
     assert_string_equal(most("key:a/b"), "write");
     assert_string_equal(most("service:web"), "run");
     assert_string_equal(most("key:secret/mine"), "none");
-    assert_false(authority_allows(&who, ACCESS_RIGHT_SEE, object("key:secret/mine"), &why));
+    assert_false(authority_allows(&who, ACCESS_PERMISSION_SEE, object("key:secret/mine"), &why));
     who.name = bytes_str("ada");
-    access_explain(&text, &who, &(struct access_rule){ACCESS_RIGHT_SEE, object("key:secret/mine")},
-                   &why);
+    access_explain(&text, &who,
+                   &(struct access_rule){ACCESS_PERMISSION_SEE, object("key:secret/mine")}, &why);
     assert_string_equal(
         buf_cstr(&text),
         "ada lacks see on key:secret/mine: the role narrow says deny on key:secret/*");
@@ -204,7 +206,7 @@ static void draw_name(struct buf *out, struct rng *rng)
         buf_byte(out, (uint8_t)('a' + rng_below(rng, 2)));
 }
 
-static bool each_below(enum access_right right, char *name, size_t len)
+static bool each_below(enum access_permission right, char *name, size_t len)
 {
     bool all =
         authority_allows(&who, right, authority_object(OBJECT_KIND_KEY, bytes_of(name, len)), NULL);
@@ -239,10 +241,10 @@ static void a_prefix_is_allowed_when_each_name_below_it_is(void **state)
         buf_reset(&text);
         draw_name(&text, &rng);
         memcpy(name, text.data + 4, text.len - 4);
-        bool each = each_below(ACCESS_RIGHT_WRITE, name, text.len - 4);
+        bool each = each_below(ACCESS_PERMISSION_WRITE, name, text.len - 4);
 
         buf_byte(&text, '*');
-        if (authority_allows(&who, ACCESS_RIGHT_WRITE, object(buf_cstr(&text)), NULL) != each)
+        if (authority_allows(&who, ACCESS_PERMISSION_WRITE, object(buf_cstr(&text)), NULL) != each)
             fail_msg("seed %llu", (unsigned long long)seed);
         allowed += each;
         buf_deinit(&text);

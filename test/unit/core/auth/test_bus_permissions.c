@@ -31,8 +31,8 @@ static void add_role(const char *text)
     row->rules = rules;
     for (char *right; (right = strsep(&rest, " ")) != NULL && *right; row->rules_n++) {
         assert_true(!strcmp(right, "deny") ||
-                    access_read_permission(&rules[row->rules_n].may, bytes_str(right)));
-        assert_null(access_read_object(&rules[row->rules_n].on, bytes_str(strsep(&rest, " "))));
+                    access_read_permission(&rules[row->rules_n].permission, bytes_str(right)));
+        assert_null(access_read_object(&rules[row->rules_n].object, bytes_str(strsep(&rest, " "))));
     }
     who.roles[who.roles_n++] = (struct authority_role){.row = row};
 }
@@ -136,8 +136,8 @@ static const char *const subjects[] = {"a",     "ab",     "b",     "a.a",    "a.
 static void check(const struct bus_permissions *r, const char *subject, bool named, uint64_t seed)
 {
     struct access_object on = authority_object(OBJECT_KIND_TOPIC, bytes_str(subject));
-    bool writes = authority_allows(&who, ACCESS_RIGHT_WRITE, on, NULL),
-         reads = authority_allows(&who, ACCESS_RIGHT_READ, on, NULL);
+    bool writes = authority_allows(&who, ACCESS_PERMISSION_WRITE, on, NULL),
+         reads = authority_allows(&who, ACCESS_PERMISSION_READ, on, NULL);
     bool publishes = r->all || nats_allows(r->publish, subject);
     bool hears = r->all || nats_allows(r->subscribe, subject);
 

@@ -15,8 +15,9 @@ static struct access_object object(const char *text)
 static bool may_run(const char *granted, const char *denied, const char *what)
 {
     static struct authority_subject who;
-    struct access_rule rules[] = {{ACCESS_RIGHT_RUN, object(granted)},
-                                  {ACCESS_RIGHT_DENY, object(denied ? denied : "key:unrelated")}};
+    struct access_rule rules[] = {
+        {ACCESS_PERMISSION_RUN, object(granted)},
+        {ACCESS_PERMISSION_DENY, object(denied ? denied : "key:unrelated")}};
     struct role_row role = {.name = bytes_str("team"), .rules = rules, .rules_n = 2};
     struct buf role_value = {0}, owner = {0};
     struct rolebook book = {0};
@@ -26,7 +27,7 @@ static bool may_run(const char *granted, const char *denied, const char *what)
     rolebook_apply_row(&book, TABLE_ID_ROLE, role.name, buf_bytes(&role_value));
     rolebook_apply_row(&book, TABLE_ID_STACK, bytes_str("sshop-db"), buf_bytes(&owner));
     assert_true(rolebook_make_subject(&book, role.name, &role.name, 1, &who));
-    bool allowed = authority_allows(&who, ACCESS_RIGHT_RUN, object(what), /* why= */ NULL);
+    bool allowed = authority_allows(&who, ACCESS_PERMISSION_RUN, object(what), /* why= */ NULL);
 
     rolebook_deinit(&book);
     buf_deinit(&role_value);

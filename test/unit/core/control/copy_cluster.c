@@ -70,14 +70,14 @@ struct service_spec cluster_spec(struct world *w, const char *service, const cha
     spec.argv_n = 1;
     spec.check = (struct check_spec){.kind = CHECK_KIND_NONE};
     if (strchr(names, '0'))
-        spec.data = DATA_KIND_STATE;
+        spec.data = DATA_KIND_PERSISTENT;
     for (uint32_t k = 0; names[k]; k++)
         mounts[k] = (struct mount_spec){
             .kind = names[k] == '0' ? MOUNT_KIND_SLOT : MOUNT_KIND_VOLUME,
-            .at = bytes_str(arena_printf(&w->kept, "/%c", names[k])),
+            .target = bytes_str(arena_printf(&w->kept, "/%c", names[k])),
             .volume = bytes_str(arena_printf(&w->kept, "%c%c", names[k], names[k]))};
     *policy = (struct copies_spec){.count = copies,
-                                   .every_ms = CLUSTER_EVERY / KITH_MS,
+                                   .interval_ms = CLUSTER_EVERY / KITH_MS,
                                    .max_loss_ms = CLUSTER_MAX_LOSS / KITH_MS,
                                    .manual = manual};
     spec.copies = copies ? policy : NULL;

@@ -329,14 +329,14 @@ static void claim(struct node *n, const struct ulid *id, bool empty)
 struct ulid pool_disks_directory(struct node *n, const struct effect_start *e)
 {
     struct pool_disks *d = n->world->pools;
-    bool whatever = ulid_is_zero(&e->data);
+    bool whatever = ulid_is_zero(&e->lineage);
 
-    if (!e->data_counts)
+    if (!e->has_lineage)
         return (struct ulid){0};
     if (whatever && d->has_directory && resolve(disk_of(n), d->directory))
         return d->volumes[d->directory];
-    if (!whatever && (e->began || !ulid_equal(&e->data, &e->instance)))
-        return e->data;
+    if (!whatever && (e->lineage_created || !ulid_equal(&e->lineage, &e->instance)))
+        return e->lineage;
     claim(n, &e->instance, /* empty= */ true);
     return e->instance;
 }
@@ -345,7 +345,7 @@ void pool_disks_start(struct node *n, const struct effect_start *e)
 {
     struct ulid directory = pool_disks_directory(n, e);
 
-    if (e->data_counts)
+    if (e->has_lineage)
         add_writer(n, &e->instance, volume_index(n->world->pools, &directory));
     for (uint32_t k = 0; k < e->container.mounts_n; k++) {
         struct ulid id;
@@ -372,7 +372,7 @@ bool pool_disks_pass(struct node *n, struct node *from, const struct effect_move
 {
     struct pool_disks *d = n->world->pools;
     struct disk *disk = disk_of(n);
-    uint32_t volume = volume_index(d, &e->data);
+    uint32_t volume = volume_index(d, &e->lineage);
 
     if (e->pass == DATA_PASS_CREATE && !resolve(disk, volume))
         append(d, volume, &disk->plain[volume]);
@@ -667,9 +667,9 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
         result.snapshot = order->snapshot;
     EACH(s, disk_of(n)->subvolumes)
-    result.aside += !s->is_snapshot && !ulid_is_zero(&s->id) && ulid_equal(&s->set, &order->set) &&
-                    !ulid_equal(&s->id, &order->generation);
-    result.aside_volumes = aside;
+    result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
+                       ulid_equal(&s->set, &order->set) && !ulid_equal(&s->id, &order->generation);
+    result.retained_volumes = aside;
     for (uint32_t k = 0; k < n->world->pools->volumes_n; k++) {
         bool has = false;
 
@@ -677,7 +677,7 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         has |= !s->is_snapshot && s->contents[k] && ulid_equal(&s->set, &order->set) &&
                !ulid_equal(&s->id, &order->generation);
         if (has)
-            aside[result.aside_volumes_n++] = n->world->pools->volumes[k];
+            aside[result.retained_volumes_n++] = n->world->pools->volumes[k];
     }
     if (pause_ms)
         result.fallback = bytes_str("the kernel has no btrfs");

@@ -55,14 +55,14 @@ static bool port_is_used(const struct node *n, struct bytes addr, uint16_t port)
     return false;
 }
 
-static void claim(struct node *n, const struct effect_claim *e)
+static void claim(struct node *n, const struct effect_probe_ports *e)
 {
-    struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_CLAIMED};
+    struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_PORTS_PROBED};
 
-    answer.event.claimed.instance = e->instance;
+    answer.event.ports_probed.instance = e->instance;
     for (uint32_t k = 0; k < e->ports_n; k++) {
         if (port_is_used(n, e->addr, e->ports[k].port))
-            answer.ports[answer.event.claimed.ports_n++].port = e->ports[k].port;
+            answer.ports[answer.event.ports_probed.ports_n++].port = e->ports[k].port;
     }
     world_later(n->world, n->index, LATENCY, answer);
 }
@@ -116,7 +116,7 @@ static void start(struct node *n, const struct effect_start *e)
     }
     if (n->full) {
         answer.event.started.why = bytes_str("no space left on device");
-        answer.event.started.by_host = true;
+        answer.event.started.host_fault = true;
         world_later(n->world, n->index, LATENCY, answer);
         mem_free(p);
         return;
@@ -124,7 +124,7 @@ static void start(struct node *n, const struct effect_start *e)
     const char *wrong = NULL;
 
     if (n->world->pools)
-        answer.event.started.data = pool_disks_directory(n, e);
+        answer.event.started.lineage = pool_disks_directory(n, e);
     else
         wrong = sim_data_dirs_on_start(n->world->data_dirs, n->index, e, &answer.event.started);
     if (wrong)
@@ -175,7 +175,7 @@ void shell_exit(struct node *n, struct process *p, int64_t status)
     world_say(n->world, "end %s %s@%s", p->service, p->slot, n->name);
     exited.event.exited.instance = p->instance;
     exited.event.exited.exit_status = status;
-    exited.event.exited.lapsed = p->lease.lapsed;
+    exited.event.exited.lease_expired = p->lease.lapsed;
     world_later(n->world, n->index, 3 * LATENCY, exited);
 }
 
@@ -301,10 +301,10 @@ static void check(struct node *n, const struct effect_check *e)
 /* After a second; what there is grows between two looks. */
 static void size(struct node *n, const struct ulid *instance)
 {
-    struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_SIZED};
+    struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_DISK_MEASURED};
 
     n->world->written += n->world->grows;
-    answer.event.sized = (struct event_sized){*instance, n->world->written};
+    answer.event.disk_measured = (struct event_disk_measured){*instance, n->world->written};
     world_say(n->world, "size@%s", n->name);
     world_later(n->world, n->index, KITH_SEC, answer);
 }
@@ -347,7 +347,7 @@ static void read_history(struct node *n, const struct effect_read_history *e)
 
     history_values_encode(&out, &values);
     answer.event.history_read.request = e->request;
-    answer.event.history_read.answer = arena_bytes(&n->world->says, buf_bytes(&out));
+    answer.event.history_read.response = arena_bytes(&n->world->says, buf_bytes(&out));
     buf_deinit(&out);
     world_later(n->world, n->index, LATENCY, answer);
 }
@@ -355,11 +355,12 @@ static void read_history(struct node *n, const struct effect_read_history *e)
 /* "figure service/api/healthy 2000@a", "process instance/api/0@a" */
 static void say_figures(struct node *n, const struct effect_metrics *e)
 {
-    for (uint32_t k = 0; k < e->figures_n; k++)
-        world_say(n->world, "figure " BYTES_FMT " %llu@%s", BYTES_ARG(e->figures[k].series),
-                  (unsigned long long)e->figures[k].value, n->name);
+    for (uint32_t k = 0; k < e->metrics_n; k++)
+        world_say(n->world, "figure " BYTES_FMT " %llu@%s", BYTES_ARG(e->metrics[k].series),
+                  (unsigned long long)e->metrics[k].value, n->name);
     for (uint32_t k = 0; k < e->processes_n; k++)
-        world_say(n->world, "process " BYTES_FMT "@%s", BYTES_ARG(e->processes[k].of), n->name);
+        world_say(n->world, "process " BYTES_FMT "@%s", BYTES_ARG(e->processes[k].series_prefix),
+                  n->name);
 }
 
 /* "message to ops@example.org: 2 alerts, 0 more@a", "alert host-gone c@a", "over host-gone c@a" */
@@ -377,10 +378,10 @@ static void notify(struct node *n, const struct effect_notify *e)
         answer.event.notified.why = bytes_str("no route");
     else
         world_say(n->world, "message to " BYTES_FMT ": %u alerts, %u more@%s", BYTES_ARG(e->mail),
-                  list.alerts_n, list.more, n->name);
+                  list.alerts_n, list.omitted, n->name);
     for (uint32_t k = 0; k < list.alerts_n && !n->unheard; k++)
         world_say(n->world, "%s " BYTES_FMT " " BYTES_FMT "@%s",
-                  list.alerts[k].over_ms ? "over" : "alert", BYTES_ARG(list.alerts[k].rule),
+                  list.alerts[k].resolved_ms ? "over" : "alert", BYTES_ARG(list.alerts[k].rule),
                   BYTES_ARG(list.alerts[k].subject), n->name);
     arena_deinit(&mem);
     world_later(n->world, n->index, LATENCY, answer);
@@ -413,9 +414,9 @@ static void look_up(struct node *n, const struct effect_lookup *e)
     for (uint32_t k = 0; k < e->members_n; k++)
         world_say(n->world, "member " BYTES_FMT " %s@%s", BYTES_ARG(e->members[k].name),
                   member_state_name(e->members[k].state), n->name);
-    if (e->anew)
+    if (e->full_begin)
         world_say(n->world, "telling again@%s", n->name);
-    if (e->whole)
+    if (e->full_end)
         world_say(n->world, "all told@%s", n->name);
 }
 
@@ -463,12 +464,13 @@ static void bring(struct node *n, const struct effect_move_data *e)
     if (w->no_room || !w->nodes[from].up || n->cut_from[from])
         answer.event.data_moved.why = bytes_str("no space left for it");
     else if (last)
-        (void)sim_data_dirs_move(w->data_dirs, from, n->index, e, &answer.event.data_moved.aside);
+        (void)sim_data_dirs_move(w->data_dirs, from, n->index, e,
+                                 &answer.event.data_moved.retained_lineage);
     world_later(w, n->index, 300 * KITH_MS, answer);
 }
 
-/* Logs a line such as `mend hook clock-off a@a`. Fails if a hook is requested and the host has none. */
-static void run_remediation(struct node *n, const struct effect_mend *e)
+/* Logs a line such as `remediate hook clock-off a@a`. Fails if a hook is requested and the host has none. */
+static void run_remediation(struct node *n, const struct effect_remediate *e)
 {
     struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_REMEDIATED};
 
@@ -499,8 +501,8 @@ void shell_do(struct node *n, const struct effect *e)
     case EFFECT_NETWORK:
         apply_plan(n, &e->network);
         break;
-    case EFFECT_CLAIM:
-        claim(n, &e->claim);
+    case EFFECT_PROBE_PORTS:
+        claim(n, &e->probe_ports);
         break;
     case EFFECT_START:
         start(n, &e->start);
@@ -508,8 +510,8 @@ void shell_do(struct node *n, const struct effect *e)
     case EFFECT_FILES:
         write_files(n, e->files.files, e->files.files_n);
         break;
-    case EFFECT_SIZE:
-        size(n, &e->size.id);
+    case EFFECT_MEASURE_DISK:
+        size(n, &e->measure_disk.id);
         break;
     case EFFECT_SIGNAL:
         signal_it(n, &e->signal);
@@ -540,13 +542,13 @@ void shell_do(struct node *n, const struct effect *e)
         read_history(n, &e->read_history);
         break;
     case EFFECT_METRICS:
-        say_figures(n, &e->figures);
+        say_figures(n, &e->metrics);
         break;
     case EFFECT_NOTIFY:
         notify(n, &e->notify);
         break;
     case EFFECT_REMEDIATE:
-        run_remediation(n, &e->mend);
+        run_remediation(n, &e->remediate);
         break;
     case EFFECT_LOOKUP:
         look_up(n, &e->lookup);

@@ -129,7 +129,7 @@ static void test_both_sides_of_a_partition_run_and_merge_after_healing(void **st
     world_run(w, 5 * KITH_SEC);
     world_isolate(w, 0);
     world_until(w, world_healthy(w, 0, "redis") == 2 && world_healthy(w, 1, "redis") == 2,
-                VACANCY_MINORITY_WAIT + 10 * KITH_SEC);
+                SLOT_MINORITY_WAIT + 10 * KITH_SEC);
     assert_true(world_running(w, "redis") > 2);
 
     for (unsigned k = 0; k < 3; k++)
@@ -148,7 +148,7 @@ static void cut_last(struct world *w)
 {
     world_cut(w, 2, 0);
     world_cut(w, 2, 1);
-    world_run(w, VACANCY_MINORITY_WAIT + 15 * KITH_SEC);
+    world_run(w, SLOT_MINORITY_WAIT + 15 * KITH_SEC);
 }
 
 static void heal_last(struct world *w)

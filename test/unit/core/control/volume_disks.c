@@ -87,7 +87,7 @@ void volume_disks_start(struct node *n, const struct effect_start *e)
 bool volume_disks_pass(struct node *n, struct node *from, const struct effect_move_data *e)
 {
     struct volume_disks *d = n->world->volumes;
-    struct disk_volume *v = find(d, &e->data);
+    struct disk_volume *v = find(d, &e->lineage);
     uint64_t *here = &v->copies[n->index];
 
     if (e->pass == DATA_PASS_GIVE_UP)

@@ -302,9 +302,9 @@ static void take_frame(struct node *n, struct turn *t, const struct pending *p)
 static void take_event(struct node *n, struct turn *t, struct pending *p)
 {
     switch (p->event.kind) {
-    case EVENT_CLAIMED:
-        p->event.claimed.ports = p->ports;
-        control_on_ports_reserved(n->control, t, &p->event.claimed);
+    case EVENT_PORTS_PROBED:
+        p->event.ports_probed.ports = p->ports;
+        control_on_ports_reserved(n->control, t, &p->event.ports_probed);
         break;
     case EVENT_STARTED:
         control_on_started(n->control, t, &p->event.started);
@@ -318,8 +318,8 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
     case EVENT_DATA_MOVED:
         control_on_data_moved(n->control, t, &p->event.data_moved);
         break;
-    case EVENT_SIZED:
-        control_on_disk_usage(n->control, t, &p->event.sized);
+    case EVENT_DISK_MEASURED:
+        control_on_disk_usage(n->control, t, &p->event.disk_measured);
         break;
     case EVENT_LOG_READ:
         control_on_log_read(n->control, t, &p->event.log_read);
@@ -453,7 +453,7 @@ void world_complain(struct world *w, const char *condition)
         fprintf(stderr, "-- %s\n", w->nodes[k].name);
         for (uint32_t j = 0; j < events.events_n; j++)
             fprintf(stderr, "%8lld " BYTES_FMT " " BYTES_FMT " " BYTES_FMT "\n",
-                    (long long)events.events[j].at_ms, BYTES_ARG(events.events[j].what),
+                    (long long)events.events[j].at_ms, BYTES_ARG(events.events[j].type),
                     BYTES_ARG(events.events[j].subject), BYTES_ARG(events.events[j].text));
         arena_deinit(&mem);
     }

@@ -132,11 +132,11 @@ struct service_spec world_spec(const char *name, uint32_t count, const char *nee
         .check = {.kind = CHECK_KIND_HTTP,
                   .path = bytes_str("/"),
                   .port = bytes_str("p"),
-                  .every_ms = 1000,
+                  .interval_ms = 1000,
                   .timeout_ms = 500,
-                  .fail = 3,
-                  .pass = 2},
-        .restart = {.backoff_ms = backoff, .backoff_ms_n = 2, .max = 3, .per_ms = 600000},
+                  .failure_threshold = 3,
+                  .success_threshold = 2},
+        .restart = {.backoff_ms = backoff, .backoff_ms_n = 2, .max = 3, .window_ms = 600000},
         .stop = {.signal = 15, .grace_ms = 2000},
     };
 
@@ -191,7 +191,7 @@ unsigned world_events(struct world *w, unsigned node, const char *what, const ch
 
     journal_read(w->nodes[node].journal, 0, JOURNAL_MAX, &all, &w->kept);
     for (uint32_t k = 0; k < all.events_n; k++)
-        count += bytes_equal_str(all.events[k].what, what) &&
+        count += bytes_equal_str(all.events[k].type, what) &&
                  strstr(arena_str(&w->kept, all.events[k].text), part);
     return count;
 }

@@ -30,7 +30,7 @@ static void write_member(struct node *n, bool left, kith_time back_us)
     struct member_row row = {
         .tags = tags,
         .tags_n = tags_n,
-        .feature = FEATURE_LEVEL - n->older,
+        .feature_level = FEATURE_LEVEL - n->older,
         .name = bytes_str(n->name),
         .addrs = &addr,
         .addrs_n = 1,
@@ -38,11 +38,11 @@ static void write_member(struct node *n, bool left, kith_time back_us)
         .started_ms = (int64_t)n->boots,
         .left = left,
         .resigns = n->resigns,
-        .store = n->store,
-        .ended_ms = back_us > 0 ? n->world->now_us / KITH_MS : 0,
-        .back_ms = (uint32_t)(back_us / KITH_MS),
+        .store_id = n->store,
+        .shutdown_ms = back_us > 0 ? n->world->now_us / KITH_MS : 0,
+        .return_within_ms = (uint32_t)(back_us / KITH_MS),
         .capacity = n->capacity,
-        .claims = n->claims,
+        .allocatable = n->claims,
         .host = bytes_str(n->host),
     };
     struct buf value = {0};
@@ -60,12 +60,12 @@ static void load_disk(struct node *n, struct event_start *start, struct arena *m
 
     for (size_t k = 0; k < n->disk_n; k++) {
         if (n->disk[k].local)
-            locals[start->locals_n++] =
+            locals[start->local_rows_n++] =
                 (struct local_row){.name = n->disk[k].key, .value = n->disk[k].value};
         else
             assert_int_equal(state_load(n->state, n->disk[k].value), 0);
     }
-    start->locals = locals;
+    start->local_rows = locals;
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
 
     for (size_t k = 0; k < 2; k++) {
@@ -93,7 +93,7 @@ static void load_processes(struct node *n, struct event_start *start, struct are
             .running = p->running,
             .pid = p->running ? p->pid : 0,
             .exit_status = p->exit_status,
-            .lapsed = !p->running && p->lease.lapsed,
+            .lease_expired = !p->running && p->lease.lapsed,
             .started_ms = p->started_ms,
             .ports = p->ports,
             .ports_n = p->ports_n,
@@ -114,7 +114,7 @@ static void boot(struct node *n)
         .interfaces = &own,
         .interfaces_n = 1,
         .capacity = n->capacity,
-        .claims = n->claims,
+        .allocatable = n->claims,
         .port_low = 20000,
         .port_high = 20009,
         .network_range = n->world->range,

@@ -37,7 +37,7 @@ static unsigned play(uint64_t seed, struct service old, struct service new, unsi
                 &arms[arm],
                 &(struct flag_report){
                     .failed = (uint32_t)dice % 1000000 < s->errors_ppm,
-                    .took_us = s->took_us ? s->took_us + rng_u64(&rng) % s->took_us : 0});
+                    .duration_us = s->took_us ? s->took_us + rng_u64(&rng) % s->took_us : 0});
         }
         buf_reset(&why);
         if (flag_guard_compare(&arms[1], &arms[0], &why) == FLAG_VERDICT_WORSE)

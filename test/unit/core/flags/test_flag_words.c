@@ -91,7 +91,8 @@ static void test_growing_rollout_keeps_its_users_and_flags_are_independent(void 
     struct flag_spec spec = plain;
     unsigned first = 0, second = 0, both = 0;
 
-    spec.trial = (struct flag_trial){.values = values, .values_n = 1, .steps = steps, .steps_n = 3};
+    spec.rollout =
+        (struct flag_rollout){.values = values, .values_n = 1, .steps = steps, .steps_n = 3};
     struct flag_words few = on("h1", &spec, &running);
     struct flag_words more =
         on("h2", &spec, &(struct flag_progress){.phase = FLAG_PHASE_RUNNING, .step = 1});
@@ -124,7 +125,8 @@ static void test_an_experiment_splits_evenly_and_moves_nobody_when_it_grows(void
     struct flag_spec spec = plain;
     unsigned counts[256] = {0};
 
-    spec.trial = (struct flag_trial){.values = values, .values_n = 3, .steps = &ppm, .steps_n = 1};
+    spec.rollout =
+        (struct flag_rollout){.values = values, .values_n = 3, .steps = &ppm, .steps_n = 1};
     struct flag_words some = on("h1", &spec, &running);
 
     ppm = FLAG_PPM;

@@ -41,7 +41,7 @@ static void admit_effect(struct cluster *c, struct node *n, const struct effect_
 {
     for (size_t i = 0; i < c->n; i++) {
         if (keys_equal(&c->nodes[i]->curve.public_key, &e->key))
-            n->admitted[i] = e->on;
+            n->admitted[i] = e->allow;
     }
 }
 
@@ -235,7 +235,7 @@ static void frame_event(struct node *n, struct turn *t, const struct event_frame
                           .from = e->from};
     struct ack ack;
     struct bytes changed;
-    if (!gossip_identify(n->gossip, t, e, &frame.envelope, &in.who))
+    if (!gossip_authenticate(n->gossip, t, e, &frame.envelope, &in.who))
         return;
     if (!gossip_receive(n->gossip, t, &in))
         sync_receive(n->sync, t, &in);
@@ -280,7 +280,7 @@ void node_step(struct cluster *c, size_t i, struct event *event)
     else if (event->kind == EVENT_LINK)
         gossip_on_link(n->gossip, &t, &event->link);
     else if (event->kind == EVENT_STOP)
-        gossip_leave(n->gossip, &t, event->back_us);
+        gossip_leave(n->gossip, &t, event->return_within_us);
     else if (event->kind == EVENT_SAMPLE)
         gossip_on_sample(n->gossip, &t, &event->sample);
     else if (event->kind == EVENT_CHECKED)

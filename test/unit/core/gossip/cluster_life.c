@@ -183,10 +183,10 @@ static void load_disk(struct node *n, struct event_start *s, struct arena *mem, 
         }
         if (bytes_equal_str(key, "node/incarnation"))
             memcpy(ret_last, value.data, sizeof(*ret_last));
-        locals[s->locals_n++] = (struct local_row){.name = key, .value = value};
+        locals[s->local_rows_n++] = (struct local_row){.name = key, .value = value};
     }
     s->records = records;
-    s->locals = locals;
+    s->local_rows = locals;
 }
 
 static void new_machine(struct cluster *c, size_t number, const struct event_start *s,
@@ -210,8 +210,8 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
     state_begin_step(n->state, cluster_wall(c) + c->clock_us[number], 0);
     for (size_t i = 0; i < s->records_n; i++)
         assert_int_equal(state_load(n->state, s->records[i]), 0);
-    for (size_t i = 0; i < s->locals_n; i++)
-        state_load_collected(n->state, s->locals[i].name, s->locals[i].value);
+    for (size_t i = 0; i < s->local_rows_n; i++)
+        state_load_collected(n->state, s->local_rows[i].name, s->local_rows[i].value);
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
     for (size_t i = 0; i < 2; i++) {
         struct member before;
@@ -270,7 +270,7 @@ void node_start(struct cluster *c, size_t i)
                               .tags = &n->tag,
                               .tags_n = n->tag.key.len > 0,
                               .wan = c->wan,
-                              .tombstones_us = c->tombstones_us,
+                              .tombstone_gc_us = c->tombstones_us,
                               .insecure = c->insecure,
                               .sign_public = n->sign.public_key};
     memcpy(s->sign_secret, n->sign.secret, sizeof(s->sign_secret));

@@ -216,7 +216,8 @@ void node_run_queue(struct cluster *c, size_t i, uint16_t tasks)
 void node_checked(struct cluster *c, size_t i, const struct ulid *instance, kith_time took_us)
 {
     struct event event = {.kind = EVENT_CHECKED};
-    event.checked = (struct event_checked){.instance = *instance, .ok = true, .took_us = took_us};
+    event.checked =
+        (struct event_checked){.instance = *instance, .ok = true, .duration_us = took_us};
     node_step(c, i, &event);
 }
 

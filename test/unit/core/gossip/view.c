@@ -33,7 +33,7 @@ static void meet(struct view *v, unsigned member, bool left)
                            .addrs_n = 2,
                            .boot = id,
                            .left = left,
-                           .feature = v->feature};
+                           .feature_level = v->feature};
     member_row_encode(&value, &m);
     struct record r = {.namespace = bytes_str(STATE_NAMESPACE),
                        .table = TABLE_ID_MEMBER,
@@ -61,7 +61,7 @@ void view_init(struct view *v, unsigned self)
     state_begin_step(v->state, KITH_SEC, 0);
     v->members = members_new();
     rng_seed(&v->rng, 1);
-    v->core = (struct core){.self = view_id(self), .members = v->members, .is_member = true};
+    v->core = (struct gossip_ctx){.self = view_id(self), .members = v->members, .is_member = true};
     v->core.coordinates = coordinates_new(&v->core.self);
     v->post = (struct post){.self = view_id(self)};
     v->turn = (struct turn){.now_us = 1000 * KITH_SEC,
@@ -125,7 +125,7 @@ static bool receive(struct view *v, unsigned from, enum wire_kind kind)
                           .payload = buf_bytes(&v->payload),
                           .route = 77};
     struct arena mem = {0};
-    struct cast cast = {0};
+    struct broadcast_message cast = {0};
     if (!neighbours_receive(&v->links, &v->turn, &in) &&
         !broadcast_tree_receive(&v->tree, &v->turn, &in,
                                 neighbours_find_slot(&v->links, &in.who.id)))
@@ -181,22 +181,22 @@ void view_place(struct view *v, unsigned member, int64_t x_us)
 bool view_cast(struct view *v, unsigned from, unsigned origin, uint64_t seq, uint8_t hops)
 {
     struct bytes record = bytes_str("a record, for all that this part knows");
-    struct cast c = {
+    struct broadcast_message c = {
         .id = {view_id(origin), seq}, .hops = hops, .records = &record, .records_n = 1};
-    cast_encode(&v->payload, &c);
-    return receive(v, from, WIRE_CAST);
+    broadcast_message_encode(&v->payload, &c);
+    return receive(v, from, WIRE_BROADCAST_MESSAGE);
 }
 
 void view_have(struct view *v, unsigned from, unsigned origin, uint64_t seq)
 {
-    struct cast_id id = {view_id(origin), seq};
-    have_encode(&v->payload, &(struct have){.ids = &id, .ids_n = 1});
-    receive(v, from, WIRE_HAVE);
+    struct broadcast_id id = {view_id(origin), seq};
+    broadcast_have_encode(&v->payload, &(struct broadcast_have){.ids = &id, .ids_n = 1});
+    receive(v, from, WIRE_BROADCAST_HAVE);
 }
 
 void view_graft(struct view *v, unsigned from, unsigned origin, uint64_t seq)
 {
-    struct cast_id id = {view_id(origin), seq};
+    struct broadcast_id id = {view_id(origin), seq};
     graft_encode(&v->payload, &(struct graft){.ids = &id, .ids_n = 1});
     receive(v, from, WIRE_GRAFT);
 }

@@ -9,7 +9,7 @@
 #define VIEW_MEMBERS 9
 
 struct view {
-    struct core core;
+    struct gossip_ctx core;
     struct neighbours links;
     struct broadcast_tree tree;
     struct broadcast *spread;

@@ -45,7 +45,7 @@ static inline void registry_say(struct mesh *m, struct registry_service *list, u
             mesh[e.mesh_n++] = (struct lookup_mesh){.service = bytes_str(list[i].name),
                                                     .address = bytes_str(list[i].address),
                                                     .spec = list[i].spec,
-                                                    .held = list[i].held};
+                                                    .scales_to_zero = list[i].held};
     }
     mesh_apply_lookup(m, &e);
 }

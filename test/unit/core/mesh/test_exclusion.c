@@ -20,8 +20,8 @@ static enum exclusion_verdict check(void *arg, struct buf *message)
     if (++h->checks == h->breaks_at)
         return EXCLUSION_UNKNOWN;
     TREE_FOREACH (s, mesh_services, &h->mesh.services) {
-        rivals += s->spec.answer.status == 598;
-        if (s->spec.answer.status == 599 || rivals > 1) {
+        rivals += s->spec.fallback_response.status == 598;
+        if (s->spec.fallback_response.status == 599 || rivals > 1) {
             buf_append(message, s->name.data, s->name.len);
             return EXCLUSION_REFUSED;
         }
@@ -35,7 +35,7 @@ static void begin(struct haproxy *h, unsigned bad)
     for (unsigned i = 0; i < REGISTRY_MAX; i++)
         h->all[i] = (struct registry_service){
             .name = {(char)('a' + i)},
-            .spec = {.kind = MESH_KIND_HTTP, .answer.status = bad >> i & 1 ? 599 : 503}};
+            .spec = {.kind = MESH_KIND_HTTP, .fallback_response.status = bad >> i & 1 ? 599 : 503}};
     registry_say(&h->mesh, h->all, REGISTRY_MAX);
 }
 
@@ -83,7 +83,7 @@ static void of_two_that_conflict_the_changed_one_is_excluded(void **state)
     struct haproxy h = {0};
 
     begin(&h, 0);
-    h.all[1].spec.answer.status = h.all[6].spec.answer.status = 598;
+    h.all[1].spec.fallback_response.status = h.all[6].spec.fallback_response.status = 598;
     registry_say(&h.mesh, h.all, REGISTRY_MAX);
     mesh_find(&h.mesh, bytes_str("g"))->loaded = true;
     assert_int_equal(exclusion_search(&h.mesh, check, &h), 1);
@@ -103,7 +103,7 @@ static void a_service_returns_when_it_or_haproxy_changes(void **state)
     registry_say(&h.mesh, h.all, 1);
     assert_int_equal(missing(&h), 7);
     assert_false(h.mesh.needs_reload);
-    h.all[0].spec.answer.status = 503;
+    h.all[0].spec.fallback_response.status = 503;
     h.all[1].gone = true;
     registry_say(&h.mesh, h.all, 2);
     assert_int_equal(missing(&h), 6);

@@ -43,11 +43,11 @@ static void row_values_cannot_inject_config_lines(void **state)
     struct registry_service web = {.name = "web", .address = "127.77.0.1:5480"};
     struct buf out = {0};
 
-    web.spec =
-        (struct mesh_spec){.kind = MESH_KIND_HTTP,
-                           .balance = BALANCING_HASH,
-                           .header = bytes_str("x)\n  lua-load evil"),
-                           .answer = {.status = 503, .text = bytes_str("a\"\n  b $HOME \\")}};
+    web.spec = (struct mesh_spec){
+        .kind = MESH_KIND_HTTP,
+        .balance = BALANCING_HASH,
+        .header = bytes_str("x)\n  lua-load evil"),
+        .fallback_response = {.status = 503, .text = bytes_str("a\"\n  b $HOME \\")}};
     const char *text = config(&web, 1, &out);
 
     assert_null(strstr(text, "lua-load"));
@@ -102,7 +102,7 @@ static void requests_wait_for_a_service_scaled_to_zero(void **state)
 static void canary_gets_its_traffic_percentage(void **state)
 {
     (void)state;
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct bytes tag = bytes_str("v2");
     struct registry_service web = {
         .name = "web",

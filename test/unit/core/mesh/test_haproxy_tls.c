@@ -31,7 +31,7 @@ static struct mesh_peer member(uint32_t number)
 
     keys_make_sign_pair(&identity, &seed);
     mesh_authority_derive(&a, &p.node, &seed);
-    mesh_authority_make_row(&p.authority, &a, &cluster, &identity, &mem);
+    mesh_authority_make_row(&p.ca, &a, &cluster, &identity, &mem);
     p.identity = identity.public_key;
     return p;
 }
@@ -45,7 +45,7 @@ static void trust(struct mesh_peer *peers, uint32_t n)
     mesh_apply_trust(&mesh, &(struct effect_mesh_trust){.self = own.node,
                                                         .secret = own.seed,
                                                         .bind = bytes_str("0.0.0.0"),
-                                                        .here = bytes_str("127.0.0.1"),
+                                                        .local_addr = bytes_str("127.0.0.1"),
                                                         .peers = peers,
                                                         .peers_n = n});
 }
@@ -120,7 +120,7 @@ static void host_with_a_closed_mesh_port_is_reached_directly(void **state)
     trust(peers, 2);
     api_on((const uint8_t[]){2}, 1);
     load();
-    peers[1].authority.shut = true;
+    peers[1].ca.outbound_only = true;
     trust(peers, 2);
     assert_true(mesh.needs_reload);
     assert_non_null(strstr(config(), "server 00000000000000000000000002 10.0.0.7:8001 id"));
@@ -133,11 +133,11 @@ static void a_host_without_servers_opens_without_a_reload(void **state)
     (void)state;
     struct mesh_peer peers[] = {member(1), member(2)};
 
-    peers[1].authority.shut = true;
+    peers[1].ca.outbound_only = true;
     trust(peers, 2);
     api_on((const uint8_t[]){1}, 1);
     load();
-    peers[1].authority.shut = false;
+    peers[1].ca.outbound_only = false;
     trust(peers, 2);
     assert_false(mesh.needs_reload);
 }

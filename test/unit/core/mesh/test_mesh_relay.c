@@ -13,7 +13,7 @@ static const struct ulid own = {{1, 2, 3}}, other = {{4, 5, 6}};
 struct side {
     struct mesh mesh;
     struct effect_mesh_relay says;
-    struct relay_way way;
+    struct relay_route way;
     struct bytes service, gateway;
     struct arena mem;
     char authority[64]; /* the file with that of the other cluster */
@@ -25,8 +25,8 @@ static void open_side(struct side *s, bool gateway)
     struct key32 seed = {{9}};
 
     mesh_authority_derive(&far, &other, &seed);
-    s->way = (struct relay_way){.cluster = other};
-    mesh_authority_make_row(&s->way.authority, &far, &other, &far.pair, &s->mem);
+    s->way = (struct relay_route){.cluster = other};
+    mesh_authority_make_row(&s->way.ca, &far, &other, &far.pair, &s->mem);
     snprintf(s->authority, sizeof(s->authority), "relay-%s.crt", mesh_label(&other).s);
     s->service = bytes_str("api");
     s->gateway = bytes_str("10.0.0.1:5490");
@@ -39,8 +39,8 @@ static void open_side(struct side *s, bool gateway)
                                          .secret = {{8}},
                                          .bind = bytes_str(gateway ? "10.0.0.2" : ""),
                                          .port = 5490,
-                                         .ways = &s->way,
-                                         .ways_n = 1};
+                                         .routes = &s->way,
+                                         .routes_n = 1};
     assert_true(mesh_relay_update(&s->mesh.relay, &s->says));
     assert_false(mesh_relay_update(&s->mesh.relay, &s->says));
 }
@@ -88,13 +88,13 @@ static void take_called(struct side *s)
         .address = bytes_str("127.77.0.1:5480"),
         .spec = {.kind = MESH_KIND_TCP},
         .relay = bytes_str(arena_printf(&s->mem, "api.%s.gate.%s.mesh.kith", to.s, to.s)),
-        .gates = &gate,
-        .gates_n = 1};
+        .gateways = &gate,
+        .gateways_n = 1};
 
-    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.anew = true,
+    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.full_begin = true,
                                                         .services = &about,
                                                         .services_n = 1,
-                                                        .whole = true,
+                                                        .full_end = true,
                                                         .mesh = &how,
                                                         .mesh_n = 1});
 }
@@ -109,10 +109,10 @@ static void take_own(struct side *s, enum mesh_kind kind)
          .address = bytes_str("127.77.0.2:5480"),
          .spec = {.kind = kind}}};
 
-    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.anew = true,
+    mesh_apply_lookup(&s->mesh, &(struct effect_lookup){.full_begin = true,
                                                         .services = about,
                                                         .services_n = 2,
-                                                        .whole = true,
+                                                        .full_end = true,
                                                         .mesh = how,
                                                         .mesh_n = 2});
 }

@@ -128,7 +128,7 @@ static void errors_masked_by_a_retry_still_count(void **state)
 static void failing_canary_is_withdrawn(void **state)
 {
     (void)state;
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct bytes tag = bytes_str("v2");
     struct registry_service web = {
         .name = "web",
@@ -173,7 +173,7 @@ static void failing_canary_is_withdrawn(void **state)
 static void few_errors_suffice_at_low_traffic(void **state)
 {
     (void)state;
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct mesh_service s = {.name = bytes_str("web"), .spec = {.traffic = &share, .traffic_n = 1}};
 
     for (uint32_t i = 0; i < 3 * CANARY_REQUESTS; i++)

@@ -220,9 +220,10 @@ unsigned clusters_running(const struct clusters *w, unsigned at, const char *ser
 
 static void execute_host(struct clusters *w, unsigned i, const struct effect *e)
 {
-    if (e->kind == EFFECT_CLAIM)
+    if (e->kind == EFFECT_PROBE_PORTS)
         soon(w, i, KITH_MS,
-             (struct event){.kind = EVENT_CLAIMED, .claimed = {.instance = e->claim.instance}});
+             (struct event){.kind = EVENT_PORTS_PROBED,
+                            .ports_probed = {.instance = e->probe_ports.instance}});
     else if (e->kind == EFFECT_START)
         run_program(w, i, &e->start);
     else if (e->kind == EFFECT_SIGNAL)
@@ -259,9 +260,9 @@ static void execute(struct clusters *w, unsigned i, const struct effect *e, uint
     case EFFECT_MESH_RELAY:
     case EFFECT_INGRESS:
         w->all[i].ways = w->all[i].served = 0;
-        for (uint32_t k = 0; k < e->mesh_relay.ways_n; k++) {
-            w->all[i].ways += e->mesh_relay.ways[k].gateways_n > 0;
-            w->all[i].served += e->mesh_relay.ways[k].services_n;
+        for (uint32_t k = 0; k < e->mesh_relay.routes_n; k++) {
+            w->all[i].ways += e->mesh_relay.routes[k].gateways_n > 0;
+            w->all[i].served += e->mesh_relay.routes[k].services_n;
         }
         break;
     case EFFECT_STORE:
@@ -498,7 +499,8 @@ void clusters_invite(struct clusters *w, unsigned at, const char *name, const ch
     clusters_ask(w, at, WIRE_INVITE_BRIDGE, &out);
     assert_int_equal(w->all[at].reply_kind, WIRE_BRIDGE_INVITED);
     assert_int_equal(bridge_invited_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
-    assert_true(says.hidden); /* 10.0.0.0/8 means nothing elsewhere, and the person hears of it */
+    assert_true(
+        says.private_only); /* 10.0.0.0/8 means nothing elsewhere, and the person hears of it */
     bridge_token_encode(ret_token, &(struct bridge_token){.cluster = says.cluster,
                                                           .name = says.name,
                                                           .issuer = says.issuer,
@@ -538,14 +540,14 @@ void clusters_place(struct clusters *w, unsigned at, const char *place, bool for
     uint8_t signature[KEYS_SIGNATURE_BYTES];
     struct buf body = {0}, out = {0};
 
-    place_body_encode(&body,
-                      &(struct place_body){.cluster = w->all[at].id, .place = bytes_str(place)});
+    location_body_encode(
+        &body, &(struct location_body){.cluster = w->all[at].id, .location = bytes_str(place)});
     keys_sign(signature, "kith place", buf_bytes(&body),
               forged ? &w->all[at].sign : &w->all[at].issuer);
     struct signed_part part = {.body = buf_bytes(&body),
                                .signature = bytes_of(signature, sizeof(signature))};
 
-    put_residency_encode(&out, &(struct put_residency){.place = &part});
+    put_residency_encode(&out, &(struct put_residency){.location = &part});
     clusters_ask(w, at, WIRE_PUT_RESIDENCY, &out);
     assert_int_equal(w->all[at].reply_kind, forged ? WIRE_FAILED : WIRE_DONE);
     buf_deinit(&body);
@@ -555,8 +557,11 @@ void clusters_place(struct clusters *w, unsigned at, const char *place, bool for
 void clusters_stay(struct clusters *w, unsigned at, const char *service, const char *place)
 {
     struct bytes what = bytes_str(service), where = bytes_str(place ? place : "");
-    struct residency_rule rule = {
-        .name = bytes_str("rule"), .services = &what, .services_n = 1, .stay = &where, .stay_n = 1};
+    struct residency_rule rule = {.name = bytes_str("rule"),
+                                  .services = &what,
+                                  .services_n = 1,
+                                  .locations = &where,
+                                  .locations_n = 1};
     struct buf out = {0};
 
     put_residency_encode(&out, &(struct put_residency){.rules = &rule, .rules_n = place != NULL});
@@ -585,7 +590,7 @@ void clusters_apply(struct clusters *w, unsigned at, const char *service, const 
                                  .argv = &program,
                                  .argv_n = 1,
                                  .mesh = {.kind = MESH_KIND_TCP},
-                                 .abroad = {.failover = &other, .failover_n = 1}});
+                                 .remote = {.failover = &other, .failover_n = 1}});
 }
 
 void clusters_apply_user(struct clusters *w, unsigned at, const char *service, const char *needs,
@@ -648,13 +653,14 @@ void clusters_apply_busy(struct clusters *w, unsigned at, const char *service, u
     struct port_spec where = {.name = bytes_str("port"), .port = port};
 
     apply(w, at,
-          &(struct service_spec){.name = bytes_str(service),
-                                 .count = 1,
-                                 .argv = &program,
-                                 .argv_n = 1,
-                                 .ports = &where,
-                                 .ports_n = 1,
-                                 .abroad = {.failover = others, .failover_n = 2, .busy = true}});
+          &(struct service_spec){
+              .name = bytes_str(service),
+              .count = 1,
+              .argv = &program,
+              .argv_n = 1,
+              .ports = &where,
+              .ports_n = 1,
+              .remote = {.failover = others, .failover_n = 2, .on_overload = true}});
 }
 
 void clusters_change(struct clusters *w, unsigned at, enum command_kind kind, const char *service)
@@ -742,10 +748,10 @@ static uint32_t read_rules(struct access_rule ret[8], const char *text, struct a
     uint32_t n = 0;
 
     for (char *right; n < 8 && (right = strsep(&rest, " ")) != NULL; n++) {
-        ret[n].may = ACCESS_RIGHT_DENY;
+        ret[n].permission = ACCESS_PERMISSION_DENY;
         assert_true(!strcmp(right, "deny") ||
-                    access_read_permission(&ret[n].may, bytes_str(right)));
-        assert_null(access_read_object(&ret[n].on, bytes_str(strsep(&rest, " "))));
+                    access_read_permission(&ret[n].permission, bytes_str(right)));
+        assert_null(access_read_object(&ret[n].object, bytes_str(strsep(&rest, " "))));
     }
     return n;
 }
@@ -773,19 +779,20 @@ const char *clusters_can(struct clusters *w, unsigned at, const char *of, const 
     struct access_rule all[8];
     struct buf out = {0};
     struct wire_error err;
-    struct may_told says;
+    struct permission_response says;
     struct failed why;
 
     read_rules(all, need, &w->mem);
-    ask_may_encode(&out,
-                   &(struct ask_may){bytes_str(arena_printf(&w->mem, "bridge:%s", of)), all[0]});
-    clusters_ask(w, at, WIRE_ASK_MAY, &out);
+    check_permission_encode(&out, &(struct check_permission){
+                                      bytes_str(arena_printf(&w->mem, "bridge:%s", of)), all[0]});
+    clusters_ask(w, at, WIRE_CHECK_PERMISSION, &out);
     buf_deinit(&out);
     if (w->all[at].reply_kind == WIRE_FAILED) {
         assert_int_equal(failed_decode(&why, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
         return arena_str(&w->mem, why.text);
     }
-    assert_int_equal(may_told_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
+    assert_int_equal(permission_response_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err),
+                     0);
     return arena_printf(&w->mem, "%s: " BYTES_FMT, says.allowed ? "yes" : "no",
                         BYTES_ARG(says.text));
 }

@@ -57,7 +57,7 @@ static struct clusters *begin(uint64_t seed)
                                 .bridge = bytes_str("b"),
                                 .services = &services,
                                 .services_n = 1,
-                                .third = bytes_str("b")};
+                                .arbiter = bytes_str("b")};
 
     w->runs = true;
     clusters_join(w, A, B, NULL, NULL);
@@ -66,16 +66,15 @@ static struct clusters *begin(uint64_t seed)
     clusters_run(w, 3 * KITH_SEC);
     clusters_apply_busy(w, A, "shop-api", 80);
     assert_int_equal(put(w, A, &request), WIRE_FAILED); /* two cannot vote */
-    request.third = bytes_str("c");
+    request.arbiter = bytes_str("c");
     assert_int_equal(put(w, A, &request), WIRE_DONE);
     assert_int_equal(put(w, B,
-                         &(struct put_realm){.name = bytes_str("shop"),
-                                             .bridge = bytes_str("a"),
-                                             .stands_by = true}),
+                         &(struct put_realm){
+                             .name = bytes_str("shop"), .bridge = bytes_str("a"), .standby = true}),
                      WIRE_DONE);
     clusters_run(w, 15 * KITH_SEC);
     assert_int_equal(clusters_running(w, A, "shop-api"), 1);
-    assert_true(realm_of(w, B).equal);
+    assert_true(realm_of(w, B).in_sync);
     return w;
 }
 
@@ -110,13 +109,13 @@ static void a_cluster_that_is_cut_off_is_replaced(void **state)
     clusters_cut(w, A, C, true);
     print_message("taken over after %.1f s\n", (double)until_runs(w, B, KITH_MIN, 1) / KITH_SEC);
     assert_int_equal(clusters_running(w, A, "shop-api"), 0);
-    assert_int_equal(realm_of(w, A).phase, REALM_PHASE_OUTVOTED);
+    assert_int_equal(realm_of(w, A).phase, REALM_PHASE_NO_QUORUM);
     clusters_cut(w, A, B, false);
     clusters_cut(w, A, C, false);
     run(w, 30 * KITH_SEC, 1);
     assert_int_equal(realm_of(w, A).phase, REALM_PHASE_STANDBY);
     assert_int_equal(realm_of(w, B).phase, REALM_PHASE_ACTIVE);
-    assert_true(realm_of(w, A).equal);
+    assert_true(realm_of(w, A).in_sync);
     clusters_free(w);
 }
 
@@ -154,7 +153,7 @@ static void play(uint64_t seed)
     memset(w->cut, 0, sizeof(w->cut));
     run(w, 90 * KITH_SEC, seed);
     for (unsigned at = A; at <= B; at++)
-        active += realm_of(w, at).phase == REALM_PHASE_ACTIVE && realm_of(w, at).equal &&
+        active += realm_of(w, at).phase == REALM_PHASE_ACTIVE && realm_of(w, at).in_sync &&
                   clusters_running(w, at, "shop-api") == 1;
     if (active != 1)
         fail_msg("%u clusters run it in the end: KITH_SEEDS=1 KITH_SEED=%llu test-peer-ballot",

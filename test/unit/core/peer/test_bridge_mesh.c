@@ -24,15 +24,15 @@ static void count(void *arg, unsigned from, unsigned to, struct bytes bytes)
     struct told *told = arg;
     struct arena mem = {0};
     struct wire_error err;
-    struct bridge_told says;
+    struct bridge_sync_response says;
     struct frame frame;
 
     assert_int_equal(frame_unpack(&frame, bytes, &(struct ulid){0}, &err), 0);
-    if (frame.envelope.kind == WIRE_BRIDGE_TOLD) {
-        assert_int_equal(bridge_told_decode(&says, frame.payload, &mem, &err), 0);
+    if (frame.envelope.kind == WIRE_BRIDGE_SYNC_RESPONSE) {
+        assert_int_equal(bridge_sync_response_decode(&says, frame.payload, &mem, &err), 0);
         told->items[from][to] += says.items_n;
     }
-    told->asks += frame.envelope.kind == WIRE_BRIDGE_ASK;
+    told->asks += frame.envelope.kind == WIRE_BRIDGE_SYNC_REQUEST;
     arena_deinit(&mem);
 }
 

@@ -101,8 +101,8 @@ static void keep_markers(struct story *s)
                                   .keys_n = 1,
                                   .topics = &topic,
                                   .topics_n = 1,
-                                  .stay = &place,
-                                  .stay_n = 1};
+                                  .locations = &place,
+                                  .locations_n = 1};
     struct buf out = {0};
 
     put_residency_encode(&out, &(struct put_residency){.rules = &rule, .rules_n = 1});
@@ -117,9 +117,10 @@ static void ask_for_all(struct story *s, unsigned at)
     struct buf out = {0};
 
     if (at != HOME) {
-        read_abroad_encode(
-            &out, &(struct read_abroad){.name = bytes_str(s->w->all[HOME].name), .tree = true});
-        clusters_ask(s->w, at, WIRE_READ_ABROAD, &out);
+        read_remote_keys_encode(
+            &out,
+            &(struct read_remote_keys){.name = bytes_str(s->w->all[HOME].name), .recurse = true});
+        clusters_ask(s->w, at, WIRE_READ_REMOTE_KEYS, &out);
         buf_deinit(&out);
         clusters_subscribe(s->w, at, 1, "#@*");
         clusters_run(s->w, (kith_time)rng_below(&s->w->rng, KITH_SEC));

@@ -84,8 +84,8 @@ static void end_it(struct clusters *w, unsigned at, const char *name)
 {
     struct buf out = {0};
 
-    end_bridge_encode(&out, &(struct end_bridge){.name = bytes_str(name)});
-    clusters_ask(w, at, WIRE_END_BRIDGE, &out);
+    remove_bridge_encode(&out, &(struct remove_bridge){.name = bytes_str(name)});
+    clusters_ask(w, at, WIRE_REMOVE_BRIDGE, &out);
     assert_int_equal(w->all[at].reply_kind, WIRE_DONE);
     buf_deinit(&out);
 }
@@ -446,8 +446,8 @@ static void forge_place(struct cluster *from, struct buf *frame)
 
     if (from->name[0] != 'b')
         return;
-    place_body_encode(&us, &(struct place_body){from->id, bytes_str("US/NY")});
-    place_body_encode(&eu, &(struct place_body){from->id, bytes_str("EU/DE")});
+    location_body_encode(&us, &(struct location_body){from->id, bytes_str("US/NY")});
+    location_body_encode(&eu, &(struct location_body){from->id, bytes_str("EU/DE")});
     keys_sign(old, "kith place", buf_bytes(&us), &from->issuer);
     keys_sign(now, "kith place", buf_bytes(&eu), &from->sign);
     replace(frame, us.data, eu.data, us.len);

@@ -114,8 +114,8 @@ static void residency_rule_blocks_topics(void **state)
                                   .topics_n = 1,
                                   .keys = &key,
                                   .keys_n = 1,
-                                  .stay = &place,
-                                  .stay_n = 1};
+                                  .locations = &place,
+                                  .locations_n = 1};
     struct buf out = {0};
 
     (void)state;
@@ -156,10 +156,11 @@ static const char *read_keys(struct clusters *w, unsigned at, const char *of, co
     struct wire_error err;
     struct buf out = {0};
 
-    read_abroad_encode(
-        &out, &(struct read_abroad){.name = bytes_str(of), .key = bytes_str(key), .tree = tree});
+    read_remote_keys_encode(
+        &out,
+        &(struct read_remote_keys){.name = bytes_str(of), .key = bytes_str(key), .recurse = tree});
     w->all[at].reply_kind = 0;
-    clusters_ask(w, at, WIRE_READ_ABROAD, &out);
+    clusters_ask(w, at, WIRE_READ_REMOTE_KEYS, &out);
     buf_deinit(&out);
     if (w->all[at].reply_kind != WIRE_KEYS_CHANGED)
         return NULL;

@@ -1,7 +1,7 @@
 /* Which batches wait during a surge of broadcasts, and for how long. */
 #include "core/peer/pacing.h"
 
-#include "core/control/placement/vacancy.h"
+#include "core/control/placement/slot_eval.h"
 #include "core/peer/store_watch.h"
 #include "core/wire/gen/service.h"
 #include "test.h"
@@ -12,7 +12,7 @@
 #define INTERVAL (MEMBERS * PACING_PER_MEMBER)
 #define T0       (60 * KITH_SEC)
 
-static_assert(PACING_MAX < VACANCY_REPORT_WAIT, "a slot would be placed again");
+static_assert(PACING_MAX < SLOT_REPORT_WAIT, "a slot would be placed again");
 static_assert(2 * PACING_STORE_MAX < STORE_WATCH_STALL_SAMPLES * KITH_SEC,
               "the disk would seem to hang");
 
@@ -199,11 +199,11 @@ static void only_first_starts_are_routine(void **state)
     (void)state;
     for (enum instance_state s = INSTANCE_STATE_PENDING; s <= INSTANCE_STATE_REFUSED; s++)
         assert_int_equal(is_routine((struct instance_row){.state = s}), s <= running);
-    assert_false(is_routine((struct instance_row){.state = INSTANCE_STATE_PENDING, .ends = 1}));
+    assert_false(is_routine((struct instance_row){.state = INSTANCE_STATE_PENDING, .exits = 1}));
     assert_false(is_routine((struct instance_row){.state = running, .restarts = 1}));
-    assert_false(is_routine((struct instance_row){.state = running, .yields = true}));
-    assert_false(is_routine((struct instance_row){.state = running, .given_up = true}));
-    assert_false(is_routine((struct instance_row){.state = running, .unreached = {{1}}}));
+    assert_false(is_routine((struct instance_row){.state = running, .yielding = true}));
+    assert_false(is_routine((struct instance_row){.state = running, .relinquished = true}));
+    assert_false(is_routine((struct instance_row){.state = running, .unreachable_dep = {{1}}}));
     assert_false(pacing_classify(&(struct row){.table = TABLE_ID_PLACEMENT}).routine);
     assert_false(
         pacing_classify(&(struct row){.table = TABLE_ID_INSTANCE, .flags = ROW_TOMBSTONE}).routine);

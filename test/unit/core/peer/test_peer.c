@@ -60,8 +60,8 @@ static struct peer *start_with(struct bytes record, const struct bytes *restored
                   .records_n = 1,
                   .restored = restored,
                   .restored_n = restored_n,
-                  .locals = &local,
-                  .locals_n = local.name.len > 0},
+                  .local_rows = &local,
+                  .local_rows_n = local.name.len > 0},
     };
     struct peer *p = peer_new(/* shared= */ NULL);
     assert_int_equal(peer_step(p, &event, out), 0);
@@ -178,16 +178,16 @@ static void info_waits_for_daemon_counters(void **state)
     (void)state;
     struct peer *p = start((struct bytes){0}, &out);
     ask_info(p, KITH_SEC, 7, &out);
-    assert_int_equal(count_of(&out, EFFECT_COUNT), 1);
+    assert_int_equal(count_of(&out, EFFECT_READ_COUNTERS), 1);
     assert_int_equal(count_of(&out, EFFECT_REPLY), 0);
     ask_info(p, KITH_SEC, 8, &out);
-    assert_int_equal(count_of(&out, EFFECT_COUNT), 0);
+    assert_int_equal(count_of(&out, EFFECT_READ_COUNTERS), 0);
 
     struct counter counted = {.name = bytes_str("lane.member.queued"), .value = 42};
-    struct event event = {.kind = EVENT_COUNTED,
+    struct event event = {.kind = EVENT_COUNTERS_READ,
                           .now_us = KITH_SEC,
                           .wall_us = WALL,
-                          .counted = {.counters = &counted, .counters_n = 1}};
+                          .counters_read = {.counters = &counted, .counters_n = 1}};
     effects_reset(&out);
     assert_int_equal(peer_step(p, &event, &out), 0);
     assert_int_equal(count_of(&out, EFFECT_REPLY), 2);
@@ -219,7 +219,7 @@ static int64_t ask_counter(struct peer *p, kith_time at_us, const char *name)
     struct effects out = {0};
     struct arena mem = {0};
     struct ulid cluster = id_of(1);
-    struct event counted = {.kind = EVENT_COUNTED, .now_us = at_us, .wall_us = WALL + at_us};
+    struct event counted = {.kind = EVENT_COUNTERS_READ, .now_us = at_us, .wall_us = WALL + at_us};
     struct wire_error err;
     struct frame frame;
     struct info info;
@@ -504,7 +504,7 @@ static void members_have_streams_as_long_as_they_live(void **state)
     assert_null(stream_of(&out)); /* nobody knows that one */
     open_stream(p, at_us, id_of(2), &out);
     assert_non_null(stream_of(&out));
-    assert_true(stream_of(&out)->on);
+    assert_true(stream_of(&out)->accept);
     assert_int_equal(stream_of(&out)->route, 77);
     struct ulid other = id_of(2);
     assert_true(ulid_equal(&stream_of(&out)->node, &other));
@@ -517,7 +517,7 @@ static void members_have_streams_as_long_as_they_live(void **state)
         end = stream_of(&out);
     }
     assert_non_null(end);
-    assert_false(end->on);
+    assert_false(end->accept);
     assert_true(ulid_equal(&end->node, &other));
     peer_free(p);
     effects_deinit(&out);

@@ -32,7 +32,7 @@ static void stand_by(struct clusters *w, unsigned at, const char *of)
 
     put_realm_encode(
         &out,
-        &(struct put_realm){.name = bytes_str("shop"), .bridge = bytes_str(of), .stands_by = true});
+        &(struct put_realm){.name = bytes_str("shop"), .bridge = bytes_str(of), .standby = true});
     expect_done(w, at, WIRE_PUT_REALM, &out);
 }
 
@@ -55,7 +55,7 @@ static uint32_t take(struct clusters *w, unsigned at, bool lost)
 {
     struct buf out = {0};
 
-    take_realm_encode(&out, &(struct take_realm){.name = bytes_str("shop"), .lost = lost});
+    take_realm_encode(&out, &(struct take_realm){.name = bytes_str("shop"), .remote_lost = lost});
     clusters_ask(w, at, WIRE_TAKE_REALM, &out);
     buf_deinit(&out);
     return w->all[at].reply_kind;
@@ -106,7 +106,7 @@ static uint32_t get_key(struct clusters *w, unsigned at, const char *key)
     buf_deinit(&out);
     assert_int_equal(w->all[at].reply_kind, WIRE_KEYS_CHANGED);
     assert_int_equal(keys_changed_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
-    if (says.done) {
+    if (says.succeeded) {
         snprintf(text, sizeof(text), BYTES_FMT, BYTES_ARG(says.results[0].value));
         sscanf(text, "%u", &value);
     }
@@ -128,8 +128,8 @@ static uint32_t conflicts(struct clusters *w, unsigned at, const char *key, char
     assert_int_equal(conflict_list_decode(&list, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
     for (uint32_t i = 0; key && i < list.conflicts_n; i++) {
         assert_true(
-            bytes_equal_str(list.conflicts[i].held_by, at == A ? "cluster b" : "cluster a"));
-        if (bytes_equal_str(list.conflicts[i].about, key))
+            bytes_equal_str(list.conflicts[i].current_by, at == A ? "cluster b" : "cluster a"));
+        if (bytes_equal_str(list.conflicts[i].subject, key))
             snprintf(ret, 32, BYTES_FMT, BYTES_ARG(list.conflicts[i].lost));
     }
     return list.conflicts_n;
@@ -148,7 +148,7 @@ static struct bytes runs_in(struct clusters *w, unsigned at, const char *service
     assert_int_equal(w->all[at].reply_kind, WIRE_SERVICES);
     assert_int_equal(services_decode(&says, buf_bytes(&w->all[at].reply), &w->mem, &err), 0);
     assert_int_equal(says.services_n, 1);
-    return says.services[0].runs_in;
+    return says.services[0].active_cluster;
 }
 
 /* ---- stories ---- */
@@ -170,8 +170,8 @@ static struct clusters *begin_with(uint64_t seed, const char *services)
     clusters_run(w, 5 * KITH_SEC);
     assert_int_equal(realm_of(w, A).phase, REALM_PHASE_ACTIVE);
     assert_int_equal(realm_of(w, B).phase, REALM_PHASE_STANDBY);
-    assert_true(realm_of(w, A).equal);
-    assert_true(realm_of(w, B).equal);
+    assert_true(realm_of(w, A).in_sync);
+    assert_true(realm_of(w, B).in_sync);
     return w;
 }
 
@@ -292,7 +292,7 @@ static void old_primary_stops_after_forced_takeover(void **state)
         assert_int_equal(get_key(w, at, "shop/first"), 9);
         assert_int_equal(get_key(w, at, "shop/old"), 6);
         assert_int_equal(get_key(w, at, "shop/late"), UINT32_MAX);
-        assert_true(realm_of(w, at).equal);
+        assert_true(realm_of(w, at).in_sync);
     }
     char kept[32] = "";
 
@@ -353,8 +353,8 @@ static void write_load_is_not_reported_as_divergence(void **state)
         assert_true(set_key(w, A, "shop/busy", n));
         clusters_run(w, KITH_MS);
         if (n % 100 == 99) {
-            assert_true(realm_of(w, A).equal);
-            assert_true(realm_of(w, B).equal);
+            assert_true(realm_of(w, A).in_sync);
+            assert_true(realm_of(w, B).in_sync);
         }
     }
     clusters_free(w);
@@ -398,8 +398,8 @@ static uint32_t drill(struct clusters *w, unsigned at, kith_time for_us)
 {
     struct buf out = {0};
 
-    take_realm_encode(
-        &out, &(struct take_realm){.name = bytes_str("shop"), .drill_ms = for_us / KITH_MS});
+    take_realm_encode(&out, &(struct take_realm){.name = bytes_str("shop"),
+                                                 .test_duration_ms = for_us / KITH_MS});
     clusters_ask(w, at, WIRE_TAKE_REALM, &out);
     buf_deinit(&out);
     return w->all[at].reply_kind;
@@ -425,14 +425,15 @@ static void run_drill(const char *services)
     assert_true(set_key(w, B, "drill/shop/first", 2));
     assert_true(set_key(w, A, "shop/first", 3));
     clusters_run(w, 5 * KITH_SEC);
-    assert_true(realm_of(w, A).equal && realm_of(w, B).equal);
+    assert_true(realm_of(w, A).in_sync && realm_of(w, B).in_sync);
     assert_int_equal(get_key(w, B, "shop/first"), 3);
-    assert_true(bytes_starts(realm_of(w, B).drill, bytes_str("in progress: all healthy after ")));
+    assert_true(
+        bytes_starts(realm_of(w, B).test_result, bytes_str("in progress: all healthy after ")));
     clusters_run(w, KITH_MIN);
     assert_int_equal(clusters_running(w, B, "drill-shop-api"), 0);
     assert_int_equal(clusters_running(w, B, "drill-shop-web"), 0);
     assert_int_equal(get_key(w, B, "drill/shop/first"), UINT32_MAX);
-    assert_true(bytes_starts(realm_of(w, B).drill, bytes_str("all healthy after ")));
+    assert_true(bytes_starts(realm_of(w, B).test_result, bytes_str("all healthy after ")));
     assert_int_equal(drill(w, B, KITH_MIN), WIRE_CHANGED); /* and a takeover in the middle of one */
     clusters_run(w, 5 * KITH_SEC);
     assert_int_equal(take(w, B, false), WIRE_DONE);
@@ -493,7 +494,7 @@ static void incomplete_standby_cannot_take_over(void **state)
                      0); /* nor does it stay there in a drill */
     assert_int_equal(get_key(w, B, "drill/shop/first"), UINT32_MAX);
     for (unsigned at = A; at <= B; at++) {
-        assert_false(realm_of(w, at).equal);
+        assert_false(realm_of(w, at).in_sync);
         assert_int_not_equal(realm_of(w, at).why.len, 0);
     }
     assert_int_equal(take(w, B, false), WIRE_FAILED);
@@ -504,7 +505,7 @@ static void incomplete_standby_cannot_take_over(void **state)
     clusters_run(w, 10 * KITH_SEC);
     clusters_place(w, B, "EU/NL", /* forged= */ false);
     clusters_run(w, 30 * KITH_SEC);
-    assert_true(realm_of(w, A).equal && realm_of(w, B).equal);
+    assert_true(realm_of(w, A).in_sync && realm_of(w, B).in_sync);
     assert_int_equal(clusters_running(w, A, "shop-api"), 1);
     assert_int_equal(take(w, B, false), WIRE_DONE);
     until_runs(w, B, 30 * KITH_SEC);
@@ -553,7 +554,7 @@ static void catch_up_transfers_only_the_difference(void **state)
         assert_true(set_key(w, A, key, i));
     }
     clusters_run(w, 20 * KITH_SEC);
-    assert_true(realm_of(w, B).equal);
+    assert_true(realm_of(w, B).in_sync);
     assert_int_equal(take(w, B, false), WIRE_DONE);
     until_runs(w, B, 30 * KITH_SEC);
     clusters_run(w, 5 * KITH_SEC);
@@ -567,7 +568,7 @@ static void catch_up_transfers_only_the_difference(void **state)
 
     clusters_cut(w, A, B, false);
     clusters_run(w, 20 * KITH_SEC);
-    assert_true(realm_of(w, A).equal);
+    assert_true(realm_of(w, A).in_sync);
     print_message("%u keys, of which 1,000 changed: %llu bytes\n", KEYS,
                   (unsigned long long)(w->all[B].bytes - bytes));
     assert_in_range(w->all[B].bytes - bytes, 1, 400000);
@@ -612,7 +613,7 @@ static bool offer_roles(struct clusters *w, const char *pattern)
 static void only_the_roles_of_the_realm_are_copied(void **state)
 {
     struct clusters *w = begin(1);
-    struct put_realm accept = {bytes_str("people"), bytes_str("a"), .stands_by = true};
+    struct put_realm accept = {bytes_str("people"), bytes_str("a"), .standby = true};
 
     (void)state;
     assert_true(put_role(w, A, "analyst") && put_role(w, A, "anonymous") && put_role(w, A, "ci"));

@@ -13,7 +13,7 @@ static void key_file_round_trips(void **state)
     struct identity back, given = {
                               .id = id_of(1),
                               .seed = seed_of(2),
-                              .made_ms = NOW_MS,
+                              .created_ms = NOW_MS,
                               .name = bytes_str("ada"),
                               .cluster = id_of(3),
                               .ring_public = seed_of(4),
@@ -46,7 +46,7 @@ static void parsed_secret_exists_only_in_its_struct(void **state)
     (void)state;
     struct arena mem = {0};
     struct buf text = {0};
-    struct identity back, given = {.id = id_of(1), .seed = seed_of(2), .made_ms = NOW_MS};
+    struct identity back, given = {.id = id_of(1), .seed = seed_of(2), .created_ms = NOW_MS};
 
     keyfile_write_identity(&text, &given);
     arena_reserve(&mem, 4096);

@@ -11,7 +11,7 @@ struct node {
     struct ulid id;
     struct sign_pair identity;
     struct mesh_authority authority;
-    struct mesh_authority_row row;
+    struct mesh_ca_row row;
 };
 
 static struct node node_of(uint8_t number, struct world *w)
@@ -25,8 +25,7 @@ static struct node node_of(uint8_t number, struct world *w)
     return n;
 }
 
-static bool believed(const struct node *n, const struct mesh_authority_row *row,
-                     const struct world *w)
+static bool believed(const struct node *n, const struct mesh_ca_row *row, const struct world *w)
 {
     return mesh_authority_check(row, &n->id, &w->cluster, &n->identity.public_key);
 }
@@ -55,10 +54,10 @@ static void node_cannot_announce_the_ca_of_another(void **state)
     world_init(&w, 1);
     world_init(&elsewhere, 2);
     struct node victim = node_of(5, &w), liar = node_of(6, &w);
-    struct mesh_authority_row forged = liar.row;
+    struct mesh_ca_row forged = liar.row;
 
-    assert_false(believed(&victim, &forged, &w)); /* its own row, under another's id */
-    forged.vouched = victim.row.vouched;          /* what that one did vouch for */
+    assert_false(believed(&victim, &forged, &w));      /* its own row, under another's id */
+    forged.host_signature = victim.row.host_signature; /* what that one did vouch for */
     assert_false(believed(&victim, &forged, &w));
 
     struct mesh_authority as_victim = {.node = victim.id, .pair = liar.authority.pair};
@@ -78,7 +77,7 @@ static void node_cannot_claim_a_key_that_it_does_not_hold(void **state)
     world_init(&w, 1);
     struct node thief = node_of(5, &w), owner = node_of(6, &w);
     struct mesh_authority stolen = thief.authority;
-    struct mesh_authority_row row;
+    struct mesh_ca_row row;
 
     stolen.pair.public_key = owner.row.key;
     mesh_authority_make_row(&row, &stolen, &w.cluster, &thief.identity, &w.mem);
@@ -95,14 +94,14 @@ static void any_changed_bit_is_noticed(void **state)
     struct node n = node_of(5, &w);
     struct buf encoded = {0};
 
-    mesh_authority_row_encode(&encoded, &n.row);
+    mesh_ca_row_encode(&encoded, &n.row);
     for (size_t i = 0; i < encoded.len * 8; i++) {
-        struct mesh_authority_row row;
+        struct mesh_ca_row row;
         struct arena mem = {0};
         struct wire_error err;
 
         encoded.data[i / 8] ^= (uint8_t)(1u << i % 8);
-        if (mesh_authority_row_decode(&row, buf_bytes(&encoded), &mem, &err) == 0)
+        if (mesh_ca_row_decode(&row, buf_bytes(&encoded), &mem, &err) == 0)
             assert_false(believed(&n, &row, &w));
         encoded.data[i / 8] ^= (uint8_t)(1u << i % 8);
         arena_deinit(&mem);

@@ -30,7 +30,7 @@ static void host_init(struct host *h, uint8_t number, struct world *w)
 {
     struct key32 seed = seed_of(number);
     struct sign_pair identity;
-    struct mesh_authority_row row;
+    struct mesh_ca_row row;
 
     *h = (struct host){.id = id_of(number)};
     keys_make_sign_pair(&identity, &seed);

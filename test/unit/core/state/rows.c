@@ -102,14 +102,14 @@ static bool encode_access(struct buf *out, enum table_id table, uint8_t n)
         audit_head_row_encode(out, &(struct audit_head_row){.at_ms = n});
         break;
     case TABLE_ID_ROLE:
-        role_row_encode(out, &(struct role_row){.made_ms = n});
+        role_row_encode(out, &(struct role_row){.created_ms = n});
         break;
     case TABLE_ID_TOKEN:
     case TABLE_ID_APP_TOKEN:
-        token_row_encode(out, &(struct token_row){.made_ms = n});
+        token_row_encode(out, &(struct token_row){.created_ms = n});
         break;
     case TABLE_ID_LOGIN:
-        login_row_encode(out, &(struct login_row){.lasts_ms = n});
+        login_row_encode(out, &(struct login_row){.ttl_ms = n});
         break;
     default:
         return false;
@@ -133,7 +133,7 @@ static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
         stored_row_encode(out, &(struct stored_row){.bytes = n});
         break;
     case TABLE_ID_COPY:
-        copy_row_encode(out, &(struct copy_row){.aside = n});
+        copy_row_encode(out, &(struct copy_row){.retained = n});
         break;
     case TABLE_ID_SNAPSHOT:
         snapshot_row_encode(out, &(struct snapshot_row){.generation = id_of(n)});
@@ -183,8 +183,8 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_STACK:
         encode_of_stacks(out, table, n);
         break;
-    case TABLE_ID_TRIAL:
-        trial_row_encode(out, &(struct trial_row){.about = n});
+    case TABLE_ID_CANARY:
+        canary_row_encode(out, &(struct canary_row){.traffic_hash = n});
         break;
     case TABLE_ID_ROTATED:
         rotated_row_encode(out, &(struct rotated_row){n});
@@ -195,21 +195,21 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_SEALING_KEY:
         sealing_key_row_encode(out, &(struct sealing_key_row){.generation = n});
         break;
-    case TABLE_ID_MESH_AUTHORITY: {
+    case TABLE_ID_MESH_CA: {
         uint8_t signature[64] = {n};
         struct bytes signed_so = bytes_of(signature, sizeof(signature));
-        mesh_authority_row_encode(out, &(struct mesh_authority_row){.key = {{n}},
-                                                                    .signature = signed_so,
-                                                                    .vouched = signed_so});
+        mesh_ca_row_encode(out, &(struct mesh_ca_row){.key = {{n}},
+                                                      .signature = signed_so,
+                                                      .host_signature = signed_so});
         break;
     }
     case TABLE_ID_DATA:
-        data_row_encode(
-            out,
-            &(struct data_row){.service = bytes_str("db"), .slot = bytes_str("0"), .ended_ms = n});
+        data_row_encode(out, &(struct data_row){.service = bytes_str("db"),
+                                                .slot = bytes_str("0"),
+                                                .superseded_ms = n});
         break;
     case TABLE_ID_BRIDGE:
-        bridge_row_encode(out, &(struct bridge_row){.made_ms = n});
+        bridge_row_encode(out, &(struct bridge_row){.created_ms = n});
         break;
     case TABLE_ID_REMOTE:
         remote_service_encode(out, &(struct remote_service){.total = (uint32_t)n});
@@ -309,8 +309,8 @@ static size_t key_bytes(enum table_id table)
 
     if (table == TABLE_ID_APP_TOKEN)
         return 48;
-    if (table == TABLE_ID_MESH_AUTHORITY || table == TABLE_ID_TRIAL ||
-        table == TABLE_ID_PAST_EDGES || table == TABLE_ID_ROTATED)
+    if (table == TABLE_ID_MESH_CA || table == TABLE_ID_CANARY || table == TABLE_ID_PAST_EDGES ||
+        table == TABLE_ID_ROTATED)
         return 16;
     if (table == TABLE_ID_NETWORK || table == TABLE_ID_SERVICE_ADDRESS ||
         table == TABLE_ID_CERTIFICATE)

@@ -18,7 +18,7 @@ static void entries_are_read_in_order_from_any_position(void **unused)
     assert_int_equal(events.events_n, 3);
     assert_int_equal(events.events[0].position, 1);
     assert_int_equal(events.events[0].at_ms, 5);
-    assert_true(bytes_equal_str(events.events[0].what, "member-dead"));
+    assert_true(bytes_equal_str(events.events[0].type, "member-dead"));
     assert_true(bytes_equal_str(events.events[0].subject, "ann"));
     assert_true(bytes_equal_str(events.events[0].text, "missed by 3"));
     assert_true(bytes_equal_str(events.events[2].subject, "\xef\xbf\xbd")); /* always valid UTF-8 */

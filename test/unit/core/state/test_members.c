@@ -85,8 +85,8 @@ static struct bytes ending_member(kith_time ago_us)
     static uint8_t memory[64];
     struct member_row row = {.name = bytes_str("ann"),
                              .boot = id_of(9),
-                             .ended_ms = (WALL - ago_us) / KITH_MS,
-                             .back_ms = 10000};
+                             .shutdown_ms = (WALL - ago_us) / KITH_MS,
+                             .return_within_ms = 10000};
     struct buf out = {0};
 
     member_row_encode(&out, &row);
@@ -150,7 +150,7 @@ static struct bytes member_of_level(uint32_t feature, bool left)
 {
     static uint8_t memory[512];
     struct member_row row = {
-        .name = bytes_str("bob"), .boot = id_of(9), .left = left, .feature = feature};
+        .name = bytes_str("bob"), .boot = id_of(9), .left = left, .feature_level = feature};
     struct buf out = {0};
 
     member_row_encode(&out, &row);
@@ -413,7 +413,7 @@ static void forgotten_member_has_no_row_until_it_starts_fresh(void **unused)
 
     struct member_row rejoined = {.name = bytes_str("ann")};
     struct buf value = {0};
-    rejoined.anew = state_get(v.state, TABLE_ID_VERDICT, id_key(&id))->version.minor;
+    rejoined.reset_stamp = state_get(v.state, TABLE_ID_VERDICT, id_key(&id))->version.minor;
     member_row_encode(&value, &rejoined);
     says(&v, 1, 3, buf_bytes(&value));
     buf_deinit(&value);

@@ -391,8 +391,8 @@ static void clock_skew_cannot_revive_an_earlier_decision(void **unused)
     check_rows(TABLE_ID_VOTERS, bytes_str("voters"),
                &(struct voters_row){.number = 1, .voters = voters, .voters_n = 2},
                &(struct voters_row){.number = 2, .voters = voters, .voters_n = 1});
-    check_rows(TABLE_ID_BRIDGE, bytes_str("us"), &(struct bridge_row){.made_ms = 1},
-               &(struct bridge_row){.made_ms = 1, .cluster = id_of(9)});
+    check_rows(TABLE_ID_BRIDGE, bytes_str("us"), &(struct bridge_row){.created_ms = 1},
+               &(struct bridge_row){.created_ms = 1, .cluster = id_of(9)});
     check_rows(TABLE_ID_LOCK, bytes_str("a"),
                &(struct lock_row){.session = id_of(7), .node = id_of(1), .count = 1},
                &(struct lock_row){.session = id_of(8), .node = id_of(3), .count = 2});

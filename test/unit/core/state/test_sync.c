@@ -488,10 +488,10 @@ static void malformed_frames_and_non_node_senders_are_rejected(void **unused)
 
     pipes_init(&p, 2, 14);
     const struct sync_counts *counts = sync_counts(p.peers[0].sync);
-    for (uint32_t kind = WIRE_SYNC_COMPARE; kind <= WIRE_SYNC_TAKEN; kind++)
+    for (uint32_t kind = WIRE_SYNC_COMPARE; kind <= WIRE_SYNC_PUSH_ACK; kind++)
         deliver(&p, 1, PRINCIPAL_KIND_NODE, kind, bytes_str("\xc1"), 3);
     assert_int_equal(counts->refused, 4); /* the questions; answers to nothing are late ones */
-    deliver(&p, 1, PRINCIPAL_KIND_OPERATOR, WIRE_SYNC_TAKEN, bytes_str("\x80"), 3);
+    deliver(&p, 1, PRINCIPAL_KIND_OPERATOR, WIRE_SYNC_PUSH_ACK, bytes_str("\x80"), 3);
     assert_int_equal(counts->refused, 5);
 
     sync_compare_encode(&payload, &(struct sync_compare){.nodes = &node, .nodes_n = 1});
@@ -548,7 +548,7 @@ static void answers_that_make_no_sense_end_the_session(void **unused)
 
     ask_peer(&p, 1, 2);
     buf_str(&payload, "\x80");
-    given_up_after(&p, WIRE_SYNC_TAKEN, &payload); /* not what was asked */
+    given_up_after(&p, WIRE_SYNC_PUSH_ACK, &payload); /* not what was asked */
 
     ask_peer(&p, 1, 2);
     struct sync_split split = {

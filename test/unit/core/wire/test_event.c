@@ -70,8 +70,8 @@ static void different_events_hash_differently(void **state)
     assert_different(&a, &b);
 
     struct local_row l1 = {bytes_str("n"), bytes_str("1")}, l2 = {bytes_str("n"), bytes_str("2")};
-    a = (struct event){.kind = EVENT_START, .start = {.locals = &l1, .locals_n = 1}};
-    b = (struct event){.kind = EVENT_START, .start = {.locals = &l2, .locals_n = 1}};
+    a = (struct event){.kind = EVENT_START, .start = {.local_rows = &l1, .local_rows_n = 1}};
+    b = (struct event){.kind = EVENT_START, .start = {.local_rows = &l2, .local_rows_n = 1}};
     assert_different(&a, &b);
 
     struct found_instance f1 = {.pid = 1}, f2 = {.pid = 2};

@@ -55,17 +55,17 @@ static uint64_t collect(const char *dir, struct effect_read_log e, struct buf *o
 
         log_search(dir, &e, &read, &mem);
         assert_true(read.has_page && !read.why.len);
-        assert_true(!e.query.last || read.page.records_n <= e.query.last + 1);
+        assert_true(!e.query.tail_lines || read.page.records_n <= e.query.tail_lines + 1);
         for (uint32_t i = 0; i < read.page.records_n; i++) {
             const struct log_record *r =
-                &read.page.records[e.query.last ? read.page.records_n - 1 - i : i];
+                &read.page.records[e.query.tail_lines ? read.page.records_n - 1 - i : i];
 
             if (r->gap)
                 first = r->offset + r->gap_bytes;
             else
                 buf_append(offsets, &r->offset, sizeof(r->offset));
         }
-        e.offset = e.query.last ? read.offset : read.next;
+        e.offset = e.query.tail_lines ? read.offset : read.next;
         more = read.page.more;
         arena_deinit(&mem);
     }
@@ -79,7 +79,7 @@ static void assert_search(const char *dir, const struct effect_read_log *e,
     uint64_t first = collect(dir, *e, &found);
 
     for (size_t i = 0; i < LINES; i++) {
-        const struct printed *p = &lines[e->query.last ? LINES - 1 - i : i];
+        const struct printed *p = &lines[e->query.tail_lines ? LINES - 1 - i : i];
 
         if (is_expected(p, e, first))
             buf_append(&expected, &p->offset, sizeof(p->offset));
@@ -104,8 +104,8 @@ static void pages_add_up_to_the_matching_lines(void **state)
 
             e.since_ms = rng_below(&rng, 2) ? lines[rng_below(&rng, LINES)].at_ms : 0;
             e.query = (struct log_query){
-                .exact = !e.since_ms,
-                .last = rng_below(&rng, 2) ? 100 + (uint32_t)rng_below(&rng, 5000) : 0,
+                .exact_offset = !e.since_ms,
+                .tail_lines = rng_below(&rng, 2) ? 100 + (uint32_t)rng_below(&rng, 5000) : 0,
                 .until_ms = rng_below(&rng, 2) ? lines[rng_below(&rng, LINES)].at_ms : 0,
                 .grep = bytes_str(rng_below(&rng, 2) ? "ne+dle$" : ""),
                 .stream = (enum log_stream)rng_below(&rng, 3),
@@ -119,7 +119,7 @@ static void pages_add_up_to_the_matching_lines(void **state)
 static void assert_refused(const char *dir, const char *grep, const char *cause)
 {
     struct effect_read_log e = {.has_query = true,
-                                .query = {.exact = true, .grep = bytes_str(grep)}};
+                                .query = {.exact_offset = true, .grep = bytes_str(grep)}};
     struct event_log_read read = {0};
     struct arena mem = {0};
 

@@ -41,8 +41,8 @@ static void live(struct rig *r, uint64_t from_s, uint64_t to_s, uint64_t more)
     for (uint64_t s = from_s; s < to_s; s += 60) {
         uint64_t cpu = 20000 + s / 60 * 7919 % 10000 + more;
         const struct history_point points[] = {
-            {.series = bytes_str("host/cpu"), .value = cpu, .unit = FIGURE_UNIT_PERCENT},
-            {.series = bytes_str("host/memory"), .value = 40000, .unit = FIGURE_UNIT_PERCENT}};
+            {.series = bytes_str("host/cpu"), .value = cpu, .unit = METRIC_UNIT_PERCENT},
+            {.series = bytes_str("host/memory"), .value = 40000, .unit = METRIC_UNIT_PERCENT}};
         history_add(r->history, s, points, 2);
     }
 }

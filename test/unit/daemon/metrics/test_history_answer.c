@@ -17,7 +17,7 @@ struct answered {
 static void add(struct answered *a, const char *series, uint64_t at_s, uint64_t value)
 {
     struct history_point p = {
-        .series = bytes_str(series), .value = value, .unit = FIGURE_UNIT_PERCENT};
+        .series = bytes_str(series), .value = value, .unit = METRIC_UNIT_PERCENT};
     assert_int_equal(history_add(a->history, at_s, &p, 1), 0);
 }
 
@@ -71,7 +71,7 @@ static void query_without_names_lists_the_series(void **unused)
     assert_int_equal(a.values.series_n, 3);
     assert_int_equal(a.values.steps, 0);
     assert_true(bytes_equal_str(a.values.series[0].series, "host/cpu"));
-    assert_int_equal(a.values.series[0].unit, FIGURE_UNIT_PERCENT);
+    assert_int_equal(a.values.series[0].unit, METRIC_UNIT_PERCENT);
     end(&a);
 }
 
@@ -129,7 +129,7 @@ static void forecast_is_returned_on_request(void **unused)
     const struct forecast *f = a.values.series[0].forecast;
     assert_non_null(f);
     assert_int_equal(f->minutes_n, 3);
-    assert_in_range(f->minutes[0].high, f->minutes[0].value, 100000); /* percent of a whole */
+    assert_in_range(f->minutes[0].p90, f->minutes[0].value, 100000); /* percent of a whole */
     assert_int_equal(f->hours_n, 0);
     assert_int_equal(f->error, 0);
     end(&a);

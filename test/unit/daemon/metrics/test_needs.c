@@ -25,12 +25,12 @@ static struct rig *begin(void)
     assert_int_equal(history_open(&r->history, r->memory, layout_bytes(&history_shape)), 0);
     for (uint64_t i = 0; i < 2 * DAY_S / 60; i++) {
         const struct history_point points[] = {
-            {.series = bytes_str("host/cpu"), .unit = FIGURE_UNIT_PERCENT, .value = 90000},
+            {.series = bytes_str("host/cpu"), .unit = METRIC_UNIT_PERCENT, .value = 90000},
             {.series = bytes_str("instance/web/0/cpu"),
-             .unit = FIGURE_UNIT_PERCENT,
+             .unit = METRIC_UNIT_PERCENT,
              .value = 10000 + i / 5 % 100 * 400},
             {.series = bytes_str("instance/web/0/memory"),
-             .unit = FIGURE_UNIT_BYTES,
+             .unit = METRIC_UNIT_BYTES,
              .value = i / 5 % 500 == 3 ? 100 * MIB : 50 * MIB}};
         history_add(r->history, NOW_S - 2 * DAY_S + i * 60, points, 3);
     }
@@ -66,7 +66,7 @@ static void estimate_is_updated_hourly(void **unused)
     struct rig *r = begin();
     const struct bytes pattern = bytes_str("instance/*/*/memory");
     const struct history_point more = {.series = bytes_str("instance/web/0/memory"),
-                                       .unit = FIGURE_UNIT_BYTES,
+                                       .unit = METRIC_UNIT_BYTES,
                                        .value = 400 * MIB};
     (void)unused;
     assert_int_equal(needs_watch_update(&r->watch, r->history, NULL, 0, NOW_S, r->figures, &r->mem),

@@ -46,7 +46,7 @@ static void usage_includes_exited_children(void **unused)
     int ready;
     char byte;
     usage_sample(u, NULL, 0, NULL);
-    struct metric_process p = {.of = bytes_str("x"), .pid = (uint32_t)start(&ready)};
+    struct metric_process p = {.series_prefix = bytes_str("x"), .pid = (uint32_t)start(&ready)};
     assert_int_equal(read(ready, &byte, 1), 1);
     usage_sample(u, &p, 1, &sum);
     assert_true(sum.cpu_known);

@@ -177,11 +177,11 @@ static void only_admitted_keys_may_subscribe_and_not_after_revocation(void **sta
         assert_false(hears(&p, 100 * KITH_MS));
     assert_true(transport_counters(p.t[1]).refused > 0);
 
-    struct effect_admit admit = {.key = p.keys[0].public, .on = true};
+    struct effect_admit admit = {.key = p.keys[0].public, .allow = true};
     transport_admit(p.t[1], &admit, rig_now_us());
     assert_true(hears(&p, RIG_DEADLINE_US));
 
-    admit.on = false;
+    admit.allow = false;
     rig_hold_time();
     transport_admit(p.t[1], &admit, rig_now_us());
     assert_true(hears(&p, RIG_DEADLINE_US)); /* the revocation itself gets out to all */
@@ -204,7 +204,7 @@ static void key_admitted_during_a_handshake_needs_no_second_one(void **state)
     rig_hold_time(); /* so that the wait cannot time out */
     transport_subscribe(p.t[0], &on, rig_now_us());
     assert_false(hears(&p, ZAP_TIMEOUT_US / 3));
-    struct effect_admit admit = {.key = p.keys[0].public, .on = true};
+    struct effect_admit admit = {.key = p.keys[0].public, .allow = true};
     transport_admit(p.t[1], &admit, rig_now_us());
     assert_true(hears(&p, RIG_DEADLINE_US));
     assert_int_equal(transport_counters(p.t[1]).refused, 0);
@@ -298,7 +298,7 @@ static void garbage_uses_bounded_resources(void **state)
     close_pair(&p);
 }
 
-static uint64_t count_of(const struct event_counted *counted, const char *name)
+static uint64_t count_of(const struct event_counters_read *counted, const char *name)
 {
     for (uint32_t i = 0; i < counted->counters_n; i++) {
         if (bytes_equal_str(counted->counters[i].name, name))
@@ -316,7 +316,7 @@ static void queues_and_what_they_drop_are_counted_by_lane(void **state)
     static char frame[32 * 1024];
     struct pair_of p;
     struct arena mem = {0};
-    struct event_counted counted;
+    struct event_counters_read counted;
     open_pair(&p);
     kith_time now_us = clock_now_us();
     struct effect_send send = {
@@ -492,7 +492,7 @@ static void each_transport_carries_requests_responses_and_broadcasts(void **stat
         assert_true(await_frame(&p, 0, TRANSPORT_MEMBER, &f));
         assert_true(bytes_equal_str(f.from, uri[k]));
     }
-    struct effect_admit admit = {.key = p.keys[0].public, .on = true};
+    struct effect_admit admit = {.key = p.keys[0].public, .allow = true};
     transport_admit(p.t[1], &admit, rig_now_us());
     for (unsigned k = 0; k < 3; k++) {
         server_sockets_endpoint(pub, sizeof pub, ways[1][k], SOCKET_SUB);

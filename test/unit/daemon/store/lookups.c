@@ -9,7 +9,7 @@
 
 static struct lookup_service service_of(const char *name)
 {
-    return (struct lookup_service){.space = bytes_str("default"), .name = bytes_str(name)};
+    return (struct lookup_service){.name_space = bytes_str("default"), .name = bytes_str(name)};
 }
 
 void lookups_put(struct lookup_file *f, const char *name, uint32_t endpoints, uint32_t round)
@@ -28,7 +28,7 @@ void lookups_put(struct lookup_file *f, const char *name, uint32_t endpoints, ui
                                            .port_name = bytes_str(i % 2 ? "http" : "admin"),
                                            .port = (uint16_t)i,
                                            .weight = round,
-                                           .distance_us = LOOKUP_FAR};
+                                           .rtt_us = LOOKUP_FAR};
         memcpy(list[i].instance.b, &round, sizeof(round));
         memcpy(list[i].node.b, &i, sizeof(i));
     }

@@ -65,9 +65,9 @@ static uint64_t give(void)
 /* As the machine does: what is too old goes once a line says so. */
 static void file(void)
 {
-    for (uint64_t kept_from; (kept_from = give()) > s.effect.kept_from;) {
+    for (uint64_t kept_from; (kept_from = give()) > s.effect.retain_from;) {
         buf_reset(&s.lines);
-        s.effect.kept_from = kept_from;
+        s.effect.retain_from = kept_from;
         audit_line_write(&s.lines, &s.chain,
                          &(struct audit_entry){.wall_ms = s.now_ms,
                                                .verb = bytes_str(AUDIT_VERB_ROTATE),
@@ -87,7 +87,7 @@ static struct found find(struct get_audit question)
     struct audit_page page;
     struct audit_line line;
     struct buf lines = {0};
-    uint32_t wanted = question.newest;
+    uint32_t wanted = question.tail_lines;
 
     do {
         assert_int_equal(audit_files_read(&page, &lines, s.dir, &question), 0);
@@ -99,10 +99,10 @@ static struct found find(struct get_audit question)
             ret.bytes += text.len;
             audit_check_line(&check, text);
         }
-        question.newest = wanted ? wanted - (uint32_t)ret.count : 0;
+        question.tail_lines = wanted ? wanted - (uint32_t)ret.count : 0;
         question.file = page.file;
         question.offset = page.offset;
-    } while (page.file && (!wanted || question.newest));
+    } while (page.file && (!wanted || question.tail_lines));
     audit_check_end(&check);
     ret.bad = check.bad_line;
     audit_check_deinit(&check);
@@ -154,7 +154,7 @@ static void size_limit_is_enforced(void **state)
         file();
         assert_in_range(all().bytes, 48 << 10, 64 << 10);
     }
-    assert_int_equal(all().first, s.effect.kept_from);
+    assert_int_equal(all().first, s.effect.retain_from);
 }
 
 static void age_limit_is_enforced(void **state)
@@ -165,7 +165,7 @@ static void age_limit_is_enforced(void **state)
         write_lines(2, "ada");
         file();
     }
-    assert_int_equal(find((struct get_audit){.who = bytes_str("ada")}).count, 2 * 8);
+    assert_int_equal(find((struct get_audit){.caller = bytes_str("ada")}).count, 2 * 8);
     s.now_ms += 8 * DAY_MS;
     file();
     assert_int_equal(all().count, 1); /* which says so */
@@ -181,11 +181,13 @@ static void paging_returns_each_line_once_in_both_directions(void **state)
     write_lines(2000, "ada");
     file();
     assert_true(all().bytes > 2 * AUDIT_FILES_PAGE);
-    assert_int_equal(find((struct get_audit){.newest = 9000}).count, 6001);
-    assert_int_equal(find((struct get_audit){.newest = 3}).last, 5999);
-    assert_int_equal(find((struct get_audit){.newest = 3, .who = bytes_str("bob")}).count, 1);
+    assert_int_equal(find((struct get_audit){.tail_lines = 9000}).count, 6001);
+    assert_int_equal(find((struct get_audit){.tail_lines = 3}).last, 5999);
+    assert_int_equal(find((struct get_audit){.tail_lines = 3, .caller = bytes_str("bob")}).count,
+                     1);
     assert_int_equal(find((struct get_audit){.since_ms = s.now_ms}).first, 4002);
-    assert_int_equal(find((struct get_audit){.since_ms = s.now_ms, .newest = 9000}).count, 2000);
+    assert_int_equal(find((struct get_audit){.since_ms = s.now_ms, .tail_lines = 9000}).count,
+                     2000);
 }
 
 static void errors_are_reported(void **state)

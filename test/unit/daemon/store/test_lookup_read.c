@@ -42,7 +42,7 @@ static struct lookup_endpoint endpoint(uint8_t number)
                                     .port_name = bytes_str("http"),
                                     .port = (uint16_t)(8000 + number),
                                     .weight = 100,
-                                    .distance_us = number};
+                                    .rtt_us = number};
 }
 
 /* `healthy` endpoints, and after them those that fail, up to 4 in all. */
@@ -58,7 +58,7 @@ static void put(const char *name, uint32_t healthy, const char *output)
             list[i].output = bytes_str(output);
         }
     }
-    struct lookup_service s = {.space = space,
+    struct lookup_service s = {.name_space = space,
                                .name = bytes_str(name),
                                .tags = tags,
                                .tags_n = 1,
@@ -100,7 +100,7 @@ static void failing_endpoints_are_returned_with_healthy_ones(void **state)
         assert_true(ulid_equal(&e->instance, &want.instance) && ulid_equal(&e->node, &want.node));
         assert_true(bytes_equal(e->addr, want.addr) && bytes_equal(e->node_name, want.node_name));
         assert_int_equal(e->port, want.port);
-        assert_int_equal(e->distance_us, want.distance_us);
+        assert_int_equal(e->rtt_us, want.rtt_us);
     }
     assert_int_equal(s.failing->health, ENDPOINT_HEALTH_CRITICAL);
     assert_true(bytes_equal_str(s.failing->output, "connection refused"));
@@ -122,7 +122,7 @@ static void registration_is_returned_with_all_its_fields(void **state)
     e.registration = bytes_str("db-1");
     e.ttl_ms = 30000;
     e.output = bytes_str("slow");
-    struct lookup_service s = {.space = space,
+    struct lookup_service s = {.name_space = space,
                                .name = bytes_str("db"),
                                .meta = &team,
                                .meta_n = 1,
@@ -158,21 +158,21 @@ static void checks_are_returned_individually(void **state)
                                              .health = ENDPOINT_HEALTH_PASSING}};
     struct lookup_endpoint e[] = {endpoint(1), endpoint(2), endpoint(3)};
     struct lookup_service s = {
-        .space = space, .name = bytes_str("db"), .endpoints = e, .endpoints_n = 3};
+        .name_space = space, .name = bytes_str("db"), .endpoints = e, .endpoints_n = 3};
 
     e[1].checks = checks;
     e[1].checks_n = 2;
     e[1].output = bytes_str("slow");
     e[2].registration = bytes_str("db-3");
-    e[2].by_host = true;
-    e[2].own = ENDPOINT_HEALTH_PASSING;
+    e[2].health_from_host = true;
+    e[2].own_health = ENDPOINT_HEALTH_PASSING;
     e[2].health = ENDPOINT_HEALTH_WARNING;
     assert_int_equal(lookup_file_put(file, &s), 0);
     s = see("db");
     assert_int_equal(s.endpoints[0].checks_n, 0);
     assert_int_equal(s.endpoints[2].checks_n, 0);
-    assert_true(s.endpoints[2].by_host && !s.endpoints[1].by_host);
-    assert_int_equal(s.endpoints[2].own, ENDPOINT_HEALTH_PASSING);
+    assert_true(s.endpoints[2].health_from_host && !s.endpoints[1].health_from_host);
+    assert_int_equal(s.endpoints[2].own_health, ENDPOINT_HEALTH_PASSING);
     assert_int_equal(s.endpoints[2].health, ENDPOINT_HEALTH_WARNING);
     assert_true(bytes_equal_str(s.endpoints[2].registration, "db-3"));
     assert_true(bytes_equal_str(s.endpoints[1].output, "slow"));

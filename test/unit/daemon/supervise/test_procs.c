@@ -56,7 +56,7 @@ static void missing_program_is_reported_and_leaves_nothing(void **state)
     assert_int_equal(r->event.started.pid, 0);
     assert_true(r->event.started.why.len > 0);
     assert_non_null(memmem(r->event.started.why.data, r->event.started.why.len, "/no/such", 8));
-    assert_false(r->event.started.by_host);
+    assert_false(r->event.started.host_fault);
     report_free(r);
     host_close(&h);
     host_open(&h);
@@ -80,7 +80,7 @@ static void cannot_be_started_here(struct host *h, unsigned n)
     start_argv(h, n, argv, 1);
     struct report *r = host_await(h, EVENT_STARTED);
     assert_int_equal(r->event.started.pid, 0);
-    assert_true(r->event.started.by_host);
+    assert_true(r->event.started.host_fault);
     report_free(r);
 }
 
@@ -172,7 +172,7 @@ static void a_restarted_kithd_adopts_what_runs(void **state)
     assert_int_equal(h.found.count, 1);
     struct found_instance *f = &h.found.items[0];
     assert_true(f->running);
-    assert_false(f->told);
+    assert_false(f->stop_requested);
     assert_int_equal(f->pid, pid);
     assert_int_equal(f->ports_n, 1);
     assert_int_equal(f->ports[0].port, 20001);
@@ -194,7 +194,7 @@ static void restarted_kithd_learns_which_processes_are_stopping(void **state)
     host_open(&h);
     assert_int_equal(h.found.count, 1);
     assert_true(h.found.items[0].running);
-    assert_true(h.found.items[0].told);
+    assert_true(h.found.items[0].stop_requested);
     send_signal(&h, 1, SIGKILL);
     (void)await_exit(&h, 1);
     host_deinit(&h);

@@ -115,7 +115,7 @@ static void symlinks_cannot_escape_the_directory(void **state)
     struct report *r = host_await(&h, EVENT_STARTED);
     assert_int_equal(r->event.started.pid, 0);
     assert_non_null(memmem(r->event.started.why.data, r->event.started.why.len, "out/passwd", 10));
-    assert_false(r->event.started.by_host);
+    assert_false(r->event.started.host_fault);
     report_free(r);
     h.files = &files[1]; /* a link in its own place is replaced */
     h.files_n = 1;

@@ -158,7 +158,7 @@ static void play_machine(struct stage *st)
         assert_int_equal(frame.envelope.kind, WIRE_STREAM_OPEN); /* all others go past */
         assert_int_equal(key32_compare(&f.key, &st->own[0].public), 0);
         struct effect_stream e = {
-            .node = CALLER, .on = true, .route = f.route, .key = f.key, .frame = f.frame};
+            .node = CALLER, .accept = true, .route = f.route, .key = f.key, .frame = f.frame};
         assert_true(transport_add_bypass(st->peer, &e));
         stream_set_on_effect(st->called.streams, &e);
     }

@@ -110,8 +110,8 @@ static struct bytes digest_of(char digit)
     return bytes_str(text);
 }
 
-static bool ask_registry(void *arg, struct image_facts *images, uint32_t count, struct arena *mem,
-                         struct buf *why)
+static bool ask_registry(void *arg, struct image_metadata *images, uint32_t count,
+                         struct arena *mem, struct buf *why)
 {
     (void)arg, (void)count, (void)mem, (void)why;
     if (!images->digest.len)
@@ -150,12 +150,12 @@ static void the_policy_decides_where_an_image_comes_from(void **state)
 
         snprintf(keys, sizeof(keys), "image: x, pull_policy: %s", cases[i].policy);
         assert_true(translate(keys, BUILDING_BY_POLICY));
-        struct image_facts known = {.reference = bytes_str("x"),
-                                    .digest = digest_of('d'),
-                                    .resolved_ms = NOW_MS - cases[i].deployed_hours * HOUR_MS};
-        struct image_facts pushed = {.reference = bytes_str("x"),
-                                     .digest = digest_of('a'),
-                                     .pushed = bytes_str("pushed:cluster/x:latest")};
+        struct image_metadata known = {.reference = bytes_str("x"),
+                                       .digest = digest_of('d'),
+                                       .resolved_ms = NOW_MS - cases[i].deployed_hours * HOUR_MS};
+        struct image_metadata pushed = {.reference = bytes_str("x"),
+                                        .digest = digest_of('a'),
+                                        .pushed = bytes_str("pushed:cluster/x:latest")};
         struct stack_info stack = {.images = &known, .images_n = cases[i].deployed_hours > 0};
         struct compose_resolver resolver = {.run = ask_registry,
                                             .deployed = &stack,

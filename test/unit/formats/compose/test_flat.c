@@ -5,7 +5,7 @@
 #include "loading.h"
 
 /* Converts a Compose file into notes and service files, which Kith must accept. */
-static void import(const char *compose, const struct image_facts *image, struct buf *text)
+static void import(const char *compose, const struct image_metadata *image, struct buf *text)
 {
     struct loading l;
     struct flat_services result;
@@ -226,12 +226,12 @@ static void the_image_gives_a_port_and_warnings(void **state)
 {
     (void)state;
     struct bytes port = bytes_str("3306/tcp"), volume = bytes_str("/var/lib/mysql");
-    struct image_facts image = {.reference = bytes_str("db"),
-                                .digest = bytes_str("sha256:0"),
-                                .ports = &port,
-                                .ports_n = 1,
-                                .volumes = &volume,
-                                .volumes_n = 1};
+    struct image_metadata image = {.reference = bytes_str("db"),
+                                   .digest = bytes_str("sha256:0"),
+                                   .ports = &port,
+                                   .ports_n = 1,
+                                   .volumes = &volume,
+                                   .volumes_n = 1};
     struct buf text = {0};
 
     import("services: {db: {image: db}}", &image, &text);

@@ -84,7 +84,7 @@ static void passwords_are_only_in_the_bundle(void **state)
     assert_int_equal(bundle->env_n, 2);
     assert_text(bundle->env[1].value, "hunter2");
     assert_int_equal(bundle->entrypoint_n + bundle->command_n + bundle->healthcheck_n, 3 + 2 + 3);
-    assert_text(spec->container.mounts[0].at, "/run/secrets/s");
+    assert_text(spec->container.mounts[0].target, "/run/secrets/s");
     assert_int_equal(spec->container.mounts[0].mode, 0400);
     assert_true(bytes_equal(spec->container.mounts[1].secret, bundle->files[1].name));
     assert_text(bundle->files[0].value, "text");
@@ -116,7 +116,8 @@ static void local_paths_become_content_or_volumes(void **state)
     assert_text(m[6].volume, "app_home.y");
     assert_text(m[7].volume, "app_up1.up");
     assert_int_equal(specs[0].data, DATA_KIND_CACHE);
-    assert_int_equal(plain("services: {a: {image: a, volumes: [/srv:/h]}}")->data, DATA_KIND_STATE);
+    assert_int_equal(plain("services: {a: {image: a, volumes: [/srv:/h]}}")->data,
+                     DATA_KIND_PERSISTENT);
 }
 
 static void volumes_are_named_as_in_docker(void **state)
@@ -149,17 +150,17 @@ static void the_image_gives_defaults(void **state)
     struct bytes test[] = {bytes_str("CMD-SHELL"), bytes_str("ping ${X}")};
     struct bytes volumes[] = {bytes_str("/data/"), bytes_str("/given")},
                  port = bytes_str("5432/tcp");
-    struct image_facts image = {.reference = bytes_str("db"),
-                                .digest = bytes_str(DIGEST),
-                                .stop_signal = bytes_str("SIGINT"),
-                                .test = test,
-                                .test_n = 2,
-                                .interval_ms = 7000,
-                                .retries = 9,
-                                .volumes = volumes,
-                                .volumes_n = 2,
-                                .ports = &port,
-                                .ports_n = 1};
+    struct image_metadata image = {.reference = bytes_str("db"),
+                                   .digest = bytes_str(DIGEST),
+                                   .stop_signal = bytes_str("SIGINT"),
+                                   .test = test,
+                                   .test_n = 2,
+                                   .interval_ms = 7000,
+                                   .retries = 9,
+                                   .volumes = volumes,
+                                   .volumes_n = 2,
+                                   .ports = &port,
+                                   .ports_n = 1};
     struct translate_options options = {.images = &image, .images_n = 1};
     const struct service_spec *spec =
         translate("services: {db: {image: db, tmpfs: /given, healthcheck: {retries: 2}}}", options);
@@ -167,12 +168,12 @@ static void the_image_gives_defaults(void **state)
     assert_text(spec->container.digest, DIGEST);
     assert_int_equal(spec->stop.signal, SIGINT);
     assert_text(spec->check.argv[2], "ping ${$}{X}");
-    assert_int_equal(spec->check.every_ms, 7000);
-    assert_int_equal(spec->check.fail, 2);
-    assert_int_equal(spec->ports[0].inside, 5432);
+    assert_int_equal(spec->check.interval_ms, 7000);
+    assert_int_equal(spec->check.failure_threshold, 2);
+    assert_int_equal(spec->ports[0].container_port, 5432);
     assert_int_equal(spec->container.mounts_n, 2);
-    assert_text(spec->container.mounts[1].at, "/data");
-    assert_int_equal(spec->data, DATA_KIND_STATE);
+    assert_text(spec->container.mounts[1].target, "/data");
+    assert_int_equal(spec->data, DATA_KIND_PERSISTENT);
     assert_note("x-kith: {data: cache}");
     assert_int_equal(translate("services: {db: {image: db, x-kith: {data: cache}}}", options)->data,
                      DATA_KIND_CACHE);
@@ -189,7 +190,7 @@ static void ports_are_merged_and_remapped(void **state)
     const struct published_port *p = plain(text)->network.publish;
 
     assert_int_equal(result.specs->network.publish_n, 3);
-    assert_true(p[0].port == 7000 && p[0].more == 2 && p[0].protocol == PORT_PROTOCOL_UDP);
+    assert_true(p[0].port == 7000 && p[0].extra_ports == 2 && p[0].protocol == PORT_PROTOCOL_UDP);
     assert_text(p[1].address, "127.0.0.1");
     p = translate(text,
                   (struct translate_options){.publish = {(const char *[]){"+100", "8080=1"}, 2}})
@@ -282,8 +283,8 @@ static void an_ingress_name_implies_the_mesh(void **state)
              "services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, '*.a.example']}}}")
              ->mesh;
 
-    assert_int_equal(several->more_names_n, 1);
-    assert_true(bytes_equal_str(several->more_names[0].host, "*.a.example"));
+    assert_int_equal(several->extra_names_n, 1);
+    assert_true(bytes_equal_str(several->extra_names[0].host, "*.a.example"));
     refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, A.example.]}}}",
            (struct translate_options){0}, "twice");
     refuse("services: {a: {image: a, expose: [80], x-kith: {ingress: '*.example'}}}",

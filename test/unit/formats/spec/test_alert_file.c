@@ -36,10 +36,10 @@ static void test_every_key(void **state)
     assert_int_equal(alert_file_read(&a, r.text, &r.mem, &r.errors), 0);
     assert_int_equal(a.rules_n, 2);
     assert_true(bytes_equal_str(a.rules[0].series, "instance/*/*/check_latency"));
-    assert_true(a.rules[0].value == 200000 && !a.rules[0].below && a.rules[0].for_ms == 300000);
+    assert_true(a.rules[0].threshold == 200000 && !a.rules[0].below && a.rules[0].for_ms == 300000);
     assert_int_equal(a.rules[0].severity, ALERT_SEVERITY_CRITICAL);
     assert_true(bytes_equal_str(a.rules[0].advice, "look"));
-    assert_true(a.rules[1].off);
+    assert_true(a.rules[1].disabled);
     assert_int_equal(a.receivers_n, 2);
     assert_true(bytes_equal_str(a.receivers[1].mail, "ops@example.org"));
     assert_true(a.no_defaults);
@@ -95,7 +95,7 @@ static void test_rules_round_trip(void **state)
 
     reading_begin(&r, text);
     assert_int_equal(alert_file_read(&a, r.text, &r.mem, &r.errors), 0);
-    assert_true(a.receivers[0].kept);
+    assert_true(a.receivers[0].keep_address);
     alert_file_write(&out, &(struct alert_rule_list){.rules = a.rules,
                                                      .rules_n = a.rules_n,
                                                      .receivers = a.receivers,
@@ -114,7 +114,7 @@ static void test_anomaly_condition_uses_its_own_metric(void **state)
 
     assert_null(alert_when_read(bytes_str("odd latency_p95 for 10m"), &rule, &mem));
     assert_true(bytes_equal_str(rule.series, "instance/*/*/odd_latency_p95"));
-    assert_true(rule.value == 0 && !rule.below && rule.for_ms == 600000);
+    assert_true(rule.threshold == 0 && !rule.below && rule.for_ms == 600000);
     assert_null(alert_when_read(bytes_str("odd host/cpu"), &rule, &mem));
     assert_true(bytes_equal_str(rule.series, "host/odd_cpu"));
     assert_non_null(

@@ -36,7 +36,7 @@ static void commands_are_ordered_after_their_dependencies(void **state)
 
     assert_true(f.batch.steps_n == 5 && f.batch.on_failure == ON_FAILURE_CONTINUE &&
                 f.batch.deadline_ms == 600000);
-    assert_true(bytes_equal_str(f.paths[0], "db.yaml") && s[0].expects &&
+    assert_true(bytes_equal_str(f.paths[0], "db.yaml") && s[0].check_version &&
                 ulid_is_zero(&s[0].version));
     assert_int_equal(s[0].deadline_ms, 5000);
     assert_true(s[1].change->kind == COMMAND_KIND_SCALE && s[1].after_n == 1 &&

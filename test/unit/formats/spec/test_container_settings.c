@@ -51,7 +51,7 @@ static void every_setting_is_read_and_written_back(void **state)
     assert_int_equal(spec->container.shm_bytes, 256 << 20);
     assert_true(spec->container.oom_score_adj == -500 && spec->container.ulimits[1].soft == -1);
     assert_int_equal(spec->container.mounts[6].mode, 0440);
-    assert_int_equal(spec->data, DATA_KIND_STATE);
+    assert_int_equal(spec->data, DATA_KIND_PERSISTENT);
     assert_int_equal(spec->stop.signal, 37);
     for (unsigned kind = 0; kind <= MOUNT_KIND_SECRET; kind++)
         assert_int_equal(spec->container.mounts[kind].kind, kind);

@@ -22,7 +22,7 @@ static struct copies_spec read_copies(const char *text)
     reading_begin(&again, buf_cstr(&written));
     assert_int_equal(service_file_read(&file, again.text, &again.mem, &again.errors), 0);
     assert_int_equal(file.specs[0].copies->count, copies.count);
-    assert_int_equal(file.specs[0].copies->every_ms, copies.every_ms);
+    assert_int_equal(file.specs[0].copies->interval_ms, copies.interval_ms);
     assert_int_equal(file.specs[0].copies->max_loss_ms, copies.max_loss_ms);
     assert_int_equal(file.specs[0].copies->manual, copies.manual);
     assert_int_equal(file.specs[0].copies->snapshots, copies.snapshots);
@@ -49,7 +49,7 @@ static void test_defaults(void **state)
     struct copies_spec copies = read_copies(DB "data: {copies: 1}\n");
 
     assert_int_equal(copies.count, 1);
-    assert_int_equal(copies.every_ms, 10000);
+    assert_int_equal(copies.interval_ms, 10000);
     assert_int_equal(copies.max_loss_ms, 60000);
     assert_false(copies.manual);
     assert_int_equal(copies.snapshots, 5);
@@ -64,7 +64,7 @@ static void test_every_key(void **state)
         read_copies(DB "data: {copies: 3, every: 1m, max_loss: 90s, failover: manual}\n");
 
     assert_int_equal(copies.count, 3);
-    assert_int_equal(copies.every_ms, 60000);
+    assert_int_equal(copies.interval_ms, 60000);
     assert_int_equal(copies.max_loss_ms, 90000);
     assert_true(copies.manual);
 }
@@ -91,7 +91,7 @@ static void test_a_data_directory_with_copies_is_state(void **state)
 
         reading_begin(&r, texts[i]);
         assert_int_equal(service_file_read(&file, r.text, &r.mem, &r.errors), 0);
-        assert_int_equal(file.specs[0].data, DATA_KIND_STATE);
+        assert_int_equal(file.specs[0].data, DATA_KIND_PERSISTENT);
         reading_end(&r);
     }
 }

@@ -47,7 +47,7 @@ static void per_call_program_gets_a_runner(void **state)
         "{\"type\": \"object\", \"properties\": {\"n\": {\"minimum\": 1.50, \"const\": \"2\"}}}");
     assert_true(s->functions[0].pure);
     expect_text(s->functions[1].version, "1.0.0");
-    assert_true(s->bus.uses);
+    assert_true(s->bus.enabled);
     assert_int_equal(functions_program_index(s), 4);
     expect_text(s->argv[0], "kith-bus");
     expect_text(s->argv[4], "price");

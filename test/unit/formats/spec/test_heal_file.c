@@ -28,13 +28,13 @@ static void every_key(void **state)
                       "  - {name: bad-host, off: yes}\n"
                       "on: no\n");
     assert_int_equal(heal_file_read(&f, r.text, &r.mem, &r.errors), 0);
-    assert_true(f.flows_n == 3 && !f.on);
-    assert_true(f.flows[0].trouble == HEAL_TROUBLE_HUNG && f.flows[0].steps_n == 2);
-    assert_true(f.flows[0].steps[0].within_ms == 90000 && f.flows[0].steps[1].within_ms == 60000);
-    assert_true(f.flows[0].budget == 3 && f.flows[0].per_ms == 7200000);
-    assert_true(f.flows[1].trouble == HEAL_TROUBLE_ALERT && f.flows[1].budget == 20);
+    assert_true(f.flows_n == 3 && !f.enabled);
+    assert_true(f.flows[0].trigger == HEAL_TRIGGER_HUNG && f.flows[0].steps_n == 2);
+    assert_true(f.flows[0].steps[0].timeout_ms == 90000 && f.flows[0].steps[1].timeout_ms == 60000);
+    assert_true(f.flows[0].budget == 3 && f.flows[0].window_ms == 7200000);
+    assert_true(f.flows[1].trigger == HEAL_TRIGGER_ALERT && f.flows[1].budget == 20);
     assert_true(bytes_equal_str(f.flows[1].rule, "slow-checks"));
-    assert_true(f.flows[2].off);
+    assert_true(f.flows[2].disabled);
     reading_end(&r);
 }
 
@@ -74,8 +74,8 @@ static void workflows_round_trip(void **state)
 
     reading_begin(&r, text);
     assert_int_equal(heal_file_read(&f, r.text, &r.mem, &r.errors), 0);
-    heal_file_write(&out,
-                    &(struct heal_flow_list){.flows = f.flows, .flows_n = f.flows_n, .on = f.on});
+    heal_file_write(&out, &(struct heal_flow_list){
+                              .flows = f.flows, .flows_n = f.flows_n, .enabled = f.enabled});
     assert_string_equal(buf_cstr(&out), text);
     buf_deinit(&out);
     reading_end(&r);

@@ -30,7 +30,7 @@ static void a_document_is_a_rule(void **state)
     assert_int_equal(r.rules[0].services_n, 2);
     assert_true(bytes_equal_str(r.rules[0].services[1], "billing-*"));
     assert_true(bytes_equal_str(r.rules[1].name, "people"));
-    assert_int_equal(r.rules[1].stay_n, 2);
+    assert_int_equal(r.rules[1].locations_n, 2);
     assert_true(bytes_equal_str(r.rules[1].keys[0], "people/"));
     assert_int_equal(read_text(&r, "", &errors), 0);
     assert_int_equal(r.rules_n, 0);

@@ -26,7 +26,7 @@ static void initial_count_is_the_minimum(void **state)
     assert_int_equal(service_file_read(&file, r.text, &r.mem, &r.errors), 0);
     assert_true(file.specs[0].scale.min == 2 && file.specs[0].scale.max == 5 &&
                 file.specs[0].scale.strict);
-    assert_true(file.specs[0].scale.by == SCALE_BY_CPU && file.specs[0].count == 2);
+    assert_true(file.specs[0].scale.metric == SCALE_BY_CPU && file.specs[0].count == 2);
     reading_end(&r);
 }
 

@@ -74,10 +74,10 @@ static void test_every_key(void **state)
     assert_int_equal(api->check.kind, CHECK_KIND_HTTP);
     assert_true(bytes_equal_str(api->check.path, "/"));
     assert_true(bytes_equal_str(api->check.port, "http"));
-    assert_int_equal(api->check.every_ms, 1000);
+    assert_int_equal(api->check.interval_ms, 1000);
     assert_int_equal(api->check.timeout_ms, 500);
-    assert_int_equal(api->check.fail, 4);
-    assert_int_equal(api->check.pass, 2);
+    assert_int_equal(api->check.failure_threshold, 4);
+    assert_int_equal(api->check.success_threshold, 2);
     assert_int_equal(api->resources.cpu_millis, 500);
     assert_int_equal(api->resources.memory_bytes, 64 << 20);
     assert_int_equal(api->resources.disk_bytes, 100 << 20);
@@ -90,7 +90,7 @@ static void test_every_key(void **state)
     assert_int_equal(api->restart.backoff_ms_n, 3);
     assert_int_equal(api->restart.backoff_ms[2], 8000);
     assert_int_equal(api->restart.max, 3);
-    assert_int_equal(api->restart.per_ms, 600000);
+    assert_int_equal(api->restart.window_ms, 600000);
     assert_int_equal(api->stop.signal, SIGINT);
     assert_int_equal(api->stop.grace_ms, 30000);
     assert_int_equal(api->env_n, 3);
@@ -101,7 +101,7 @@ static void test_every_key(void **state)
     assert_true(bytes_equal_str(api->tags[1], "blue"));
     assert_true(bytes_equal_str(api->meta[0].value, "web"));
     assert_true(bytes_equal_str(api->user, "www-data"));
-    assert_int_equal(api->data, DATA_KIND_STATE);
+    assert_int_equal(api->data, DATA_KIND_PERSISTENT);
     assert_int_equal(api->data_wait_ms, 3600000);
     reading_end(&r);
 }
@@ -118,7 +118,7 @@ static void test_defaults(void **state)
     assert_int_equal(a->count, 1);
     assert_false(a->every_host);
     assert_int_equal(a->check.kind, CHECK_KIND_NONE);
-    assert_int_equal(a->check.every_ms, 1000);
+    assert_int_equal(a->check.interval_ms, 1000);
     assert_int_equal(a->restart.backoff_ms_n, 6);
     assert_int_equal(a->restart.max, 0);
     assert_int_equal(a->stop.signal, SIGTERM);
@@ -142,12 +142,12 @@ static void expect_data(const char *lines, enum data_kind data)
 static void test_data_kinds(void **state)
 {
     (void)state;
-    expect_data(LEAST "data: state\n", DATA_KIND_STATE);
-    expect_data(LEAST "env: {DIR: \"${data}/db\"}\n", DATA_KIND_STATE);
-    expect_data("service: a\nrun: {exec: [prog, \"${data}\"]}\n", DATA_KIND_STATE);
+    expect_data(LEAST "data: state\n", DATA_KIND_PERSISTENT);
+    expect_data(LEAST "env: {DIR: \"${data}/db\"}\n", DATA_KIND_PERSISTENT);
+    expect_data("service: a\nrun: {exec: [prog, \"${data}\"]}\n", DATA_KIND_PERSISTENT);
     expect_data(LEAST "env: {DIR: \"${data}\"}\ndata: cache\n", DATA_KIND_CACHE);
     expect_data(BOX "volumes: [{host: /srv, at: /srv}]\n", DATA_KIND_CACHE);
-    expect_data(BOX "volumes: [{data: /var/lib/x}]\n", DATA_KIND_STATE);
+    expect_data(BOX "volumes: [{data: /var/lib/x}]\n", DATA_KIND_PERSISTENT);
     refuse(LEAST "data: keep\n", "3:7: data: must be state");
     refuse(LEAST "data: {state: 10}\n", "3:7: data: must be state");
     refuse(LEAST "data: {state: 1h, copies: 1}\n", "3:8: data.state: cannot be combined");
@@ -202,7 +202,7 @@ static void test_files_stay_inside_their_directory(void **state)
     refuse(LEAST "files: {a: {text: x, reload: []}}\n", "3:30: files.reload: names no program");
     refuse(LEAST "files: {a: {mode: 0644}}\n", "3:12: files.text is missing");
     refuse(LEAST "files: [a]\n", "3:8: files: must be a map, not a list");
-    expect_data(LEAST "files: {a: \"${data}\"}\n", DATA_KIND_STATE);
+    expect_data(LEAST "files: {a: \"${data}\"}\n", DATA_KIND_PERSISTENT);
     expect_data(LEAST "files: {a: {text: \"\", mode: 0o640, reload: SIGHUP}}\n", DATA_KIND_CACHE);
 }
 

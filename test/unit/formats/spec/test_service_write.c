@@ -31,9 +31,9 @@ static uint32_t any_ms(struct rng *rng)
 static void fill_check(struct rng *rng, struct check_spec *c, struct bytes *argv)
 {
     c->kind = (enum check_kind)rng_below(rng, 4);
-    c->every_ms = any_ms(rng);
+    c->interval_ms = any_ms(rng);
     c->timeout_ms = any_ms(rng);
-    c->fail = 1 + (uint32_t)rng_below(rng, 5);
+    c->failure_threshold = 1 + (uint32_t)rng_below(rng, 5);
     if (c->kind == CHECK_KIND_HTTP)
         c->path = bytes_str("/health?x=1");
     if (c->kind == CHECK_KIND_HTTP || c->kind == CHECK_KIND_TCP)
@@ -57,7 +57,7 @@ struct lists {
     struct pair hosts[2];
     uint32_t backoff[2];
     struct file_spec files[2];
-    struct mesh_share traffic[2];
+    struct mesh_split traffic[2];
 };
 
 static void fill_files(struct rng *rng, struct service_spec *s, struct lists *l)
@@ -81,26 +81,26 @@ static void fill_container(struct rng *rng, struct service_spec *s, struct lists
 {
     struct container_spec *box = &s->container;
 
-    l->volumes[0] = (struct volume_spec){.at = bytes_str("/var/lib/x")};
+    l->volumes[0] = (struct volume_spec){.target = bytes_str("/var/lib/x")};
     l->volumes[1] = (struct volume_spec){
-        .at = bytes_str("/srv"), .host = bytes_str("/srv/a b"), .read_only = rng_below(rng, 2)};
+        .target = bytes_str("/srv"), .host = bytes_str("/srv/a b"), .read_only = rng_below(rng, 2)};
     l->hosts[0] = (struct pair){bytes_str("db"), bytes_str("${addr}")};
     l->hosts[1] = (struct pair){bytes_str("no"), bytes_str("10.0.0.1")};
     box->image = rng_below(rng, 2) ? bytes_str("example.org:5000/a/b:1.25")
                                    : bytes_str("oci:/srv/images of mine:web");
     box->volumes = l->volumes;
     box->volumes_n = (uint32_t)rng_below(rng, 3);
-    box->hosts = l->hosts;
-    box->hosts_n = (uint32_t)rng_below(rng, 3);
+    box->extra_hosts = l->hosts;
+    box->extra_hosts_n = (uint32_t)rng_below(rng, 3);
     if (rng_below(rng, 2))
         box->workdir = bytes_str("/app");
-    box->arguments = rng_below(rng, 2);
-    l->ports[0].inside = rng_below(rng, 2) ? 80 : 0;
-    l->ports[1].inside = rng_below(rng, 2) ? 8080 : 0;
+    box->use_entrypoint = rng_below(rng, 2);
+    l->ports[0].container_port = rng_below(rng, 2) ? 80 : 0;
+    l->ports[1].container_port = rng_below(rng, 2) ? 8080 : 0;
     s->before_start = s->before_stop = (struct hook_spec){0};
     l->files[0].path = bytes_str("/etc/a b.conf");
     l->files[1].path = bytes_str("/no");
-    if (!box->arguments && rng_below(rng, 2))
+    if (!box->use_entrypoint && rng_below(rng, 2))
         s->argv_n = 0;
 }
 
@@ -118,8 +118,8 @@ static void fill_place(struct rng *rng, struct service_spec *s, struct lists *l)
 
     s->affinity = rules;
     s->affinity_n = s->every_host ? 0 : (uint32_t)rng_below(rng, 5);
-    s->apart = rng_below(rng, 2);
-    s->over = rng_below(rng, 2) ? bytes_str("zone") : (struct bytes){0};
+    s->distinct_hosts = rng_below(rng, 2);
+    s->spread_tag = rng_below(rng, 2) ? bytes_str("zone") : (struct bytes){0};
 }
 
 /* What runs at its times has no count, and ends. */
@@ -136,9 +136,9 @@ static void fill_job(struct rng *rng, struct service_spec *s)
     if (s->job.kind == JOB_KIND_CRON && rng_below(rng, 2))
         s->job.zone = bytes_str("Etc/GMT+3");
     if (s->job.kind == JOB_KIND_EVERY)
-        s->job.every_ms = any_ms(rng);
+        s->job.interval_ms = any_ms(rng);
     if (s->job.kind == JOB_KIND_CRON || s->job.kind == JOB_KIND_EVERY)
-        s->job.missed = (enum missed)rng_below(rng, 2);
+        s->job.missed = (enum missed_run_policy)rng_below(rng, 2);
     if (s->job.kind == JOB_KIND_CRON || s->job.kind == JOB_KIND_EVERY)
         s->job.overlap = (enum overlap)rng_below(rng, 2);
     if (s->job.kind == JOB_KIND_CRON || s->job.kind == JOB_KIND_EVERY)
@@ -155,18 +155,18 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
     if (s->mesh.balance == BALANCING_HASH && rng_below(rng, 2))
         s->mesh.header = bytes_str("X-User");
     if (rng_below(rng, 2))
-        s->mesh.answer =
-            (struct mesh_answer){503, bytes_str("text/plain; charset=utf-8"), any(rng),
-                                 rng_below(rng, 2) ? 1000 + (uint32_t)rng_below(rng, 3600000) : 0};
+        s->mesh.fallback_response = (struct mesh_fallback_response){
+            503, bytes_str("text/plain; charset=utf-8"), any(rng),
+            rng_below(rng, 2) ? 1000 + (uint32_t)rng_below(rng, 3600000) : 0};
     else if (rng_below(rng, 2))
         s->mesh.fallback = bytes_str("old");
     if (rng_below(rng, 2)) {
-        l->traffic[0] = (struct mesh_share){.tag = bytes_str("v2"), .ppm = 100000};
-        l->traffic[1] = (struct mesh_share){.tag = bytes_str("a b"), .ppm = 10};
+        l->traffic[0] = (struct mesh_split){.tag = bytes_str("v2"), .ppm = 100000};
+        l->traffic[1] = (struct mesh_split){.tag = bytes_str("a b"), .ppm = 10};
         s->mesh.traffic = l->traffic;
         s->mesh.traffic_n = 2;
     } else if (rng_below(rng, 2)) {
-        l->traffic[0] = (struct mesh_share){.tag = bytes_str("v2"), .ppm = 100000};
+        l->traffic[0] = (struct mesh_split){.tag = bytes_str("v2"), .ppm = 100000};
         s->mesh.traffic = l->traffic;
         s->mesh.traffic_n = 1;
         s->mesh.promote_ms = 1000 + (uint32_t)rng_below(rng, 100000);
@@ -174,7 +174,7 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
     if (rng_below(rng, 2)) {
         s->mesh.allow = l->needs;
         s->mesh.allow_n = 2;
-        s->mesh.answer_ms = 1 + (uint32_t)rng_below(rng, 100000);
+        s->mesh.response_timeout_ms = 1 + (uint32_t)rng_below(rng, 100000);
     }
     if (rng_below(rng, 2)) {
         s->mesh.host = bytes_str("shop.example");
@@ -188,13 +188,13 @@ static void fill_peering(struct rng *rng, struct service_spec *s, struct lists *
 {
     if (rng_below(rng, 2))
         return;
-    s->abroad.to = l->needs;
-    s->abroad.to_n = 1 + (uint32_t)rng_below(rng, 2);
-    s->abroad.failover = l->needs;
-    s->abroad.failover_n = (uint32_t)rng_below(rng, 3);
-    s->abroad.busy = s->abroad.failover_n && rng_below(rng, 2);
-    s->abroad.ports = &s->ports[0].name;
-    s->abroad.ports_n = (uint32_t)rng_below(rng, 2);
+    s->remote.export_to = l->needs;
+    s->remote.export_to_n = 1 + (uint32_t)rng_below(rng, 2);
+    s->remote.failover = l->needs;
+    s->remote.failover_n = (uint32_t)rng_below(rng, 3);
+    s->remote.on_overload = s->remote.failover_n && rng_below(rng, 2);
+    s->remote.ports = &s->ports[0].name;
+    s->remote.ports_n = (uint32_t)rng_below(rng, 2);
 }
 
 static void fill_reach(struct rng *rng, struct service_spec *s, struct lists *l)
@@ -210,11 +210,11 @@ static void fill_scale(struct rng *rng, struct service_spec *s)
         return;
     s->scale = (struct scale_spec){.min = 1 + (uint32_t)rng_below(rng, 3),
                                    .max = 3 + (uint32_t)rng_below(rng, 9),
-                                   .by = (enum scale_by)rng_below(rng, 2),
+                                   .metric = (enum scale_by)rng_below(rng, 2),
                                    .strict = rng_below(rng, 2)};
-    if (s->scale.by == SCALE_BY_REQUESTS)
-        s->scale.at_once = (uint32_t)rng_below(rng, 2) * 20;
-    if (s->scale.by == SCALE_BY_REQUESTS && rng_below(rng, 2)) {
+    if (s->scale.metric == SCALE_BY_REQUESTS)
+        s->scale.concurrency = (uint32_t)rng_below(rng, 2) * 20;
+    if (s->scale.metric == SCALE_BY_REQUESTS && rng_below(rng, 2)) {
         s->scale.cpu_min = 10 + rng_below(rng, 500);
         s->scale.cpu_max = 500 + 10 * rng_below(rng, 500);
     }
@@ -291,7 +291,7 @@ static struct service_spec make(struct rng *rng, struct lists *l)
                               rng_below(rng, 2) ? any_ms(rng) : 0};
     s.on_change = (enum on_change)rng_below(rng, 3);
     s.data = (enum data_kind)rng_below(rng, 2);
-    s.data_wait_ms = s.data == DATA_KIND_STATE ? rng_below(rng, 2) * 90000 : 0;
+    s.data_wait_ms = s.data == DATA_KIND_PERSISTENT ? rng_below(rng, 2) * 90000 : 0;
     if (rng_below(rng, 2))
         s.user = bytes_str("www-data");
     s.priority = (uint32_t)rng_below(rng, 3);

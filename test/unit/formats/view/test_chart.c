@@ -3,7 +3,7 @@
 #include "test.h"
 #include <string.h>
 
-static const char *figure(enum figure_unit unit, uint64_t value)
+static const char *figure(enum metric_unit unit, uint64_t value)
 {
     static struct buf out;
     buf_reset(&out);
@@ -14,21 +14,21 @@ static const char *figure(enum figure_unit unit, uint64_t value)
 static void values_are_short_and_have_a_unit(void **unused)
 {
     (void)unused;
-    assert_string_equal(figure(FIGURE_UNIT_PERCENT, 12499), "12.5 %");
-    assert_string_equal(figure(FIGURE_UNIT_PERCENT, 99999), "100 %");
-    assert_string_equal(figure(FIGURE_UNIT_PERCENT, 699), "0.7 %");
-    assert_string_equal(figure(FIGURE_UNIT_COUNT, 3000), "3");
-    assert_string_equal(figure(FIGURE_UNIT_MS, 234), "0.234 ms");
-    assert_string_equal(figure(FIGURE_UNIT_BYTES, 1000), "1000 B");
-    assert_string_equal(figure(FIGURE_UNIT_BYTES, 1536), "1.5 KiB");
-    assert_string_equal(figure(FIGURE_UNIT_BYTES_PER_SECOND, 20 << 20), "20.0 MiB/s");
-    assert_string_equal(figure(FIGURE_UNIT_BYTES, UINT64_MAX - 1), "819 PiB");
+    assert_string_equal(figure(METRIC_UNIT_PERCENT, 12499), "12.5 %");
+    assert_string_equal(figure(METRIC_UNIT_PERCENT, 99999), "100 %");
+    assert_string_equal(figure(METRIC_UNIT_PERCENT, 699), "0.7 %");
+    assert_string_equal(figure(METRIC_UNIT_COUNT, 3000), "3");
+    assert_string_equal(figure(METRIC_UNIT_MS, 234), "0.234 ms");
+    assert_string_equal(figure(METRIC_UNIT_BYTES, 1000), "1000 B");
+    assert_string_equal(figure(METRIC_UNIT_BYTES, 1536), "1.5 KiB");
+    assert_string_equal(figure(METRIC_UNIT_BYTES_PER_SECOND, 20 << 20), "20.0 MiB/s");
+    assert_string_equal(figure(METRIC_UNIT_BYTES, UINT64_MAX - 1), "819 PiB");
 }
 
 static const uint64_t some[] = {1, 0, 500001, 1000001};
 static const struct history_values_series series[] = {
     {.series = {(const uint8_t *)"host/cpu", 8},
-     .unit = FIGURE_UNIT_PERCENT,
+     .unit = METRIC_UNIT_PERCENT,
      .values = some,
      .values_n = 4},
     {.series = {(const uint8_t *)"a\x1b[2J", 5}, .values = some + 1, .values_n = 1}};

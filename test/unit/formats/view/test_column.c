@@ -99,7 +99,7 @@ static void lists_and_flags(void **state)
 {
     (void)state;
     struct bytes waits[] = {bytes_str("redis"), bytes_str("db")};
-    struct instance_info i = {.waits = waits, .waits_n = 2, .healthy = true};
+    struct instance_info i = {.waiting_for = waits, .waiting_for_n = 2, .healthy = true};
     struct info info = {.digest = 0xabc};
 
     assert_shown((struct column){.field = "waits"}, &instance_info_struct, &i, "[\"redis\",\"db\"]",

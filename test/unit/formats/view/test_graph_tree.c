@@ -16,8 +16,8 @@ static const struct node_info nodes[] = {{TEXT("api"), 1, 2, 3},
                                          {TEXT("web"), 2, 2, 2}};
 static const struct edge_info edges[] = {
     {.from = TEXT("api"), .to = TEXT("db"), .on_loss = ON_LOSS_STOP},
-    {.from = TEXT("api"), .to = TEXT("cache"), .wants = true, .missing = true},
-    {.from = TEXT("db"), .to = TEXT("web"), .held = true, .why = TEXT("a cycle\033")},
+    {.from = TEXT("api"), .to = TEXT("cache"), .optional = true, .missing = true},
+    {.from = TEXT("db"), .to = TEXT("web"), .cyclic = true, .why = TEXT("a cycle\033")},
     {.from = TEXT("jobs"), .to = TEXT("api")},
     {.from = TEXT("web"), .to = TEXT("api")},
     {.from = TEXT("web"), .to = TEXT("db")},
@@ -75,7 +75,7 @@ static void test_a_deep_graph_has_a_line_for_each_edge_and_stays_narrow(void **s
 
         if (to <= N)
             links[g.edges_n++] = (struct edge_info){
-                .from = many[k / 2].name, .to = many[to % N].name, .wants = to == N};
+                .from = many[k / 2].name, .to = many[to % N].name, .optional = to == N};
     }
     graph_tree_draw(&out, &g, (struct graph_tree_style){0});
     for (size_t at = 0, begin = 0; at < out.len; at++) {

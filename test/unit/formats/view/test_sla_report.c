@@ -17,9 +17,9 @@ static void test_gaps_count_as_neither_met_nor_missed(void **state)
 {
     (void)state;
     assert_int_equal(kept_of(all, 999000).attained_ppm, 1000000);
-    assert_int_equal(kept_of(all, 999000).left_ms, 1000);
+    assert_int_equal(kept_of(all, 999000).budget_left_ms, 1000);
     assert_int_equal(kept_of(half, 999000).attained_ppm, 500000);
-    assert_int_equal(kept_of(half, 999000).left_ms, 1000 - 250000);
+    assert_int_equal(kept_of(half, 999000).budget_left_ms, 1000 - 250000);
     assert_true(sla_compute_attainment(NULL, 0, 999000, 1000000).attained_ppm == SLA_UNKNOWN);
 }
 

@@ -43,8 +43,8 @@ static void each_copy_is_shown_with_its_age(void **state)
                             .copies_n = 2,
                             .copies_wanted = 2,
                             .failover = bytes_str("manual"),
-                            .aside = &copies[1].host,
-                            .aside_n = 1,
+                            .retained_on = &copies[1].host,
+                            .retained_on_n = 1,
                             .problem = bytes_str("weak")};
     struct buf out = {0};
     json_int_t age_ms;

@@ -90,9 +90,9 @@ static void followed_output_has_one_object_per_line(void **state)
     struct event_info e[] = {
         {.position = 1,
          .at_ms = 1795255445678,
-         .what = bytes_str("joined"),
+         .type = bytes_str("joined"),
          .subject = bytes_str("n1")},
-        {.position = 2, .what = bytes_str("left")},
+        {.position = 2, .type = bytes_str("left")},
     };
     struct events events = {.events = e, .events_n = 2};
 
@@ -192,9 +192,9 @@ static struct service_graph sample_graph(void)
     nodes[0] = (struct node_info){.name = bytes_str("redis"), .healthy = 1, .count = 1};
     nodes[1] = (struct node_info){.name = bytes_str("a\"pi"), .layer = 1, .count = 3};
     edges[0] = (struct edge_info){.from = nodes[1].name, .to = nodes[0].name};
-    edges[1] = (struct edge_info){.from = nodes[0].name, .to = nodes[1].name, .held = true};
+    edges[1] = (struct edge_info){.from = nodes[0].name, .to = nodes[1].name, .cyclic = true};
     edges[2] = (struct edge_info){
-        .from = nodes[1].name, .to = bytes_str("x"), .wants = true, .missing = true};
+        .from = nodes[1].name, .to = bytes_str("x"), .optional = true, .missing = true};
     return (struct service_graph){nodes, 2, edges, 3};
 }
 

@@ -16,7 +16,7 @@ static const struct alert_info infos[] = {
     {.rule = {(const uint8_t *)"gone", 4},
      .subject = {(const uint8_t *)"h3", 2},
      .since_ms = 1,
-     .over_ms = 2},
+     .resolved_ms = 2},
 };
 
 static void test_a_webhook_has_text_and_all_alerts(void **state)
@@ -24,8 +24,8 @@ static void test_a_webhook_has_text_and_all_alerts(void **state)
     (void)state;
     struct buf out = {0};
 
-    view_alerts_write_webhook(&out,
-                              &(struct alert_list){.alerts = infos, .alerts_n = 2, .more = 9000});
+    view_alerts_write_webhook(
+        &out, &(struct alert_list){.alerts = infos, .alerts_n = 2, .omitted = 9000});
     json_t *json = json_loads(buf_cstr(&out), 0, NULL);
     const char *text = json_string_value(json_object_get(json, "text"));
 

@@ -6,9 +6,8 @@
 
 #define NOW_MS 1800000000000 /* 08:00 */
 
-static const struct expected_minute minutes[] = {
-    {.ahead_s = 60, .value = 800000, .high = 905000},
-    {.ahead_s = 900, .value = 840000, .high = 1000000}};
+static const struct forecast_point minutes[] = {{.ahead_s = 60, .value = 800000, .p90 = 905000},
+                                                {.ahead_s = 900, .value = 840000, .p90 = 1000000}};
 static const uint64_t hours[] = {700000, 1200000, 900000};
 static const struct forecast known = {.from_ms = NOW_MS,
                                       .minutes = minutes,
@@ -17,10 +16,10 @@ static const struct forecast known = {.from_ms = NOW_MS,
                                       .hours = hours,
                                       .hours_n = 3,
                                       .error = 226,
-                                      .covered = 901};
+                                      .coverage = 901};
 static const struct history_values_series web = {
     .series = {(const uint8_t *)"service/web/requests", 20},
-    .unit = FIGURE_UNIT_PER_SECOND,
+    .unit = METRIC_UNIT_PER_SECOND,
     .forecast = &known};
 
 static void chart_has_a_forecast_line(void **unused)

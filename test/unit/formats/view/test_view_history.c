@@ -3,7 +3,7 @@
 #include "test.h"
 #include <string.h>
 
-static const char *figure(enum figure_unit unit, uint64_t value)
+static const char *figure(enum metric_unit unit, uint64_t value)
 {
     static struct buf out;
     buf_reset(&out);
@@ -14,11 +14,11 @@ static const char *figure(enum figure_unit unit, uint64_t value)
 static void trailing_zeros_are_omitted(void **unused)
 {
     (void)unused;
-    assert_string_equal(figure(FIGURE_UNIT_PERCENT, 12500), "12.5");
-    assert_string_equal(figure(FIGURE_UNIT_COUNT, 3000), "3");
-    assert_string_equal(figure(FIGURE_UNIT_MS, 7), "0.007");
-    assert_string_equal(figure(FIGURE_UNIT_MS, 1050), "1.05");
-    assert_string_equal(figure(FIGURE_UNIT_BYTES, 1050), "1050");
+    assert_string_equal(figure(METRIC_UNIT_PERCENT, 12500), "12.5");
+    assert_string_equal(figure(METRIC_UNIT_COUNT, 3000), "3");
+    assert_string_equal(figure(METRIC_UNIT_MS, 7), "0.007");
+    assert_string_equal(figure(METRIC_UNIT_MS, 1050), "1.05");
+    assert_string_equal(figure(METRIC_UNIT_BYTES, 1050), "1050");
 }
 
 static const uint64_t some[] = {1001, 0};

@@ -10,7 +10,7 @@ static void add_host(struct backtest *b, uint64_t cpus, uint32_t step_ms, struct
 {
     uint64_t values[STEPS];
     struct history_values_series series = {.series = bytes_str("instance/web/0/cpu"),
-                                           .unit = FIGURE_UNIT_PERCENT,
+                                           .unit = METRIC_UNIT_PERCENT,
                                            .values = values,
                                            .values_n = STEPS};
 

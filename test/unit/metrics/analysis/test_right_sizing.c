@@ -9,8 +9,10 @@
 static void add_host(struct right_sizing *advice, uint64_t cpu_millis, uint64_t memory_bytes)
 {
     struct history_values_series series[] = {
-        {.unit = FIGURE_UNIT_PERCENT, .needs = cpu_millis * 100 + 1, .course = bytes_str("daily")},
-        {.unit = FIGURE_UNIT_BYTES, .needs = memory_bytes + 1}};
+        {.unit = METRIC_UNIT_PERCENT,
+         .recommendation = cpu_millis * 100 + 1,
+         .pattern = bytes_str("daily")},
+        {.unit = METRIC_UNIT_BYTES, .recommendation = memory_bytes + 1}};
 
     right_sizing_add_host(advice, &(struct history_values){.series = series, .series_n = 2});
 }

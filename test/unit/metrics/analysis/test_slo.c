@@ -29,7 +29,7 @@ static void a_service_gets_its_own_series_and_its_share_of_the_hosts(void **stat
 
     assert_int_equal(row.cost_cents, 1000);
     assert_int_equal(row.available[SLA_DAY].attained_ppm, 750000);
-    assert_true(row.available[SLA_DAY].left_ms < 0);
+    assert_true(row.available[SLA_DAY].budget_left_ms < 0);
     assert_int_equal(row.available[SLA_WEEK].attained_ppm, SLA_UNKNOWN);
     assert_int_equal(row.latency[SLA_DAY].attained_ppm, SLA_UNKNOWN);
     arena_deinit(&mem);

@@ -36,7 +36,7 @@ static void service_command_overrides_the_image_command(void **state)
     intent.argv = own;
     intent.argv_n = 1;
     expect_argv(&intent, "mine");
-    intent.container.arguments = true;
+    intent.container.use_entrypoint = true;
     expect_argv(&intent, "/entry mine");
     intent.argv_n = 0; /* args: [] */
     expect_argv(&intent, "/entry");

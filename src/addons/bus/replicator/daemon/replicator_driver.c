@@ -116,18 +116,18 @@ static struct bytes text_at(const json_t *object, const char *name, size_t max, 
 
 static void read_subjects(struct stream_info *ret, const json_t *subjects, struct arena *mem)
 {
-    struct bytes *list = arena_array(mem, PARCEL_SHAPE_SUBJECTS_MAX_ITEMS, sizeof(*list));
+    struct bytes *list = arena_array(mem, REPLICATION_CONFIG_SUBJECTS_MAX_ITEMS, sizeof(*list));
     size_t skip = strlen(BUS_CLOSED), i;
     const json_t *subject;
 
     ret->shape.subjects = list;
     json_array_foreach(subjects, i, subject)
     {
-        struct bytes text = text_of(subject, PARCEL_SHAPE_SUBJECTS_MAX, mem);
+        struct bytes text = text_of(subject, REPLICATION_CONFIG_SUBJECTS_MAX, mem);
 
         ret->closed = bytes_starts(text, bytes_str(BUS_CLOSED));
         ret->parked = bytes_starts(text, bytes_str(BUS_PARKED "."));
-        if (i < PARCEL_SHAPE_SUBJECTS_MAX_ITEMS)
+        if (i < REPLICATION_CONFIG_SUBJECTS_MAX_ITEMS)
             list[ret->shape.subjects_n++] =
                 ret->closed ? bytes_of(text.data + skip, text.len - skip) : text;
     }
@@ -140,11 +140,12 @@ static void read_owner(struct stream_info *ret, const json_t *config, struct are
     json_t *owner = text ? json_loads(text, 0, NULL) : NULL;
     json_int_t kind = integer_at(owner, "kith-lane");
 
-    ret->ours = json_object_get(owner, "kith-lane") && kind >= 0 && kind <= PARCEL_LANE_STANDBY &&
+    ret->ours = json_object_get(owner, "kith-lane") && kind >= 0 &&
+                kind <= REPLICATION_LANE_STANDBY &&
                 !ulid_parse(&ret->cluster, text_at(owner, "cluster", ID_TEXT_MAX, mem));
     if (ret->ours) {
-        ret->kind = (enum parcel_lane)kind;
-        ret->origin = arena_str(mem, text_at(owner, "origin", BRIDGE_PARCEL_ORIGIN_MAX, mem));
+        ret->kind = (enum replication_lane)kind;
+        ret->origin = arena_str(mem, text_at(owner, "origin", BRIDGE_BATCH_ORIGIN_MAX, mem));
         ret->realm = arena_str(mem, text_at(owner, "realm", PLANNED_LANE_REALM_MAX, mem));
     }
     json_decref(owner);
@@ -167,7 +168,7 @@ static int get_stream(void *context, const char *stream, struct stream_info *ret
         .last_seq = (uint64_t)integer_at(state, "last_seq"),
         .messages = (uint64_t)integer_at(state, "messages"),
         .consumers = (uint64_t)integer_at(state, "consumer_count"),
-        .origin = arena_str(mem, text_at(info, "created", BRIDGE_PARCEL_ORIGIN_MAX, mem))};
+        .origin = arena_str(mem, text_at(info, "created", BRIDGE_BATCH_ORIGIN_MAX, mem))};
     if (!info)
         return refusal.code == NOT_FOUND ? LOOKUP_ABSENT : LOOKUP_UNKNOWN;
     read_subjects(ret, json_object_get(config, "subjects"), mem);
@@ -231,41 +232,44 @@ static size_t list_deleted(void *context, const char *stream, const uint64_t **r
     return n;
 }
 
-static struct parcel_workers parse_consumer(const json_t *config, struct arena *mem)
+static struct replication_consumer parse_consumer(const json_t *config, struct arena *mem)
 {
-    uint64_t *delays = arena_array(mem, PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS, sizeof(*delays));
+    uint64_t *delays = arena_array(mem, REPLICATION_CONSUMER_BACKOFF_NS_MAX_ITEMS, sizeof(*delays));
     const json_t *backoff = json_object_get(config, "backoff");
-    struct parcel_workers ret = {
-        .name = text_at(config, "durable_name", PARCEL_WORKERS_NAME_MAX, mem),
-        .filter = text_at(config, "filter_subject", PARCEL_WORKERS_FILTER_MAX, mem),
-        .deadline_ns = integer_at(config, "ack_wait"),
-        .tries = integer_at(config, "max_deliver"),
-        .taken_max = integer_at(config, "max_ack_pending"),
+    struct replication_consumer ret = {
+        .name = text_at(config, "durable_name", REPLICATION_CONSUMER_NAME_MAX, mem),
+        .filter = text_at(config, "filter_subject", REPLICATION_CONSUMER_FILTER_MAX, mem),
+        .ack_wait_ns = integer_at(config, "ack_wait"),
+        .max_deliveries = integer_at(config, "max_deliver"),
+        .max_ack_pending = integer_at(config, "max_ack_pending"),
         .backoff_ns = delays};
 
-    for (size_t i = 0; i < json_array_size(backoff) && i < PARCEL_WORKERS_BACKOFF_NS_MAX_ITEMS; i++)
+    for (size_t i = 0;
+         i < json_array_size(backoff) && i < REPLICATION_CONSUMER_BACKOFF_NS_MAX_ITEMS; i++)
         delays[ret.backoff_ns_n++] = (uint64_t)json_integer_value(json_array_get(backoff, i));
     return ret;
 }
 
-static bool list_workers(void *context, const char *queue, struct parcel_shape *shape,
+static bool list_workers(void *context, const char *queue, struct replication_config *shape,
                          struct arena *mem)
 {
-    struct parcel_workers *list = arena_array(mem, PARCEL_SHAPE_WORKERS_MAX_ITEMS, sizeof(*list));
+    struct replication_consumer *list =
+        arena_array(mem, REPLICATION_CONFIG_CONSUMERS_MAX_ITEMS, sizeof(*list));
     struct bus_refusal refusal;
     json_t *all = call_api(context, "CONSUMER.LIST", queue, NULL, &refusal);
     bool complete = all && !json_array_size(json_object_get(all, "missing"));
     const json_t *consumer;
     size_t i;
 
-    shape->workers = list;
-    shape->workers_n = 0;
+    shape->consumers = list;
+    shape->consumers_n = 0;
     json_array_foreach(json_object_get(all, "consumers"), i, consumer)
     {
-        struct parcel_workers workers = parse_consumer(json_object_get(consumer, "config"), mem);
+        struct replication_consumer workers =
+            parse_consumer(json_object_get(consumer, "config"), mem);
 
-        if (workers.name.len && shape->workers_n < PARCEL_SHAPE_WORKERS_MAX_ITEMS)
-            list[shape->workers_n++] = workers;
+        if (workers.name.len && shape->consumers_n < REPLICATION_CONFIG_CONSUMERS_MAX_ITEMS)
+            list[shape->consumers_n++] = workers;
     }
     json_decref(all);
     return complete;
@@ -303,7 +307,7 @@ static void write_owner(json_t *config, const struct stream_owner *owner)
 
 static json_t *build_stream_config(const struct replicator_driver *d, const struct stream_change *c)
 {
-    const struct parcel_shape *shape = c->shape;
+    const struct replication_config *shape = c->shape;
     json_t *subjects = json_array();
 
     for (uint32_t i = 0; i < shape->subjects_n; i++)
@@ -330,7 +334,7 @@ static json_t *build_notes_config(const struct replicator_driver *d, const struc
                      "num_replicas", replicas_of(d));
 }
 
-static json_t *build_consumer_config(const char *queue, const struct parcel_workers *w)
+static json_t *build_consumer_config(const char *queue, const struct replication_consumer *w)
 {
     json_t *delays = json_array();
 
@@ -339,8 +343,8 @@ static json_t *build_consumer_config(const char *queue, const struct parcel_work
     json_t *config =
         json_pack("{s:o, s:o, s:s, s:I, s:I, s:I, s:o}", "durable_name", string_of(w->name),
                   "filter_subject", string_of(w->filter), "ack_policy", "explicit", "ack_wait",
-                  (json_int_t)w->deadline_ns, "max_deliver", (json_int_t)w->tries,
-                  "max_ack_pending", (json_int_t)w->taken_max, "backoff", delays);
+                  (json_int_t)w->ack_wait_ns, "max_deliver", (json_int_t)w->max_deliveries,
+                  "max_ack_pending", (json_int_t)w->max_ack_pending, "backoff", delays);
 
     return json_pack("{s:s, s:o}", "stream_name", queue, "config", config);
 }
@@ -429,7 +433,7 @@ static struct nats_message message_request(const char *what, const char *stream,
 }
 
 struct reading {
-    struct parcel_letter *messages;
+    struct replication_message *messages;
     struct arena *mem;
 };
 
@@ -439,17 +443,17 @@ static void on_get_reply(void *arg, size_t i, const struct nats_frame *f)
     struct bus_stored m;
 
     if (bus_stored_parse(&m, f, reading->mem) == 0)
-        reading->messages[i] = (struct parcel_letter){.seq = m.seq,
-                                                      .subject = m.subject,
-                                                      .headers = m.headers,
-                                                      .payload = m.payload,
-                                                      .time = m.time};
+        reading->messages[i] = (struct replication_message){.seq = m.seq,
+                                                            .subject = m.subject,
+                                                            .headers = m.headers,
+                                                            .payload = m.payload,
+                                                            .time = m.time};
     else
         reading->messages[i].seq = 0;
 }
 
 static void get_messages(void *context, const char *stream, uint64_t first_seq, size_t n,
-                         struct parcel_letter *ret, struct arena *mem)
+                         struct replication_message *ret, struct arena *mem)
 {
     struct nats_message *requests = arena_array(mem, n, sizeof(*requests));
 

@@ -29,18 +29,18 @@ static void log_line(void *context, const char *line)
     kith_progress("%s", line);
 }
 
-static void request_plan(void *context, const struct plan_parcels *request)
+static void request_plan(void *context, const struct get_replication_plan *request)
 {
     const struct replicator_driver *d = context;
 
-    connection_send(d->conn, WIRE_PLAN_PARCELS, request);
+    connection_send(d->conn, WIRE_GET_REPLICATION_PLAN, request);
 }
 
-static void send_batch(void *context, const struct carry_parcel *batch)
+static void send_batch(void *context, const struct local_bridge_batch *batch)
 {
     const struct replicator_driver *d = context;
 
-    connection_send(d->conn, WIRE_CARRY_PARCEL, batch);
+    connection_send(d->conn, WIRE_LOCAL_BRIDGE_BATCH, batch);
 }
 
 /* Waits for one message from the daemon, and also handles those already queued. */
@@ -56,9 +56,9 @@ static int receive_messages(struct connection *conn, struct replicator *r, kith_
         if (res.kind == WIRE_FAILED)
             return kith_failed("the daemon of this host reports: " BYTES_FMT,
                                BYTES_ARG(((const struct failed *)res.response)->text));
-        if (res.kind == WIRE_PARCEL_PLAN)
+        if (res.kind == WIRE_REPLICATION_PLAN)
             replicator_on_plan(r, res.response);
-        else if (res.kind == WIRE_CARRY_PARCEL)
+        else if (res.kind == WIRE_LOCAL_BRIDGE_BATCH)
             replicator_on_batch(r, res.response);
         arena_reset(conn->mem);
     }

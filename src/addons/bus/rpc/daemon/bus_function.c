@@ -301,7 +301,7 @@ static json_t *list_endpoints(const struct worker *w)
         json_array_append_new(ret, json_pack("{s:s, s:s, s:s, s:{s:s, s:s, s:s, s:s, s:s}}", "name",
                                              s->name.data, "subject", s->name.data, "queue_group",
                                              BUS_GROUP, "metadata", "version", s->version.data,
-                                             "about", s->about.data, "input", s->input.data,
+                                             "about", s->description.data, "input", s->input.data,
                                              "output", s->output.data, "effect",
                                              s->pure         ? "pure"
                                              : s->idempotent ? "idempotent"

@@ -13,9 +13,9 @@ static bool is_bus_usable(struct connection *conn)
     const struct bus *info = res.response;
 
     return res.result == KITH_CLIENT_OK && res.kind == WIRE_BUS && info->servers_n &&
-           (!info->holder ||
+           (!info->token_holder ||
             bus_is_allowed(&(struct bus_link){.conn = conn, .holder.has_token = true},
-                           ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)));
+                           ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_ANY)));
 }
 
 static void add_declared(struct connection *conn, struct function_book *ret)
@@ -52,7 +52,7 @@ static void add_discovered(struct function_book *ret, struct bytes text)
                      about = text_of(meta, "about");
         struct function_spec f = {.name = text_of(e, "subject"),
                                   .version = version.len ? version : text_of(info, "version"),
-                                  .about = about.len ? about : text_of(info, "description"),
+                                  .description = about.len ? about : text_of(info, "description"),
                                   .input = text_of(meta, "input"),
                                   .output = text_of(meta, "output"),
                                   .pure = bytes_equal_str(effect, "pure"),

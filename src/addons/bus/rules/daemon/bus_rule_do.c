@@ -64,7 +64,7 @@ int bus_rule_do_prepare(struct bus_link *b)
                                .user = bytes_str("root"),
                                .env = env,
                                .env_n = 2,
-                               .bus = {.uses = true, .streams = streams, .streams_n = 1}},
+                               .bus = {.enabled = true, .streams = streams, .streams_n = 1}},
         argv, 3);
 }
 
@@ -107,13 +107,13 @@ static void report_metrics(struct connection *conn, struct alert_counters *alert
         return;
     alerts->reported_us = clock_now_us();
     for (size_t i = 0; i < ALERT_RULES_MAX; i++) {
-        struct give_figures request = {.service = bytes_str(alerts->rules[i].rule),
-                                       .instance = bytes_str("rule"),
-                                       .requests = alerts->rules[i].n};
+        struct report_app_metrics request = {.service = bytes_str(alerts->rules[i].rule),
+                                             .instance = bytes_str("rule"),
+                                             .requests = alerts->rules[i].n};
 
         if (!alerts->rules[i].rule[0])
             continue;
-        connection_try(conn, WIRE_GIVE_FIGURES, &request, CONN_TIMEOUT_MS);
+        connection_try(conn, WIRE_REPORT_APP_METRICS, &request, CONN_TIMEOUT_MS);
         alerts->rules[i].idle_reports = alerts->rules[i].n ? 0 : alerts->rules[i].idle_reports + 1;
         alerts->rules[i].n = 0;
         if (alerts->rules[i].idle_reports == IDLE_REPORTS_MAX)
@@ -178,7 +178,7 @@ static int run_job(struct connection *conn, const json_t *words)
 
     if (!service)
         return kith_failed("run: needs a service");
-    connection_request(conn, WIRE_RUN_JOB, &(struct run_job){bytes_str(service)}, WIRE_JOB_BEGUN,
+    connection_request(conn, WIRE_RUN_JOB, &(struct run_job){bytes_str(service)}, WIRE_JOB_STARTED,
                        &status);
     return status;
 }

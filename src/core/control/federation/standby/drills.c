@@ -40,24 +40,24 @@ void drills_drop_keys(struct context *c, struct turn *t, const struct realm *rea
 
 /* Returns the number of the drill's services, and removes them if `must_end`. *ret_healthy: each has its desired
  * number of healthy instances. */
-static uint32_t check_services(struct context *c, struct turn *t, const struct realm *realm,
-                               bool ends, bool *ret_healthy)
+static uint32_t scan_drill_services(struct context *c, struct turn *t, const struct realm *realm,
+                                    bool must_end, bool *ret_healthy)
 {
     struct arena mem = {0};
     struct service *s;
     uint32_t n = 0;
-    struct ulid *list = arena_array(&mem, c->catalog.known_n, sizeof(*list));
+    struct ulid *list = arena_array(&mem, c->catalog.with_row_n, sizeof(*list));
 
     *ret_healthy = true;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (!s->known || !realm_is_drill_service(&realm->row, s->row.name))
+        if (!s->has_row || !realm_is_drill_service(&realm->row, s->row.name))
             continue;
         *ret_healthy = *ret_healthy && service_count_healthy(&c->catalog, s) >=
-                                           service_wanted_count(&c->catalog, s);
+                                           service_desired_count(&c->catalog, s);
         list[n++] = s->id;
     }
-    for (uint32_t i = 0; i < n && ends; i++) {
+    for (uint32_t i = 0; i < n && must_end; i++) {
         const struct service *service = catalog_get(&c->catalog, &list[i]);
 
         if (service && service->row.desired != DESIRED_REMOVED)
@@ -73,35 +73,35 @@ kith_time drills_reconcile(struct context *c, struct turn *t, struct realm *real
     int64_t now_ms = t->wall_us / KITH_MS;
     bool healthy;
 
-    if (!r->drill_until_ms)
+    if (!r->test_until_ms)
         return KITH_NEVER;
-    bool ends = r->active || r->kept || now_ms >= r->drill_until_ms;
-    uint32_t n = check_services(c, t, realm, ends, &healthy);
+    bool must_end = r->active || r->restricted || now_ms >= r->test_until_ms;
+    uint32_t n = scan_drill_services(c, t, realm, must_end, &healthy);
 
-    if (!ends && n && healthy && !r->drill_took_ms) {
+    if (!must_end && n && healthy && !r->test_recovery_ms) {
         /* Stored plus 1, because 0 means "not healthy yet". */
-        r->drill_took_ms = (uint64_t)(now_ms - r->drill_ms) + 1;
+        r->test_recovery_ms = (uint64_t)(now_ms - r->test_started_ms) + 1;
         effect_log(t->out, LOG_INFO_,
                    "realm " BYTES_FMT ": in the drill all services were healthy after %lld s",
-                   BYTES_ARG(realm->name), SECONDS(now_ms - r->drill_ms));
+                   BYTES_ARG(realm->name), SECONDS(now_ms - r->test_started_ms));
     }
-    if (ends && !n) {
+    if (must_end && !n) {
         drills_drop_keys(c, t, realm);
-        r->drill_until_ms = 0;
+        r->test_until_ms = 0;
     }
-    return ends ? KITH_NEVER : t->now_us + (r->drill_until_ms - now_ms) * KITH_MS;
+    return must_end ? KITH_NEVER : t->now_us + (r->test_until_ms - now_ms) * KITH_MS;
 }
 
 struct bytes drills_describe(const struct realm_row *r, struct arena *mem)
 {
-    if (!r->drill_ms)
+    if (!r->test_started_ms)
         return (struct bytes){0};
-    const char *prefix = r->drill_until_ms ? "in progress: " : "";
+    const char *prefix = r->test_until_ms ? "in progress: " : "";
 
-    if (r->drill_took_ms)
+    if (r->test_recovery_ms)
         return bytes_str(arena_printf(mem, "%sall healthy after %lld s, with a copy %lld s old",
-                                      prefix, SECONDS((int64_t)r->drill_took_ms - 1),
-                                      SECONDS((int64_t)r->drill_behind_ms)));
+                                      prefix, SECONDS((int64_t)r->test_recovery_ms - 1),
+                                      SECONDS((int64_t)r->test_lag_ms)));
     return bytes_str(
         arena_printf(mem, "%snot all %s healthy", prefix, prefix[0] ? "are" : "became"));
 }

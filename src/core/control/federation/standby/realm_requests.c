@@ -40,8 +40,8 @@ static bool find_or_fail(struct turn *t, const struct incoming *in, struct bytes
 typedef bool matcher(const struct bytes *patterns, uint32_t n, struct bytes text);
 
 /* Returns the first entry of one list that the other list matches; empty if there is none. */
-static struct bytes first_common(matcher *match, const struct bytes *a, uint32_t a_n,
-                                 const struct bytes *b, uint32_t b_n)
+static struct bytes find_common_entry(matcher *match, const struct bytes *a, uint32_t a_n,
+                                      const struct bytes *b, uint32_t b_n)
 {
     for (uint32_t i = 0; i < a_n; i++) {
         if (match(b, b_n, a[i]))
@@ -64,21 +64,22 @@ static const char *find_overlap(const struct turn *t, const struct put_realm *re
     while (realm_rows_next(t->state, &row, &other, mem)) {
         if (bytes_equal(other.name, request->name))
             continue;
-        struct bytes both = first_common(patterns_match, request->services, request->services_n,
-                                         other.row.services, other.row.services_n);
+        struct bytes overlap =
+            find_common_entry(patterns_match, request->services, request->services_n,
+                              other.row.services, other.row.services_n);
 
-        if (!both.len)
-            both = first_common(prefixes_match, request->keys, request->keys_n, other.row.keys,
-                                other.row.keys_n);
-        if (!both.len)
-            both = first_common(patterns_match, request->queues, request->queues_n,
-                                other.row.queues, other.row.queues_n);
-        if (!both.len)
-            both = first_common(patterns_match, request->roles, request->roles_n, other.row.roles,
-                                other.row.roles_n);
-        if (both.len)
+        if (!overlap.len)
+            overlap = find_common_entry(prefixes_match, request->keys, request->keys_n,
+                                        other.row.keys, other.row.keys_n);
+        if (!overlap.len)
+            overlap = find_common_entry(patterns_match, request->queues, request->queues_n,
+                                        other.row.queues, other.row.queues_n);
+        if (!overlap.len)
+            overlap = find_common_entry(patterns_match, request->roles, request->roles_n,
+                                        other.row.roles, other.row.roles_n);
+        if (overlap.len)
             return arena_printf(mem, BYTES_FMT " belongs to the realm " BYTES_FMT " already",
-                                BYTES_ARG(both), BYTES_ARG(other.name));
+                                BYTES_ARG(overlap), BYTES_ARG(other.name));
     }
     return NULL;
 }
@@ -108,7 +109,7 @@ static const char *validate_put(const struct context *c, const struct turn *t,
     if (!bridge_rows_find(t, request->bridge, &bridge, mem) || ulid_is_zero(&bridge.row.cluster))
         return arena_printf(mem, "there is no bridge " BYTES_FMT ": see `kith bridges`",
                             BYTES_ARG(request->bridge));
-    if (!request->stands_by && !request->services_n && !request->keys_n && !request->queues_n &&
+    if (!request->standby && !request->services_n && !request->keys_n && !request->queues_n &&
         !request->roles_n)
         return "specify what to replicate: --services, --keys, --queues, --roles, or several of them";
     for (uint32_t i = 0; i < request->keys_n; i++) {
@@ -131,11 +132,11 @@ static const char *validate_put(const struct context *c, const struct turn *t,
                 ": write the name of a role that you have applied, or a prefix followed by *; anonymous and bridge:NAME are local to each cluster",
                 BYTES_ARG(request->roles[i]));
     }
-    if (request->third.len && request->stands_by)
+    if (request->arbiter.len && request->standby)
         return "the other cluster chooses the voting cluster: use --auto with `kith standby new` there";
-    if (request->third.len &&
-        (bytes_equal(request->third, request->bridge) ||
-         !bridge_rows_find(t, request->third, &bridge, mem) || ulid_is_zero(&bridge.row.cluster)))
+    if (request->arbiter.len &&
+        (bytes_equal(request->arbiter, request->bridge) ||
+         !bridge_rows_find(t, request->arbiter, &bridge, mem) || ulid_is_zero(&bridge.row.cluster)))
         return "--auto: two clusters cannot distinguish a network partition from an outage, so a third must vote: name one that has a bridge to both";
     return find_overlap(t, request, mem);
 }
@@ -151,7 +152,8 @@ static uint64_t initial_fence_offset(const struct context *c, const struct turn 
     TREE_FOREACH (lease, lease_tree, (struct lease_tree *)(uintptr_t)&c->catalog.leases.tree) {
         const struct service *s = catalog_get(&c->catalog, &lease->service);
 
-        if (s && s->known && patterns_match(request->services, request->services_n, s->row.name) &&
+        if (s && s->has_row &&
+            patterns_match(request->services, request->services_n, s->row.name) &&
             lease->row.fence > max_fence)
             max_fence = lease->row.fence;
     }
@@ -174,12 +176,12 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
     const char *why = validate_put(c, t, &request, &mem);
 
     if (!why && exists && realm.row.epoch &&
-        (request.stands_by || !realm_is_active_here(&realm.row) ||
+        (request.standby || !realm_is_active_here(&realm.row) ||
          !bytes_equal(realm.row.bridge, request.bridge)))
         why = "the realm already exists: remove it first with `kith standby rm`";
     if (why) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
-    } else if (request.stands_by) {
+    } else if (request.standby) {
         realm = (struct realm){.name = request.name, .row = {.bridge = request.bridge}};
         store_and_reply(
             c, t, in, &realm,
@@ -200,9 +202,10 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
         realm.row.queues_n = request.queues_n;
         realm.row.roles = request.roles;
         realm.row.roles_n = request.roles_n;
-        realm.row.armed = realm.row.armed && bytes_equal(realm.row.third, request.third);
-        realm.row.lapsed = realm.row.lapsed && realm.row.armed;
-        realm.row.third = request.third;
+        realm.row.auto_failover =
+            realm.row.auto_failover && bytes_equal(realm.row.arbiter, request.arbiter);
+        realm.row.quorum_lost = realm.row.quorum_lost && realm.row.auto_failover;
+        realm.row.arbiter = request.arbiter;
         store_and_reply(c, t, in, &realm,
                         "replication starts as soon as the other cluster becomes the standby");
     }
@@ -210,8 +213,8 @@ void realm_put(struct context *c, struct turn *t, const struct incoming *in)
 }
 
 /* Marks the replicated services as stopped. Otherwise they would start when the realm's row is deleted. */
-static void stop_copies(struct context *c, struct turn *t, const struct realm *realm,
-                        struct arena *mem)
+static void stop_replicated_services(struct context *c, struct turn *t, const struct realm *realm,
+                                     struct arena *mem)
 {
     struct row row = {0};
     struct service_row service;
@@ -242,15 +245,15 @@ void realm_drop(struct context *c, struct turn *t, const struct incoming *in)
     if (drop_realm_decode(&request, in->payload, &mem, &err)) {
         reply_malformed(t, in, &err);
     } else if (find_or_fail(t, in, request.name, &realm, &mem)) {
-        bool here = realm_is_active_here(&realm.row);
+        bool is_active = realm_is_active_here(&realm.row);
         struct done msg = {
             .text = bytes_str(
-                here
+                is_active
                     ? "replication has stopped; everything here keeps running"
                     : "replication has stopped; the copy is still here, and its services are stopped")};
 
-        if (!here)
-            stop_copies(c, t, &realm, &mem);
+        if (!is_active)
+            stop_replicated_services(c, t, &realm, &mem);
         done_encode(&out, &msg);
         /* The higher major version wins over a concurrent write by a gateway. */
         if (context_delete(c, t, TABLE_ID_REALM, realm.name,
@@ -271,9 +274,9 @@ static void force_takeover(struct context *c, struct turn *t, const struct incom
     const char *obstacle = takeover_find_obstacle(c, t, realm, mem);
 
     realm_force_active(&realm->row, t);
-    realm->row.third = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
-    realm->row.armed = false;
-    int64_t age_ms = realm->row.since_ms - realm->row.as_of_ms;
+    realm->row.arbiter = (struct bytes){0}; /* a forced takeover turns automatic takeover off */
+    realm->row.auto_failover = false;
+    int64_t age_ms = realm->row.since_ms - realm->row.cutoff_ms;
 
     store_and_reply(c, t, in, realm,
                     arena_printf(mem,
@@ -294,13 +297,13 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
     bool reachable = bridge_state_is_up(t, c->catalog.members, realm->row.bridge);
     const char *obstacle = NULL;
 
-    if (realm_is_active_here(&realm->row) || (realm->row.active && realm->row.yields))
+    if (realm_is_active_here(&realm->row) || (realm->row.active && realm->row.handing_over))
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   "this cluster is the active one: run the command in " BYTES_FMT,
                   BYTES_ARG(realm->row.bridge));
     else if (realm->row.epoch == 0)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster has no copy of the realm yet");
-    else if (realm->row.kept && !realm->row.active)
+    else if (realm->row.restricted && !realm->row.active)
         turn_fail(t, in, FAIL_CODE_REJECTED,
                   WITHHELD_TEXT
                   ": see `kith residency` in both clusters. `kith standby rm " BYTES_FMT
@@ -322,9 +325,9 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
         turn_fail(t, in, FAIL_CODE_REJECTED, "nothing was stopped in " BYTES_FMT ": %s",
                   BYTES_ARG(realm->row.bridge), obstacle);
     else {
-        realm->row.wants = !realm->row.active;
+        realm->row.wants_takeover = !realm->row.active;
         realm->row.why = (struct bytes){0};
-        realm->row.asked_ms = t->wall_us / KITH_MS;
+        realm->row.requested_ms = t->wall_us / KITH_MS;
         store_and_reply(c, t, in, realm,
                         arena_printf(mem,
                                      "the realm stops in " BYTES_FMT
@@ -343,7 +346,7 @@ void realm_take_over(struct context *c, struct turn *t, const struct incoming *i
     if (take_realm_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
     else if (find_or_fail(t, in, request.name, &realm, &mem))
-        begin_takeover(c, t, in, &realm, request.lost, &mem);
+        begin_takeover(c, t, in, &realm, request.remote_lost, &mem);
     arena_deinit(&mem);
 }
 
@@ -351,15 +354,15 @@ void realm_take_over(struct context *c, struct turn *t, const struct incoming *i
 
 static enum realm_phase phase_of(const struct realm_row *r)
 {
-    if (r->active && r->lapsed && !r->waits && !r->yields)
-        return REALM_PHASE_OUTVOTED;
+    if (r->active && r->quorum_lost && !r->catching_up && !r->handing_over)
+        return REALM_PHASE_NO_QUORUM;
     if (r->active)
-        return r->yields  ? REALM_PHASE_STOPPING
-               : r->waits ? REALM_PHASE_FETCHING
-                          : REALM_PHASE_ACTIVE;
+        return r->handing_over  ? REALM_PHASE_STOPPING
+               : r->catching_up ? REALM_PHASE_FETCHING
+                                : REALM_PHASE_ACTIVE;
     if (!r->epoch)
         return REALM_PHASE_OFFERED;
-    return r->wants ? REALM_PHASE_ASKED : REALM_PHASE_STANDBY;
+    return r->wants_takeover ? REALM_PHASE_TAKEOVER_REQUESTED : REALM_PHASE_STANDBY;
 }
 
 void realm_reply_list(struct turn *t, const struct incoming *in)
@@ -382,26 +385,26 @@ void realm_reply_list(struct turn *t, const struct incoming *in)
     list.realms = items;
     while (list.realms_n < REALMS_MAX && realm_rows_next(t->state, &row, &realm, &mem)) {
         if (!request.name.len || bytes_equal(realm.name, request.name))
-            items[list.realms_n++] = (struct realm_info){.name = realm.name,
-                                                         .phase = phase_of(&realm.row),
-                                                         .cluster = realm.row.bridge,
-                                                         .epoch = realm.row.epoch,
-                                                         .equal = realm.row.equal,
-                                                         .since_ms = realm.row.since_ms,
-                                                         .services = realm.row.services,
-                                                         .services_n = realm.row.services_n,
-                                                         .keys = realm.row.keys,
-                                                         .keys_n = realm.row.keys_n,
-                                                         .queues = realm.row.queues,
-                                                         .queues_n = realm.row.queues_n,
-                                                         .roles = realm.row.roles,
-                                                         .roles_n = realm.row.roles_n,
-                                                         .why = !realm.row.why.len && realm.row.kept
-                                                                    ? bytes_str(WITHHELD_TEXT)
-                                                                    : realm.row.why,
-                                                         .third = realm.row.third,
-                                                         .drill = drills_describe(&realm.row, &mem),
-                                                         .drill_ms = realm.row.drill_ms};
+            items[list.realms_n++] = (struct realm_info){
+                .name = realm.name,
+                .phase = phase_of(&realm.row),
+                .cluster = realm.row.bridge,
+                .epoch = realm.row.epoch,
+                .in_sync = realm.row.in_sync,
+                .since_ms = realm.row.since_ms,
+                .services = realm.row.services,
+                .services_n = realm.row.services_n,
+                .keys = realm.row.keys,
+                .keys_n = realm.row.keys_n,
+                .queues = realm.row.queues,
+                .queues_n = realm.row.queues_n,
+                .roles = realm.row.roles,
+                .roles_n = realm.row.roles_n,
+                .why = !realm.row.why.len && realm.row.restricted ? bytes_str(WITHHELD_TEXT)
+                                                                  : realm.row.why,
+                .arbiter = realm.row.arbiter,
+                .test_result = drills_describe(&realm.row, &mem),
+                .test_started_ms = realm.row.test_started_ms};
     }
     realm_list_encode(&out, &list);
     if (request.name.len && !list.realms_n)

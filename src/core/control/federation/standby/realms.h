@@ -19,27 +19,27 @@
  * The top-ranked gateway sends changes immediately. Digests, sent every second, let anti-entropy repair losses
  * (realm_sync.h).
  */
-#include "core/control/federation/standby/copies.h"
+#include "core/control/federation/standby/realm_snapshot.h"
 
 #define REALMS_HEARTBEAT (1 * KITH_SEC)
 #define REALMS_QUIESCE   (1 * KITH_SEC) /* for writes by hosts that have not yet seen the handover */
 /* A handover is cancelled if the standby does not repeat its request within this time. */
-#define REALMS_SILENCE_TIMEOUT (5 * KITH_SEC)
+#define REALMS_REQUEST_TTL (5 * KITH_SEC)
 /* A requested takeover that has not begun by then is aborted. */
 #define REALMS_TAKEOVER_TIMEOUT (120 * KITH_SEC)
 /* In milliseconds, about nine years. 32,000 takeovers stay below 2^53, so the numbers are exact in a double. */
-#define REALMS_FENCE (1ull << 38)
+#define REALMS_FENCE_STEP (1ull << 38)
 /* The rows are rescanned this often even without a change notification. */
 #define REALMS_RESCAN_INTERVAL (1 * KITH_HOUR)
 
 struct bridges;
 struct bridge_link;
-struct ballots;
+struct realm_votes;
 struct context;
-struct realm_work;
+struct realm_sync;
 
 struct realms { /* valid and empty when zeroed */
-    struct realm_work *works;
+    struct realm_sync *syncs;
     uint32_t count;
 };
 
@@ -53,13 +53,13 @@ kith_time realms_reconcile(struct bridges *b, struct context *c, struct turn *t,
                            const struct bridge *bridge, const struct bridge_link *up);
 
 /* Handle the remote cluster's realm status, and the rows that it sends. */
-void realms_on_state(struct realms *r, struct context *c, struct turn *t,
-                     const struct bridge_link *from, struct bytes payload);
+void realms_on_remote_state(struct realms *r, struct context *c, struct turn *t,
+                            const struct bridge_link *from, struct bytes payload);
 void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
                     const struct bridge_link *from, struct bytes payload);
 
 /* Returns this host's voting state for the realm, created on first use. */
-struct ballots *realms_ensure_ballots(struct realms *r, struct bytes name);
+struct realm_votes *realms_ensure_votes(struct realms *r, struct bytes name);
 /* Makes this cluster active without waiting for the other cluster's last writes. */
 void realm_force_active(struct realm_row *r, const struct turn *t);
 /* Stores the realm's row. Returns the result of context_put(). */

@@ -1,8 +1,8 @@
 #include "core/control/kv/paxos/acceptor.h"
 
 #include "core/control/common/context.h"
-#include "core/control/kv/control_keys.h"
 #include "core/control/kv/key_store.h"
+#include "core/control/kv/kv_server.h"
 #include "core/control/kv/paxos/proposer.h"
 
 #include <string.h>
@@ -25,14 +25,14 @@ static void save_acceptor(const struct acceptor *acc, struct turn *t)
 {
     struct buf value = {0};
     /* In rows and messages, `held` means accepted and `shown` means committed. */
-    struct held_row row = {.promised = acc->promised,
-                           .held = acc->accepted,
-                           .number = acc->sequence,
-                           .shown = acc->committed,
-                           .records = acc->records,
-                           .records_n = acc->records_n};
+    struct acceptor_row row = {.promised = acc->promised,
+                               .accepted = acc->accepted,
+                               .number = acc->sequence,
+                               .committed = acc->committed,
+                               .records = acc->records,
+                               .records_n = acc->records_n};
 
-    held_row_encode(&value, &row);
+    acceptor_row_encode(&value, &row);
     state_put_local(t->state, bytes_str(ACCEPTOR_LOCAL), buf_bytes(&value));
     buf_deinit(&value);
 }
@@ -49,14 +49,14 @@ static void copy_records(struct acceptor *acc, const struct bytes *records, uint
 static void load_acceptor(struct acceptor *acc, struct turn *t, struct bytes value)
 {
     struct arena mem = {0};
-    struct held_row row;
+    struct acceptor_row row;
     struct wire_error err;
 
-    if (held_row_decode(&row, value, &mem, &err) == 0) {
+    if (acceptor_row_decode(&row, value, &mem, &err) == 0) {
         acc->promised = row.promised;
-        acc->accepted = row.held;
+        acc->accepted = row.accepted;
         acc->sequence = row.number;
-        acc->committed = row.shown;
+        acc->committed = row.committed;
         acc->accepted_at_us = t->now_us;
         copy_records(acc, row.records, row.records_n);
         for (uint32_t i = 0; i < row.records_n; i++)
@@ -67,9 +67,9 @@ static void load_acceptor(struct acceptor *acc, struct turn *t, struct bytes val
 
 void acceptor_start(struct key_store *store, struct turn *t, const struct event_start *start)
 {
-    for (size_t i = 0; i < start->locals_n; i++) {
-        if (bytes_equal_str(start->locals[i].name, ACCEPTOR_LOCAL))
-            load_acceptor(&store->acceptor, t, start->locals[i].value);
+    for (size_t i = 0; i < start->local_rows_n; i++) {
+        if (bytes_equal_str(start->local_rows[i].name, ACCEPTOR_LOCAL))
+            load_acceptor(&store->acceptor, t, start->local_rows[i].value);
     }
 }
 
@@ -100,7 +100,7 @@ static void add_row(struct row_reader *r, const struct row *row)
     if (!row)
         return;
     r->bytes += row->record.len;
-    if (r->n == KEYS_TOLD_RECORDS_MAX_ITEMS || r->bytes > ACCEPTOR_READ_BYTES) {
+    if (r->n == PAXOS_RESPONSE_RECORDS_MAX_ITEMS || r->bytes > ACCEPTOR_READ_BYTES) {
         r->too_many = true;
         return;
     }
@@ -122,8 +122,8 @@ static void add_tree(struct row_reader *r, enum table_id table, struct bytes pre
     }
 }
 
-static void read_rows(const struct state *state, const struct keys_ask *request,
-                      struct keys_told *ret, struct arena *mem)
+static void read_rows(const struct state *state, const struct paxos_request *request,
+                      struct paxos_response *ret, struct arena *mem)
 {
     struct row_reader r = {.state = state, .mem = mem};
 
@@ -135,9 +135,9 @@ static void read_rows(const struct state *state, const struct keys_ask *request,
         add_row(&r, state_get_any(state, TABLE_ID_DECISION, request->keys[i]));
         add_row(&r, state_get_any(state, TABLE_ID_BRIDGE, request->keys[i]));
     }
-    for (uint32_t i = 0; i < request->trees_n && !r.too_many; i++) {
-        add_tree(&r, TABLE_ID_KEY, request->trees[i]);
-        add_tree(&r, TABLE_ID_LOCK, request->trees[i]);
+    for (uint32_t i = 0; i < request->prefixes_n && !r.too_many; i++) {
+        add_tree(&r, TABLE_ID_KEY, request->prefixes[i]);
+        add_tree(&r, TABLE_ID_LOCK, request->prefixes[i]);
     }
     ret->records = r.records;
     ret->records_n = r.n;
@@ -156,35 +156,36 @@ static bool promise_ballot(struct acceptor *acc, const struct ballot *b)
     return order >= 0;
 }
 
-static void handle_prepare(struct acceptor *acc, struct turn *t, const struct keys_ask *request,
-                           struct keys_told *ret, struct arena *mem)
+static void handle_prepare(struct acceptor *acc, struct turn *t,
+                           const struct paxos_request *request, struct paxos_response *ret,
+                           struct arena *mem)
 {
-    bool known = ballot_compare(&request->ballot, &acc->promised) == 0;
+    bool already_promised = ballot_compare(&request->ballot, &acc->promised) == 0;
 
     ret->refused = !promise_ballot(acc, &request->ballot);
     if (ret->refused)
         return;
-    if (!known)
+    if (!already_promised)
         save_acceptor(acc, t);
-    ret->held = acc->accepted;
+    ret->accepted = acc->accepted;
     ret->number = acc->sequence;
-    ret->shown = acc->committed;
+    ret->committed = acc->committed;
     if (ballot_compare(&request->ballot, &acc->accepted) != 0 || request->number != acc->sequence) {
-        ret->held_records = acc->records;
-        ret->held_records_n = acc->records_n;
+        ret->accepted_records = acc->records;
+        ret->accepted_records_n = acc->records_n;
     }
     read_rows(t->state, request, ret, mem);
 }
 
 /* Whether a later value of the same ballot is already accepted. False for a duplicate request. */
-static bool is_superseded(const struct acceptor *acc, const struct keys_ask *request)
+static bool is_superseded(const struct acceptor *acc, const struct paxos_request *request)
 {
     return ballot_compare(&request->ballot, &acc->accepted) == 0 && request->number < acc->sequence;
 }
 
 /* Do not accept rows stamped too far in the future to merge: a majority that accepts a value must be able to commit
  * it. */
-static bool can_commit(struct turn *t, const struct keys_ask *request)
+static bool can_commit(struct turn *t, const struct paxos_request *request)
 {
     for (uint32_t i = 0; i < request->records_n; i++) {
         if (state_is_record_ahead(t->state, request->records[i]))
@@ -194,13 +195,13 @@ static bool can_commit(struct turn *t, const struct keys_ask *request)
 }
 
 static void handle_accept(struct acceptor *acc, struct context *c, struct turn *t,
-                          const struct keys_ask *request, struct keys_told *ret)
+                          const struct paxos_request *request, struct paxos_response *ret)
 {
-    bool same =
+    bool is_duplicate =
         ballot_compare(&request->ballot, &acc->accepted) == 0 && request->number == acc->sequence;
 
     ret->refused = !promise_ballot(acc, &request->ballot) || is_superseded(acc, request);
-    if (ret->refused || same)
+    if (ret->refused || is_duplicate)
         return;
     acc->accepted_at_us = t->now_us;
     acc->accepted = request->ballot;
@@ -209,7 +210,7 @@ static void handle_accept(struct acceptor *acc, struct context *c, struct turn *
     copy_records(acc, request->records, request->records_n);
     save_acceptor(acc, t);
     /* This host completes the value if its proposer does not (proposer.c). */
-    if (control_keys_is_proposer(c))
+    if (kv_server_is_proposer(c))
         c->kv_deadline_us = kith_time_min(c->kv_deadline_us, t->now_us + PROPOSER_RECOVER_AFTER);
 }
 
@@ -228,7 +229,7 @@ static void detect_commit(struct acceptor *acc, struct turn *t)
 }
 
 /* Records a committed value, even if this acceptor missed the accept round. */
-static void record_commit(struct acceptor *acc, struct turn *t, const struct keys_ask *request)
+static void record_commit(struct acceptor *acc, struct turn *t, const struct paxos_request *request)
 {
     int order = ballot_compare(&request->ballot, &acc->accepted);
 
@@ -244,7 +245,7 @@ static void record_commit(struct acceptor *acc, struct turn *t, const struct key
 }
 
 /* Returns false if a row cannot be merged now, for example because its timestamp is far ahead. */
-static bool handle_commit(struct acceptor *acc, struct turn *t, const struct keys_ask *request)
+static bool handle_commit(struct acceptor *acc, struct turn *t, const struct paxos_request *request)
 {
     for (uint32_t i = 0; i < request->records_n; i++) {
         int r = state_merge(t->state, request->records[i]);
@@ -267,7 +268,7 @@ void acceptor_reload_voters(struct context *c, struct turn *t)
 {
     const struct row *row = voter_set_row(t);
 
-    if (row && row->version.minor != c->catalog.voters.stamp)
+    if (row && row->version.minor != c->catalog.voters.version)
         voters_on_row(&c->catalog.voters, row);
 }
 
@@ -279,25 +280,26 @@ void acceptor_learn_voters(struct context *c, struct turn *t, struct bytes recor
 
 /* Returns false if this member cannot respond under the request's voter set. The order of two sets is that of their
  * rows' versions, not of a clock. */
-static bool agree_on_set(struct context *c, struct turn *t, const struct keys_ask *request,
-                         struct keys_told *ret)
+static bool sync_voter_set(struct context *c, struct turn *t, const struct paxos_request *request,
+                           struct paxos_response *ret)
 {
     const struct voters *own = &c->catalog.voters;
 
-    if (request->set != own->stamp)
+    if (request->voter_set != own->version)
         acceptor_learn_voters(c, t, request->voters);
-    ret->set = own->stamp;
+    ret->voter_set = own->version;
     /* A commit is valid under any voter set. */
-    if (request->phase == KEYS_PHASE_SHOW)
+    if (request->phase == KEYS_PHASE_COMMIT)
         return true;
-    ret->refused = own->stamp && request->set != own->stamp &&
+    ret->refused = own->version && request->voter_set != own->version &&
                    (!request->voters.len || state_includes(t->state, request->voters));
     if (ret->refused)
         ret->voters = voter_set_row(t)->record;
-    return ret->refused || (request->set == own->stamp && voters_can_vote(&c->catalog, &c->self));
+    return ret->refused ||
+           (request->voter_set == own->version && voters_can_vote(&c->catalog, &c->self));
 }
 
-static void add_digests(const struct context *c, struct turn *t, struct keys_told *ret,
+static void add_digests(const struct context *c, struct turn *t, struct paxos_response *ret,
                         struct arena *mem)
 {
     static const enum table_id tables[] = {TABLE_ID_KEY, TABLE_ID_LOCK, TABLE_ID_JOB,
@@ -313,13 +315,14 @@ static void add_digests(const struct context *c, struct turn *t, struct keys_tol
 }
 
 bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
-                     const struct keys_ask *request, struct keys_told *ret, struct arena *mem)
+                     const struct paxos_request *request, struct paxos_response *ret,
+                     struct arena *mem)
 {
     struct acceptor *acc = &store->acceptor;
     bool good = true;
 
-    *ret = (struct keys_told){0};
-    if (!agree_on_set(c, t, request, ret))
+    *ret = (struct paxos_response){0};
+    if (!sync_voter_set(c, t, request, ret))
         return false;
     if (ret->refused) {
         ret->promised = acc->promised;
@@ -327,20 +330,20 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
     }
     /* The phases READ, HOLD and SHOW are Paxos prepare, accept and commit. */
     switch (request->phase) {
-    case KEYS_PHASE_READ:
+    case KEYS_PHASE_PREPARE:
         handle_prepare(acc, t, request, ret, mem);
         if (!ret->refused)
             renewals_check_release(store, c, t, request, ret, mem);
         /* `level` requests digests, which the proposer compares before changing the voter set. */
-        if (request->level && !ret->refused)
+        if (request->want_digests && !ret->refused)
             add_digests(c, t, ret, mem);
         break;
-    case KEYS_PHASE_HOLD:
+    case KEYS_PHASE_ACCEPT:
         good = can_commit(t, request);
         if (good)
             handle_accept(acc, c, t, request, ret);
         break;
-    case KEYS_PHASE_SHOW:
+    case KEYS_PHASE_COMMIT:
         good = handle_commit(acc, t, request);
         break;
     default:
@@ -354,16 +357,16 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in)
 {
-    struct keys_ask request;
-    struct keys_told response;
+    struct paxos_request request;
+    struct paxos_response response;
     struct arena mem = {0};
     struct wire_error err;
     struct buf out = {0};
 
-    if (keys_ask_decode(&request, in->payload, &mem, &err) == 0 &&
+    if (paxos_request_decode(&request, in->payload, &mem, &err) == 0 &&
         acceptor_handle(store, c, t, &request, &response, &mem)) {
-        keys_told_encode(&out, &response);
-        turn_reply(t, in, WIRE_KEYS_TOLD, buf_bytes(&out), state_unstored_token(t->state));
+        paxos_response_encode(&out, &response);
+        turn_reply(t, in, WIRE_PAXOS_RESPONSE, buf_bytes(&out), state_unstored_token(t->state));
     }
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -374,12 +377,12 @@ bool acceptor_has_pending_set(const struct acceptor *acc)
     struct arena mem = {0};
     struct record record;
     struct wire_error err;
-    bool holds = !acc->committed && acc->records_n == 1 &&
-                 record_decode(&record, acc->records[0], &mem, &err) == 0 &&
-                 record.table == TABLE_ID_VOTERS;
+    bool is_pending = !acc->committed && acc->records_n == 1 &&
+                      record_decode(&record, acc->records[0], &mem, &err) == 0 &&
+                      record.table == TABLE_ID_VOTERS;
 
     arena_deinit(&mem);
-    return holds;
+    return is_pending;
 }
 
 void acceptor_on_row(struct key_store *store, struct turn *t)

@@ -6,7 +6,7 @@
  * survive restarts (local row ACCEPTOR_LOCAL), and a promise is not sent before it is on disk. In messages and in that
  * row, `held` means accepted and `shown` means committed.
  *
- * It responds according to the voter set that the request names (voting.h). It first adopts a later set, refuses an
+ * It responds according to the voter set that the request names (voter_reconfig.h). It first adopts a later set, refuses an
  * earlier one and returns its own, and does not respond if it has no vote. It commits decided values regardless of the
  * set.
  *
@@ -53,7 +53,8 @@ int ballot_compare(const struct ballot *a, const struct ballot *b);
 /* Executes a proposer's request (keys_ask). The response (keys_told) points into `mem` or into memory that is valid
  * for this turn. Returns false, for no response, if the request cannot be executed or this member has no vote. */
 bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
-                     const struct keys_ask *request, struct keys_told *ret, struct arena *mem);
+                     const struct paxos_request *request, struct paxos_response *ret,
+                     struct arena *mem);
 /* Handles keys_ask from another host's proposer. */
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);

@@ -2,7 +2,7 @@
 
 #include "core/control/common/context.h"
 #include "core/control/kv/key_store.h"
-#include "core/control/kv/paxos/proposer_decide.h"
+#include "core/control/kv/paxos/proposer_batch.h"
 #include "core/control/kv/paxos/proposer_poll.h"
 #include "lib/base/mem.h"
 
@@ -24,7 +24,7 @@ void proposer_deinit(struct proposer *p)
         drop_request(&p->batch[i]);
     mem_free(p->queue);
     mem_free(p->batch);
-    mem_free(p->members);
+    mem_free(p->polled);
     buf_deinit(&p->request);
     arena_deinit(&p->mem);
 }
@@ -35,7 +35,7 @@ static void ensure_queues(struct proposer *p, const struct turn *t)
         return;
     p->queue = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*p->queue));
     p->batch = mem_alloc(PROPOSER_REQUESTS_MAX * sizeof(*p->batch));
-    p->correlation = forwarding_initial_id(t);
+    p->correlation = kv_initial_correlation(t);
 }
 
 void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
@@ -86,14 +86,14 @@ static void fail_all(struct turn *t, struct proposer_request *list, uint32_t *n,
 /* ---- phases ---- */
 
 static void apply_response(struct key_store *store, struct context *c, struct turn *t,
-                           const struct keys_told *response);
+                           const struct paxos_response *response);
 
 static void become_idle(struct proposer *p)
 {
     p->phase = PROPOSER_IDLE;
     p->records = NULL;
     p->records_n = 0;
-    p->work = NULL;
+    p->eval = NULL;
     arena_reset(&p->mem);
 }
 
@@ -102,7 +102,7 @@ static void fail_unconfirmed(struct key_store *store, struct turn *t)
 {
     struct proposer *p = &store->proposer;
 
-    p->refusals += p->batch_n;
+    p->failed_requests += p->batch_n;
     fail_all(
         t, p->batch, &p->batch_n, FAIL_CODE_UNCONFIRMED,
         "too few hosts responded to the proposal: the change may have been applied, or may still be; check before you repeat it");
@@ -126,24 +126,24 @@ static void back_off(struct key_store *store, struct turn *t)
  * the local acceptor refuses is not sent at all: its timestamps would not be on this host's disk, so the host could
  * reuse them after a restart. */
 static void start_round(struct key_store *store, struct context *c, struct turn *t,
-                        struct keys_ask *request, enum proposer_phase phase)
+                        struct paxos_request *request, enum proposer_phase phase)
 {
     struct proposer *p = &store->proposer;
-    struct keys_told own;
+    struct paxos_response own;
     struct arena mem = {0};
 
     p->phase = phase;
     p->correlation++;
     proposer_poll_begin(p, c, t, request);
-    p->deadline_us = t->now_us + (p->changes_voters ? VOTING_TIMEOUT : PROPOSER_TIMEOUT);
+    p->deadline_us = t->now_us + (p->changes_voters ? VOTER_RECONFIG_TIMEOUT : PROPOSER_TIMEOUT);
     buf_reset(&p->request);
-    keys_ask_encode(&p->request, request);
-    bool good = acceptor_handle(store, c, t, request, &own, &mem);
+    paxos_request_encode(&p->request, request);
+    bool responded = acceptor_handle(store, c, t, request, &own, &mem);
 
-    p->token = state_unstored_token(t->state);
-    if (good && voters_can_vote(&c->catalog, &c->self))
+    p->disk_token = state_unstored_token(t->state);
+    if (responded && voters_can_vote(&c->catalog, &c->self))
         apply_response(store, c, t, &own);
-    if (phase == PROPOSER_ACCEPT && (!good || own.refused))
+    if (phase == PROPOSER_ACCEPT && (!responded || own.refused))
         back_off(store, t);
     if (p->phase != PROPOSER_IDLE)
         proposer_poll_send(store, c, t);
@@ -155,12 +155,12 @@ static void send_value(struct key_store *store, struct context *c, struct turn *
                        enum proposer_phase phase)
 {
     struct proposer *p = &store->proposer;
-    struct keys_ask request = {.phase =
-                                   phase == PROPOSER_ACCEPT ? KEYS_PHASE_HOLD : KEYS_PHASE_SHOW,
-                               .ballot = p->ballot,
-                               .number = p->sequence,
-                               .records = p->records,
-                               .records_n = p->records_n};
+    struct paxos_request request = {.phase = phase == PROPOSER_ACCEPT ? KEYS_PHASE_ACCEPT
+                                                                      : KEYS_PHASE_COMMIT,
+                                    .ballot = p->ballot,
+                                    .number = p->sequence,
+                                    .records = p->records,
+                                    .records_n = p->records_n};
 
     start_round(store, c, t, &request, phase);
 }
@@ -170,7 +170,7 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
                           bool changes_voters)
 {
     struct proposer *p = &store->proposer;
-    struct keys_ask request = {.phase = KEYS_PHASE_READ};
+    struct paxos_request request = {.phase = KEYS_PHASE_PREPARE};
 
     if (!p->ballot_valid) {
         if (store->acceptor.promised.round > p->round)
@@ -179,11 +179,11 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
         p->sequence = 0;
         p->ballot_valid = true;
     }
-    /* `level` asks the voters for digests of their rows (voting.h). */
-    p->changes_voters = request.level = changes_voters;
+    /* `level` asks the voters for digests of their rows (voter_reconfig.h). */
+    p->changes_voters = request.want_digests = changes_voters;
     if (changes_voters) {
-        store->voting.replan_at_us =
-            t->now_us + VOTING_RETRY; /* the retry, in case no set is decided */
+        store->reconfig.replan_at_us =
+            t->now_us + VOTER_RECONFIG_RETRY; /* the retry, in case no set is decided */
         p->digests = arena_alloc(&p->mem, sizeof(*p->digests));
     } else {
         proposer_take_batch(p, t->state, &request);
@@ -211,11 +211,11 @@ static bool choose_value(struct key_store *store, struct context *c, struct turn
 
     p->records_n = 0;
     if (!p->changes_voters)
-        return proposer_decide(store, c, t);
+        return proposer_evaluate_batch(store, c, t);
     p->records = arena_array(&p->mem, 1, sizeof(*p->records));
-    p->records_n = voting_draft_set(store, c, t, p->digests,
-                                    p->min_responses ? p->min_responses : proposer_quorum_size(p),
-                                    &p->mem, &p->records[0]);
+    p->records_n = voter_reconfig_encode_set(
+        store, c, t, p->digests, p->min_responses ? p->min_responses : proposer_quorum_size(p),
+        &p->mem, &p->records[0]);
     return p->records_n > 0;
 }
 
@@ -223,15 +223,15 @@ static void finish_prepare(struct key_store *store, struct context *c, struct tu
 {
     struct proposer *p = &store->proposer;
 
-    if (p->voter_set != c->catalog.voters.stamp) { /* the voter set has changed meanwhile */
+    if (p->voter_set != c->catalog.voters.version) { /* the voter set has changed meanwhile */
         requeue_batch(p);
         become_idle(p);
         return;
     }
     bool unfinished = !p->merge_failed && !is_last_value_committed(p);
 
-    if (p->merge_failed || (unfinished && !proposer_adopt(p, t))) {
-        p->refusals += p->batch_n;
+    if (p->merge_failed || (unfinished && !proposer_recover_value(p, t))) {
+        p->failed_requests += p->batch_n;
         fail_all(
             t, p->batch, &p->batch_n, FAIL_CODE_NOT_READY,
             "the host that coordinates keys cannot accept the state of other hosts (is its clock right?): nothing was changed");
@@ -241,9 +241,9 @@ static void finish_prepare(struct key_store *store, struct context *c, struct tu
     if (unfinished) { /* complete the unfinished value first, then retry the batch */
         requeue_batch(p);
         if (p->changes_voters)
-            store->voting.replan_at_us = KITH_NEVER;
+            store->reconfig.replan_at_us = KITH_NEVER;
         p->changes_voters = false;
-        p->adoptions++;
+        p->recovered_values++;
         p->sequence++;
         send_value(store, c, t, PROPOSER_ACCEPT);
         return;
@@ -300,28 +300,28 @@ static void finish_round(struct key_store *store, struct context *c, struct turn
 /* ---- responses ---- */
 
 /* In a response, `held` means accepted and `shown` means committed. */
-static void copy_accepted(struct proposer *p, const struct keys_told *response)
+static void copy_accepted(struct proposer *p, const struct paxos_response *response)
 {
-    p->records = arena_array(&p->mem, response->held_records_n, sizeof(*p->records));
-    p->records_n = response->held_records_n;
-    for (uint32_t i = 0; i < response->held_records_n; i++)
-        p->records[i] = arena_bytes(&p->mem, response->held_records[i]);
+    p->records = arena_array(&p->mem, response->accepted_records_n, sizeof(*p->records));
+    p->records_n = response->accepted_records_n;
+    for (uint32_t i = 0; i < response->accepted_records_n; i++)
+        p->records[i] = arena_bytes(&p->mem, response->accepted_records[i]);
 }
 
-static void apply_promise(struct proposer *p, struct turn *t, const struct keys_told *response)
+static void apply_promise(struct proposer *p, struct turn *t, const struct paxos_response *response)
 {
-    int order = ballot_compare(&response->held, &p->accepted);
+    int order = ballot_compare(&response->accepted, &p->accepted);
 
     if (order == 0)
         order = response->number < p->accepted_seq ? -1 : response->number > p->accepted_seq;
     if (order > 0) {
-        p->accepted = response->held;
+        p->accepted = response->accepted;
         p->accepted_seq = response->number;
         p->accepted_commits = 0;
         copy_accepted(p, response);
     }
     if (order >= 0)
-        p->accepted_commits += response->shown;
+        p->accepted_commits += response->committed;
     for (uint32_t i = 0; i < response->records_n; i++) {
         int r = state_merge(t->state, response->records[i]);
 
@@ -330,18 +330,18 @@ static void apply_promise(struct proposer *p, struct turn *t, const struct keys_
     p->too_many_rows = p->too_many_rows || response->too_many;
     proposer_note_vetoes(p, response);
     if (p->changes_voters)
-        voting_count_digests(p->digests, response);
+        digest_matches_add(p->digests, response);
 }
 
 /* The voter has promised a higher ballot, or uses another voter set. */
 static void apply_refusal(struct key_store *store, struct context *c, struct turn *t,
-                          const struct keys_told *response)
+                          const struct paxos_response *response)
 {
     struct proposer *p = &store->proposer;
 
     p->refused_n++;
     acceptor_learn_voters(c, t, response->voters);
-    if (p->voter_set != c->catalog.voters.stamp && p->phase == PROPOSER_PREPARE) {
+    if (p->voter_set != c->catalog.voters.version && p->phase == PROPOSER_PREPARE) {
         requeue_batch(p); /* retry with the new set */
         become_idle(p);
         return;
@@ -356,11 +356,11 @@ static void apply_refusal(struct key_store *store, struct context *c, struct tur
 }
 
 static void apply_response(struct key_store *store, struct context *c, struct turn *t,
-                           const struct keys_told *response)
+                           const struct paxos_response *response)
 {
     struct proposer *p = &store->proposer;
 
-    if (p->voter_set && !response->set) /* from an earlier version without voter sets */
+    if (p->voter_set && !response->voter_set) /* from an earlier version without voter sets */
         return;
     if (response->members > p->voters_n)
         p->voters_n = response->members;
@@ -368,7 +368,7 @@ static void apply_response(struct key_store *store, struct context *c, struct tu
         apply_refusal(store, c, t, response);
         return;
     }
-    p->answered_n++;
+    p->acks_n++;
     p->members_differ = p->members_differ ||
                         (p->min_responses && response->members != quorum_of(&c->catalog).total);
     if (p->phase == PROPOSER_PREPARE)
@@ -378,11 +378,11 @@ static void apply_response(struct key_store *store, struct context *c, struct tu
 void proposer_on_response(struct key_store *store, struct context *c, struct turn *t,
                           const struct incoming *in)
 {
-    struct keys_told response;
+    struct paxos_response response;
     struct arena mem = {0};
     struct wire_error err;
 
-    if (keys_told_decode(&response, in->payload, &mem, &err) == 0 &&
+    if (paxos_response_decode(&response, in->payload, &mem, &err) == 0 &&
         proposer_poll_record(&store->proposer, in)) {
         apply_response(store, c, t, &response);
         c->kv_dirty = true;
@@ -399,7 +399,7 @@ static void handle_timeout(struct key_store *store, struct context *c, struct tu
 
     switch (p->phase) {
     case PROPOSER_PREPARE:
-        p->refusals += p->batch_n;
+        p->failed_requests += p->batch_n;
         fail_all(t, p->batch, &p->batch_n, FAIL_CODE_NO_MAJORITY,
                  quorum_describe(&mem, &c->catalog,
                                  "too few voters respond: ", "; nothing was changed"));
@@ -420,11 +420,12 @@ static void expire_queue(struct key_store *store, struct context *c, struct turn
 {
     struct proposer *p = &store->proposer;
     struct arena mem = {0};
-    bool waits = voters_start_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
+    bool bootstrapping =
+        voters_start_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
     uint32_t kept = 0;
 
-    if (p->queue_n && !waits && !quorum_has_majority(quorum_of(&c->catalog))) {
-        p->refusals += p->queue_n;
+    if (p->queue_n && !bootstrapping && !quorum_has_majority(quorum_of(&c->catalog))) {
+        p->failed_requests += p->queue_n;
         fail_all(t, p->queue, &p->queue_n, FAIL_CODE_NO_MAJORITY,
                  quorum_describe(&mem, &c->catalog, "no majority: ", "; nothing was changed"));
     }
@@ -438,10 +439,10 @@ static void expire_queue(struct key_store *store, struct context *c, struct turn
         if (p->queue[i].deadline_us > t->now_us)
             p->queue[kept++] = p->queue[i];
         else
-            fail_all(
-                t, &p->queue[i], &one, FAIL_CODE_NO_MAJORITY,
-                waits ? quorum_describe(&mem, &c->catalog, "no majority: ", "; nothing was changed")
-                      : "it could not be decided in time: nothing was changed");
+            fail_all(t, &p->queue[i], &one, FAIL_CODE_NO_MAJORITY,
+                     bootstrapping ? quorum_describe(&mem, &c->catalog,
+                                                     "no majority: ", "; nothing was changed")
+                                   : "it could not be decided in time: nothing was changed");
     }
     p->queue_n = kept;
     arena_deinit(&mem);
@@ -455,7 +456,7 @@ static kith_time recovery_due_us(const struct key_store *store, const struct con
     const struct acceptor *acc = &store->acceptor;
 
     if (acc->committed || !acc->records_n || p->phase != PROPOSER_IDLE || p->queue_n ||
-        !control_keys_is_proposer(c))
+        !kv_server_is_proposer(c))
         return KITH_NEVER;
     return p->backoff_until_us > acc->accepted_at_us + PROPOSER_RECOVER_AFTER
                ? p->backoff_until_us
@@ -480,7 +481,7 @@ static void recover_if_due(struct key_store *store, struct context *c, struct tu
 static bool begin_next(struct key_store *store, struct context *c, struct turn *t, kith_time *at_us)
 {
     struct proposer *p = &store->proposer;
-    bool changes_voters = voting_is_due(store, c, t, at_us);
+    bool changes_voters = voter_reconfig_is_due(store, c, t, at_us);
 
     if (p->phase != PROPOSER_IDLE || (!changes_voters && !p->queue_n))
         return false;

@@ -3,17 +3,17 @@
 /*
  * The Paxos proposer. Decides conditional operations on keys: compare and set, locks, transactions. There is one
  * proposer at a time, the first live voter by rendezvous hashing of a fixed id (coordinator.h). The other hosts forward
- * their clients' requests to it (control_keys.h).
+ * their clients' requests to it (kv_server.h).
  *
  * Two proposers never make conflicting decisions, even when hosts disagree about who the proposer is, and despite
  * losses, delays and restarts. A decision takes three rounds, each answered by a majority of the voter set, counting
- * its dead hosts (voting.h). Requests are keys_ask messages, and responses keys_told.
+ * its dead hosts (voter_reconfig.h). Requests are keys_ask messages, and responses keys_told.
  *
- * 1. Prepare (KEYS_PHASE_READ): voters return their rows for the keys and their accepted value, and promise to refuse
+ * 1. Prepare (KEYS_PHASE_PREPARE): voters return their rows for the keys and their accepted value, and promise to refuse
  *    lower ballots.
- * 2. Accept (KEYS_PHASE_HOLD): voters store the new rows, still invisible. Once a majority has, they are decided and
+ * 2. Accept (KEYS_PHASE_ACCEPT): voters store the new rows, still invisible. Once a majority has, they are decided and
  *    clients are answered.
- * 3. Commit (KEYS_PHASE_SHOW): hosts merge the rows. Nothing else is accepted until a majority has them.
+ * 3. Commit (KEYS_PHASE_COMMIT): hosts merge the rows. Nothing else is accepted until a majority has them.
  *
  * A proposer whose prepare finds an accepted value that a majority has not committed completes it first. So a
  * transaction is written completely or not at all. Source: Lamport, "Paxos Made Simple" (2001), one register without a
@@ -43,8 +43,8 @@
 
 struct context;
 struct key_store;
-struct proposer_work;
-struct voting_count;
+struct batch_evaluation;
+struct digest_matches;
 
 struct proposer_request {
     uint64_t route, correlation;
@@ -56,9 +56,9 @@ struct proposer_request {
 
 enum proposer_phase { PROPOSER_IDLE, PROPOSER_PREPARE, PROPOSER_ACCEPT, PROPOSER_COMMIT };
 
-struct proposer_member { /* a voter that was asked in this phase */
+struct polled_voter { /* a voter that was asked in this phase */
     struct ulid node;
-    bool answered;
+    bool responded;
 };
 
 struct proposer {                           /* valid and idle when zeroed */
@@ -73,25 +73,25 @@ struct proposer {                           /* valid and idle when zeroed */
     uint64_t round;       /* the highest round seen */
     uint64_t correlation; /* of this phase's requests */
     struct buf request;
-    struct proposer_member *members; /* owned */
-    uint32_t members_n, answered_n, refused_n, voters_n;
+    struct polled_voter *polled; /* owned */
+    uint32_t polled_n, acks_n, refused_n, voters_n;
     uint64_t voter_set;     /* stamp of the voter set that this phase uses; 0: there is none */
     bool changes_voters;    /* the value being decided is the next voter set */
     uint32_t min_responses; /* for the first voter set: all live members; otherwise 0 */
     bool members_differ;    /* for the first voter set: a responder has another member count */
-    struct voting_count *digests; /* in mem */
-    struct ballot accepted;       /* the highest accepted ballot in the prepare responses */
+    struct digest_matches *digests; /* in mem */
+    struct ballot accepted;         /* the highest accepted ballot in the prepare responses */
     uint64_t accepted_seq;
     uint32_t accepted_commits; /* responders that have committed that value */
     bool too_many_rows;
     bool merge_failed;     /* a responder's row could not be merged, because a clock is wrong */
     struct bytes *records; /* in mem: the accepted value found, then the value to propose */
     uint32_t records_n;
-    struct proposer_work *work; /* the decoded batch and its outcomes; in mem */
+    struct batch_evaluation *eval; /* the decoded batch and its outcomes; in mem */
     struct arena mem;
-    uint64_t token; /* requests are sent only after this local write is on disk */
+    uint64_t disk_token; /* requests are sent only after this local write is on disk */
     kith_time sent_us, deadline_us, backoff_until_us;
-    uint64_t decisions, refusals, adoptions; /* counters for `kith info` */
+    uint64_t decisions, failed_requests, recovered_values; /* counters for `kith info` */
 };
 
 void proposer_deinit(struct proposer *p);

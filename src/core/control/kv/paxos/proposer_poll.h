@@ -11,7 +11,7 @@ struct key_store;
 
 /* Resets the vote count for a new round, and puts the current voter set into `request`. */
 void proposer_poll_begin(struct proposer *p, struct context *c, struct turn *t,
-                         struct keys_ask *request);
+                         struct paxos_request *request);
 /* Sends the request to the live voters that have not responded, including any that came up during the round. */
 void proposer_poll_send(struct key_store *store, struct context *c, struct turn *t);
 /* Records a response. Returns false if its sender was not asked in this phase, or has responded before. */

@@ -3,7 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
-#include "core/control/kv/paxos/voting.h"
+#include "core/control/kv/paxos/voter_reconfig.h"
 #include "core/state/journal.h"
 
 #define NAMES_BYTES 256u /* so that the warning always fits into the response */
@@ -18,12 +18,12 @@ static uint32_t list_alive(const struct context *c, const struct member *self, s
 {
     uint32_t n = 0;
 
-    ret[n++] = voting_make_voter(self);
+    ret[n++] = voter_from_member(self);
     for (const struct member *m = members_first(c->catalog.members); m && n < VOTERS_MAX;
          m = members_next(c->catalog.members, m)) {
         if (m != self && m->state == MEMBER_STATE_ALIVE && m->row && !m->row->resigns &&
-            m->row->feature >= FEATURE_VOTERS)
-            ret[n++] = voting_make_voter(m);
+            m->row->feature_level >= FEATURE_VOTERS)
+            ret[n++] = voter_from_member(m);
     }
     return n;
 }
@@ -52,7 +52,7 @@ static bool write_set(struct context *c, struct turn *t, const struct voters_row
 
     voters_row_encode(&value, set);
     int r = context_put(c, t, TABLE_ID_VOTERS, key, buf_bytes(&value),
-                        state_major(t->state, TABLE_ID_VOTERS, key) + VOTERS_RESET_LEAP);
+                        state_major(t->state, TABLE_ID_VOTERS, key) + VOTERS_RESET_VERSION_STEP);
 
     buf_deinit(&value);
     c->dirty = true;
@@ -63,7 +63,7 @@ static void reset_voter_set(struct context *c, struct turn *t, const struct inco
                             const struct member *self, bool force, struct arena *mem)
 {
     struct voter list[VOTERS_MAX];
-    struct voters_row set = {.number = c->catalog.voters.number + 1, .voters = list};
+    struct voters_row set = {.number = c->catalog.voters.sequence + 1, .voters = list};
 
     set.voters_n = list_alive(c, self, list);
     const char *names = names_of(c, &set, mem);

@@ -9,7 +9,7 @@
 #include "core/state/turn.h"
 
 /* Added to the set's version, so that it wins over every set that the missing voters decide in the meantime. */
-#define VOTERS_RESET_LEAP (UINT64_C(1) << 24)
+#define VOTERS_RESET_VERSION_STEP (UINT64_C(1) << 24)
 
 struct context;
 

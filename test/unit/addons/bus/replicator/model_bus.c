@@ -48,8 +48,8 @@ static void configure(struct model_bus *b, struct model_stream *s, const struct 
         subjects[i] = arena_bytes(&b->mem, c->shape->subjects[i]);
     s->info.shape = *c->shape;
     s->info.shape.subjects = subjects;
-    s->info.shape.workers = NULL;
-    s->info.shape.workers_n = 0;
+    s->info.shape.consumers = NULL;
+    s->info.shape.consumers_n = 0;
     s->info.queue = c->queue;
     s->info.closed = false;
     s->info.ours = c->owner != NULL;
@@ -83,14 +83,15 @@ static void delete_stream(struct model_bus *b, struct model_stream *s)
     free_stream(s);
 }
 
-static void add_workers(struct model_bus *b, struct model_stream *s, const struct parcel_workers *w)
+static void add_workers(struct model_bus *b, struct model_stream *s,
+                        const struct replication_consumer *w)
 {
     for (uint64_t i = 0; i < s->info.consumers; i++) {
         if (bytes_equal(s->workers[i].name, w->name))
             return;
     }
-    s->workers[s->info.consumers++] =
-        (struct parcel_workers){.name = arena_bytes(&b->mem, w->name), .tries = w->tries};
+    s->workers[s->info.consumers++] = (struct replication_consumer){
+        .name = arena_bytes(&b->mem, w->name), .max_deliveries = w->max_deliveries};
 }
 
 const char *model_bus_change(struct model_bus *b, const struct stream_change *c)

@@ -7,7 +7,7 @@
 #include "addons/bus/replicator/replicator_io.h"
 
 struct model_message {
-    struct parcel_letter letter;
+    struct replication_message letter;
     uint64_t number; /* its payload, if that is a number; else 0 */
 };
 
@@ -16,7 +16,7 @@ struct model_stream {
     const char *name;
     struct stream_info info; /* without first_seq and messages */
     bool last_per_subject;
-    struct parcel_workers workers[PARCEL_SHAPE_WORKERS_MAX_ITEMS];
+    struct replication_consumer workers[REPLICATION_CONFIG_CONSUMERS_MAX_ITEMS];
     struct model_message *messages; /* ascending */
     size_t messages_n;
     struct bytes *ids;

@@ -66,7 +66,7 @@ static void log_line(void *context, const char *line)
     buf_printf(&((struct site *)context)->log, "%s\n", line);
 }
 
-static void request_plan(void *context, const struct plan_parcels *request)
+static void request_plan(void *context, const struct get_replication_plan *request)
 {
     struct site *s = context;
 
@@ -80,29 +80,29 @@ static void deliver_plan(struct site *s)
     struct bytes bridge = bytes_str(s->other->name), realm = bytes_str("shop");
     struct planned_bridge to = {
         .name = bridge, .cluster = s->other->id, .up = !s->world->partitioned};
-    struct parcel_plan plan = {.lanes = lanes,
-                               .bridges = &to,
-                               .bridges_n = !s->world->bridge_removed,
-                               .realms = &realm,
-                               .realms_n = s->role != ROLE_NONE,
-                               .wanted = s->exported || s->role != ROLE_NONE};
+    struct replication_plan plan = {.lanes = lanes,
+                                    .bridges = &to,
+                                    .bridges_n = !s->world->bridge_removed,
+                                    .realms = &realm,
+                                    .realms_n = s->role != ROLE_NONE,
+                                    .wanted = s->exported || s->role != ROLE_NONE};
 
     if (s->exported && plan.bridges_n && model_bus_stream(&s->bus, s->exported)) {
         struct planned_lane lane = {.bridge = bridge, .name = bytes_str(s->exported), .home = true};
 
-        lane.lane = model_bus_stream(&s->bus, s->exported)->info.queue ? PARCEL_LANE_QUEUE
-                                                                       : PARCEL_LANE_STREAM;
+        lane.lane = model_bus_stream(&s->bus, s->exported)->info.queue ? REPLICATION_LANE_QUEUE
+                                                                       : REPLICATION_LANE_STREAM;
         lanes[plan.lanes_n++] = lane;
     }
     if (s->role != ROLE_NONE && !s->realm_is_empty) {
-        struct planned_lane lane = {.lane = PARCEL_LANE_STANDBY,
+        struct planned_lane lane = {.lane = REPLICATION_LANE_STANDBY,
                                     .bridge = bridge,
                                     .name = bytes_str("jobs"),
                                     .home = s->role == ROLE_ACTIVE,
                                     .realm = realm};
 
         lanes[plan.lanes_n++] = lane;
-        lane.lane = PARCEL_LANE_HANDOVER;
+        lane.lane = REPLICATION_LANE_HANDOVER;
         lanes[plan.lanes_n++] = lane;
     }
     s->plan_requested = false;
@@ -110,11 +110,11 @@ static void deliver_plan(struct site *s)
 }
 
 /* Whether a cluster's daemon lets a parcel pass. `home`: this cluster is the home of its lane. */
-static bool daemon_allows(const struct site *s, const struct bridge_parcel *p, bool home)
+static bool daemon_allows(const struct site *s, const struct bridge_batch *p, bool home)
 {
-    if (p->lane == PARCEL_LANE_STANDBY || p->lane == PARCEL_LANE_HANDOVER)
+    if (p->lane == REPLICATION_LANE_STANDBY || p->lane == REPLICATION_LANE_HANDOVER)
         return s->role == (home ? ROLE_ACTIVE : ROLE_STANDBY) && !s->realm_is_empty;
-    return !home || p->ended || (s->exported && bytes_equal_str(p->name, s->exported));
+    return !home || p->not_found || (s->exported && bytes_equal_str(p->name, s->exported));
 }
 
 static void transmit(struct site *to, struct bytes parcel)
@@ -131,21 +131,21 @@ static void transmit(struct site *to, struct bytes parcel)
     } while (world_chance(w, w->faults.parcel_duplicated));
 }
 
-static void send_parcel(void *context, const struct carry_parcel *carried)
+static void send_parcel(void *context, const struct local_bridge_batch *carried)
 {
     struct site *s = context;
     struct world *w = s->world;
     struct arena mem = {0};
-    struct bridge_parcel p;
+    struct bridge_batch p;
     struct wire_error err;
 
-    assert_int_equal(bridge_parcel_decode(&p, carried->parcel, &mem, &err), 0);
+    assert_int_equal(bridge_batch_decode(&p, carried->batch, &mem, &err), 0);
     w->trace =
-        hash64_pair(bytes_of(&w->trace, sizeof(w->trace)), carried->parcel) + (uint64_t)w->now_us;
-    if (!s->crashed && p.lane == PARCEL_LANE_STREAM && !p.home && p.seq > s->acknowledged)
+        hash64_pair(bytes_of(&w->trace, sizeof(w->trace)), carried->batch) + (uint64_t)w->now_us;
+    if (!s->crashed && p.lane == REPLICATION_LANE_STREAM && !p.home && p.seq > s->acknowledged)
         s->acknowledged = p.seq;
     if (!s->crashed && ulid_equal(&carried->cluster, &s->other->id) && daemon_allows(s, &p, p.home))
-        transmit(s->other, carried->parcel);
+        transmit(s->other, carried->batch);
     arena_deinit(&mem);
 }
 
@@ -153,20 +153,20 @@ static void send_parcel(void *context, const struct carry_parcel *carried)
 static void deliver_parcel(struct in_flight *f)
 {
     struct site *s = f->to;
-    struct carry_parcel carried = {
-        .bridge = bytes_str(s->other->name), .cluster = s->other->id, .parcel = f->parcel};
-    struct bridge_parcel p;
+    struct local_bridge_batch carried = {
+        .bridge = bytes_str(s->other->name), .cluster = s->other->id, .batch = f->parcel};
+    struct bridge_batch p;
     struct wire_error err;
     struct buf end = {0};
 
-    assert_int_equal(bridge_parcel_decode(&p, f->parcel, &f->mem, &err), 0);
+    assert_int_equal(bridge_batch_decode(&p, f->parcel, &f->mem, &err), 0);
     if (daemon_allows(s, &p, !p.home)) {
         replicator_on_batch(s->replicator, &carried);
         s->deadline_us = 0;
-    } else if (p.lane <= PARCEL_LANE_QUEUE) {
-        bridge_parcel_encode(
-            &end,
-            &(struct bridge_parcel){.lane = p.lane, .name = p.name, .home = true, .ended = true});
+    } else if (p.lane <= REPLICATION_LANE_QUEUE) {
+        bridge_batch_encode(&end,
+                            &(struct bridge_batch){
+                                .lane = p.lane, .name = p.name, .home = true, .not_found = true});
         transmit(s->other, buf_bytes(&end));
     }
     buf_deinit(&end);
@@ -266,7 +266,7 @@ static size_t list_deleted(void *context, const char *name, const uint64_t **ret
     return n;
 }
 
-static bool list_workers(void *context, const char *name, struct parcel_shape *shape,
+static bool list_workers(void *context, const char *name, struct replication_config *shape,
                          struct arena *mem)
 {
     struct site *s = context;
@@ -275,8 +275,8 @@ static bool list_workers(void *context, const char *name, struct parcel_shape *s
     (void)mem;
     if (!start_reads(s, 1) || !stream)
         return false;
-    shape->workers = stream->workers;
-    shape->workers_n = (uint32_t)stream->info.consumers;
+    shape->consumers = stream->workers;
+    shape->consumers_n = (uint32_t)stream->info.consumers;
     return true;
 }
 
@@ -297,7 +297,7 @@ static bool prepare_dead_letters(void *context, bool with_service)
 {
     struct site *s = context;
     struct bytes subjects = bytes_str("dead.>");
-    struct parcel_shape shape = {.subjects = &subjects, .subjects_n = 1};
+    struct replication_config shape = {.subjects = &subjects, .subjects_n = 1};
 
     (void)with_service;
     if (!start_reads(s, 1))
@@ -308,7 +308,7 @@ static bool prepare_dead_letters(void *context, bool with_service)
 }
 
 static void get_messages(void *context, const char *name, uint64_t first_seq, size_t n,
-                         struct parcel_letter *ret, struct arena *mem)
+                         struct replication_message *ret, struct arena *mem)
 {
     struct site *s = context;
     const struct model_stream *stream = model_bus_stream(&s->bus, name);

@@ -83,9 +83,9 @@ static void configure(struct site *s, enum stream_change_kind kind, const char *
                       const char *subject, bool queue, int64_t messages_max)
 {
     struct bytes subjects = bytes_str(subject);
-    struct parcel_shape shape = {
+    struct replication_config shape = {
         .subjects = &subjects, .subjects_n = 1, .messages_max = messages_max};
-    struct parcel_workers workers = {.name = bytes_str("workers"), .tries = 7};
+    struct replication_consumer workers = {.name = bytes_str("workers"), .max_deliveries = 7};
 
     assert_null(model_bus_change(
         &s->bus,
@@ -267,7 +267,7 @@ static void a_copy_keeps_its_stored_format(void **state)
     world_run(&r->w, 2 * KITH_SEC);
     assert_int_equal(count_in(&r->w.us, "ORDERS@eu"), 2);
     for (size_t i = 0; i < 2; i++) {
-        const struct parcel_letter *copy =
+        const struct replication_message *copy =
             &model_bus_stream(&r->w.us.bus, "ORDERS@eu")->messages[i].letter;
         struct bytes time = model_bus_stream(&r->w.eu.bus, "ORDERS")->messages[i].letter.time;
 
@@ -572,7 +572,7 @@ static void take_over(struct run *r)
     settle(r, &r->w.us, "jobs");
     EXPECT(r, !model_bus_stream(&r->w.eu.bus, "jobs"));
     EXPECT(r, !model_bus_stream(&r->w.us.bus, "jobs@eu_standby"));
-    EXPECT(r, model_bus_stream(&r->w.us.bus, "jobs")->workers[0].tries == 7);
+    EXPECT(r, model_bus_stream(&r->w.us.bus, "jobs")->workers[0].max_deliveries == 7);
 }
 
 static void a_takeover_loses_no_message_and_delivers_none_twice(void **state)

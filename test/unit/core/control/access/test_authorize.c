@@ -66,12 +66,13 @@ static void knock(struct world *w, unsigned node, enum principal_kind who, enum 
 static bool ask(struct world *w, unsigned node, const char *token, enum wire_kind kind,
                 const void *request)
 {
-    struct bearing b = {.kind = (uint16_t)kind,
-                        .payload = encoded(kind, request),
-                        .token = bytes_str(token ? token : "")};
+    struct bearer_request b = {.kind = (uint16_t)kind,
+                               .payload = encoded(kind, request),
+                               .token = bytes_str(token ? token : "")};
 
     if (token)
-        knock(w, node, PRINCIPAL_KIND_NOBODY, WIRE_BEARING, encoded(WIRE_BEARING, &b));
+        knock(w, node, PRINCIPAL_KIND_UNAUTHENTICATED, WIRE_BEARER_REQUEST,
+              encoded(WIRE_BEARER_REQUEST, &b));
     else
         knock(w, node, PRINCIPAL_KIND_LOCAL, kind, b.payload);
     return w->reply_kind != WIRE_FAILED;
@@ -91,8 +92,8 @@ static struct role_row role(const char *name, const char *text)
 
     for (char *right; (right = strsep(&rest, " ")) != NULL; row.rules_n++) {
         assert_true(!strcmp(right, "deny") ||
-                    access_read_permission(&rules[row.rules_n].may, bytes_str(right)));
-        assert_null(access_read_object(&rules[row.rules_n].on, bytes_str(strsep(&rest, " "))));
+                    access_read_permission(&rules[row.rules_n].permission, bytes_str(right)));
+        assert_null(access_read_object(&rules[row.rules_n].object, bytes_str(strsep(&rest, " "))));
     }
     return row;
 }
@@ -189,7 +190,7 @@ static void revocation_beats_any_concurrent_change(void **state)
                 assert_true(revoke_token(w, revoker, "ci"));
                 assert_true(ask(w, revoker, NULL, WIRE_DROP_ROLE,
                                 &(struct drop_role){.name = bytes_str("ci"), .force = true}));
-            } else if (put_token(w, node, "ci", "admin", (struct put_token){.change = true})) {
+            } else if (put_token(w, node, "ci", "admin", (struct put_token){.update = true})) {
                 assert_true(put_role(w, node, NULL, role("ci", "grant *"), true));
             }
             world_pass(w, rng_between(&rng, 2, 50) * KITH_MS);
@@ -231,7 +232,7 @@ static void each_kind_of_invalid_token_has_its_own_error(void **state)
     struct world *w = *state;
     struct buf foreign = {0};
 
-    assert_true(put_token(w, 0, "short", "viewer", (struct put_token){.lasts_ms = 5000}));
+    assert_true(put_token(w, 0, "short", "viewer", (struct put_token){.ttl_ms = 5000}));
     assert_true(is_good(w, 0, "short"));
     world_pass(w, 6 * KITH_SEC);
     assert_true(!is_good(w, 1, "short") && world_refused(w, "expired"));
@@ -253,7 +254,7 @@ static void invalid_tokens_are_logged_once_per_minute(void **state)
     for (int i = 0; i < 1000; i++)
         assert_false(is_good(w, 0, arena_printf(&mem, "wrong-%d", i)));
     assert_int_equal(log_lines, 1);
-    assert_int_equal(w->nodes[0].control->context.counts.access_refused, 1000);
+    assert_int_equal(w->nodes[0].control->context.counters.access_refused, 1000);
     world_pass(w, AUTHORIZER_LOG_INTERVAL);
     assert_false(is_good(w, 0, "wrong"));
     assert_int_equal(log_lines, 2);
@@ -348,14 +349,14 @@ static void revoking_the_last_granting_token_warns(void **state)
 static void token_hash_is_not_accepted_as_a_token(void **state)
 {
     struct world *w = *state;
-    struct bearing b = {.kind = WIRE_GET_IDENTITY,
-                        .payload = encoded(WIRE_GET_IDENTITY, &(struct get_identity){0})};
+    struct bearer_request b = {.kind = WIRE_GET_IDENTITY,
+                               .payload = encoded(WIRE_GET_IDENTITY, &(struct get_identity){0})};
 
     give(w, role("ci", "see *"));
-    assert_int_equal(bearer_hash_text(&b.holder, bytes_str("ci"), &world_cluster), 0);
-    knock(w, 0, PRINCIPAL_KIND_LOCAL, WIRE_BEARING, encoded(WIRE_BEARING, &b));
-    assert_int_equal(w->reply_kind, WIRE_IDENTITY_TOLD);
-    knock(w, 0, PRINCIPAL_KIND_CLIENT, WIRE_BEARING, encoded(WIRE_BEARING, &b));
+    assert_int_equal(bearer_hash_text(&b.token_hash, bytes_str("ci"), &world_cluster), 0);
+    knock(w, 0, PRINCIPAL_KIND_LOCAL, WIRE_BEARER_REQUEST, encoded(WIRE_BEARER_REQUEST, &b));
+    assert_int_equal(w->reply_kind, WIRE_IDENTITY_RESPONSE);
+    knock(w, 0, PRINCIPAL_KIND_CLIENT, WIRE_BEARER_REQUEST, encoded(WIRE_BEARER_REQUEST, &b));
     assert_true(world_refused(w, "does not know"));
 }
 
@@ -451,7 +452,7 @@ static bool ask_bus(struct world *w, const char *token, const char *need)
 {
     struct role_row needs = need ? role("", need) : (struct role_row){0};
     bool given = ask(w, 0, token, WIRE_GET_BUS_KEY,
-                     &(struct get_bus_key){.needs = needs.rules, .needs_n = needs.rules_n});
+                     &(struct get_bus_key){.required = needs.rules, .required_n = needs.rules_n});
 
     world_pass(w, 10 * KITH_MS);
     return given;
@@ -495,7 +496,7 @@ static void the_bus_knows_a_token_from_its_first_use_to_its_end(void **state)
     assert_true(revoke_token(w, 1, "shop"));
     world_pass(w, 10 * KITH_MS);
     assert_false(accounts_have(w, "prices"));
-    assert_true(put_token(w, 0, "short", "shop", (struct put_token){.lasts_ms = 5000}));
+    assert_true(put_token(w, 0, "short", "shop", (struct put_token){.ttl_ms = 5000}));
     assert_true(ask_bus(w, "short", NULL) && accounts_have(w, "prices"));
     world_pass(w, 5 * KITH_SEC);
     assert_false(accounts_have(w, "prices"));
@@ -511,7 +512,7 @@ static void no_token_gets_the_key_of_operators(void **state)
     give(w, role("keys", "write key:*"));
     assert_true(ask(w, 0, "boss", WIRE_GET_BUS, &(struct get_bus){0}));
     assert_int_equal(bus_decode(&says, buf_bytes(&w->reply), &mem, &err), 0);
-    assert_true(says.holder && !says.user.len && !says.key.len && !says.password.len);
+    assert_true(says.token_holder && !says.user.len && !says.key.len && !says.password.len);
     assert_true(!ask_bus(w, "keys", NULL) && world_refused(w, "no permission on any topic"));
     assert_true(!ask_bus(w, NULL, NULL) && world_refused(w, "has no token"));
 }
@@ -521,18 +522,18 @@ static void bus_tokens_and_subjects_are_limited(void **state)
     struct world *w = *state;
 
     give(w, role("all", "write topic:*"));
-    for (unsigned i = 0; i <= BUS_HOLDER_ROW_NAMED_MAX_ITEMS; i++)
+    for (unsigned i = 0; i <= BUS_HOLDER_ROW_REQUESTED_MAX_ITEMS; i++)
         assert_true(ask_bus(w, "all", arena_printf(&mem, "write topic:t%u.x", i)));
     assert_true(!accounts_have(w, "\"t0.>") && accounts_have(w, "\"t1.>") &&
                 accounts_have(w, "\"t64.>"));
     world_crash(w, 1); /* one peer is enough for the rest, and takes a third of the time */
     world_crash(w, 2);
-    for (unsigned i = 1; i <= BUS_HOLDERS_MAX; i++) {
+    for (unsigned i = 1; i <= BUS_TOKENS_MAX; i++) {
         const char *name = arena_printf(&mem, "token-%u", i);
 
         assert_true(put_token(w, 0, name, "operator", (struct put_token){0}));
         assert_int_equal(ask(w, 0, name, WIRE_GET_BUS_KEY, &(struct get_bus_key){0}),
-                         i < BUS_HOLDERS_MAX);
+                         i < BUS_TOKENS_MAX);
     }
     assert_true(world_refused(w, "no capacity"));
     assert_true(revoke_token(w, 0, "all") && ask_bus(w, "token-256", NULL));
@@ -588,16 +589,17 @@ static void no_request_changes_state_without_permission(void **state)
     digest = state_digest(w->nodes[0].state);
     for (uint32_t i = 0; i < wire_kinds_n; i++) {
         const struct wire_kind_info *info = &wire_kinds[i];
-        struct bearing b = {.kind = (uint16_t)info->kind, .token = bytes_str("nobody")};
+        struct bearer_request b = {.kind = (uint16_t)info->kind, .token = bytes_str("nobody")};
         struct buf empty = {0};
 
         if (info->kind == WIRE_REVOKE_TOKEN) /* anybody may give up his own */
             continue;
         wire_encode_unchecked(&empty, info->type, arena_alloc(&mem, info->type->size));
         b.payload = buf_bytes(&empty);
-        knock(w, 0, PRINCIPAL_KIND_NOBODY, WIRE_BEARING, encoded(WIRE_BEARING, &b));
+        knock(w, 0, PRINCIPAL_KIND_UNAUTHENTICATED, WIRE_BEARER_REQUEST,
+              encoded(WIRE_BEARER_REQUEST, &b));
         if (info->lane != WIRE_LANE_CLIENT || authority_verb_of(info->kind) == AUTHORITY_BACKUP ||
-            info->kind == WIRE_FORWARD || info->kind == WIRE_BEARING)
+            info->kind == WIRE_FORWARD || info->kind == WIRE_BEARER_REQUEST)
             assert_true(world_refused(w, "cannot be made with a token"));
         buf_deinit(&empty);
         if (state_digest(w->nodes[0].state) != digest)
@@ -634,9 +636,10 @@ static void a_name_cannot_be_taken_from_another_service(void **state)
                      &(struct deregister_endpoint){.name = mine.name}));
     assert_false(ask(w, 0, "shop", WIRE_REPORT_ENDPOINT,
                      &(struct report_endpoint){.check = bytes_str("service:db-1")}));
+    assert_false(ask(w, 0, "shop", WIRE_SET_MAINTENANCE,
+                     &(struct set_maintenance){.name = mine.name, .enable = true}));
     assert_false(
-        ask(w, 0, "shop", WIRE_MAINTAIN, &(struct maintain){.name = mine.name, .on = true}));
-    assert_false(ask(w, 0, "shop", WIRE_MAINTAIN, &(struct maintain){.on = true}));
+        ask(w, 0, "shop", WIRE_SET_MAINTENANCE, &(struct set_maintenance){.enable = true}));
 }
 
 static void service_gets_no_more_permissions_than_its_deployer(void **state)
@@ -647,7 +650,7 @@ static void service_gets_no_more_permissions_than_its_deployer(void **state)
 
     give(w, role("shop", "run service:* write topic:orders.new"));
     as_root.user = bytes_str("root");
-    talking.bus = (struct bus_spec){.uses = true, .publish = &subject, .publish_n = 1};
+    talking.bus = (struct bus_spec){.enabled = true, .publish = &subject, .publish_n = 1};
     assert_true(!apply(w, "shop", as_root) && world_refused(w, "run on node:*"));
     assert_true(!apply(w, "shop", talking) && world_refused(w, "write on topic:orders.*"));
     assert_false(apply(w, "shop", world_mode("kith-do", 1, "x")));
@@ -662,7 +665,7 @@ static void host_resources_need_the_host_permission(void **state)
     struct world *w = *state;
     struct service_spec program = world_mode("shop", 1, "x"), container = program;
     struct mount_spec mount = {
-        .kind = MOUNT_KIND_HOST, .at = bytes_str("/etc"), .host = bytes_str("/etc")};
+        .kind = MOUNT_KIND_HOST, .target = bytes_str("/etc"), .host = bytes_str("/etc")};
 
     give(w, role("shop", "run service:*"));
     program.artifact = (struct artifact_spec){
@@ -708,7 +711,7 @@ static bool has_lost(struct world *w, unsigned node, const char *service)
 
 static bool why_says(struct world *w, const char *token, const char *service, const char *text)
 {
-    assert_true(ask(w, 0, token, WIRE_GET_WHY, &(struct get_why){.what = bytes_str(service)}));
+    assert_true(ask(w, 0, token, WIRE_GET_WHY, &(struct get_why){.target = bytes_str(service)}));
     for (size_t at = 0; at < w->reply.len; at++) {
         if (bytes_starts(bytes_of(w->reply.data + at, w->reply.len - at), bytes_str(text)))
             return true;
@@ -762,9 +765,9 @@ static struct service_spec publishing(const char *name, struct published_port *p
 static void the_older_claim_on_a_port_wins_after_a_partition(void **state)
 {
     struct world *w = *state;
-    struct published_port all = {.inside = 80, .port = 8080};
+    struct published_port all = {.container_port = 80, .port = 8080};
     struct published_port one = {
-        .inside = 81, .port = 8080, .address = bytes_str("10.0.0.1"), .claimed_ms = 1};
+        .container_port = 81, .port = 8080, .address = bytes_str("10.0.0.1"), .claimed_ms = 1};
     struct service_spec older = publishing("b-shop", &all), newer = publishing("a-web", &one);
 
     assert_true(apply(w, NULL, publishing("a-web", NULL)));
@@ -779,7 +782,7 @@ static void the_older_claim_on_a_port_wins_after_a_partition(void **state)
         const struct network_plan *plan = &w->nodes[node].control->network.plan;
 
         assert_int_equal(plan->ports_n, 1);
-        assert_int_equal(plan->ports[0].inside, 80);
+        assert_int_equal(plan->ports[0].container_port, 80);
     }
     assert_true(why_says(w, NULL, "a-web", "port 8080/tcp belongs to b-shop"));
     assert_true(apply(w, NULL, older));
@@ -790,7 +793,7 @@ static void the_ports_of_an_idle_ingress_are_reserved(void **state)
 {
     struct world *w = *state;
     struct service_spec spec =
-        publishing("a-web", &(struct published_port){.inside = 80, .port = 443});
+        publishing("a-web", &(struct published_port){.container_port = 80, .port = 443});
 
     two_teams(w);
     assert_true(!apply(w, "a", spec) && world_refused(w, "port 443, which is reserved"));
@@ -805,11 +808,11 @@ static void a_forged_data_name_is_dropped(void **state)
     const struct catalog *c = &w->nodes[0].control->context.catalog;
 
     two_teams(w);
-    spec.folder = bytes_str("b-shop");
+    spec.dir_name = bytes_str("b-shop");
     for (spec.count = 0; spec.count < 2;
          spec.count++) { /* when it is created, and when it is changed */
         assert_true(apply(w, "a", spec));
-        assert_int_equal(service_spec(c, world_service(w, 0, "a-web"))->folder.len, 0);
+        assert_int_equal(service_spec(c, world_service(w, 0, "a-web"))->dir_name.len, 0);
         assert_true(service_spec(c, world_service(w, 0, "a-web"))->network.confined);
     }
 }
@@ -855,7 +858,7 @@ static void a_rollback_does_not_end_isolation(void **state)
     assert_true(ask(w, 0, "a", WIRE_CHANGE, &back));
     const struct service_spec *spec = service_spec(c, world_service(w, 0, "a-web"));
 
-    assert_true(spec->own_user && spec->network.confined);
+    assert_true(spec->dedicated_uid && spec->network.confined);
 }
 
 static void a_batch_brings_back_no_key_under_a_new_name(void **state)

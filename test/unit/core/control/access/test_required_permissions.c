@@ -57,7 +57,7 @@ static void print_needs(struct buf *out, struct node *node, const struct wire_ki
 {
     static struct authority_subject who;
     struct turn t = world_begin(node);
-    struct needs n = {.control = node->control, .turn = &t, .who = &who};
+    struct needs n = {.control = node->control, .turn = &t, .caller = &who};
     struct envelope envelope = {.lane = info->lane, .kind = (uint16_t)info->kind};
     uint8_t *request = arena_alloc(&n.mem, info->type->size);
     struct buf payload = {0};
@@ -69,7 +69,7 @@ static void print_needs(struct buf *out, struct node *node, const struct wire_ki
     struct incoming in = {.envelope = &envelope, .payload = buf_bytes(&payload)};
     enum needs_result result = needs_collect(&n, &in, &err);
 
-    assert_int_not_equal(result, NEEDS_UNREADABLE);
+    assert_int_not_equal(result, NEEDS_MALFORMED);
     for (uint32_t i = 0; i < n.count; i++) {
         buf_str(out, i ? ", " : "");
         access_print_rule(out, &n.items[i]);
@@ -88,7 +88,7 @@ static void print_needs(struct buf *out, struct node *node, const struct wire_ki
 static bool is_dispatched(struct node *node, const struct wire_kind_info *info)
 {
     struct envelope envelope = {.lane = info->lane, .kind = (uint16_t)info->kind};
-    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NOBODY},
+    struct incoming in = {.who = {.kind = PRINCIPAL_KIND_UNAUTHENTICATED},
                           .envelope = &envelope,
                           .socket = SOCKET_BULK,
                           .route = CLIENT_ROUTE};

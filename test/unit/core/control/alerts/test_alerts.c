@@ -1,7 +1,7 @@
 #include "core/control/alerts/alerts.h"
 
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/placement/place.h"
+#include "core/control/placement/scheduler.h"
 #include "core/control/services/bus.h"
 #include "core/wire/gen/key.h"
 #include "world.h"
@@ -246,7 +246,7 @@ static void test_a_failing_receiver_is_an_alert_until_it_is_reached(void **state
     assert_non_null(
         strstr(arena_str(&mem, first.text), "do not reach the receiver people: no route"));
     set_unheard(w, false);
-    until(w, said(w, "message"), RECEIVERS_RETRY_MAX + 15 * KITH_SEC);
+    until(w, said(w, "message"), NOTIFIER_RETRY_MAX + 15 * KITH_SEC);
     until(w, count(w, 0) == 0, KITH_MIN);
     arena_deinit(&mem);
     world_free(w);
@@ -268,13 +268,13 @@ static void test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced(v
     world_power_off(w, 2);
     until(w, said(w, "alert host-gone c@") == 2, 2 * KITH_MIN);
     mark(w, &(struct mark_alert){.silence = bytes_str("host-gone/*")});
-    pass(w, 10 * RECEIVERS_RESEND);
+    pass(w, 10 * NOTIFIER_RESEND);
     assert_in_range(said(w, "alert host-gone c@"), 10, 12);
     world_restart(w, 2);
     until(w, said(w, "over host-gone c@"), 2 * KITH_MIN);
     unsigned messages = said(w, "message");
 
-    pass(w, 4 * RECEIVERS_RESEND);
+    pass(w, 4 * NOTIFIER_RESEND);
     assert_int_equal(said(w, "message"), messages);
     buf_deinit(&payload);
     world_free(w);
@@ -294,7 +294,7 @@ static void test_silenced_or_acknowledged_alerts_do_not_notify(void **state)
     pass(w, 30 * KITH_SEC);
     assert_int_equal(said(w, "message"), 0);
     assert_int_equal(listed(w, 0, false, &first, &mem), 1);
-    assert_true(first.silenced_ms > 0 && !first.acked_by.len);
+    assert_true(first.silenced_until_ms > 0 && !first.acked_by.len);
     mark(w, &(struct mark_alert){.ack = bytes_of(first.id.data, 6), .by = bytes_str("Ada")});
     assert_int_equal(w->reply_kind, WIRE_DONE);
     pass(w, KITH_SEC);
@@ -354,8 +354,8 @@ static void test_unknown_names_cause_a_warning(void **state)
         {.name = bytes_str("own"), .series = bytes_str("service/wbe/missing")},
         {.name = bytes_str("all"), .series = bytes_str("service/*/missing")},
         {.name = bytes_str("away"), .series = bytes_str("member/zebra/gone")},
-        {.name = bytes_str("memory-shrot"), .off = true},
-        {.name = bytes_str("disk-full"), .off = true},
+        {.name = bytes_str("memory-shrot"), .disabled = true},
+        {.name = bytes_str("disk-full"), .disabled = true},
     };
     put_rules(w, rules, 5);
     assert_string_equal(
@@ -394,7 +394,7 @@ static int64_t begun(struct world *w, const char *rule)
     const struct alert *rows = alert_rows_load(w->nodes[k].state, &mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
-        if (bytes_equal_str(rows[i].row.rule, rule) && !rows[i].row.over_ms)
+        if (bytes_equal_str(rows[i].row.rule, rule) && !rows[i].row.resolved_ms)
             since_ms = rows[i].row.since_ms;
     }
     arena_deinit(&mem);
@@ -497,14 +497,14 @@ static void test_a_minority_does_not_resolve_an_earlier_alert_about_a_service(vo
 static void tell_filling(struct world *w, uint64_t value, kith_time for_us)
 {
     struct metric_value one = {
-        .series = bytes_str("host/disk_full_in"), .value = value, .unit = FIGURE_UNIT_MS};
+        .series = bytes_str("host/disk_full_in"), .value = value, .unit = METRIC_UNIT_MS};
 
     for (kith_time at_us = 0; at_us < for_us; at_us += 10 * KITH_SEC) {
         struct turn t = world_begin(&w->nodes[0]);
 
         control_on_measurements(
             w->nodes[0].control, &t,
-            &(struct event_measure){.figures = &one, .figures_n = value ? 1 : 0});
+            &(struct event_measure){.metrics = &one, .metrics_n = value ? 1 : 0});
         world_finish(&w->nodes[0], &t);
         pass(w, 10 * KITH_SEC);
     }
@@ -516,8 +516,8 @@ static void test_host_local_alert_survives_a_restart(void **state)
     struct world *w = world_new(2);
     const struct alert_rule rule = {.name = bytes_str("filling"),
                                     .series = bytes_str("host/disk_full_in"),
-                                    .value = 1000000,
-                                    .unit = FIGURE_UNIT_MS,
+                                    .threshold = 1000000,
+                                    .unit = METRIC_UNIT_MS,
                                     .below = true,
                                     .for_ms = 60000};
 
@@ -543,7 +543,7 @@ static void test_host_local_alert_survives_a_restart(void **state)
 
 static const struct alert_rule flood_rule = {.name = {(const uint8_t *)"flood", 5},
                                              .series = {(const uint8_t *)"instance/*/*/cpu", 16},
-                                             .value = 1};
+                                             .threshold = 1};
 
 /* As the history of each host would, every ten seconds. */
 static void measure(struct world *w, uint64_t value)
@@ -559,7 +559,7 @@ static void measure(struct world *w, uint64_t value)
         struct turn t = world_begin(&w->nodes[k]);
 
         control_on_measurements(w->nodes[k].control, &t,
-                                &(struct event_measure){.figures = figures, .figures_n = FLOOD});
+                                &(struct event_measure){.metrics = figures, .metrics_n = FLOOD});
         world_finish(&w->nodes[k], &t);
     }
     free(figures);
@@ -582,7 +582,7 @@ static uint32_t kept(struct world *w, unsigned node, uint32_t *ret_more)
     const struct alert *rows = alert_rows_load(w->nodes[node].state, &mem, &n);
 
     for (uint32_t i = 0; i < n; i++)
-        lasting += !rows[i].row.over_ms;
+        lasting += !rows[i].row.resolved_ms;
     *ret_more = alert_rows_count_overflow(w->nodes[node].state, &mem);
     arena_deinit(&mem);
     return lasting;
@@ -650,7 +650,7 @@ static void test_broken_mesh_raises_an_alert(void **state)
     assert_true(bytes_equal_str(first.rule, "mesh-out"));
     say_of_mesh(w, 1, (struct mesh_status){0});
     until(w, count(w, 0) == 0, 20 * KITH_SEC);
-    say_of_mesh(w, 1, (struct mesh_status){.certificates = bytes_str("/c.pem has no certificate")});
+    say_of_mesh(w, 1, (struct mesh_status){.cert_problem = bytes_str("/c.pem has no certificate")});
     until(w, count(w, 0) == 1, 50 * KITH_SEC);
     listed(w, 2, /* all= */ false, &first, &mem);
     assert_true(bytes_equal_str(first.rule, "ingress-certificate"));
@@ -720,7 +720,7 @@ static void tell_waiting(struct world *w, unsigned host, uint64_t value, kith_ti
             struct turn t = world_begin(&w->nodes[k]);
 
             control_on_measurements(w->nodes[k].control, &t,
-                                    &(struct event_measure){.figures = &one, .figures_n = 1});
+                                    &(struct event_measure){.metrics = &one, .metrics_n = 1});
             world_finish(&w->nodes[k], &t);
         }
         pass(w, 10 * KITH_SEC);
@@ -731,11 +731,11 @@ static void test_queue_evaluation_fails_over_to_the_next_server(void **state)
 {
     (void)state;
     const struct alert_rule rule = {
-        .name = bytes_str("grows"), .series = bytes_str("queue/*/waiting"), .value = 5000};
+        .name = bytes_str("grows"), .series = bytes_str("queue/*/waiting"), .threshold = 5000};
     struct service_spec bus = world_spec(BUS_SERVICE, 3, NULL);
     struct world *w = world_new(3);
 
-    bus.apart = true;
+    bus.distinct_hosts = true;
     world_apply(w, 0, &bus, 1);
     put_rules(w, &rule, 1);
     until(w, world_healthy(w, 0, BUS_SERVICE) == 3, KITH_MIN);
@@ -758,9 +758,9 @@ static void test_queue_evaluation_fails_over_to_the_next_server(void **state)
 static void test_withdrawn_canary_raises_an_alert(void **state)
 {
     (void)state;
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct mesh_info info = {.service = bytes_str("api"),
-                             .withdrawn_trials = 1,
+                             .withdrawn_canaries = 1,
                              .withdrawn = bytes_str("v2: 100 % errors")};
     struct service_spec api = world_spec("api", 0, NULL);
     struct world *w = world_new(3);
@@ -787,7 +787,7 @@ static void test_withdrawn_canary_raises_an_alert(void **state)
 
 static void put_role(struct world *w, const char *name, struct access_object on)
 {
-    struct access_rule rule = {ACCESS_RIGHT_RUN, on};
+    struct access_rule rule = {ACCESS_PERMISSION_RUN, on};
     struct role_row role = {.name = bytes_str(name), .rules = &rule, .rules_n = 1};
     struct buf value = {0};
 
@@ -841,11 +841,11 @@ static void test_an_id_consists_of_hexadecimal_digits(void **state)
     uint64_t id = 0;
 
     (void)state;
-    assert_true(alert_id_read(bytes_str("0aF9"), &id));
+    assert_true(alert_id_parse(bytes_str("0aF9"), &id));
     assert_int_equal(id, 0x0af9);
-    assert_false(alert_id_read(bytes_str("g"), &id));
+    assert_false(alert_id_parse(bytes_str("g"), &id));
     assert_false(
-        alert_id_read(bytes_str("\x11"), &id)); /* it differs from '1' only in the bit of case */
+        alert_id_parse(bytes_str("\x11"), &id)); /* it differs from '1' only in the bit of case */
 }
 
 int main(void)

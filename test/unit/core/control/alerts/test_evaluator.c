@@ -15,7 +15,7 @@ static struct bytes b(const char *s)
 struct judging {
     struct evaluator judge;
     struct arena mem;
-    const struct finding *found;
+    const struct alert_match *found;
     uint32_t n;
 };
 
@@ -37,7 +37,7 @@ static void test_condition_must_hold_for_its_duration(void **state)
 {
     (void)state;
     const struct alert_rule rule = {
-        .name = b("hot"), .series = b("host/cpu"), .value = 90000, .for_ms = 60000};
+        .name = b("hot"), .series = b("host/cpu"), .threshold = 90000, .for_ms = 60000};
     struct metric_value f = {.series = b("host/cpu"), .value = 95000};
     struct judging j = {0};
 
@@ -89,7 +89,7 @@ static bool model_true(const struct model *m, const struct alert_rule *rule, uns
 {
     if (f->value == METRIC_UNKNOWN)
         return m->since_us[r][i] >= 0;
-    return rule->below ? f->value < rule->value : f->value > rule->value;
+    return rule->below ? f->value < rule->threshold : f->value > rule->threshold;
 }
 
 static uint32_t model_step(struct model *m, const struct alert_rule *rules,
@@ -103,7 +103,8 @@ static uint32_t model_step(struct model *m, const struct alert_rule *rules,
         for (unsigned i = 0; i < FIGURES; i++) {
             kith_time *since = &m->since_us[r][i];
 
-            if (!there[i] || rules[r].off || !metric_matches(rules[r].series, figures[i].series) ||
+            if (!there[i] || rules[r].disabled ||
+                !metric_matches(rules[r].series, figures[i].series) ||
                 !model_true(m, &rules[r], r, &figures[i], i)) {
                 *since = -1;
                 continue;
@@ -134,9 +135,9 @@ static void play(uint64_t seed)
         rules[r] = (struct alert_rule){.name = b(name[r]),
                                        .series = b(patterns[rng_below(&rng, 4)]),
                                        .below = rng_below(&rng, 2),
-                                       .value = rng_below(&rng, 6),
+                                       .threshold = rng_below(&rng, 6),
                                        .for_ms = (uint32_t)rng_below(&rng, 4) * 1000,
-                                       .off = rng_below(&rng, 8) == 0};
+                                       .disabled = rng_below(&rng, 8) == 0};
         for (unsigned i = 0; i < FIGURES; i++)
             m.since_us[r][i] = -1;
     }

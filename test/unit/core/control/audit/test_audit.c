@@ -2,8 +2,8 @@
  * log files. */
 #include "core/audit/audit_check.h"
 #include "core/control/audit/audit.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command_history.h"
-#include "core/control/commands/draft.h"
 #include "core/control/federation/bridge_links.h"
 #include "core/control/federation/bridge_state.h"
 #include "core/control/federation/gateways.h"
@@ -45,18 +45,18 @@ static bool ask(struct world *w, unsigned node, const char *token, enum wire_kin
                 const void *request)
 {
     struct node *n = &w->nodes[node];
-    struct bearing b = {(uint16_t)kind, encoded(kind, request),
-                        .token = bytes_str(token ? token : "")};
+    struct bearer_request b = {(uint16_t)kind, encoded(kind, request),
+                               .token = bytes_str(token ? token : "")};
     struct envelope envelope = {.lane = WIRE_LANE_CLIENT,
-                                .kind = (uint16_t)(token ? WIRE_BEARING : kind),
+                                .kind = (uint16_t)(token ? WIRE_BEARER_REQUEST : kind),
                                 .correlation = ++w->correlation,
                                 .trace = {{0xab, [15] = 0xcd}}};
-    struct incoming in = {
-        .who = {token ? PRINCIPAL_KIND_NOBODY : PRINCIPAL_KIND_LOCAL, .name = bytes_str("owner")},
-        .envelope = &envelope,
-        .payload = token ? encoded(WIRE_BEARING, &b) : b.payload,
-        .from = bytes_str(token ? "192.0.2.7" : ""),
-        .route = CLIENT_ROUTE};
+    struct incoming in = {.who = {token ? PRINCIPAL_KIND_UNAUTHENTICATED : PRINCIPAL_KIND_LOCAL,
+                                  .name = bytes_str("owner")},
+                          .envelope = &envelope,
+                          .payload = token ? encoded(WIRE_BEARER_REQUEST, &b) : b.payload,
+                          .from = bytes_str(token ? "192.0.2.7" : ""),
+                          .route = CLIENT_ROUTE};
     struct turn t = world_begin(n);
     uint64_t batch = state_token(n->state);
 
@@ -77,7 +77,8 @@ static bool ask(struct world *w, unsigned node, const char *token, enum wire_kin
 
 static bool turn(struct world *w, bool on)
 {
-    bool done = ask(w, 0, NULL, WIRE_PUT_AUDIT_SETTINGS, &(struct put_audit_settings){.on = on});
+    bool done =
+        ask(w, 0, NULL, WIRE_PUT_AUDIT_SETTINGS, &(struct put_audit_settings){.enabled = on});
 
     world_pass(w, 10 * KITH_MS);
     return done;
@@ -125,8 +126,8 @@ static void tell_filed(struct world *w, struct event_audited e)
 {
     struct turn t = world_begin(&w->nodes[0]);
 
-    assert_int_equal(audit_of(w, 0)->flushes, 1);
-    e.filing = true;
+    assert_int_equal(audit_of(w, 0)->flushes_in_flight, 1);
+    e.is_write = true;
     control_on_audit_result(w->nodes[0].control, &t, &e);
     world_finish(&w->nodes[0], &t);
 }
@@ -231,29 +232,29 @@ static void lines_say_which_settings_were_made(void **state)
 {
     struct world *w = *state;
     struct put_audit_settings less = {
-        .on = true, .all = true, .size_bytes = 65536, .age_ms = 60000};
+        .enabled = true, .all = true, .size_bytes = 65536, .age_ms = 60000};
 
     assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_PUT_AUDIT_SETTINGS, &less));
     world_pass(w, 10 * KITH_MS);
     for (unsigned node = 0; node < 3; node++)
         assert_int_equal(lines(w, node, "size 64KiB, age 1m, with --all"), 1);
-    (void)ask(w, 0, NULL, WIRE_PUT_HEAL_FLOWS, &(struct put_heal_flows){.only_on = true});
+    (void)ask(w, 0, NULL, WIRE_PUT_HEAL_FLOWS, &(struct put_heal_flows){.toggle_only = true});
     assert_int_equal(lines(w, 0, "\"detail\":\"off\""), 1);
 }
 
 static void only_administrative_bus_access_is_audited(void **state)
 {
     struct world *w = *state;
-    struct access_rule need = {ACCESS_RIGHT_WRITE,
+    struct access_rule need = {ACCESS_PERMISSION_WRITE,
                                authority_object(OBJECT_KIND_TOPIC, bytes_str("mail"))};
-    struct get_bus_key request = {.needs = &need, .needs_n = 1};
+    struct get_bus_key request = {.required = &need, .required_n = 1};
 
     give_token(w, "ada", "operator");
     assert_true(turn(w, true));
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS, &(struct get_bus){0});
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
     assert_int_equal(lines(w, 0, "get_bus"), 0);
-    need = (struct access_rule){ACCESS_RIGHT_RUN, authority_wildcard(OBJECT_KIND_ANY)};
+    need = (struct access_rule){ACCESS_PERMISSION_RUN, authority_wildcard(OBJECT_KIND_ANY)};
     (void)ask(w, 0, "secret-ada", WIRE_GET_BUS_KEY, &request);
     (void)ask(w, 0, NULL, WIRE_GET_BUS, &(struct get_bus){0});
     assert_int_equal(lines(w, 0, "\"get_bus_key\""), 1);
@@ -292,7 +293,7 @@ static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
     struct change scale = {.kind = COMMAND_KIND_SCALE, .service = web.name, .count = 2};
     struct batch_step steps[] = {{.specs = &web, .specs_n = 1}, {.change = &scale}};
     struct submit_batch batch = {.id = {{1, 1}}, .steps = steps, .steps_n = 2};
-    struct ulid last = draft_derive_id(&batch.id, DERIVED_STEP, 1);
+    struct ulid last = cmd_txn_derive_id(&batch.id, DERIVED_STEP, 1);
     struct change undo = {.id = {{1, 2}}, .kind = COMMAND_KIND_UNDO, .command = last};
 
     assert_true(turn(w, true) && ask(w, 0, NULL, WIRE_SUBMIT_BATCH, &batch));
@@ -302,14 +303,14 @@ static void a_command_and_the_steps_of_a_batch_keep_their_trace(void **state)
     world_until(w, is_traced(w, &undo.id), KITH_SEC);
     assert_int_equal(lines(w, 0, "\"detail\":\"apply, scale\""), 1);
     assert_int_equal(lines(w, 0, arena_printf(&mem, "of the command %s", ulid_text(&last).s)), 1);
-    (void)ask(w, 0, NULL, WIRE_MAINTAIN, &(struct maintain){.on = true});
+    (void)ask(w, 0, NULL, WIRE_SET_MAINTENANCE, &(struct set_maintenance){.enable = true});
     assert_int_equal(lines(w, 0, "\"detail\":\"on\""), 1);
 }
 
 static void refusal_by_a_limit_is_recorded(void **state)
 {
     struct world *w = *state;
-    struct access_rule rule = {ACCESS_RIGHT_WRITE, authority_wildcard(OBJECT_KIND_KEY)};
+    struct access_rule rule = {ACCESS_PERMISSION_WRITE, authority_wildcard(OBJECT_KIND_KEY)};
     struct role_row role = {
         .name = bytes_str("few"), .rules = &rule, .rules_n = 1, .limits.keys = 1};
 
@@ -326,9 +327,9 @@ static bool is_first_once_connected(struct world *w, unsigned node)
     struct turn t = world_begin(&w->nodes[node]);
 
     bridge_state_publish(c, &t, bytes_str("us"),
-                         &(struct bridge_link){.from = (char[]){"192.0.2.9"}},
+                         &(struct bridge_link){.source_addr = (char[]){"192.0.2.9"}},
                          /* relays= */ false);
-    bool first = bridge_state_is_first(&t, c->catalog.members, bytes_str("us"), &c->self);
+    bool first = bridge_state_is_top_ranked(&t, c->catalog.members, bytes_str("us"), &c->self);
 
     world_finish(&w->nodes[node], &t);
     world_pass(w, KITH_SEC);
@@ -339,16 +340,16 @@ static bool is_first_once_connected(struct world *w, unsigned node)
 static void fallback_gateway_leads_until_a_preferred_one_connects(void **state)
 {
     struct world *w = *state;
-    unsigned by_rank[GATEWAYS_CARRIERS + 1] = {0};
+    unsigned by_rank[GATEWAYS_PER_BRIDGE + 1] = {0};
 
     for (unsigned node = 0; node < 3; node++) {
         const struct context *c = &w->nodes[node].control->context;
 
         by_rank[gateways_rank(c->catalog.members, bytes_str("us"), &c->self)] = node;
     }
-    assert_true(is_first_once_connected(w, by_rank[GATEWAYS_CARRIERS]));
+    assert_true(is_first_once_connected(w, by_rank[GATEWAYS_PER_BRIDGE]));
     assert_true(is_first_once_connected(w, by_rank[1]));
-    assert_false(is_first_once_connected(w, by_rank[GATEWAYS_CARRIERS]));
+    assert_false(is_first_once_connected(w, by_rank[GATEWAYS_PER_BRIDGE]));
 }
 
 static void no_line_has_a_value_or_a_token(void **state)
@@ -442,7 +443,7 @@ static void the_chain_goes_on_after_a_crash(void **state)
             assert_true(set_key(w, NULL, "a"));
         if (round % 2) {
             buf_append(&files, audit_of(w, 0)->unflushed.data, audit_of(w, 0)->unflushed.len);
-            tell_filed(w, (struct event_audited){.filed = audit_of(w, 0)->chain.number});
+            tell_filed(w, (struct event_audited){.written_to = audit_of(w, 0)->chain.number});
             assert_int_equal(lines(w, 0, ""), 0);
         }
         world_crash(w, 0);
@@ -466,9 +467,9 @@ static void changes_are_eventually_refused_if_files_are_unwritable(void **state)
     assert_true(turn(w, true));
     tell_filed(w, (struct event_audited){.why = bytes_str("No space left on device")});
     assert_true(set_key(w, NULL, "a"));
-    buf_reserve(unfiled, AUDIT_BACKLOG);
-    memset(unfiled->data + unfiled->len, '\n', AUDIT_BACKLOG);
-    unfiled->len += AUDIT_BACKLOG;
+    buf_reserve(unfiled, AUDIT_BACKLOG_MAX);
+    memset(unfiled->data + unfiled->len, '\n', AUDIT_BACKLOG_MAX);
+    unfiled->len += AUDIT_BACKLOG_MAX;
     assert_false(set_key(w, NULL, "b"));
     assert_true(world_refused(w, "cannot write its audit log"));
     assert_true(turn(w, false) && set_key(w, NULL, "b"));
@@ -491,12 +492,12 @@ static void owner_cannot_retract_heads_held_by_other_hosts(void **state)
         world_pass(w, AUDIT_SIGN_INTERVAL / 2);
     }
     world_pass(w, 3 * AUDIT_SIGN_INTERVAL);
-    assert_int_equal(heads(w, "b")->notes_n, 4); /* none while nothing is added */
-    assert_true(audit_head_read(&head, heads(w, "a")->notes[0]));
+    assert_int_equal(heads(w, "b")->signed_heads_n, 4); /* none while nothing is added */
+    assert_true(audit_head_read(&head, heads(w, "a")->signed_heads[0]));
     assert_int_equal(head.chain.number, audit_of(w, 0)->chain.number);
-    struct bytes last = heads(w, "b")->notes[3];
+    struct bytes last = heads(w, "b")->signed_heads[3];
 
-    for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
+    for (unsigned i = 0; i < 2 * PEER_HEADS_MAX; i++) {
         audit_of(w, 0)->next_sign_us = 0;
         assert_true(set_key(w, NULL, "a"));
         world_pass(w, 5 * KITH_MS);
@@ -504,8 +505,8 @@ static void owner_cannot_retract_heads_held_by_other_hosts(void **state)
     world_crash(w, 1);
     world_restart(w, 1);
     world_pass(w, 10 * KITH_MS);
-    assert_int_equal(heads(w, "b")->notes_n, WITNESS_HEADS);
-    assert_true(bytes_equal(heads(w, "b")->notes[3], last));
+    assert_int_equal(heads(w, "b")->signed_heads_n, PEER_HEADS_MAX);
+    assert_true(bytes_equal(heads(w, "b")->signed_heads[3], last));
 }
 
 /* Hosts judge alerts when they have measured. */
@@ -534,7 +535,7 @@ static void files_that_cannot_be_written_are_an_alert(void **state)
     assert_true(turn(w, true));
     tell_filed(w, (struct event_audited){.why = bytes_str("No space left on device")});
     assert_true(alerts(w, "audit-unwritten"));
-    tell_filed(w, (struct event_audited){.filed = audit_of(w, 0)->chain.number});
+    tell_filed(w, (struct event_audited){.written_to = audit_of(w, 0)->chain.number});
     assert_false(alerts(w, "audit-unwritten"));
 }
 
@@ -543,7 +544,7 @@ static void files_that_have_lost_lines_are_an_alert(void **state)
     struct world *w = *state;
 
     assert_true(turn(w, true));
-    tell_filed(w, (struct event_audited){.filed = 2, .astray = 2});
+    tell_filed(w, (struct event_audited){.written_to = 2, .out_of_sequence = 2});
     assert_int_equal(lines(w, 0, "\"audit_broken\""), 1);
     world_pass(w, AUDIT_SIGN_INTERVAL);
     assert_true(alerts(w, "audit-broken"));
@@ -572,9 +573,9 @@ static bool holds(struct world *w, const char *holder, struct bytes note)
     const struct audit_heads *all = heads(w, holder);
     uint32_t i = 0;
 
-    while (i < all->notes_n && !bytes_equal(all->notes[i], note))
+    while (i < all->signed_heads_n && !bytes_equal(all->signed_heads[i], note))
         i++;
-    return i < all->notes_n;
+    return i < all->signed_heads_n;
 }
 
 /* Reverts the log by some lines, and adds `more` new lines before it is next signed. */
@@ -588,24 +589,24 @@ static void put_back(struct world *w, unsigned more)
 
     write_and_sign(w, 5);
     assert_int_equal(world_events(w, 1, "audit-broken", ""), 0);
-    struct bytes proof = heads(w, "b")->notes[heads(w, "b")->notes_n - 1];
+    struct bytes proof = heads(w, "b")->signed_heads[heads(w, "b")->signed_heads_n - 1];
 
     restart(w, 2);
     audit_of(w, 0)->chain = copy;
-    audit_of(w, 0)->line_at_start = audit_of(w, 0)->signed_to = copy.number;
+    audit_of(w, 0)->line_at_start = audit_of(w, 0)->last_head_line = copy.number;
     write_and_sign(w, more);
     assert_true(alerts(w, "audit-broken"));
-    for (unsigned i = 0; i < 2 * WITNESS_HEADS; i++) {
+    for (unsigned i = 0; i < 2 * PEER_HEADS_MAX; i++) {
         world_pass(w, 10 * KITH_SEC);
         write_and_sign(w, 0);
     }
     assert_true(holds(w, "b", proof) && holds(w, "c", proof));
-    assert_int_equal(heads(w, "b")->notes_n, WITNESS_HEADS);
+    assert_int_equal(heads(w, "b")->signed_heads_n, PEER_HEADS_MAX);
     assert_int_equal(world_events(w, 1, "audit-broken", ""), 1);
     assert_int_equal(lines(w, 1, "\"audit_broken\""), 1);
-    const struct audit_break *known = audit_of(w, 1)->breaks.items;
+    const struct audit_break *known = audit_of(w, 1)->broken_logs.items;
 
-    assert_false(breaks_is_recent(known, known->at_ms * KITH_MS + BREAKS_TTL));
+    assert_false(broken_logs_is_recent(known, known->at_ms * KITH_MS + BROKEN_LOGS_TTL));
 }
 
 static void the_head_that_a_shorter_log_contradicts_is_kept(void **state)

@@ -132,7 +132,7 @@ static void test_bus_waits_until_all_hosts_support_it(void **state)
     start(w, 1);
     pass(w, 30);
     assert_int_equal(servers(w), 0);
-    assert_int_equal(w->nodes[0].control->context.counts.commands_rejected, 0);
+    assert_int_equal(w->nodes[0].control->context.counters.commands_rejected, 0);
     w->nodes[1].older = 0;
     world_crash(w, 1);
     world_restart(w, 1);

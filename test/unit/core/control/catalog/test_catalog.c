@@ -41,7 +41,7 @@ static void test_all_hosts_break_concurrent_cycles_the_same_way(void **state)
     get_services_encode(&payload, &request);
     world_request(w, 0, WIRE_GET_SERVICES, buf_bytes(&payload));
     assert_int_equal(services_decode(&services, buf_bytes(&w->reply), &mem, &err), 0);
-    assert_int_equal(services.services[0].held_n, 1);
+    assert_int_equal(services.services[0].cyclic_deps_n, 1);
     arena_deinit(&mem);
     buf_deinit(&payload);
     world_free(w);
@@ -60,7 +60,7 @@ static void test_the_order_of_arrival_does_not_matter(void **state)
 
     world_apply(w, 0, specs, 2);
     world_until(w, world_healthy(w, 0, "api") == 2, 5 * KITH_SEC);
-    catalog_init(&c, w->nodes[0].members, &w->nodes[0].control->place.lost,
+    catalog_init(&c, w->nodes[0].members, &w->nodes[0].control->scheduler.lost_hosts,
                  /* lookups= */ NULL);
     c.self = w->nodes[0].id;
     for (size_t k = 0; k < sizeof(backwards) / sizeof(backwards[0]); k++) {
@@ -72,7 +72,7 @@ static void test_the_order_of_arrival_does_not_matter(void **state)
 
     assert_non_null(api);
     assert_int_equal(service_count_serving(&c, api), 2);
-    assert_true(service_needs(&c, api, catalog_find(&c, bytes_str("redis"))));
+    assert_true(service_depends_on(&c, api, catalog_find(&c, bytes_str("redis"))));
     assert_int_equal(slot_number(&service_first_placement(api)->slot), 0);
     catalog_deinit(&c);
     world_free(w);

@@ -164,7 +164,7 @@ static unsigned look_at_held(struct story *s, const struct picture *p)
         struct picture with = *p;
         char cycle[64];
 
-        if (!e->held)
+        if (!e->cyclic)
             continue;
         count++;
         with.active[e->from.data[1] - '0'] |= 1u << (e->to.data[1] - '0');

@@ -1,7 +1,7 @@
 #include "core/control/catalog/spec_fields.h"
 
+#include "core/control/catalog/spec_cache.h"
 #include "core/control/catalog/spec_diff.h"
-#include "core/control/catalog/specs.h"
 #include "core/control/commands/rewrite_references.h"
 #include "core/control/commands/validate.h"
 #include "core/control/services/references.h"
@@ -31,7 +31,7 @@ static void daemon_enforced_settings_cause_no_restart(void **state)
     const struct service_spec after = {
         .name = bytes_str("www"),
         .count = 3,
-        .stop = {.signal = 15, .after_ms = 5000},
+        .stop = {.signal = 15, .drain_delay_ms = 5000},
         .limits.disk_bytes = 1,
         .resources.cpu_millis = 500,
         .check = {.kind = CHECK_KIND_TCP},
@@ -71,7 +71,7 @@ static void a_rename_reaches_names_and_variables_at_any_depth(void **state)
     assert_true(spec_uses_with_arg(&spec, "endpoint", db));
     assert_false(spec_uses_with_arg(&renamed, "endpoint", db));
     assert_true(references_next(&renamed, &at, &reference));
-    assert_string_equal(reference.key, "depends_on");
+    assert_string_equal(reference.field_name, "depends_on");
     assert_true(bytes_equal_str(reference.name, "store"));
     assert_false(references_next(&renamed, &at, &reference));
     arena_deinit(&mem);

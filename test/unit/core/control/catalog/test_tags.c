@@ -14,13 +14,13 @@ static void tags_of_a_host(void **state)
     struct service_spec spec = {.require = tags, .require_n = 2, .prefer = other, .prefer_n = 2};
 
     assert_true(tags_are_specified(&spec));
-    assert_true(tags_allow(&host, &spec));
-    assert_false(tags_allow(&bare, &spec));
+    assert_true(tags_allow_service(&host, &spec));
+    assert_false(tags_allow_service(&bare, &spec));
     assert_int_equal(tags_count_preferred(&host, &spec), 1);
     assert_int_equal(tags_count_preferred(&bare, &spec), 0);
     assert_true(bytes_equal_str(tags_value(&host, bytes_str("zone")), "eu"));
     spec.require = other;
-    assert_false(tags_allow(&host, &spec));
+    assert_false(tags_allow_service(&host, &spec));
     assert_false(tags_are_specified(&(struct service_spec){0}));
 }
 

@@ -142,7 +142,7 @@ static void only_one_command_with_the_same_expected_version_wins(void **state)
     for (unsigned k = 0; k < 3; k++)
         ids[k] = submit(w, k,
                         &(struct batch_step){.change = CHANGE(SCALE, "web", .count = 2 + k),
-                                             .expects = true,
+                                             .check_version = true,
                                              .version = version},
                         1, ON_FAILURE_STOP);
     world_pass(w, 10 * KITH_SEC);
@@ -156,11 +156,12 @@ static void only_one_command_with_the_same_expected_version_wins(void **state)
     assert_int_equal(done, 1);
     struct service_spec specs[] = {world_spec("web", 1, NULL), world_spec("new", 1, NULL)};
 
-    ask_batch(w, 0, &(struct batch_step){.specs = specs, .specs_n = 1, .expects = true}, 1,
+    ask_batch(w, 0, &(struct batch_step){.specs = specs, .specs_n = 1, .check_version = true}, 1,
               ON_FAILURE_UNDO);
     assert_true(world_refused(w, "and none was expected"));
     (void)ends(w,
-               submit(w, 0, &(struct batch_step){.specs = specs + 1, .specs_n = 1, .expects = true},
+               submit(w, 0,
+                      &(struct batch_step){.specs = specs + 1, .specs_n = 1, .check_version = true},
                       1, ON_FAILURE_UNDO),
                COMMAND_STATE_DONE, "");
     world_free(w);
@@ -232,13 +233,13 @@ static void invalid_batches_are_rejected(void **state)
         {{.name = bytes_str("first"), .change = scale}, "another command has this name"},
         {{.name = bytes_str("neither")}, "either an apply or a change"},
         {{.change = CHANGE(STOP_ALL, "", .daemons = true)}, "a batch can contain only"},
-        {{.change = CHANGE(DRAIN, "", .node = bytes_str("b")), .expects = true},
+        {{.change = CHANGE(DRAIN, "", .node = bytes_str("b")), .check_version = true},
          "a single service"},
         {{.change = scale, .deadline_ms = UINT64_MAX}, "7 days"},
         {{.change = CHANGE(RM, "db", .purge = true)}, "could not be undone"},
     };
 
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     (void)apply(w, db);
     for (size_t k = 0; k < sizeof(wrong) / sizeof(wrong[0]); k++) {
         struct batch_step steps[] = {{.name = bytes_str("first"), .change = scale}, wrong[k].step};

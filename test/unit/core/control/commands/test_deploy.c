@@ -16,7 +16,7 @@ static struct world *world_with_keys(unsigned hosts)
     struct world *w = world_new(hosts);
 
     for (unsigned k = 1; k < hosts; k++)
-        w->nodes[k].control->context.own_key = w->nodes[0].control->context.own_key;
+        w->nodes[k].control->context.host_key_pair = w->nodes[0].control->context.host_key_pair;
     return w;
 }
 
@@ -111,8 +111,8 @@ static void both_sides_of_a_partition_may_create_the_stack(void **state)
     assert_string_equal(password_of(w, 0, web), "right");
     deploy(w, 0, member(w, "shop", "db"), "new");
     deploy(w, 0, member(w, "shop", "web"), "new");
-    assert_true(bytes_equal(stored(w, 0, "shop-db").folder, db.folder));
-    assert_true(bytes_equal(stored(w, 0, "shop-web").folder, web.folder));
+    assert_true(bytes_equal(stored(w, 0, "shop-db").dir_name, db.dir_name));
+    assert_true(bytes_equal(stored(w, 0, "shop-web").dir_name, web.dir_name));
     world_free(w);
 }
 
@@ -149,7 +149,7 @@ static void stack_service_matches_its_own_name(void **state)
     struct service_spec spec = stored(w, 2, "shop-db");
 
     assert_true(references_same_service(c, spec.name, spec.name));
-    assert_true(references_is_data_of(c, spec.folder, spec.name));
+    assert_true(references_is_data_of(c, spec.dir_name, spec.name));
     assert_false(references_is_data_of(c, spec.name, spec.name));
     world_free(w);
 }

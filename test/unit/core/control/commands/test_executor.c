@@ -3,7 +3,7 @@
  * must take effect once or fail with a reason, and no peer may see it half applied. A test run covers every
  * KITH_STRIDE-th combination, and `scripts/soak graph` covers all. KITH_CASE selects one.
  */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/executor.h"
 
 #include "command_helpers.h"
@@ -156,7 +156,8 @@ static uint32_t versions_of(const struct node *n, const struct service *service)
 
 static uint32_t times_accepted(struct story *s, unsigned node)
 {
-    const struct command_info *step = command(s->w, node, draft_derive_id(&s->id, DERIVED_STEP, 0));
+    const struct command_info *step =
+        command(s->w, node, cmd_txn_derive_id(&s->id, DERIVED_STEP, 0));
     uint32_t count = 0;
 
     for (uint32_t k = 0; k < step->history_n; k++)
@@ -196,7 +197,7 @@ static void begin(struct story *s)
     s->id = (struct ulid){{1, 2, 3, 4, 5, 6, 7}};
     s->specs[0] = world_mode("web", 2, "new");
     s->specs[1] = world_spec("db", 1, NULL);
-    assert_true(control_keys_find_proposer(&w->nodes[0].control->context, &keeper));
+    assert_true(kv_server_find_proposer(&w->nodes[0].control->context, &keeper));
     while (!ulid_equal(&w->nodes[s->victim].id, &keeper))
         s->victim++;
     deliver(s);

@@ -79,11 +79,11 @@ static void a_former_name_is_free_once_nothing_refers_to_it(void **state)
 static void data_stay_with_the_service(void **state)
 {
     (void)state;
-    struct world *w = db_and_api(DATA_KIND_STATE);
+    struct world *w = db_and_api(DATA_KIND_PERSISTENT);
     unsigned host = world_host_of(w, "db");
     struct service_spec next = world_mode("store", 1, "next");
 
-    next.data = DATA_KIND_STATE;
+    next.data = DATA_KIND_PERSISTENT;
     (void)change(w, CHANGE(RENAME, "db", TO("store")));
     (void)apply(w, next);
     world_until(w, world_with(w, "db", "next") == 1 && world_healthy(w, 0, "store") == 1,
@@ -130,7 +130,7 @@ static void dangling_reference_resolves_when_its_target_appears(void **state)
     (void)accepted(w, "web has apis under `needs:`, which does not exist yet (did you mean api?)");
     world_pass(w, 10 * KITH_SEC);
     assert_int_equal(world_running(w, "web"), 0);
-    assert_true(bytes_equal_str(refs(w, "apis")->refs[0].nearest, "api"));
+    assert_true(bytes_equal_str(refs(w, "apis")->refs[0].suggestion, "api"));
     world_apply(w, 0, &cyclic, 1);
     assert_true(world_refused(w, "apis needs web needs apis"));
     (void)apply(w, world_spec("apis", 1, NULL));

@@ -135,7 +135,7 @@ static void rejected_undo_reports_the_reason(void **state)
     struct world *w = world_new(2);
     struct service_spec db = world_spec("db", 1, NULL);
 
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     struct ulid created = apply(w, db);
 
     (void)apply(w, world_spec("api", 1, "db"));

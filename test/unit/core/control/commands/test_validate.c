@@ -129,7 +129,7 @@ static void test_mesh_references_need_a_service_in_the_mesh(void **state)
     (void)state;
     struct world *w = a_and_b();
     struct bytes argv[] = {bytes_str("run"), bytes_str("${mesh.a}")}, a = bytes_str("a");
-    struct mesh_share share = {.tag = bytes_str("a"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("a"), .ppm = 100000};
     struct service_spec user = world_spec("user", 0, NULL), http = user, pair[2];
 
     user.argv = argv, user.argv_n = 2, user.wants = &a, user.wants_n = 1;
@@ -182,11 +182,13 @@ static void test_values_that_would_break_a_configuration(void **state)
         struct mesh_spec mesh;
         const char *why;
     } cases[] = {
-        {{.kind = MESH_KIND_HTTP, .answer.status = 99}, "fallback.status"},
-        {{.kind = MESH_KIND_HTTP, .answer = {.status = 299, .stale_ms = 1000}}, "fallback.stale"},
-        {{.kind = MESH_KIND_HTTP, .answer = {.status = 503, .type = bytes_str("a\r\nb: c")}},
+        {{.kind = MESH_KIND_HTTP, .fallback_response.status = 99}, "fallback.status"},
+        {{.kind = MESH_KIND_HTTP, .fallback_response = {.status = 299, .stale_ms = 1000}},
+         "fallback.stale"},
+        {{.kind = MESH_KIND_HTTP,
+          .fallback_response = {.status = 503, .type = bytes_str("a\r\nb: c")}},
          "fallback.type"},
-        {{.kind = MESH_KIND_HTTP, .answer_ms = UINT32_MAX}, "answer_timeout"},
+        {{.kind = MESH_KIND_HTTP, .response_timeout_ms = UINT32_MAX}, "answer_timeout"},
         {{.kind = MESH_KIND_HTTP, .allow = &odd, .allow_n = 1}, "allow must"},
         {{.kind = MESH_KIND_HTTP, .cookie = odd}, "header or cookie name must"},
         {{.kind = MESH_KIND_HTTP, .host = odd}, "ingress needs"},
@@ -198,9 +200,9 @@ static void test_values_that_would_break_a_configuration(void **state)
         refused(w, &spec, 1, cases[i].why);
     }
     spec.mesh = (struct mesh_spec){0};
-    spec.bus = (struct bus_spec){.uses = true, .subscribe = &odd, .subscribe_n = 1};
+    spec.bus = (struct bus_spec){.enabled = true, .subscribe = &odd, .subscribe_n = 1};
     refused(w, &spec, 1, "a subject must be");
-    spec.bus = (struct bus_spec){.uses = true, .streams = &odd, .streams_n = 1};
+    spec.bus = (struct bus_spec){.enabled = true, .streams = &odd, .streams_n = 1};
     refused(w, &spec, 1, "messages.streams");
     world_free(w);
 }

@@ -165,7 +165,7 @@ static void only_peers_may_request_confirmation(void **state)
     (void)state;
     struct world *w = world_new(1);
 
-    world_request(w, 0, WIRE_CONFIRM_ASK, bytes_str("\x80"));
+    world_request(w, 0, WIRE_CONFIRM_REQUEST, bytes_str("\x80"));
     assert_true(world_refused(w, "may not"));
     world_free(w);
 }

@@ -1,6 +1,6 @@
 #include "core/control/endpoints/check_ttl.h"
 
-#include "core/control/endpoints/lookups.h"
+#include "core/control/endpoints/discovery.h"
 #include "core/wire/effect.h"
 #include "world.h"
 
@@ -30,7 +30,7 @@ static void ask_register(struct world *w, const char *name, const struct endpoin
                                         .name = bytes_str(name),
                                         .checks = checks,
                                         .checks_n = n,
-                                        .add = add};
+                                        .append_checks = add};
     struct buf payload = {0};
 
     register_endpoint_encode(&payload, &request);
@@ -42,7 +42,7 @@ static void begin(struct world *w)
 {
     struct endpoint_check checks[] = {a_check("disk", 2000), a_check("memory", 5000)};
 
-    checks[0].reap_ms = 4000;
+    checks[0].deregister_after_ms = 4000;
     ask_register(w, "db-1", checks, 2, /* add= */ true);
     assert_int_equal(w->reply_kind, WIRE_REGISTERED);
 }
@@ -137,7 +137,7 @@ static void one_failing_check_removes_the_endpoint_everywhere(void **state)
     assert_true(w->reply_wait > 0); /* on disk before it is answered */
     world_until(w, found(w, 1) == 0, 1 * KITH_SEC);
     assert_string_equal(says(w, 1, "db-1"), "critical: disk=passing memory=critical(full)");
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "failing db 1: full@b", 0) >
                 0); /* applications and DNS see it so */
     assert_true(report(w, "disk", ENDPOINT_HEALTH_WARNING, "old"));
@@ -310,7 +310,7 @@ static void host_check_applies_to_all_endpoints_on_the_host(void **state)
     assert_int_equal(found(w, 1), 2);
     assert_true(report(w, "power", ENDPOINT_HEALTH_CRITICAL, "out"));
     world_until(w, found(w, 1) == 1, 1 * KITH_SEC);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "failing db 1: @b", 0) >
                 0); /* its own checks have nothing to say */
     assert_string_equal(says(w, 1, "db-1"), "passing: disk=passing memory=passing");
@@ -335,7 +335,7 @@ static void managed_instances_inherit_host_health(void **state)
     assert_true(give(w, "", "power", 60000));
     assert_true(report(w, "power", ENDPOINT_HEALTH_CRITICAL, "out"));
     assert_int_equal(found(w, 0), 0);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "failing db 1: @a", 0) > 0);
     assert_true(passes(w, "power"));
     assert_int_equal(found(w, 0), 1);

@@ -19,8 +19,8 @@ static struct registration_row plain(void)
     return (struct registration_row){.service = bytes_str("db"),
                                      .name = bytes_str("db-1"),
                                      .ttl_ms = 5000,
-                                     .reap_ms = 60000,
-                                     .keep = true,
+                                     .deregister_after_ms = 60000,
+                                     .keep_on_expiry = true,
                                      .health = ENDPOINT_HEALTH_WARNING,
                                      .output = bytes_str("slow")};
 }
@@ -59,7 +59,7 @@ static void single_check_is_stored_in_the_row_itself(void **state)
     checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 0);
     assert_int_equal(encoded(&row), encoded(&was)); /* it has not grown */
-    assert_true(row.keep && row.ttl_ms == 5000 && row.reap_ms == 60000);
+    assert_true(row.keep_on_expiry && row.ttl_ms == 5000 && row.deregister_after_ms == 60000);
 }
 
 static void a_registration_without_a_check_has_none(void **state)
@@ -67,7 +67,7 @@ static void a_registration_without_a_check_has_none(void **state)
     (void)state;
     struct registration_row row = plain();
 
-    row.keep = false; /* its TTL is its own: it ends */
+    row.keep_on_expiry = false; /* its TTL is its own: it ends */
     row.health = ENDPOINT_HEALTH_PASSING;
     row.output = (struct bytes){0};
     struct checklist list = checklist_of(&row, &mem);
@@ -94,7 +94,7 @@ static void row_has_the_status_of_its_worst_check(void **state)
     assert_int_equal(row.checks_n, 2);
     assert_int_equal(row.health, ENDPOINT_HEALTH_CRITICAL);
     assert_true(bytes_equal_str(row.output, "full"));
-    assert_true(!row.keep && row.ttl_ms == 0 && row.reap_ms == 0);
+    assert_true(!row.keep_on_expiry && row.ttl_ms == 0 && row.deregister_after_ms == 0);
     more = disk(ENDPOINT_HEALTH_PASSING);
     list = checklist_of(&row, &mem);
     checklist_add(&list, &more); /* in place of the former */
@@ -106,7 +106,7 @@ static void row_has_the_status_of_its_worst_check(void **state)
     checklist_remove(&list, bytes_str("none"));
     checklist_store(&row, &list, &mem);
     assert_int_equal(row.checks_n, 0); /* as it was at first */
-    assert_true(row.keep && row.ttl_ms == 5000 && row.reap_ms == 60000);
+    assert_true(row.keep_on_expiry && row.ttl_ms == 5000 && row.deregister_after_ms == 60000);
 }
 
 static void removing_the_last_check_leaves_the_row_passing(void **state)
@@ -117,7 +117,7 @@ static void removing_the_last_check_leaves_the_row_passing(void **state)
 
     checklist_remove(&list, bytes_str("service:db-1"));
     checklist_store(&row, &list, &mem);
-    assert_true(!row.keep && row.ttl_ms == 0 && row.output.len == 0);
+    assert_true(!row.keep_on_expiry && row.ttl_ms == 0 && row.output.len == 0);
     assert_int_equal(row.health, ENDPOINT_HEALTH_PASSING);
 }
 

@@ -10,22 +10,22 @@
 #define TARGET "127.0.0.1:80"
 #define ASKED  "asks " TARGET "@a"
 
-static struct check_plan plan = {.kind = RUN_KIND_TCP,
+static struct check_plan plan = {.kind = CHECK_PLAN_KIND_TCP,
                                  .target = {(const uint8_t *)TARGET, sizeof(TARGET) - 1},
-                                 .every_ms = 1000};
+                                 .interval_ms = 1000};
 
 /* A service of this name with one check, at the first node. */
 static bool has(struct world *w, const char *service, const struct check_plan *p, uint32_t reap_ms)
 {
     struct endpoint_check check = {.id = bytes_str(service),
                                    .plan = p,
-                                   .reap_ms = reap_ms,
+                                   .deregister_after_ms = reap_ms,
                                    .health = ENDPOINT_HEALTH_CRITICAL};
     struct register_endpoint request = {.service = bytes_str(service),
                                         .name = bytes_str(service),
                                         .checks = &check,
                                         .checks_n = 1,
-                                        .add = true};
+                                        .append_checks = true};
     struct buf payload = {0};
 
     register_endpoint_encode(&payload, &request);
@@ -93,8 +93,8 @@ static void consecutive_results_change_the_status(void **state)
     struct world *w = world_new(2);
     struct check_plan slow = plan;
 
-    slow.pass = 3;
-    slow.fail = 3;
+    slow.success_threshold = 3;
+    slow.failure_threshold = 3;
     assert_true(has(w, "db", &slow, 3000));
     world_pass(w, 1500 * KITH_MS);
     assert_string_equal(health(w, "db"), "critical");
@@ -115,7 +115,7 @@ static void alias_check_mirrors_its_target(void **state)
 {
     (void)state;
     struct world *w = world_new(2);
-    struct check_plan alias = {.kind = RUN_KIND_ALIAS, .target = bytes_str("db")};
+    struct check_plan alias = {.kind = CHECK_PLAN_KIND_ALIAS, .target = bytes_str("db")};
 
     assert_true(has(w, "like", &alias, 0));
     world_pass(w, 500 * KITH_MS);
@@ -132,7 +132,7 @@ static void script_checks_and_foreign_targets_are_rejected(void **state)
     (void)state;
     struct world *w = world_new(2);
     struct bytes program = bytes_str("true");
-    struct check_plan script = {.kind = RUN_KIND_SCRIPT, .argv = &program, .argv_n = 1};
+    struct check_plan script = {.kind = CHECK_PLAN_KIND_SCRIPT, .argv = &program, .argv_n = 1};
     struct check_plan other = plan;
 
     other.target = bytes_str("192.0.2.1:80");

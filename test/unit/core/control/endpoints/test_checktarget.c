@@ -5,7 +5,7 @@
 static struct checktarget target;
 static const char *why;
 
-static bool reads(enum run_kind kind, const char *text)
+static bool reads(enum check_plan_kind kind, const char *text)
 {
     why = NULL;
     return checktarget_parse(&target, &(struct check_plan){.kind = kind, .target = bytes_str(text)},
@@ -14,7 +14,8 @@ static bool reads(enum run_kind kind, const char *text)
 
 static bool is_http(const char *url, const char *host, uint16_t port)
 {
-    return reads(RUN_KIND_HTTP, url) && bytes_equal_str(target.host, host) && target.port == port;
+    return reads(CHECK_PLAN_KIND_HTTP, url) && bytes_equal_str(target.host, host) &&
+           target.port == port;
 }
 
 static void target_host_is_parsed(void **state)
@@ -24,8 +25,9 @@ static void target_host_is_parsed(void **state)
     assert_true(is_http("HTTPS://db-1.example.com", "db-1.example.com", 0));
     assert_true(is_http("http://[fd00::7]:1/", "fd00::7", 1));
     assert_true(is_http("http://a?@b/", "a", 0));
-    assert_true(reads(RUN_KIND_TCP, "localhost:6379") && target.port == 6379);
-    assert_true(reads(RUN_KIND_GRPC, "[::1]:50051/db") && bytes_equal_str(target.host, "::1"));
+    assert_true(reads(CHECK_PLAN_KIND_TCP, "localhost:6379") && target.port == 6379);
+    assert_true(reads(CHECK_PLAN_KIND_GRPC, "[::1]:50051/db") &&
+                bytes_equal_str(target.host, "::1"));
 }
 
 /* URLs from which two parsers could extract different hosts. */
@@ -54,12 +56,12 @@ static void ambiguous_urls_are_rejected(void **state)
 
     (void)state;
     for (unsigned i = 0; i < sizeof(bad) / sizeof(bad[0]); i++) {
-        assert_false(reads(RUN_KIND_HTTP, bad[i]));
+        assert_false(reads(CHECK_PLAN_KIND_HTTP, bad[i]));
         assert_non_null(why);
     }
-    assert_false(reads(RUN_KIND_TCP, "127.0.0.1"));
-    assert_false(reads(RUN_KIND_TCP, "127.0.0.1:1/x"));
-    assert_false(reads(RUN_KIND_NONE, "127.0.0.1:1"));
+    assert_false(reads(CHECK_PLAN_KIND_TCP, "127.0.0.1"));
+    assert_false(reads(CHECK_PLAN_KIND_TCP, "127.0.0.1:1/x"));
+    assert_false(reads(CHECK_PLAN_KIND_NONE, "127.0.0.1:1"));
 }
 
 static void loopback_and_link_local_are_known(void **state)

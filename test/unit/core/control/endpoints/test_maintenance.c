@@ -1,14 +1,16 @@
 #include "core/control/endpoints/maintenance.h"
 
-#include "core/control/endpoints/lookups.h"
+#include "core/control/endpoints/discovery.h"
 #include "world.h"
 
 #include "test.h"
 
 static void ask_register(struct world *w, const char *name, uint32_t ttl_ms)
 {
-    struct register_endpoint request = {
-        .service = bytes_str("db"), .name = bytes_str(name), .ttl_ms = ttl_ms, .add = true};
+    struct register_endpoint request = {.service = bytes_str("db"),
+                                        .name = bytes_str(name),
+                                        .ttl_ms = ttl_ms,
+                                        .append_checks = true};
     struct buf payload = {0};
 
     register_endpoint_encode(&payload, &request);
@@ -19,11 +21,12 @@ static void ask_register(struct world *w, const char *name, uint32_t ttl_ms)
 
 static void ask_maintain(struct world *w, unsigned node, const char *name, bool on)
 {
-    struct maintain request = {.name = bytes_str(name), .on = on, .reason = bytes_str("new disk")};
+    struct set_maintenance request = {
+        .name = bytes_str(name), .enable = on, .reason = bytes_str("new disk")};
     struct buf payload = {0};
 
-    maintain_encode(&payload, &request);
-    world_request(w, node, WIRE_MAINTAIN, buf_bytes(&payload));
+    set_maintenance_encode(&payload, &request);
+    world_request(w, node, WIRE_SET_MAINTENANCE, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
@@ -86,7 +89,7 @@ static void maintenance_hides_an_endpoint_on_every_host(void **state)
 
     ask_maintain(w, 0, "one", false);
     world_until(w, found(w, 1, "db") == 2, 1 * KITH_SEC);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "told db 2@b", end) > 0);
     ask_maintain(w, 1, "one", true); /* the wrong peer */
     assert_true(world_refused(w, "use the host that it was registered with"));

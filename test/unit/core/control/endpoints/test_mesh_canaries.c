@@ -13,7 +13,7 @@ static struct arena mem;
 static int begin(void **state)
 {
     (void)state;
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 100000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 100000};
     struct service_spec api = world_spec("api", 0, NULL);
 
     world = world_new(2);
@@ -65,15 +65,15 @@ static void test_failed_canary_gets_no_traffic_on_any_host(void **state)
 {
     (void)state;
     assert_int_equal(told().withdrawn, 0);
-    say(0, (struct mesh_info){.withdrawn_trials = 1, .withdrawn = bytes_str("v2: 100 % errors")},
+    say(0, (struct mesh_info){.withdrawn_canaries = 1, .withdrawn = bytes_str("v2: 100 % errors")},
         1);
     assert_int_equal(told().withdrawn, 1);
     assert_true(bytes_equal_str(told().why, "v2: 100 % errors"));
-    say(1, (struct mesh_info){.does_well = true}, 200); /* where nobody asks for it any more */
+    say(1, (struct mesh_info){.canary_healthy = true}, 200); /* where nobody asks for it any more */
     assert_int_equal(told().withdrawn, 1);
     assert_int_equal(told().spec.traffic[0].ppm, 100000);
     /* a different percentage restarts the canary */
-    struct mesh_share share = {.tag = bytes_str("v2"), .ppm = 50000};
+    struct mesh_split share = {.tag = bytes_str("v2"), .ppm = 50000};
     struct service_spec api = world_spec("api", 0, NULL);
 
     api.mesh = (struct mesh_spec){.kind = MESH_KIND_HTTP, .traffic = &share, .traffic_n = 1};
@@ -92,12 +92,12 @@ static void test_healthy_canary_gets_increasing_traffic(void **state)
     for (size_t i = 0; i < sizeof(shares) / sizeof(*shares); i++) {
         while (told().spec.traffic[0].ppm != shares[i]) {
             assert_int_equal(told().spec.traffic[0].ppm, shares[i - 1]);
-            say(0, (struct mesh_info){.does_well = true}, 1);
+            say(0, (struct mesh_info){.canary_healthy = true}, 1);
         }
         assert_true(i == 0 || world->now_us >= since_us + 60 * KITH_SEC);
         since_us = world->now_us;
     }
-    say(1, (struct mesh_info){.withdrawn_trials = 1}, 1);
+    say(1, (struct mesh_info){.withdrawn_canaries = 1}, 1);
     assert_int_equal(told().withdrawn, 1);
 }
 

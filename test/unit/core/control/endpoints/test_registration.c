@@ -156,7 +156,7 @@ static void registration_coexists_with_managed_instances(void **state)
     world_until(w, world_healthy(w, 0, "db") == 1, 5 * KITH_SEC);
     ask_register(w, 0, &request);
     assert_int_equal(endpoints_n(w, 0, "db"), 2);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "told db 2@a", 0) > 0);
     world_free(w);
 }
@@ -175,7 +175,7 @@ static void deregistration_reaches_every_host(void **state)
     assert_true(registered(w));
     assert_true(w->reply_wait > 0);
     world_until(w, endpoints_n(w, 1, "db") == UINT32_MAX, 1 * KITH_SEC);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "told db gone@b", 0) > 0);
     ask_deregister(w, 0, DB_NAME);
     assert_int_equal(w->reply_kind, WIRE_FAILED);
@@ -248,7 +248,7 @@ static void registration_disappears_and_returns_with_its_peer(void **state)
     world_until(w, endpoints_n(w, 1, "db") == 1, 1 * KITH_SEC);
     world_kill(w, 0);
     world_until(w, endpoints_n(w, 1, "db") == UINT32_MAX, 1 * KITH_SEC);
-    world_pass(w, LOOKUPS_DELAY);
+    world_pass(w, DISCOVERY_DELAY);
     assert_true(world_logged(w, "told db gone@b", 0) > 0);
     world_pass(w, 10 * KITH_SEC);
     world_restart(w, 0);
@@ -375,7 +375,7 @@ static void critical_endpoint_is_hidden(void **state)
     assert_true(registered(w));
     assert_true(w->reply_wait > 0);
     world_until(w, endpoints_n(w, 1, "db") == 0, 1 * KITH_SEC);
-    world_pass(w, 2 * LOOKUPS_DELAY);
+    world_pass(w, 2 * DISCOVERY_DELAY);
     assert_true(world_logged(w, "failing db 1: disk full@b", 0) > 0);
     report(w, 0, DB_NAME, ENDPOINT_HEALTH_WARNING, "");
     world_until(w, endpoints_n(w, 1, "db") == 1, 1 * KITH_SEC);
@@ -390,8 +390,8 @@ static void expired_ttl_can_turn_critical_before_deregistration(void **state)
     struct world *w = world_new(2);
     struct register_endpoint request = db(2000);
 
-    request.keep = true;
-    request.reap_ms = 5000;
+    request.keep_on_expiry = true;
+    request.deregister_after_ms = 5000;
     ask_register(w, 0, &request);
     for (unsigned k = 0; k < 3; k++) {
         world_pass(w, 1500 * KITH_MS);

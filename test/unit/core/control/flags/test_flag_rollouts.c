@@ -31,7 +31,7 @@ static void request(unsigned host, enum wire_kind kind, const void *message)
 static void put(unsigned host, bool restart)
 {
     request(host, WIRE_PUT_FLAGS,
-            &(struct put_flags){.flags = &spec, .flags_n = 1, .anew = restart});
+            &(struct put_flags){.flags = &spec, .flags_n = 1, .restart = restart});
     world_pass(world, 10 * KITH_MS);
 }
 
@@ -42,12 +42,12 @@ static int begin(void **state)
     rng_seed(&rng, 7);
     spec = (struct flag_spec){.name = bytes_str("new"),
                               .value = {.text = bytes_str("false")},
-                              .trial = {.values = &yes,
-                                        .values_n = 1,
-                                        .steps = steps,
-                                        .steps_n = 3,
-                                        .every_ms = 600000,
-                                        .reports = 100}};
+                              .rollout = {.values = &yes,
+                                          .values_n = 1,
+                                          .steps = steps,
+                                          .steps_n = 3,
+                                          .min_step_ms = 600000,
+                                          .min_reports = 100}};
     put(0, /* restart= */ false);
     assert_int_equal(world->reply_kind, WIRE_DONE);
     return 0;
@@ -137,7 +137,7 @@ static void test_doubled_error_rate_rolls_back_within_a_minute(void **state)
     for (unsigned i = 0; i < USERS; i++)
         count += touched[i];
     assert_in_range(count, 1, USERS / 20);
-    spec.about = bytes_str("the file is applied once more");
+    spec.description = bytes_str("the file is applied once more");
     put(1, /* restart= */ false);
     expect_everywhere(FLAG_PHASE_WITHDRAWN, 0);
     put(1, /* restart= */ true);
@@ -149,7 +149,7 @@ static void test_a_step_needs_its_time_and_its_reports(void **state)
 {
     (void)state;
     live(1, 4, 4);
-    spec.trial.every_ms = 10000;
+    spec.rollout.min_step_ms = 10000;
     put(2, /* restart= */ false);
     tick(15);
     expect_everywhere(FLAG_PHASE_RUNNING, 0);
@@ -168,7 +168,7 @@ static void test_a_step_needs_its_time_and_its_reports(void **state)
 static void test_rollback_during_a_partition_overrides_later_steps(void **state)
 {
     (void)state;
-    spec.trial.every_ms = 10000;
+    spec.rollout.min_step_ms = 10000;
     put(0, /* restart= */ false);
     world_split(world, 1);
     for (unsigned second = 0; second < 30; second++) {
@@ -243,9 +243,9 @@ static void losing_flag_write_after_a_partition_is_a_conflict(void **state)
         world_question(world, 2, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
 
     assert_int_equal(all->conflicts_n, 1);
-    assert_true(bytes_equal_str(all->conflicts->about, "new"));
+    assert_true(bytes_equal_str(all->conflicts->subject, "new"));
     assert_true(bytes_equal_str(all->conflicts->lost, "true with 0 rules"));
-    assert_true(bytes_equal_str(all->conflicts->held, "false with 0 rules and a canary"));
+    assert_true(bytes_equal_str(all->conflicts->current, "false with 0 rules and a canary"));
 }
 
 int main(void)

@@ -2,17 +2,17 @@
 
 #include "test.h"
 
-static const struct heal_step steps[] = {{.action = HEAL_ACTION_RESTART, .within_ms = 60000},
-                                         {.action = HEAL_ACTION_MOVE, .within_ms = 60000}};
+static const struct heal_step steps[] = {{.action = HEAL_ACTION_RESTART, .timeout_ms = 60000},
+                                         {.action = HEAL_ACTION_MOVE, .timeout_ms = 60000}};
 static const struct heal_flow flow = {.name = {(const uint8_t *)"hung", 4},
                                       .steps = steps,
                                       .steps_n = 2,
                                       .budget = 3,
-                                      .per_ms = 3600000};
+                                      .window_ms = 3600000};
 
 struct story {
     struct heal_row row;
-    struct heal_try tries[HEAL_ROW_TRIES_MAX_ITEMS];
+    struct heal_attempt tries[HEAL_ROW_ATTEMPTS_MAX_ITEMS];
     int64_t now_ms, well_ms; /* well_ms: healthy since this time; 0 if unhealthy */
     bool waits, refuses;
     uint32_t acted[16], acted_n;
@@ -26,7 +26,7 @@ static struct story begin(void)
     return s;
 }
 
-static enum heal_next look(struct story *s)
+static enum heal_decision look(struct story *s)
 {
     const struct heal_observation sight = {.health = s->well_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY,
                                            .since_ms = s->well_ms,
@@ -42,7 +42,8 @@ static void live(struct story *s, unsigned seconds)
     for (; seconds; seconds--, s->now_ms += 1000) {
         while (look(s) == HEAL_RUN_STEP) {
             s->acted[s->acted_n++] = flow.steps[s->row.step].action;
-            heal_record_step(&s->row, &(struct heal_try){.at_ms = s->now_ms, .refused = s->refuses},
+            heal_record_step(&s->row,
+                             &(struct heal_attempt){.at_ms = s->now_ms, .refused = s->refuses},
                              s->tries);
         }
     }
@@ -58,9 +59,9 @@ static void next_step_waits_for_the_previous_timeout(void **unused)
     live(&s, 2);
     assert_true(s.acted_n == 2 && s.acted[1] == HEAL_ACTION_MOVE);
     live(&s, 58);
-    assert_int_equal(s.row.state, HEAL_STATE_WORKING);
+    assert_int_equal(s.row.state, HEAL_STATE_IN_PROGRESS);
     live(&s, 3);
-    assert_true(s.row.state == HEAL_STATE_FAILED && s.acted_n == 2 && !s.row.over_ms);
+    assert_true(s.row.state == HEAL_STATE_FAILED && s.acted_n == 2 && !s.row.resolved_ms);
 }
 
 static void remediation_succeeds_once_the_target_stays_healthy(void **unused)
@@ -71,9 +72,9 @@ static void remediation_succeeds_once_the_target_stays_healthy(void **unused)
     live(&s, 5);
     s.well_ms = s.now_ms;
     live(&s, HEAL_SETTLE_MS / 1000);
-    assert_int_equal(s.row.state, HEAL_STATE_WORKING);
+    assert_int_equal(s.row.state, HEAL_STATE_IN_PROGRESS);
     live(&s, 1);
-    assert_true(s.row.state == HEAL_STATE_MENDED && s.row.over_ms && s.acted_n == 1);
+    assert_true(s.row.state == HEAL_STATE_REMEDIATED && s.row.resolved_ms && s.acted_n == 1);
     live(&s, 1000);
     assert_int_equal(s.acted_n, 1);
 }
@@ -120,7 +121,7 @@ static void the_budget_holds(void **unused)
 
     (void)unused;
     live(&s, 40 * 60);
-    assert_true(s.acted_n == 3 && s.row.state == HEAL_STATE_HELD);
+    assert_true(s.acted_n == 3 && s.row.state == HEAL_STATE_BLOCKED);
     live(&s, 25 * 60);
     assert_int_equal(s.acted_n, 4);
 }
@@ -132,10 +133,10 @@ static void remediation_waits_for_dependencies(void **unused)
     (void)unused;
     s.waits = true;
     live(&s, 300);
-    assert_true(!s.acted_n && s.row.state == HEAL_STATE_HELD);
+    assert_true(!s.acted_n && s.row.state == HEAL_STATE_BLOCKED);
     s.well_ms = s.now_ms;
     live(&s, 30);
-    assert_true(!s.acted_n && s.row.state == HEAL_STATE_PASSED);
+    assert_true(!s.acted_n && s.row.state == HEAL_STATE_SELF_RESOLVED);
 }
 
 /* The row holds a limited number of steps, and the latest ones matter. */
@@ -145,13 +146,13 @@ static void oldest_steps_are_evicted(void **unused)
     int64_t first_ms = s.now_ms;
 
     (void)unused;
-    for (unsigned i = 0; i < HEAL_ROW_TRIES_MAX_ITEMS + 3; i++) {
-        heal_record_step(&s.row, &(struct heal_try){.at_ms = s.now_ms}, s.tries);
+    for (unsigned i = 0; i < HEAL_ROW_ATTEMPTS_MAX_ITEMS + 3; i++) {
+        heal_record_step(&s.row, &(struct heal_attempt){.at_ms = s.now_ms}, s.tries);
         s.now_ms += 1000;
     }
-    assert_int_equal(s.row.tries_n, HEAL_ROW_TRIES_MAX_ITEMS);
-    assert_int_equal(s.row.tries[0].at_ms, first_ms + 3000);
-    assert_int_equal(s.row.tries[HEAL_ROW_TRIES_MAX_ITEMS - 1].at_ms, s.now_ms - 1000);
+    assert_int_equal(s.row.attempts_n, HEAL_ROW_ATTEMPTS_MAX_ITEMS);
+    assert_int_equal(s.row.attempts[0].at_ms, first_ms + 3000);
+    assert_int_equal(s.row.attempts[HEAL_ROW_ATTEMPTS_MAX_ITEMS - 1].at_ms, s.now_ms - 1000);
 }
 
 int main(void)

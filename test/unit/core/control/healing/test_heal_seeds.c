@@ -3,7 +3,7 @@
  * automatically, healthy ones must not be stopped, and no slot may get a step before the previous one has timed out.
  * KITH_SEEDS sets the number of scenarios, and KITH_SEED the first.
  */
-#include "core/control/commands/draft.h"
+#include "core/control/commands/cmd_txn.h"
 #include "core/control/healing/heal_plan.h"
 #include "core/control/healing/healing.h"
 #include "world.h"
@@ -122,7 +122,7 @@ static void steps_are_apart(const struct story *s)
         assert_int_equal(command_row_decode(&says, r->value, &mem, &err), 0);
         memcpy(id.b, r->key.data, sizeof(id.b));
         if (!bytes_equal_str(says.author, "healing") || says.args_n < 2 || n == HEALS_MOST ||
-            !draft_find_verdict(state, &id, &mem, &verdict) ||
+            !cmd_txn_find_verdict(state, &id, &mem, &verdict) ||
             verdict.state == COMMAND_STATE_REJECTED)
             continue;
         snprintf(steps[n].slot, sizeof(steps[n].slot), BYTES_FMT "/" BYTES_FMT,
@@ -196,7 +196,7 @@ static void plant(struct story *s, unsigned number)
 
 static void switch_on(struct world *w)
 {
-    struct put_heal_flows request = {.only_on = true, .flows = {.on = true}};
+    struct put_heal_flows request = {.toggle_only = true, .flows = {.enabled = true}};
     struct buf payload = {0};
 
     put_heal_flows_encode(&payload, &request);

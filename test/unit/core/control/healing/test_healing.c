@@ -27,7 +27,7 @@ static void live(struct world *w, unsigned seconds)
 /* Sends the request of `kith heal on` or `off`. */
 static void switch_it(struct world *w, bool on)
 {
-    struct put_heal_flows request = {.only_on = true, .flows = {.on = on}};
+    struct put_heal_flows request = {.toggle_only = true, .flows = {.enabled = on}};
     struct buf payload = {0};
 
     put_heal_flows_encode(&payload, &request);
@@ -53,7 +53,7 @@ static uint64_t commands(const struct world *w)
     uint64_t n = 0;
 
     for (unsigned k = 0; k < w->nodes_n; k++)
-        n += w->nodes[k].up ? w->nodes[k].control->context.counts.commands_accepted : 0;
+        n += w->nodes[k].up ? w->nodes[k].control->context.counters.commands_accepted : 0;
     return n;
 }
 
@@ -98,7 +98,7 @@ static void only_the_hung_instance_is_restarted(void **state)
     const struct heal_row *row = about(w, line, &mem);
 
     assert_non_null(row);
-    assert_true(row->state == HEAL_STATE_MENDED && row->tries_n == 1);
+    assert_true(row->state == HEAL_STATE_REMEDIATED && row->attempts_n == 1);
     arena_deinit(&mem);
     world_free(w);
 }
@@ -155,8 +155,9 @@ static void a_broken_cache_is_put_aside(void **state)
     }
     const struct heal_row *row = about(w, "web/0", &mem);
 
-    assert_true(row && row->tries_n == 1 && row->tries[0].action == HEAL_ACTION_FRESH);
-    assert_false(row->tries[0].refused);
+    assert_true(row && row->attempts_n == 1 &&
+                row->attempts[0].action == HEAL_ACTION_RESTART_EMPTY);
+    assert_false(row->attempts[0].refused);
     live(w, 30);
     assert_true(world_healthy(w, 0, "web") == 1 && world_host_of(w, "web") == host);
     uint32_t aside = 0;
@@ -167,7 +168,7 @@ static void a_broken_cache_is_put_aside(void **state)
         struct wire_error err;
 
         assert_int_equal(data_row_decode(&says, r->value, &mem, &err), 0);
-        aside += says.aside;
+        aside += says.retained;
     }
     assert_int_equal(aside, 1);
     assert_int_equal(world_logged(w, "WRONG", 0), 0);
@@ -212,7 +213,7 @@ static void host_alerts_trigger_host_remediation(void **state)
     (void)state;
     struct world *w = begin(3, "web", 1);
     const struct metric_value full = {
-        .series = bytes_str("host/disk"), .value = 97000, .unit = FIGURE_UNIT_PERCENT};
+        .series = bytes_str("host/disk"), .value = 97000, .unit = METRIC_UNIT_PERCENT};
     struct arena mem = {0};
     size_t end = world_log_end(w);
 
@@ -220,7 +221,7 @@ static void host_alerts_trigger_host_remediation(void **state)
         struct turn t = world_begin(&w->nodes[1]);
 
         control_on_measurements(w->nodes[1].control, &t,
-                                &(struct event_measure){.figures = &full, .figures_n = 1});
+                                &(struct event_measure){.metrics = &full, .metrics_n = 1});
         world_finish(&w->nodes[1], &t);
         live(w, 10);
     }
@@ -238,20 +239,20 @@ static void disabling_a_workflow_ends_its_remediations(void **state)
 {
     (void)state;
     struct world *w = begin(3, "web", 1);
-    const struct heal_flow off = {.name = bytes_str("hung"), .off = true};
-    struct put_heal_flows request = {.flows = {.on = true, .flows = &off, .flows_n = 1}};
+    const struct heal_flow off = {.name = bytes_str("hung"), .disabled = true};
+    struct put_heal_flows request = {.flows = {.enabled = true, .flows = &off, .flows_n = 1}};
     struct buf payload = {0};
     struct arena mem = {0};
 
     for (unsigned k = 0; k < 3; k++)
         w->nodes[k].ails = "web";
     live(w, 60);
-    assert_int_equal(about(w, "web/0", &mem)->over_ms, 0);
+    assert_int_equal(about(w, "web/0", &mem)->resolved_ms, 0);
     put_heal_flows_encode(&payload, &request);
     world_request(w, 0, WIRE_PUT_HEAL_FLOWS, buf_bytes(&payload));
     world_until(w, w->reply_kind == WIRE_DONE, KITH_SEC);
     live(w, 5);
-    assert_true(about(w, "web/0", &mem)->over_ms > 0);
+    assert_true(about(w, "web/0", &mem)->resolved_ms > 0);
     buf_deinit(&payload);
     arena_deinit(&mem);
     world_free(w);
@@ -303,7 +304,7 @@ static void failed_remediation_is_reported(void **state)
     live(w, 600);
     const struct heal_row *row = about(w, "web/0", &mem);
 
-    assert_true(row && row->state == HEAL_STATE_FAILED && row->tries_n >= 2);
+    assert_true(row && row->state == HEAL_STATE_FAILED && row->attempts_n >= 2);
     live(w, 10);
     uint32_t alerts_n, told = 0;
     const struct alert *alerts = alert_rows_load(w->nodes[0].state, &mem, &alerts_n);
@@ -330,7 +331,7 @@ static void nothing_happens_while_remediation_is_off(void **state)
     w->nodes[bad].ails = "web";
     live(w, 200);
     assert_true(commands(w) == before && world_host_of(w, "web") == bad);
-    assert_null(w->nodes[bad].control->healing.watches.items);
+    assert_null(w->nodes[bad].control->remediation.monitors.items);
     world_free(w);
 }
 
@@ -371,7 +372,7 @@ static void a_bad_host_gets_no_new_work(void **state)
     assert_int_equal(world_healthy(w, 0, "web"), 9);
     const struct heal_row *row = about(w, w->nodes[bad].name, &mem);
 
-    assert_true(row && row->state == HEAL_STATE_MENDED);
+    assert_true(row && row->state == HEAL_STATE_REMEDIATED);
     world_apply(w, 0, &later, 1);
     world_until(w, world_healthy(w, 0, "later") == 4, 10 * KITH_SEC);
     assert_int_equal(world_running_on(w, bad, "later"), 0);

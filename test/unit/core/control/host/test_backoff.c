@@ -4,13 +4,13 @@
 
 static const uint32_t waits[] = {2000, 4000, 8000};
 static const struct restart_policy policy = {
-    .backoff_ms = waits, .backoff_ms_n = 3, .max = 4, .per_ms = 600000};
+    .backoff_ms = waits, .backoff_ms_n = 3, .max = 4, .window_ms = 600000};
 
 static void test_delays_follow_the_list_and_the_last_repeats(void **state)
 {
     (void)state;
     static const int64_t expected[] = {2000, 4000, 8000, 8000};
-    struct restarts r = {0};
+    struct restart_history r = {0};
     kith_time wait_us;
 
     for (unsigned k = 0; k < 4; k++) {
@@ -23,7 +23,7 @@ static void test_delays_follow_the_list_and_the_last_repeats(void **state)
 static void test_running_for_the_whole_window_resets_the_backoff(void **state)
 {
     (void)state;
-    struct restarts r = {0};
+    struct restart_history r = {0};
     kith_time wait_us;
 
     for (unsigned k = 0; k < 4; k++)
@@ -38,7 +38,7 @@ static void test_running_for_the_whole_window_resets_the_backoff(void **state)
 static void test_healthy_start_resets_the_delays(void **state)
 {
     (void)state;
-    struct restarts r = {0};
+    struct restart_history r = {0};
     kith_time wait_us;
 
     assert_true(restart_on_exit(&r, &policy, false, 0, &wait_us));
@@ -55,12 +55,12 @@ static void test_restarts_continue_forever_without_a_limit(void **state)
 {
     (void)state;
     static const struct restart_policy endless = {0};
-    struct restarts r = {0};
+    struct restart_history r = {0};
     kith_time wait_us;
 
-    for (unsigned k = 0; k < 3 * RESTARTS_KEPT; k++) {
+    for (unsigned k = 0; k < 3 * RESTART_HISTORY_MAX; k++) {
         assert_true(restart_on_exit(&r, &endless, false, k, &wait_us));
-        assert_int_equal(wait_us, RESTART_WAIT);
+        assert_int_equal(wait_us, RESTART_DEFAULT_DELAY);
     }
 }
 

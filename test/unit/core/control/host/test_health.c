@@ -2,10 +2,13 @@
 
 #include "test.h"
 
-static const struct check_spec check = {
-    .kind = CHECK_KIND_HTTP, .every_ms = 1000, .timeout_ms = 500, .fail = 3, .pass = 2};
+static const struct check_spec check = {.kind = CHECK_KIND_HTTP,
+                                        .interval_ms = 1000,
+                                        .timeout_ms = 500,
+                                        .failure_threshold = 3,
+                                        .success_threshold = 2};
 
-static bool answer(struct health *h, bool ok, bool starting, kith_time *now_us)
+static bool answer(struct health_tracker *h, bool ok, bool starting, kith_time *now_us)
 {
     uint64_t number;
 
@@ -18,7 +21,7 @@ static bool answer(struct health *h, bool ok, bool starting, kith_time *now_us)
 static void test_while_starting_checks_run_quickly(void **state)
 {
     (void)state;
-    struct health h = {0};
+    struct health_tracker h = {0};
     kith_time now_us;
 
     assert_true(health_deadline(&h) == KITH_NEVER);
@@ -35,7 +38,7 @@ static void test_while_starting_checks_run_quickly(void **state)
 static void test_three_failures_make_it_unhealthy_and_two_passes_healthy(void **state)
 {
     (void)state;
-    struct health h = {0};
+    struct health_tracker h = {0};
     kith_time now_us;
 
     health_begin(&h, 0);
@@ -55,7 +58,7 @@ static void test_three_failures_make_it_unhealthy_and_two_passes_healthy(void **
 static void test_the_next_check_can_be_brought_forward(void **state)
 {
     (void)state;
-    struct health h = {0};
+    struct health_tracker h = {0};
 
     health_expedite(&h, 50);
     assert_true(health_deadline(&h) == KITH_NEVER); /* no process */
@@ -76,14 +79,14 @@ static void test_the_next_check_can_be_brought_forward(void **state)
 static void test_stale_result_is_ignored_and_a_lost_check_is_retried(void **state)
 {
     (void)state;
-    struct health h = {0};
+    struct health_tracker h = {0};
     uint64_t number;
 
     health_begin(&h, 0);
     number = health_start_check(&h, &check, 0);
     assert_int_equal(health_start_check(&h, &check, 1), 0); /* one at a time */
     assert_false(health_apply_result(&h, &check, number + 1, true, true, 2));
-    assert_true(h.pending);
+    assert_true(h.in_flight);
     kith_time lost_us = health_deadline(&h);
 
     assert_int_equal(health_start_check(&h, &check, lost_us), number + 1);
@@ -95,7 +98,7 @@ static void test_omitted_settings_get_defaults(void **state)
 {
     (void)state;
     static const struct check_spec bare = {.kind = CHECK_KIND_TCP};
-    struct health h = {0};
+    struct health_tracker h = {0};
     uint64_t number;
 
     assert_int_equal(health_timeout_ms(&bare), HEALTH_TIMEOUT / KITH_MS);

@@ -210,10 +210,10 @@ static void test_host_with_overstated_capacity_refuses_and_is_avoided(void **sta
 
 static uint32_t local_count(struct world *w)
 {
-    struct local *i;
+    struct local_instance *i;
     uint32_t count = 0;
 
-    TREE_FOREACH_FROM(i, local_tree, locals_first(&w->nodes[0].control->locals))
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(&w->nodes[0].control->local_instances))
     count++;
     return count;
 }

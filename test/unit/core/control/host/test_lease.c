@@ -37,10 +37,10 @@ static void pass_alone(struct world *w, kith_time for_us)
 
 static uint64_t fence(struct world *w)
 {
-    const char *env = strstr(world_env(w, "redis"), LAUNCH_FENCE "=");
+    const char *env = strstr(world_env(w, "redis"), LAUNCH_FENCE_ENV "=");
 
     assert_non_null(env);
-    return strtoull(env + strlen(LAUNCH_FENCE "="), NULL, 10);
+    return strtoull(env + strlen(LAUNCH_FENCE_ENV "="), NULL, 10);
 }
 
 static void heal(struct world *w, unsigned node)
@@ -207,7 +207,7 @@ static void test_the_policy_changes_with_a_restart(void **state)
     struct world *w = with_redis(PARTITION_AVAILABLE, &host);
     struct service_spec spec = world_spec("redis", 1, NULL);
 
-    assert_null(strstr(world_env(w, "redis"), LAUNCH_FENCE));
+    assert_null(strstr(world_env(w, "redis"), LAUNCH_FENCE_ENV));
     spec.partition = PARTITION_QUORUM;
     world_apply(w, 0, &spec, 1);
     world_run(w, 10 * KITH_SEC);
@@ -261,7 +261,7 @@ static void test_resumed_host_notices_lease_expiry_immediately(void **state)
     struct world *w = with_redis(PARTITION_QUORUM, &host);
     struct node *n = &w->nodes[host];
 
-    world_run(w, LEASE_RENEW); /* nothing is due now */
+    world_run(w, LEASE_RENEW_INTERVAL); /* nothing is due now */
     assert_true(control_deadline(n->control) > w->now_us);
     n->slept_us = 2 * LEASE_TERM;
     struct turn t = world_begin(n);

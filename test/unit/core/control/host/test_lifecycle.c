@@ -88,7 +88,7 @@ static bool placed_because(struct world *w, const char *service, const char *par
 static void test_instance_moves_if_its_host_cannot_start_it(void **state)
 {
     (void)state;
-    static const enum data_kind kinds[] = {DATA_KIND_CACHE, DATA_KIND_STATE};
+    static const enum data_kind kinds[] = {DATA_KIND_CACHE, DATA_KIND_PERSISTENT};
 
     for (unsigned k = 0; k < 2; k++) {
         struct world *w = world_new(3);

@@ -88,10 +88,10 @@ static bool look(unsigned k, bool used)
             continue;
         told = true;
         believed_n = shut_n = 0;
-        notice_ms = e->notice_ms;
+        notice_ms = e->start_delay_ms;
         for (uint32_t p = 0; p < e->peers_n; p++) {
-            shut_n += e->peers[p].authority.shut;
-            if (mesh_authority_check(&e->peers[p].authority, &e->peers[p].node, &e->cluster,
+            shut_n += e->peers[p].ca.outbound_only;
+            if (mesh_authority_check(&e->peers[p].ca, &e->peers[p].node, &e->cluster,
                                      &e->peers[p].identity))
                 believed[believed_n++] = e->peers[p].node;
         }
@@ -104,7 +104,7 @@ static bool look(unsigned k, bool used)
 /* As node 0 sees it, after something changed there. */
 static uint32_t count_believed(void)
 {
-    hosts[0].trust.changed = true;
+    hosts[0].trust.cas_changed = true;
     assert_true(look(0, /* used= */ true));
     return believed_n;
 }
@@ -120,9 +120,9 @@ static void test_nothing_is_published_while_the_mesh_is_unused(void **state)
 {
     (void)state;
     assert_false(look(0, /* used= */ false));
-    assert_false(hosts[0].trust.derived);
+    assert_false(hosts[0].trust.has_authority);
     assert_null(
-        state_get(world->nodes[0].state, TABLE_ID_MESH_AUTHORITY, ulid_bytes(&world->nodes[0].id)));
+        state_get(world->nodes[0].state, TABLE_ID_MESH_CA, ulid_bytes(&world->nodes[0].id)));
 }
 
 static void test_members_are_trusted_until_they_leave(void **state)

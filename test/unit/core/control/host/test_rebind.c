@@ -156,7 +156,7 @@ static void test_bound_and_advertised_addresses_differ_behind_nat(void **state)
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "redis") == 1, 5 * KITH_SEC);
     assert_true(is_at(w, "203.0.113.7"));
-    assert_true(bytes_equal_str(redis(w)->bound, "10.0.0.5"));
+    assert_true(bytes_equal_str(redis(w)->bind_addr, "10.0.0.5"));
     assert_string_equal(w->nodes[0].processes->at, "10.0.0.5");
 
     at = world_log_end(w);

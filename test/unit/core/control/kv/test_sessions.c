@@ -11,17 +11,17 @@
 static struct ulid open_session(struct world *w, unsigned node, const struct session_row *row)
 {
     struct open_session request = {.session = *row};
-    struct session_told told;
+    struct session_response told;
     struct wire_error err;
     struct buf payload = {0};
 
     open_session_encode(&payload, &request);
     world_request(w, node, WIRE_OPEN_SESSION, buf_bytes(&payload));
     buf_deinit(&payload);
-    if (w->reply_kind != WIRE_SESSION_TOLD)
+    if (w->reply_kind != WIRE_SESSION_RESPONSE)
         world_complain(w, "a session");
-    assert_int_equal(w->reply_kind, WIRE_SESSION_TOLD);
-    assert_int_equal(session_told_decode(&told, buf_bytes(&w->reply), &w->says, &err), 0);
+    assert_int_equal(w->reply_kind, WIRE_SESSION_RESPONSE);
+    assert_int_equal(session_response_decode(&told, buf_bytes(&w->reply), &w->says, &err), 0);
     return told.id;
 }
 
@@ -39,7 +39,7 @@ static bool renew(struct world *w, unsigned node, const struct ulid *id)
 {
     ask_renewal(w, node, id);
     world_until(w, w->reply_kind != 0, 10 * KITH_SEC);
-    return w->reply_kind == WIRE_SESSION_TOLD;
+    return w->reply_kind == WIRE_SESSION_RESPONSE;
 }
 
 static bool end_session(struct world *w, unsigned node, const struct ulid *id)
@@ -51,7 +51,7 @@ static bool end_session(struct world *w, unsigned node, const struct ulid *id)
     world_request(w, node, WIRE_END_SESSION, buf_bytes(&payload));
     buf_deinit(&payload);
     world_until(w, w->reply_kind != 0, 10 * KITH_SEC);
-    return w->reply_kind == WIRE_SESSION_TOLD;
+    return w->reply_kind == WIRE_SESSION_RESPONSE;
 }
 
 static struct keys_changed change(struct world *w, unsigned node, const struct key_op *ops,
@@ -78,7 +78,7 @@ static bool lock(struct world *w, unsigned node, enum key_op_kind kind, const st
     struct key_op op = {
         .kind = kind, .key = bytes_str("leader"), .value = bytes_str("me"), .session = *session};
 
-    return change(w, node, &op, 1).done;
+    return change(w, node, &op, 1).succeeded;
 }
 
 /* Who has the lock, as that node sees it; zero: nobody. */
@@ -132,7 +132,7 @@ static void unknown_session_gets_no_lock(void **state)
         .kind = KEY_OP_KIND_LOCK, .key = bytes_str("leader"), .session = {{1, 2, 3}}};
     struct keys_changed changed = change(w, 0, &op, 1);
 
-    assert_false(changed.done);
+    assert_false(changed.succeeded);
     assert_true(changed.errors[0].no_session);
     assert_false(renew(w, 0, &op.session));
     world_free(w);
@@ -149,12 +149,12 @@ static void plain_writes_leave_locks_alone(void **state)
     struct key_op erase = {.kind = KEY_OP_KIND_DELETE, .key = bytes_str("leader")};
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
-    assert_true(change(w, 1, &set, 1).done);
+    assert_true(change(w, 1, &set, 1).succeeded);
     world_pass(w, 1 * KITH_SEC);
     struct ulid now = holder(w, 1);
 
     assert_true(ulid_equal(&now, &a));
-    assert_true(change(w, 2, &erase, 1).done); /* the lock goes with its key */
+    assert_true(change(w, 2, &erase, 1).succeeded); /* the lock goes with its key */
     world_pass(w, 1 * KITH_SEC);
     assert_true(is_free(w, 0) && !has_key(w, 0));
     world_free(w);
@@ -188,7 +188,7 @@ static void delete_behavior_removes_keys_with_their_session(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct ulid a = open_session(w, 0, &(struct session_row){.deletes = true});
+    struct ulid a = open_session(w, 0, &(struct session_row){.delete_keys = true});
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
     world_pass(w, 100 * KITH_MS);
@@ -205,17 +205,18 @@ static void a_session_ends_with_its_node(void **state)
     struct world *w = world_new(3);
     struct ulid a = open_session(w, 0, &(struct session_row){0});
     struct ulid b = open_session(w, 1, &(struct session_row){0});
-    struct ulid alone = open_session(w, 0, &(struct session_row){.unwatched = true});
+    struct ulid alone = open_session(w, 0, &(struct session_row){.survives_host = true});
     struct key_op other = {.kind = KEY_OP_KIND_LOCK, .key = bytes_str("kept"), .session = alone};
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
-    assert_true(change(w, 0, &other, 1).done);
+    assert_true(change(w, 0, &other, 1).succeeded);
     world_pass(w, 100 * KITH_MS);
     world_kill(w, 0);
     world_until(w, is_free(w, 1), 3 * KITH_SEC);
     assert_true(lock(w, 1, KEY_OP_KIND_LOCK, &b));
     other.session = b;
-    assert_false(change(w, 1, &other, 1).done); /* one that does not hang on its node goes on */
+    assert_false(
+        change(w, 1, &other, 1).succeeded); /* one that does not hang on its node goes on */
     world_free(w);
 }
 
@@ -296,7 +297,7 @@ static void ttl_session_survives_the_death_of_its_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
-    struct session_row row = {.ttl_ms = 5000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 5000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
@@ -324,7 +325,7 @@ static void unrenewed_session_expires_after_its_peer_dies(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct session_row row = {.ttl_ms = 5000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 5000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
@@ -341,7 +342,7 @@ static void any_peer_can_end_a_session_whose_owner_is_down(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
-    struct ulid a = open_session(w, 0, &(struct session_row){.unwatched = true});
+    struct ulid a = open_session(w, 0, &(struct session_row){.survives_host = true});
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
     world_pass(w, 100 * KITH_MS);
@@ -363,7 +364,7 @@ static void request_to_a_dying_peer_gets_a_prompt_response(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
-    struct session_row row = {.ttl_ms = 10000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 10000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
 
     world_pass(w, 100 * KITH_MS);
@@ -386,7 +387,7 @@ static void adopted_session_stays_with_its_new_peer(void **state)
 {
     (void)state;
     struct world *w = world_new(4);
-    struct session_row row = {.ttl_ms = 5000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 5000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
@@ -411,7 +412,7 @@ static void minority_side_renews_no_session(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct session_row row = {.ttl_ms = 20000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 20000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
@@ -445,7 +446,7 @@ static void transaction_is_atomic(void **state)
     };
     struct keys_changed changed = change(w, 1, ops, 4);
 
-    assert_true(changed.done);
+    assert_true(changed.succeeded);
     assert_int_equal(changed.results_n, 3);
     assert_true(bytes_equal_str(changed.results[2].value, "1"));
     uint64_t index = changed.results[2].index;
@@ -455,7 +456,7 @@ static void transaction_is_atomic(void **state)
     };
 
     changed = change(w, 2, wrong, 2);
-    assert_false(changed.done);
+    assert_false(changed.succeeded);
     assert_int_equal(changed.errors[0].op, 1);
     struct key_op tree[] = {
         {.kind = KEY_OP_KIND_CHECK_INDEX, .key = bytes_str("x"), .index = index},
@@ -466,7 +467,7 @@ static void transaction_is_atomic(void **state)
     };
 
     changed = change(w, 2, tree, 5);
-    assert_true(changed.done);
+    assert_true(changed.succeeded);
     assert_int_equal(changed.results_n, 4);
     world_pass(w, 1 * KITH_SEC);
     assert_false(has_key(w, 0) || !is_free(w, 1));
@@ -478,7 +479,8 @@ static void a_renewal_needs_the_voters(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .unwatched = true});
+    struct ulid a =
+        open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .survives_host = true});
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
     w->nodes[0].cut_from[1] = w->nodes[1].cut_from[0] = true;
@@ -494,7 +496,7 @@ static void a_lock_outlasts_a_mistaken_expiry(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct session_row row = {.ttl_ms = 8000, .unwatched = true};
+    struct session_row row = {.ttl_ms = 8000, .survives_host = true};
     struct ulid a = open_session(w, 0, &row);
     struct node *n = &w->nodes[1];
 
@@ -503,9 +505,9 @@ static void a_lock_outlasts_a_mistaken_expiry(void **state)
     assert_true(renew(w, 0, &a));
     struct turn t = world_begin(n);
 
-    row.moves = 1;
+    row.takeovers = 1;
     row.ended = row.expired = true;
-    assert_int_equal(sessions_write(&n->control->store, &n->control->context, &t, &a, &row), 0);
+    assert_int_equal(sessions_write(&n->control->kv, &n->control->context, &t, &a, &row), 0);
     world_finish(n, &t);
     world_pass(w, 7900 * KITH_MS);
     assert_false(renew(w, 0, &a));
@@ -524,9 +526,9 @@ static void a_delete_wins_over_an_earlier_write_that_it_did_not_see(void **state
 
     for (int round = 0; round < 2; round++) { /* first the host has nothing, then a tombstone */
         w->nodes[0].cut_from[1] = w->nodes[1].cut_from[0] = true;
-        assert_true(change(w, 0, &set, 1).done);
+        assert_true(change(w, 0, &set, 1).succeeded);
         world_pass(w, KITH_SEC);
-        assert_true(change(w, 1, &erase, 1).done);
+        assert_true(change(w, 1, &erase, 1).succeeded);
         world_heal(w, 0, 1);
         world_pass(w, KITH_SEC);
         assert_false(has_key(w, 0) || has_key(w, 1));
@@ -538,7 +540,8 @@ static void a_session_stays_ended_when_the_host_that_ended_it_is_forgotten(void 
 {
     (void)state;
     struct world *w = world_new(5);
-    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 2000, .unwatched = true});
+    struct ulid a =
+        open_session(w, 0, &(struct session_row){.ttl_ms = 2000, .survives_host = true});
     unsigned ender = 0;
 
     assert_true(lock(w, 0, KEY_OP_KIND_LOCK, &a));
@@ -566,7 +569,7 @@ static struct ulid open_for_takeover(struct world *w)
 
     world_pass(w, KITH_SEC);
     do {
-        id = open_session(w, 0, &(struct session_row){.ttl_ms = 60000, .unwatched = true});
+        id = open_session(w, 0, &(struct session_row){.ttl_ms = 60000, .survives_host = true});
         assert_true(coordinator_find_next(&w->nodes[0].control->context.catalog, &id,
                                           &w->nodes[0].id, 1, &heir));
     } while (!ulid_equal(&heir, &w->nodes[2].id));
@@ -622,7 +625,8 @@ static void half_of_a_new_voter_set_confirms_nothing(void **state)
 {
     (void)state;
     struct world *w = world_new(3);
-    struct ulid a = open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .unwatched = true});
+    struct ulid a =
+        open_session(w, 0, &(struct session_row){.ttl_ms = 20000, .survives_host = true});
 
     world_join(w);
     world_until(w, w->nodes[0].control->context.catalog.voters.n == 4, KITH_SEC);

@@ -343,7 +343,8 @@ static void check_healed(void)
         for (unsigned b = 0; b < a; b++) {
             require(plan->block != story.kernels[b].plan.block, "two hosts have one block");
             for (uint32_t k = 0; k < STACKS; k++)
-                require(plan->ports[k].at.port == story.kernels[b].plan.ports[k].at.port,
+                require(plan->ports[k].host_port.port ==
+                            story.kernels[b].plan.ports[k].host_port.port,
                         "hosts disagree on a port");
         }
     }
@@ -365,7 +366,7 @@ static void apply_stack(unsigned host, unsigned stack)
 {
     static const struct network_use networks[] = {{.name = {(const uint8_t *)"front", 5}},
                                                   {.name = {(const uint8_t *)"back", 4}}};
-    static const struct published_port any = {.inside = 80};
+    static const struct published_port any = {.container_port = 80};
     struct service_spec specs[KINDS];
     struct arena *mem = &story.w->kept;
 

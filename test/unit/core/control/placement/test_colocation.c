@@ -83,7 +83,7 @@ static void answers(struct world *w, const char *part)
 
 static void why(struct world *w, const char *name, const char *part)
 {
-    ask(w, WIRE_GET_WHY, &get_why_struct, &(struct get_why){.what = bytes_str(name)});
+    ask(w, WIRE_GET_WHY, &get_why_struct, &(struct get_why){.target = bytes_str(name)});
     answers(w, part);
 }
 
@@ -174,8 +174,8 @@ static void test_host_refuses_a_placement_that_violates_anti_affinity(void **sta
     world_finish(n, &t);
     world_change(w, n->index, COMMAND_KIND_SCALE, "batch", 2, false);
     t = world_begin(n);
-    assert_true(
-        place_write(&n->control->context, &t, world_service(w, n->index, "batch"), &slot, &row));
+    assert_true(scheduler_write_placement(&n->control->context, &t,
+                                          world_service(w, n->index, "batch"), &slot, &row));
     world_finish(n, &t);
     for (kith_time until_us = w->now_us + 10 * KITH_SEC; w->now_us < until_us; world_step(w))
         assert_int_equal(hosts_with_both(w, "db", "batch"), 0);
@@ -234,11 +234,11 @@ static void test_new_rule_moves_stateless_instances(void **state)
     struct world *w = world_new(1);
     struct service_spec db = plain("db", 1);
 
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     apply(w, db);
     apply(w, plain("batch", 2));
     db = ruled(w, "db", 1, AFFINITY_KIND_NOT_WITH, "batch");
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct,
         &(struct get_what_if){.specs = &db, .specs_n = 1});
     answers(w, "though that host has batch, which place.not_with names; that one moves if");
@@ -288,7 +288,7 @@ static void test_impact_of_losing_a_shared_host_is_predicted(void **state)
     struct node *n = &w->nodes[(lost + 1) % 4];
     struct turn t = world_begin(n);
 
-    what_if_simulate_loss(&n->control->place, &n->control->context, &t, &w->nodes[lost].id, 1,
+    what_if_simulate_loss(&n->control->scheduler, &n->control->context, &t, &w->nodes[lost].id, 1,
                           &said, &mem);
     world_finish(n, &t);
     assert_int_equal(said.outcomes[WHAT_IF_MOVES], 3);
@@ -353,7 +353,7 @@ static void test_data_keep_their_host_while_stopped(void **state)
     struct world *w = world_new(3);
     struct service_spec db = plain("db", 1);
 
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     apply(w, db);
     unsigned host = world_host_of(w, "db");
 
@@ -392,7 +392,7 @@ static void test_job_obeys_affinity_and_reports_when_it_cannot(void **state)
     struct world *w = world_new(3);
     struct service_spec backup = ruled(w, "backup", 0, AFFINITY_KIND_WITH, "db");
 
-    backup.job = (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 5000};
+    backup.job = (struct job_spec){.kind = JOB_KIND_EVERY, .interval_ms = 5000};
     backup.on_exit = ON_EXIT_NEVER;
     apply(w, backup);
     why(w, "backup", "no run can start: no host is eligible");

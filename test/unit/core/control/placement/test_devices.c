@@ -1,6 +1,6 @@
 #include "core/control/placement/devices.h"
 
-#include "core/control/placement/rank_internal.h"
+#include "core/control/placement/ranking_internal.h"
 #include "world.h"
 
 #include <string.h>
@@ -94,18 +94,18 @@ static void excluding_a_host_keeps_the_devices_of_the_others(void **state)
 {
     (void)state;
     struct world *w = begin(3, NULL);
-    struct tally tally = {.mem = &w->kept};
+    struct ranking tally = {.mem = &w->kept};
 
     apply(w, "user", 1, gpus(1000, NULL));
     world_until(w, world_healthy(w, 0, "user") == 1, 10 * KITH_SEC);
     const struct catalog *c = &w->nodes[0].control->context.catalog;
     const struct service *s = world_service(w, 0, "user");
 
-    tally_select_service(&tally, c, s);
-    tally_exclude_host(&tally, &w->nodes[0].id);
+    ranking_select_service(&tally, c, s);
+    ranking_exclude_host(&tally, &w->nodes[0].id);
     assert_int_equal(tally.count, 1);
-    tally_add(&tally, &w->nodes[1].id, service_spec(c, s));
-    assert_false(tally.hosts[0].no_devices);
+    ranking_reserve(&tally, &w->nodes[1].id, service_spec(c, s));
+    assert_false(tally.hosts[0].lacks_devices);
     world_free(w);
 }
 

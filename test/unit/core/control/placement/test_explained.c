@@ -68,8 +68,8 @@ static void begin(struct story *s)
     world_run(s->w, 10 * KITH_SEC);
 }
 
-static void note(void *arg, struct bytes service, const struct slot *slot, enum what_if_place place,
-                 const struct ulid *host, struct bytes why)
+static void note(void *arg, struct bytes service, const struct slot *slot,
+                 enum what_if_placement place, const struct ulid *host, struct bytes why)
 {
     struct story *s = arg;
     uint32_t k = slot_number(slot);
@@ -85,7 +85,7 @@ static void foretell(struct story *s, const struct service_spec *spec)
     struct node *n = &s->w->nodes[anybody(s)];
     struct turn t = world_begin(n);
 
-    what_if_simulate_apply(&n->control->place, &n->control->context, &t, spec, 1, note, s);
+    what_if_simulate_apply(&n->control->scheduler, &n->control->context, &t, spec, 1, note, s);
     world_finish(n, &t);
 }
 
@@ -102,7 +102,7 @@ static const struct node *node_of(const struct world *w, const struct ulid *id)
 /* `kith why` names the host on which the slot was decided to be, and who decided. */
 static void ask_why(struct story *s, const char *service, uint32_t slot, const struct placement *p)
 {
-    struct get_why request = {.what = bytes_str(service)};
+    struct get_why request = {.target = bytes_str(service)};
     struct buf payload = {0}, line = {0};
 
     get_why_encode(&payload, &request);

@@ -74,7 +74,7 @@ static void test_predicted_impact_occurs_and_services_recover(void **state)
             enum impact_effect effect = effect_on(said, names[k]);
 
             seen[effect]++;
-            if (world_healthy(w, 0, names[k]) != (effect < IMPACT_EFFECT_WAITS) ||
+            if (world_healthy(w, 0, names[k]) != (effect < IMPACT_EFFECT_UNREADY) ||
                 world_running(w, names[k]) != (effect != IMPACT_EFFECT_STOPS))
                 fail_msg("seed %llu: %s was said to be: %s", (unsigned long long)seed, names[k],
                          impact_effect_name(effect));
@@ -113,12 +113,12 @@ static void test_impact_what_if_and_exposure_agree_about_a_host(void **state)
                                        world_edges(w, "api", 3, "db:stop"),
                                        world_edges(w, "web", 3, "api?")};
 
-        specs[0].data = has_data ? DATA_KIND_STATE : DATA_KIND_CACHE;
+        specs[0].data = has_data ? DATA_KIND_PERSISTENT : DATA_KIND_CACHE;
         world_apply(w, 0, specs, 3);
         world_pass(w, 20 * KITH_SEC);
         const char *host = w->nodes[world_host_of(w, "db")].name;
         struct bytes lose = bytes_str(host);
-        struct get_what_if one = {.lose = &lose, .lose_n = 1}, each = {0};
+        struct get_what_if one = {.lost_hosts = &lose, .lost_hosts_n = 1}, each = {0};
 
         assert_int_equal(effect_on(impact(w, host), "api"), has_data ? IMPACT_EFFECT_STOPS : 0);
         assert_int_equal(effect_on(impact(w, host), "web"), has_data ? IMPACT_EFFECT_DEGRADES : 0);
@@ -139,7 +139,7 @@ static void test_moved_instance_cannot_start_without_its_dependency(void **state
     struct service_spec specs[] = {world_edges(w, "db", 1, ""), world_edges(w, "api", 1, "db")};
 
     (void)state;
-    specs[0].data = DATA_KIND_STATE;
+    specs[0].data = DATA_KIND_PERSISTENT;
     world_apply(w, 0, specs, 2);
     world_pass(w, 5 * KITH_SEC);
     world_join(w);

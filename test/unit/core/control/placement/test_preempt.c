@@ -97,7 +97,7 @@ static void test_preemption_is_predicted(void **state)
     struct control *c = w->nodes[asked].control;
     struct turn t = world_begin(&w->nodes[asked]);
 
-    what_if_simulate_loss(&c->place, &c->context, &t, &host, 1, &said, &mem);
+    what_if_simulate_loss(&c->scheduler, &c->context, &t, &host, 1, &said, &mem);
     world_finish(&w->nodes[asked], &t);
     for (uint32_t k = 0; k < said.count; k++) {
         bool web = said.slots[k].service == world_service(w, asked, "web");

@@ -60,7 +60,7 @@ static size_t walk_of(unsigned specs)
     remove_row(n->control, &t);
     assert_int_equal(state_count(n->state) > specs, 1);
     passed = 0;
-    assert_true(removal_reconcile(&n->control->place, &n->control->context, &t, &gone));
+    assert_true(removal_reconcile(&n->control->scheduler, &n->control->context, &t, &gone));
     size_t walked = passed;
     assert_null(state_first(n->state, TABLE_ID_SPEC, ulid_bytes(&service)));
     world_finish(n, &t);

@@ -1,4 +1,4 @@
-/* Evaluation and rollback of new versions. test_rolling.c checks that a bad version affects at most one instance. */
+/* Evaluation and rollback of new versions. test_rolling_update.c checks that a bad version affects at most one instance. */
 #include "core/control/placement/version_check.h"
 
 #include "core/control/catalog/versions.h"
@@ -42,7 +42,7 @@ static bool has_event(struct world *w, const char *what)
     for (unsigned k = 0; k < w->nodes_n; k++) {
         journal_read(w->nodes[k].journal, 0, 1000, &events, &mem);
         for (uint32_t j = 0; j < events.events_n; j++)
-            told += bytes_equal_str(events.events[j].what, what);
+            told += bytes_equal_str(events.events[j].type, what);
     }
     arena_deinit(&mem);
     return told == w->nodes_n;
@@ -91,7 +91,7 @@ static void callers_fail(struct world *w, unsigned host)
                              .bad_requests = 30,
                              .bad_errors = 20};
 
-    version_check_on_mesh_status(&n->control->place, &n->control->context, &t,
+    version_check_on_mesh_status(&n->control->scheduler, &n->control->context, &t,
                                  &(struct mesh_status){.services = &info, .services_n = 1});
     world_finish(n, &t);
 }
@@ -113,7 +113,7 @@ static void test_version_that_fails_requests_rolls_back(void **state)
     /* what is applied then is another one; and what has run for long is not bad for being new */
     apply(w, world_mode("api", 3, "two"));
     world_until(w, all_run(w, "MODE=two"), 60 * KITH_SEC);
-    world_run(w, VERSION_CHECK_ROLLBACK);
+    world_run(w, ROLLBACK_DEFAULT_TIMEOUT);
     callers_fail(w, 1);
     world_run(w, 10 * KITH_SEC);
     assert_true(all_run(w, "MODE=two"));
@@ -195,7 +195,8 @@ static struct service_spec with_fallback(const char *mode, const char *text)
     struct service_spec spec = world_mode("api", 3, mode);
 
     spec.mesh.kind = MESH_KIND_HTTP;
-    spec.mesh.answer = (struct mesh_answer){.status = 503, .text = bytes_str(text)};
+    spec.mesh.fallback_response =
+        (struct mesh_fallback_response){.status = 503, .text = bytes_str(text)};
     return spec;
 }
 
@@ -204,7 +205,7 @@ static bool falls_back(struct world *w, const char *text)
     const struct service_spec *spec =
         service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
 
-    return bytes_equal_str(spec->mesh.answer.text, text);
+    return bytes_equal_str(spec->mesh.fallback_response.text, text);
 }
 
 /* A rollback would fix nothing, and would remove the fallback while it is needed. */
@@ -213,7 +214,7 @@ static void test_new_fallback_of_an_unhealthy_service_is_kept(void **state)
     (void)state;
     struct world *w = api_runs();
 
-    world_run(w, VERSION_CHECK_ROLLBACK);
+    world_run(w, ROLLBACK_DEFAULT_TIMEOUT);
     apply(w, with_fallback("one", "soon"));
     world_run(w, 10 * KITH_SEC);
     callers_fail(w, 1);
@@ -224,7 +225,7 @@ static void test_new_fallback_of_an_unhealthy_service_is_kept(void **state)
     world_trait(w, "api", TRAIT_SICK);
     world_until(w, world_healthy(w, 0, "api") == 0, 20 * KITH_SEC);
     apply(w, with_fallback("two", "late"));
-    world_run(w, 2 * VERSION_CHECK_ROLLBACK);
+    world_run(w, 2 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_true(falls_back(w, "late"));
     world_free(w);
 }
@@ -280,7 +281,7 @@ static void test_slots_lost_during_a_rollout_use_the_last_good_version(void **st
         world_until(w, world_healthy(w, 0, "api") == 2, 10 * KITH_SEC);
         world_pass(w, KITH_MIN);
         assert_int_equal(world_healthy(w, 0, "api"), 2);
-        world_until(w, all_run(w, "MODE=one"), VERSION_CHECK_ROLLBACK + 20 * KITH_SEC);
+        world_until(w, all_run(w, "MODE=one"), ROLLBACK_DEFAULT_TIMEOUT + 20 * KITH_SEC);
         world_free(w);
     }
 }
@@ -291,7 +292,7 @@ static void test_rollback_is_reported_everywhere_and_persists(void **state)
     struct world *w = api_runs();
 
     apply(w, world_mode("api", 3, "sick"));
-    world_run(w, VERSION_CHECK_ROLLBACK - 5 * KITH_SEC);
+    world_run(w, ROLLBACK_DEFAULT_TIMEOUT - 5 * KITH_SEC);
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
     assert_false(has_event(w, "service-back"));
     world_until(w, all_run(w, "MODE=one"), 20 * KITH_SEC);
@@ -322,7 +323,7 @@ static const char *try_and_go_back(struct world *w, const char *to, struct arena
 {
     apply(w, world_mode("api", 3, "sick"));
     world_until(w, world_with(w, "api", "MODE=sick") > 0, 10 * KITH_SEC);
-    world_until(w, all_run(w, to), VERSION_CHECK_ROLLBACK + 30 * KITH_SEC);
+    world_until(w, all_run(w, to), ROLLBACK_DEFAULT_TIMEOUT + 30 * KITH_SEC);
     world_change(w, 1, COMMAND_KIND_ROLLBACK, "api", 0, false);
     return text_of_change(w, mem);
 }
@@ -355,10 +356,10 @@ static void test_fix_applied_during_a_bad_rollout_wins(void **state)
     struct world *w = api_runs();
 
     apply(w, world_mode("api", 3, "sick"));
-    world_run(w, VERSION_CHECK_ROLLBACK - 5 * KITH_SEC);
+    world_run(w, ROLLBACK_DEFAULT_TIMEOUT - 5 * KITH_SEC);
     apply(w, world_mode("api", 3, "fixed"));
     world_until(w, all_run(w, "MODE=fixed"), 20 * KITH_SEC);
-    world_run(w, 2 * VERSION_CHECK_ROLLBACK);
+    world_run(w, 2 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_true(all_run(w, "MODE=fixed"));
     world_free(w);
 }
@@ -388,7 +389,7 @@ static void test_proven_version_never_rolls_back(void **state)
     apply(w, world_mode("api", 3, "two"));
     world_until(w, all_run(w, "MODE=two"), 20 * KITH_SEC);
     world_trait(w, "api", TRAIT_SICK);
-    world_run(w, 3 * VERSION_CHECK_ROLLBACK);
+    world_run(w, 3 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_int_equal(world_healthy(w, 0, "api"), 0);
     assert_int_equal(world_with(w, "api", "MODE=two"), 3);
     world_free(w);
@@ -402,7 +403,7 @@ static void test_rollback_timeout_can_be_set_or_disabled(void **state)
 
     spec.rollback_ms = UINT32_MAX;
     apply(w, spec);
-    world_run(w, 3 * VERSION_CHECK_ROLLBACK);
+    world_run(w, 3 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
     world_free(w);
     w = api_runs();
@@ -510,7 +511,7 @@ static void test_rollback_target_can_be_applied(void **state)
     struct ulid applied;
 
     apply(w, world_mode("api", 3, "sick"));
-    world_run(w, VERSION_CHECK_ROLLBACK - 5 * KITH_SEC);
+    world_run(w, ROLLBACK_DEFAULT_TIMEOUT - 5 * KITH_SEC);
     world_until(w, all_run(w, "MODE=one"), 20 * KITH_SEC);
     world_change(w, 1, COMMAND_KIND_ROLLBACK, "api", 0, false);
     assert_true(world_done(w));
@@ -533,7 +534,7 @@ static void test_rollback_skips_all_bad_versions(void **state)
     apply(w, world_mode("api", 3, "sick"));
     world_run(w, 5 * KITH_SEC);
     apply(w, world_mode("api", 3, "crash"));
-    world_until(w, all_run(w, "MODE=one"), 2 * VERSION_CHECK_ROLLBACK + 60 * KITH_SEC);
+    world_until(w, all_run(w, "MODE=one"), 2 * ROLLBACK_DEFAULT_TIMEOUT + 60 * KITH_SEC);
     world_free(w);
 }
 
@@ -548,7 +549,7 @@ static void test_nothing_is_decided_until_all_members_know_the_table(void **stat
     world_restart(w, 2);
     world_until(w, world_healthy(w, 0, "api") == 3, 20 * KITH_SEC);
     apply(w, world_mode("api", 3, "sick"));
-    world_run(w, 2 * VERSION_CHECK_ROLLBACK);
+    world_run(w, 2 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
     for (unsigned k = 0; k < 3; k++)
         assert_null(state_first(w->nodes[k].state, TABLE_ID_VERSION, (struct bytes){0}));

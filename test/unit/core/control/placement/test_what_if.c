@@ -22,7 +22,7 @@ static struct world *busy(struct rng *rng)
 
     for (unsigned k = 0; k < SERVICES; k++) {
         specs[k] = world_spec(names[k], 1 + (uint32_t)rng_below(rng, 4), NULL);
-        specs[k].data = k % 2 ? DATA_KIND_STATE : DATA_KIND_CACHE;
+        specs[k].data = k % 2 ? DATA_KIND_PERSISTENT : DATA_KIND_CACHE;
         specs[k].resources.cpu_millis = 100 * (uint64_t)rng_below(rng, 6);
     }
     world_apply(w, 0, specs, SERVICES);
@@ -85,7 +85,7 @@ static void test_host_loss_matches_the_prediction(void **state)
 
         for (uint32_t k = 0; k < lost_n; k++)
             lost[k] = w->nodes[HOSTS - 1 - k].id;
-        what_if_simulate_loss(&c->place, &c->context, &t, lost, lost_n, &said, &mem);
+        what_if_simulate_loss(&c->scheduler, &c->context, &t, lost, lost_n, &said, &mem);
         world_finish(&w->nodes[0], &t);
         for (uint32_t k = 0; k < lost_n; k++)
             power_off(w, HOSTS - 1 - k, (unsigned)rng_below(&rng, HOSTS - lost_n));
@@ -125,7 +125,7 @@ static void test_host_without_an_instance_is_explained(void **state)
     struct world *w = world_new(3);
     struct service_spec specs[] = {world_spec("db", 1, NULL), world_spec("web", 2, NULL)};
 
-    specs[0].data = DATA_KIND_STATE;
+    specs[0].data = DATA_KIND_PERSISTENT;
     world_apply(w, 0, specs, 2);
     world_until(w, world_healthy(w, 0, "db") == 1 && world_healthy(w, 0, "web") == 2, 5 * KITH_SEC);
     unsigned has = world_host_of(w, "db"), none = (has + 1) % 3;
@@ -143,12 +143,13 @@ static void test_host_without_an_instance_is_explained(void **state)
     ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct, &(struct get_what_if){0}, "db/0 is down until");
     struct bytes lost[] = {bytes_str(w->nodes[1].name), bytes_str(w->nodes[2].name)};
 
-    ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct, &(struct get_what_if){.lose = lost, .lose_n = 2},
+    ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct,
+        &(struct get_what_if){.lost_hosts = lost, .lost_hosts_n = 2},
         "no majority would be left, 1 of 3 votes");
     struct bytes repeated[] = {lost[0], lost[1], lost[0]};
 
     ask(w, WIRE_GET_WHAT_IF, &get_what_if_struct,
-        &(struct get_what_if){.lose = repeated, .lose_n = 3},
+        &(struct get_what_if){.lost_hosts = repeated, .lost_hosts_n = 3},
         "no majority would be left, 1 of 3 votes");
     world_free(w);
 }
@@ -159,9 +160,9 @@ static void test_a_job_waits_for_its_data(void **state)
     struct world *w = world_new(3);
     struct service_spec spec = world_spec("backup", 0, NULL);
 
-    spec.job = (struct job_spec){.kind = JOB_KIND_EVERY, .every_ms = 20000};
+    spec.job = (struct job_spec){.kind = JOB_KIND_EVERY, .interval_ms = 20000};
     spec.on_exit = ON_EXIT_NEVER;
-    spec.data = DATA_KIND_STATE;
+    spec.data = DATA_KIND_PERSISTENT;
     world_trait(w, "backup", TRAIT_FINISHES);
     world_apply(w, 0, &spec, 1);
     world_until(w, world_logged(w, "start backup", 0), KITH_MIN);
@@ -177,8 +178,8 @@ struct said {
     struct buf why;
 };
 
-static void note(void *arg, struct bytes service, const struct slot *slot, enum what_if_place place,
-                 const struct ulid *host, struct bytes why)
+static void note(void *arg, struct bytes service, const struct slot *slot,
+                 enum what_if_placement place, const struct ulid *host, struct bytes why)
 {
     struct said *s = arg;
 
@@ -197,7 +198,7 @@ static struct said foresee(struct world *w, const struct service_spec *spec)
     struct turn t = world_begin(&w->nodes[0]);
     struct said said = {0};
 
-    what_if_simulate_apply(&c->place, &c->context, &t, spec, 1, note, &said);
+    what_if_simulate_apply(&c->scheduler, &c->context, &t, spec, 1, note, &said);
     world_finish(&w->nodes[0], &t);
     return said;
 }

@@ -52,10 +52,10 @@ static struct ulid person_applies(struct story *s, const char *mode, uint32_t mo
     spec.check = (struct check_spec){.kind = CHECK_KIND_EXEC,
                                      .argv = spec.argv,
                                      .argv_n = 1,
-                                     .every_ms = 1000,
+                                     .interval_ms = 1000,
                                      .timeout_ms = 500,
-                                     .fail = 1,
-                                     .pass = 1};
+                                     .failure_threshold = 1,
+                                     .success_threshold = 1};
     world_apply(s->w, 0, &spec, 1);
     return by_person(s, what, none);
 }
@@ -64,7 +64,7 @@ static struct ulid person_applies(struct story *s, const char *mode, uint32_t mo
 static void overload(struct world *w)
 {
     struct metric_value cpu = {
-        .series = bytes_str("instance/web/0/cpu"), .value = 100000, .unit = FIGURE_UNIT_PERCENT};
+        .series = bytes_str("instance/web/0/cpu"), .value = 100000, .unit = METRIC_UNIT_PERCENT};
 
     for (unsigned round = 0; round < 10 && count_of(w, 0, "web") == 1; round++) {
         for (unsigned k = 0; k < 2 * w->nodes_n; k++) {
@@ -74,8 +74,8 @@ static void overload(struct world *w)
             if (k < w->nodes_n)
                 control_on_measurements(
                     n->control, &t,
-                    &(struct event_measure){.figures = &cpu,
-                                            .figures_n = world_running_on(w, k, "web")});
+                    &(struct event_measure){.metrics = &cpu,
+                                            .metrics_n = world_running_on(w, k, "web")});
             else
                 control_on_sample(n->control, &t);
             world_finish(n, &t);
@@ -145,10 +145,10 @@ static void each_of_twenty_changes_has_its_cause(void **state)
     for (unsigned k = 0; k < s.count && k < all->entries_n; k++) {
         const struct blame_entry *e = &all->entries[k];
 
-        assert_has(e->what, s.expected[k].what);
+        assert_has(e->description, s.expected[k].what);
         assert_has(e->by, s.expected[k].by);
         if (!ulid_equal(&e->cause, &s.expected[k].cause))
-            fail_msg("entry %u has another cause: " BYTES_FMT, k, BYTES_ARG(e->what));
+            fail_msg("entry %u has another cause: " BYTES_FMT, k, BYTES_ARG(e->description));
         if (!ulid_is_zero(&e->cause)) /* the chain of causes leads to a user */
             assert_has(e->chain[e->chain_n - 1], "by tester");
     }
@@ -157,7 +157,7 @@ static void each_of_twenty_changes_has_its_cause(void **state)
     assert_has(all->entries[11].chain[0], "scale by scaling");
     assert_int_equal(blame(s.w, "web", 3)->entries_n, 3);
     (void)change(s.w, CHANGE(RM, "web", .force = true));
-    assert_has(blame(s.w, "web", 1)->entries[0].what, "removes web");
+    assert_has(blame(s.w, "web", 1)->entries[0].description, "removes web");
     ask(s.w, 1, WIRE_GET_BLAME, &(struct get_blame){bytes_str("nobody"), 0});
     assert_true(world_refused(s.w, "there is no service nobody"));
     world_free(s.w);

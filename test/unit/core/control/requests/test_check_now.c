@@ -9,14 +9,14 @@ static struct service_spec rarely(const char *name, uint32_t count)
 {
     struct service_spec spec = world_spec(name, count, NULL);
 
-    spec.check.every_ms = 3600 * 1000;
-    spec.check.fail = spec.check.pass = 1;
+    spec.check.interval_ms = 3600 * 1000;
+    spec.check.failure_threshold = spec.check.success_threshold = 1;
     return spec;
 }
 
 static void ask(struct world *w, unsigned node, const char *what)
 {
-    struct check_now request = {.what = bytes_str(what)};
+    struct check_now request = {.target = bytes_str(what)};
     struct buf payload = {0};
 
     check_now_encode(&payload, &request);
@@ -115,7 +115,8 @@ static void test_a_service_is_checked_wherever_it_runs(void **state)
 
     w->nodes[0].cut_from[2] = w->nodes[2].cut_from[0] = true;
     ask(w, 0, "redis");
-    world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_LOST + CHECK_NOW_ROUND_TRIP + KITH_SEC);
+    world_until(w, w->reply_kind,
+                500 * KITH_MS + HEALTH_RESULT_GRACE + CHECK_NOW_ROUND_TRIP + KITH_SEC);
     all = results(w, 3, &mem);
     for (uint32_t k = 0; k < 3; k++) {
         bool cut = ulid_equal(&all.results[k].node, &w->nodes[2].id);
@@ -138,14 +139,14 @@ static void test_concurrent_requests_share_one_check(void **state)
     (void)state;
     struct world *w = with_redis(1, 1);
     struct arena mem = {0};
-    uint64_t before = w->nodes[0].control->context.counts.checks_passed;
+    uint64_t before = w->nodes[0].control->context.counters.checks_passed;
 
     ask(w, 0, "redis");
     ask(w, 0, "redis");
     assert_int_equal(waiting(w), 2);
     world_until(w, waiting(w) == 0, KITH_SEC);
     assert_true(results(w, 1, &mem).results[0].shared);
-    assert_int_equal(w->nodes[0].control->context.counts.checks_passed, before + 1);
+    assert_int_equal(w->nodes[0].control->context.counters.checks_passed, before + 1);
     for (unsigned k = 0; k < CHECK_REQUESTS_MAX; k++)
         ask(w, 0, "redis");
     assert_int_equal(w->reply_kind, 0);
@@ -163,18 +164,18 @@ static void test_manual_check_restarts_the_interval(void **state)
     struct service_spec spec = rarely("redis", 1);
     struct control *c = w->nodes[0].control;
 
-    spec.check.every_ms = 10000;
+    spec.check.interval_ms = 10000;
     world_apply(w, 0, &spec, 1);
     world_until(w, world_healthy(w, 0, "redis") == 1, KITH_SEC);
     world_pass(w, 9 * KITH_SEC);
     ask(w, 0, "redis");
     world_until(w, w->reply_kind, KITH_SEC);
-    uint64_t passed = c->context.counts.checks_passed;
+    uint64_t passed = c->context.counters.checks_passed;
 
     world_pass(w, 9 * KITH_SEC);
-    assert_int_equal(c->context.counts.checks_passed, passed);
+    assert_int_equal(c->context.counters.checks_passed, passed);
     world_pass(w, 2 * KITH_SEC);
-    assert_int_equal(c->context.counts.checks_passed, passed + 1);
+    assert_int_equal(c->context.counters.checks_passed, passed + 1);
     world_free(w);
 }
 
@@ -220,7 +221,7 @@ static void test_unresponsive_host_times_out(void **state)
 
     w->nodes[other].cut_from[host] = true;
     ask(w, other, "redis");
-    world_pass(w, HEALTH_LOST);
+    world_pass(w, HEALTH_RESULT_GRACE);
     assert_int_equal(w->reply_kind, 0);
     world_until(w, w->reply_kind, CHECK_NOW_ROUND_TRIP + KITH_SEC);
     assert_true(world_refused(w, "did not respond in time"));
@@ -255,7 +256,7 @@ static void test_a_check_that_is_lost_ends_the_wait(void **state)
     /* The instance's host, and the other host, which has a longer timeout. */
     for (unsigned k = 0; k < 2; k++) {
         ask(w, k, "redis");
-        world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_LOST + KITH_SEC);
+        world_until(w, w->reply_kind, 500 * KITH_MS + HEALTH_RESULT_GRACE + KITH_SEC);
         assert_true(world_refused(w, "the result of its check was lost"));
     }
     assert_int_equal(waiting(w), 0);
@@ -266,7 +267,7 @@ static void test_read_only_callers_are_refused(void **state)
 {
     (void)state;
     struct world *w = with_redis(1, 1);
-    struct check_now request = {.what = bytes_str("redis")};
+    struct check_now request = {.target = bytes_str("redis")};
     struct buf inner = {0}, payload = {0};
 
     check_now_encode(&inner, &request);

@@ -48,7 +48,7 @@ static void test_any_peer_fetches_logs_from_the_owning_host(void **state)
         ask(w, k, "redis");
         assert_int_equal(w->reply_kind, 0); /* not before they are read */
         says_hello(w);
-        assert_int_equal(w->nodes[k].control->reads.count, 0);
+        assert_int_equal(w->nodes[k].control->pending_reads.count, 0);
     }
     world_free(w);
 }
@@ -119,11 +119,11 @@ static void test_unresponsive_host_times_out(void **state)
 
     w->nodes[1 - host].cut_from[host] = true;
     ask(w, 1 - host, "redis");
-    world_run(w, READS_TIMEOUT / 2);
+    world_run(w, HOST_QUERY_TIMEOUT / 2);
     assert_int_equal(w->reply_kind, 0);
-    world_until(w, w->reply_kind, READS_TIMEOUT);
+    world_until(w, w->reply_kind, HOST_QUERY_TIMEOUT);
     assert_true(world_refused(w, "did not respond"));
-    for (unsigned k = 0; k < READS_MAX; k++)
+    for (unsigned k = 0; k < HOST_QUERIES_MAX; k++)
         ask(w, 1 - host, "redis");
     ask(w, 1 - host, "redis");
     assert_true(world_refused(w, "too many"));
@@ -148,7 +148,7 @@ static void test_forwarding_is_limited_to_nodes_and_certain_requests(void **stat
     world_request_as(w, host, PRINCIPAL_KIND_NODE, WIRE_FORWARD, buf_bytes(&payload));
     assert_true(world_refused(w, "cannot be forwarded"));
     request.kind = WIRE_GET_LOGS;
-    request.principal_kind = PRINCIPAL_KIND_NOBODY;
+    request.principal_kind = PRINCIPAL_KIND_UNAUTHENTICATED;
     buf_reset(&payload);
     forward_encode(&payload, &request);
     world_request_as(w, host, PRINCIPAL_KIND_NODE, WIRE_FORWARD, buf_bytes(&payload));

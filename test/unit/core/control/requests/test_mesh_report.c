@@ -23,22 +23,22 @@ static void the_begin_and_the_end_of_a_fallback_are_events(void **unused)
     struct events events;
     struct arena mem = {0};
 
-    ill.falls_back = true;
+    ill.fallback_active = true;
     tell(&m, &t, (struct mesh_info[]){well, other}, 2);
     tell(&m, &t, (struct mesh_info[]){other, ill}, 2);
     tell(&m, &t, (struct mesh_info[]){ill, other}, 2);
     journal_read(t.journal, 0, 10, &events, &mem);
     assert_int_equal(events.events_n, 1);
-    assert_true(bytes_equal_str(events.events[0].what, "falls-back"));
+    assert_true(bytes_equal_str(events.events[0].type, "falls-back"));
     assert_true(bytes_equal_str(events.events[0].subject, "shop"));
     tell(&m, &t, (struct mesh_info[]){well, other}, 2);
     tell(&m, &t, &ill, 1);
     tell(&m, &t, NULL, 0); /* the service is no longer used on this host */
     journal_read(t.journal, 0, 10, &events, &mem);
     assert_int_equal(events.events_n, 4);
-    assert_true(bytes_equal_str(events.events[1].what, "answers-again"));
-    assert_true(bytes_equal_str(events.events[2].what, "falls-back"));
-    assert_true(bytes_equal_str(events.events[3].what, "answers-again"));
+    assert_true(bytes_equal_str(events.events[1].type, "answers-again"));
+    assert_true(bytes_equal_str(events.events[2].type, "falls-back"));
+    assert_true(bytes_equal_str(events.events[3].type, "answers-again"));
     arena_deinit(&mem);
     mesh_report_deinit(&m);
     journal_free(t.journal);

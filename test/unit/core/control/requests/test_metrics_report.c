@@ -44,7 +44,7 @@ static void cpu_time_adds_up_and_memory_does_not(void **state)
     (void)state;
     struct world *w = with_service(2, world_spec("db", 2, NULL));
     struct control *c = w->nodes[0].control;
-    const struct metric_usage usage = {locals_first(&c->locals)->id, .cpu_us = 30,
+    const struct metric_usage usage = {local_instances_first(&c->local_instances)->id, .cpu_us = 30,
                                        .memory_bytes = 4096};
 
     for (int step = 0; step < 2; step++)
@@ -79,7 +79,7 @@ static struct backup_metrics after_backup(struct world *w, uint32_t number, int6
     struct node *n = &w->nodes[0];
     const struct service *s = world_service(w, 0, "db");
     const struct slot slot = slot_ordinal(number);
-    struct backup_key key = backup_key(BACKUP_STATUS, &s->id, &slot);
+    struct backup_key key = backup_key(BACKUP_KEY_STATUS, &s->id, &slot);
     struct turn t = world_begin(n);
     struct buf value = {0};
 
@@ -99,7 +99,7 @@ static void the_age_of_a_backup_is_that_of_the_oldest_replica(void **state)
     (void)state;
     struct service_spec spec = world_spec("db", 2, NULL);
 
-    spec.data = DATA_KIND_STATE;
+    spec.data = DATA_KIND_PERSISTENT;
     struct world *w = with_service(1, spec);
 
     assert_false(after_backup(w, 0, 7000).complete);

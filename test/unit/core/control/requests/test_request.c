@@ -76,14 +76,14 @@ static void test_a_single_replica_is_found_during_its_update(void **state)
 /* The instance that an `exec` of `what` reaches, if it is on this host. */
 static struct ulid exec_target(struct world *w, unsigned node, const char *what)
 {
-    const struct reads *reads = &w->nodes[node].control->reads;
+    const struct host_queries *reads = &w->nodes[node].control->pending_reads;
     struct bytes argv[] = {bytes_str("true")};
     uint32_t before = reads->count;
 
     ask(w, node, WIRE_EXEC, exec,
         {.instance = bytes_str(what), .session = {{1}}, .argv = argv, .argv_n = 1});
     assert_int_equal(reads->count, before + 1);
-    return reads->waits[before].instance;
+    return reads->pending[before].instance;
 }
 
 static void test_exec_reaches_the_previous_instance_until_the_new_one_has_a_process(void **state)
@@ -151,8 +151,8 @@ static void test_a_session_stays_on_its_host_when_its_name_becomes_ambiguous(voi
     assert_true(world_refused(w, "api has 2 instances"));
     next.node = w->nodes[1].id;
     ask(w, 0, WIRE_EXEC, exec, next);
-    world_until(w, w->nodes[1].control->reads.count == 1, KITH_SEC);
-    world_pass(w, READS_TIMEOUT + KITH_SEC); /* this world runs no programs */
+    world_until(w, w->nodes[1].control->pending_reads.count == 1, KITH_SEC);
+    world_pass(w, HOST_QUERY_TIMEOUT + KITH_SEC); /* this world runs no programs */
     assert_true(world_refused(w, "its host, b, did not respond in time"));
     world_free(w);
 }
@@ -173,7 +173,7 @@ static void test_a_request_that_names_a_host_starts_nothing(void **state)
         assert_null(world_question(w, 0, WIRE_EXEC, &first[k]));
         assert_true(world_refused(w, "only later requests"));
     }
-    assert_int_equal(w->nodes[0].control->reads.count, 0);
+    assert_int_equal(w->nodes[0].control->pending_reads.count, 0);
     world_free(w);
 }
 
@@ -193,7 +193,7 @@ static void test_an_unreachable_host_is_named_as_the_reason(void **state)
     struct world *w = world_new(3);
     struct service_spec db = world_spec("db", 1, NULL);
 
-    db.data = DATA_KIND_STATE;
+    db.data = DATA_KIND_PERSISTENT;
     world_apply(w, 0, &db, 1);
     world_pass(w, 10 * KITH_SEC);
     unsigned host = world_host_of(w, "db");
@@ -320,8 +320,8 @@ static void test_the_graph_has_layers_and_marks(void **state)
     assert_int_equal(graph.nodes[0].layer, 1);
     assert_int_equal(graph.nodes[1].layer, 0);
     assert_int_equal(graph.edges_n, 2);
-    assert_true(!graph.edges[0].wants && !graph.edges[0].missing && !graph.edges[0].held);
-    assert_true(graph.edges[1].wants && graph.edges[1].missing);
+    assert_true(!graph.edges[0].optional && !graph.edges[0].missing && !graph.edges[0].cyclic);
+    assert_true(graph.edges[1].optional && graph.edges[1].missing);
     arena_deinit(&mem);
     world_free(w);
 }
@@ -332,7 +332,7 @@ static bool tells(struct world *w, unsigned node, const char *what, const char *
     struct why why;
     bool found = false;
 
-    ask(w, node, WIRE_GET_WHY, get_why, {.what = bytes_str(what)});
+    ask(w, node, WIRE_GET_WHY, get_why, {.target = bytes_str(what)});
     if (w->reply_kind == WIRE_WHY) {
         read_answer(w, why, &why, &mem);
         for (uint32_t k = 0; k < why.lines_n && !found; k++)
@@ -423,9 +423,9 @@ static void test_events_agree_on_all_hosts(void **state)
         ask(w, k, WIRE_GET_EVENTS, get_events, {0});
         read_answer(w, events, &events, &mem);
         for (uint32_t j = 0; j < events.events_n; j++) {
-            placed += bytes_equal_str(events.events[j].what, "placed");
-            running += bytes_equal_str(events.events[j].what, "instance-running");
-            created += bytes_equal_str(events.events[j].what, "service-created");
+            placed += bytes_equal_str(events.events[j].type, "placed");
+            running += bytes_equal_str(events.events[j].type, "instance-running");
+            created += bytes_equal_str(events.events[j].type, "service-created");
         }
         assert_int_equal(placed, 3);
         assert_int_equal(running, 3);
@@ -478,7 +478,7 @@ static void test_malformed_request_gets_a_response(void **state)
         world_request(w, 0, kinds[k], bytes_str("\xc1 garbage"));
         assert_int_equal(w->reply_kind, WIRE_FAILED);
     }
-    world_request_as(w, 0, PRINCIPAL_KIND_NOBODY, WIRE_GET_GRAPH, bytes_str("\x80"));
+    world_request_as(w, 0, PRINCIPAL_KIND_UNAUTHENTICATED, WIRE_GET_GRAPH, bytes_str("\x80"));
     assert_true(world_refused(w, "may not"));
     world_free(w);
 }

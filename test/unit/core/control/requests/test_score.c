@@ -9,12 +9,12 @@
 static const struct health_report *health(struct world *w, const char *of)
 {
     const struct health_report *r =
-        world_question(w, 0, WIRE_GET_HEALTH, &(struct get_health){.of = bytes_str(of)});
+        world_question(w, 0, WIRE_GET_HEALTH, &(struct get_health){.subject = bytes_str(of)});
     uint32_t points = 0, most = 0;
 
     for (uint32_t k = 0; r && k < r->parts_n; k++) {
         points += r->parts[k].points;
-        most += r->parts[k].most;
+        most += r->parts[k].max_points;
         assert_true(r->parts[k].why.len > 0);
     }
     assert_true(!r || r->state == HEALTH_STATE_IDLE || (points == r->score && most == 100));
@@ -48,7 +48,7 @@ static void test_a_score_is_the_sum_of_its_parts(void **state)
     assert_true(bytes_equal_str(api->parts[2].why, "it wants cache, which is not serving"));
     assert_true(api->items_n == 3 && api->items[0].state == HEALTH_STATE_DOWN);
     assert_true(health(w, "cache")->score == 0 && health(w, "cache")->state == HEALTH_STATE_DOWN);
-    assert_true(health(w, "b")->parts[0].points < health(w, "b")->parts[0].most);
+    assert_true(health(w, "b")->parts[0].points < health(w, "b")->parts[0].max_points);
     assert_int_equal(all->parts[0].points, 60 * (100 + 0 + 73) / 300);
     assert_true(all->state == HEALTH_STATE_DEGRADED &&
                 bytes_equal_str(all->items[0].name, "cache"));

@@ -73,7 +73,7 @@ static void count_is_clamped_and_the_desired_count_is_reported(void **unused)
     struct scale_decision d = live(&l, &spec, 50000, KITH_MIN);
 
     (void)unused;
-    assert_true(l.is == 20 && d.wanted > 50);
+    assert_true(l.is == 20 && d.desired_count > 50);
     l = begin(3);
     live(&l, &(struct scale_spec){.min = 2, .max = 4}, 0, 30 * KITH_MIN);
     assert_int_equal(l.is, 2);
@@ -139,7 +139,7 @@ static void idle_timeout_minimizes_cost(void **unused)
 static void high_latency_adds_instances_gradually(void **unused)
 {
     struct life l = begin(4);
-    const struct scale_load slow = {.now = 1000, .slow = true};
+    const struct scale_load slow = {.now = 1000, .misses_slo = true};
 
     (void)unused;
     l.is = scale_decide(&l.past, &spec, &slow, l.is, l.now_us).count;

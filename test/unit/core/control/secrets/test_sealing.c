@@ -21,7 +21,7 @@ static void admit(struct world *w, unsigned node, unsigned by, bool revoked)
     struct turn t = world_begin(&w->nodes[by]);
 
     if (!revoked)
-        keys[node] = w->nodes[node].control->context.own_key;
+        keys[node] = w->nodes[node].control->context.host_key_pair;
     admission_row_encode(&value, &row);
     assert_int_equal(state_put(t.state, TABLE_ID_ADMISSION, bytes_of(keys[node].public_key.b, 32),
                                buf_bytes(&value), 0, 0),
@@ -197,7 +197,7 @@ static void test_invalid_requests_are_rejected(void **state)
 
 static bool waits(struct world *w, unsigned node)
 {
-    struct local *i = locals_first(&w->nodes[node].control->locals);
+    struct local_instance *i = local_instances_first(&w->nodes[node].control->local_instances);
 
     return i && has(buf_bytes(&i->reason), "waits for the secret pw, which is not sealed");
 }
@@ -313,9 +313,9 @@ static void test_losing_value_after_a_partition_is_a_conflict(void **state)
 
     assert_string_equal(at(w, 2, "db"), "held");
     assert_int_equal(all->conflicts_n, 1);
-    assert_true(bytes_equal_str(all->conflicts->about, "db") && !all->conflicts->can_undo);
+    assert_true(bytes_equal_str(all->conflicts->subject, "db") && !all->conflicts->can_undo);
     assert_true(bytes_equal_str(all->conflicts->lost_by, "c") &&
-                bytes_equal_str(all->conflicts->held_by, "a"));
+                bytes_equal_str(all->conflicts->current_by, "a"));
     assert_true(bytes_starts(all->conflicts->lost, bytes_str("a value")));
     world_free(w);
 }

@@ -2,7 +2,7 @@
 
 #include "core/auth/bus_keys.h"
 #include "core/control/bus/bus_service.h"
-#include "core/control/services/values.h"
+#include "core/control/services/spec_vars.h"
 #include "world.h"
 
 #include "test.h"
@@ -16,7 +16,7 @@ static struct service_spec with_bus(const char *name)
                               subscribe[] = {{(const uint8_t *)"orders.>", 8}},
                               streams[] = {{(const uint8_t *)"ORDERS", 6}};
 
-    spec.bus = (struct bus_spec){.uses = true,
+    spec.bus = (struct bus_spec){.enabled = true,
                                  .publish = publish,
                                  .publish_n = 1,
                                  .subscribe = subscribe,
@@ -26,9 +26,9 @@ static struct service_spec with_bus(const char *name)
     return spec;
 }
 
-static const char *resolve(const struct values *v, const char *text, struct arena *mem)
+static const char *resolve(const struct spec_vars *v, const char *text, struct arena *mem)
 {
-    return arena_str(mem, values_resolve(v, bytes_str(text), mem));
+    return arena_str(mem, spec_vars_expand(v, bytes_str(text), mem));
 }
 
 static void test_accounts_reflect_service_permissions(void **state)
@@ -43,15 +43,15 @@ static void test_accounts_reflect_service_permissions(void **state)
     bus.files = &(struct file_spec){.text = bytes_str("${messages.accounts}")};
     bus.files_n = 1;
     bus_keys_derive(&key, &ring);
-    struct values v = {
-        .catalog = c, .bus = &key, .service = bytes_str("web"), .addr = bytes_str("10.0.0.1")};
+    struct spec_vars v = {
+        .catalog = c, .bus_key = &key, .service = bytes_str("web"), .addr = bytes_str("10.0.0.1")};
 
-    uint64_t before = values_files_hash(c, &bus);
+    uint64_t before = spec_vars_files_hash(c, &bus);
 
     world_apply(w, 0, &other, 1);
-    assert_true(values_files_hash(c, &bus) == before); /* that service does not use the bus */
+    assert_true(spec_vars_files_hash(c, &bus) == before); /* that service does not use the bus */
     world_apply(w, 0, &web, 1);
-    assert_false(values_files_hash(c, &bus) == before);
+    assert_false(spec_vars_files_hash(c, &bus) == before);
     const char *accounts = resolve(&v, "${messages.accounts}", &mem);
 
     assert_non_null(strstr(
@@ -80,10 +80,10 @@ static void test_mqtt_has_users_of_its_own(void **state)
     struct key32 ring = {{1}}, key;
 
     bus_keys_derive(&key, &ring);
-    struct values v = {.catalog = &w->nodes[0].control->context.catalog,
-                       .bus = &key,
-                       .service = bytes_str("web"),
-                       .addr = bytes_str("10.0.0.1")};
+    struct spec_vars v = {.catalog = &w->nodes[0].control->context.catalog,
+                          .bus_key = &key,
+                          .service = bytes_str("web"),
+                          .addr = bytes_str("10.0.0.1")};
 
     bus_service_fill(&bus, 1, BUS_LISTENER_MQTT);
     world_apply(w, 0, &web, 1);
@@ -107,7 +107,7 @@ static void test_rule_service_learns_which_functions_are_idempotent(void **state
     struct service_spec web = with_bus("web"), rules = with_bus(BUS_RULE_HELPER);
     struct function_spec price = {.name = bytes_str("shop.price"), .version = bytes_str("1.0.0")};
     struct catalog *c = &w->nodes[0].control->context.catalog;
-    struct values v = {.catalog = c, .bus = &(struct key32){{1}}};
+    struct spec_vars v = {.catalog = c, .bus_key = &(struct key32){{1}}};
     struct arena mem = {0};
 
     rules.files = &(struct file_spec){.text = bytes_str("${messages.callable}")};
@@ -115,11 +115,11 @@ static void test_rule_service_learns_which_functions_are_idempotent(void **state
     web.functions = &price;
     web.functions_n = 1;
     world_apply(w, 0, &web, 1);
-    uint64_t before = values_files_hash(c, &rules);
+    uint64_t before = spec_vars_files_hash(c, &rules);
 
     price.idempotent = true;
     world_apply(w, 0, &web, 1);
-    assert_false(values_files_hash(c, &rules) == before);
+    assert_false(spec_vars_files_hash(c, &rules) == before);
     assert_string_equal(resolve(&v, "${messages.callable}", &mem),
                         "{\"functions\": [\n{\"name\": \"shop.price\", \"pure\": false, "
                         "\"idempotent\": true, \"program\": false}]}\n");

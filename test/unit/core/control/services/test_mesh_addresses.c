@@ -35,7 +35,7 @@ static void a_number_outlives_the_daemon(void **state)
     struct mesh_addresses *m = mesh_addresses_new();
     struct buf text = {0};
 
-    mesh_addresses_load(m, &(struct event_start){.locals = rows, .locals_n = 3});
+    mesh_addresses_load(m, &(struct event_start){.local_rows = rows, .local_rows_n = 3});
     assert_int_equal(mesh_ensure_number(m, bytes_str("web")), 0x1234);
     mesh_address_print(&text, 0x1234);
     assert_string_equal(buf_cstr(&text), "127.77.18.52:5480");

@@ -184,7 +184,8 @@ static void test_a_standby_takes_over_and_the_home_returns_as_a_standby(void **s
 
     assert_true(info->copies_n == 1 &&
                 bytes_equal_str(info->copies[0].host, s.w->nodes[s.home].name));
-    assert_true(info->aside_n == 1 && bytes_equal_str(info->aside[0], s.w->nodes[s.home].name));
+    assert_true(info->retained_on_n == 1 &&
+                bytes_equal_str(info->retained_on[0], s.w->nodes[s.home].name));
     assert_int_equal(world_events(s.w, s.home, "data-aside", "keeps its data"), 1);
     cluster_power_off(s.w, s.standby);
     world_until(s.w, runs_on(&s, s.home), FAILOVER);
@@ -510,7 +511,7 @@ static void move_to(struct story *s, unsigned host)
     world_until(s->w, runs_on(s, host), 3 * KITH_SEC);
     world_pass(s->w, KITH_MIN);
     assert_problem(s->w, host, "");
-    assert_int_equal(cluster_info(s->w, host, "aa")->aside_n, 0);
+    assert_int_equal(cluster_info(s->w, host, "aa")->retained_on_n, 0);
     assert_int_equal(cluster_info(s->w, host, "aa")->copies_n, 1);
     for (unsigned k = 0; k < 3; k++)
         assert_int_equal(pool_disks_usage(s->w, k).generations, k == host);
@@ -793,7 +794,7 @@ static void test_retained_data_is_listed_and_removed_with_its_volume(void **stat
     apply(s.w, s.standby, "a", 0, /* manual= */ false);
     world_pass(s.w, KITH_MIN);
     assert_true(is_pool_empty(&s, s.standby));
-    assert_int_equal(cluster_info(s.w, s.third, "aa")->aside_n, 1);
+    assert_int_equal(cluster_info(s.w, s.third, "aa")->retained_on_n, 1);
     pool_disks_settings(s.w)->allows_deletion = true;
     world_change(s.w, s.standby, COMMAND_KIND_RM, "db", 0, /* cascade= */ false);
     world_pass(s.w, KITH_MIN);

@@ -38,11 +38,11 @@ static void hold(struct world *w, unsigned node, struct bytes reference)
     world_pass(w, KITH_SEC);
 }
 
-static struct named_images catalog_of_first(struct world *w)
+static struct image_usage_list catalog_of_first(struct world *w)
 {
     struct ulid id = world_service(w, 0, "web")->id;
     struct turn t = world_begin(&w->nodes[0]);
-    struct named_images ret =
+    struct image_usage_list ret =
         image_catalog_make(&w->nodes[0].control->context, &t, &id, 1, &w->kept);
 
     world_finish(&w->nodes[0], &t);
@@ -58,12 +58,12 @@ static void test_a_stopped_service_names_its_image_and_that_of_its_rollback(void
         apply(w, "app:1", number);
     world_change(w, 0, COMMAND_KIND_STOP, "web", 0, /* cascade= */ false);
     world_pass(w, 30 * KITH_SEC);
-    struct named_images named = catalog_of_first(w);
+    struct image_usage_list named = catalog_of_first(w);
 
     assert_int_equal(named.catalog.images_n, 2);
     assert_true(bytes_equal(named.items[0].reference, pinned(w, "app:1", 2)));
     assert_true(bytes_equal(named.items[1].reference, pinned(w, "app:1", 3)));
-    assert_true(!named.items[0].current && named.items[1].current);
+    assert_true(!named.items[0].is_current && named.items[1].is_current);
     world_free(w);
 }
 

@@ -28,7 +28,7 @@ static struct service_spec mounting(struct world *w, const char *service, uint32
     for (uint32_t k = 0; names[k]; k++)
         mounts[k] = (struct mount_spec){
             .kind = MOUNT_KIND_VOLUME,
-            .at = bytes_str(arena_printf(&w->kept, "/%c", names[k])),
+            .target = bytes_str(arena_printf(&w->kept, "/%c", names[k])),
             .volume = bytes_str(arena_printf(&w->kept, "%c%c", names[k], names[k]))};
     return spec;
 }
@@ -185,10 +185,10 @@ static void test_a_drain_leaves_what_writes_to_a_host_path(void **state)
         struct world *w = world_new(HOSTS);
         struct service_spec spec = mounting(w, "db", 1, "a");
         const struct mount_spec mounts[] = {
-            {.kind = MOUNT_KIND_HOST, .at = bytes_str("/rows"), .host = bytes_str("/srv/rows")},
+            {.kind = MOUNT_KIND_HOST, .target = bytes_str("/rows"), .host = bytes_str("/srv/rows")},
             spec.container.mounts[0]};
 
-        spec.data = DATA_KIND_STATE;
+        spec.data = DATA_KIND_PERSISTENT;
         spec.container.mounts = mounts;
         spec.container.mounts_n = mounts_n;
         world_apply(w, 0, &spec, 1);
@@ -244,7 +244,7 @@ static void test_a_returning_home_does_not_start_on_replaced_volumes(void **stat
     size_t before = world_log_end(w);
 
     world_restart(w, home);
-    world_pass(w, HOST_CATCH_UP - KITH_SEC);
+    world_pass(w, HOST_CATCH_UP_TIMEOUT - KITH_SEC);
     world_repair(w);
     world_pass(w, KITH_MIN);
     assert_int_equal(
@@ -288,7 +288,8 @@ static void test_a_rebooted_home_waits_only_as_long_as_needed(void **state)
     assert_in_range(start_after_reboot(HOSTS, KITH_MS), HOST_RESTART_DELAY,
                     HOST_RESTART_DELAY + slack_us);
     assert_in_range(start_after_reboot(HOSTS, late_us), late_us, late_us + slack_us);
-    assert_in_range(start_after_reboot(HOSTS, KITH_NEVER), HOST_CATCH_UP, HOST_CATCH_UP + slack_us);
+    assert_in_range(start_after_reboot(HOSTS, KITH_NEVER), HOST_CATCH_UP_TIMEOUT,
+                    HOST_CATCH_UP_TIMEOUT + slack_us);
     assert_in_range(start_after_reboot(1, KITH_NEVER), HOST_RESTART_DELAY,
                     HOST_RESTART_DELAY + slack_us);
 }
@@ -465,12 +466,12 @@ static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
     stored_rows_write(c, &t, used, &row);
     stored_rows_write(c, &t, unused, &row);
     world_finish(&w->nodes[0], &t);
-    spec.container.mounts =
-        &(struct mount_spec){.kind = MOUNT_KIND_CONTENT, .at = bytes_str("/a"), .content = used};
+    spec.container.mounts = &(struct mount_spec){
+        .kind = MOUNT_KIND_CONTENT, .target = bytes_str("/a"), .content = used};
     spec.container.mounts_n = 1;
     world_apply(w, 0, &spec, 1);
     assert_true(world_done(w));
-    world_pass(w, BLOBS_KEEP + 3 * BLOBS_SWEEP);
+    world_pass(w, BLOBS_KEEP + 3 * BLOBS_GC_INTERVAL);
     t = world_begin(&w->nodes[0]);
     assert_false(stored_rows_read(&t, &c->self, unused, &row));
     assert_true(stored_rows_read(&t, &c->self, used, &row));

@@ -1,5 +1,5 @@
-#include "core/gossip/broadcast/cast_queue.h"
-#include "core/gossip/broadcast/missing.h"
+#include "core/gossip/broadcast/forward_queue.h"
+#include "core/gossip/broadcast/pull_queue.h"
 #include "test.h"
 #include "view.h"
 
@@ -26,17 +26,17 @@ static void new_broadcast_is_forwarded_once_and_announced(void **unused)
     struct view v;
     in_the_tree(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 3));
-    assert_int_equal(view_sent(&v, 6, WIRE_CAST), 0); /* where it came from */
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 1);
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 0);
-    assert_int_equal(view_sent(&v, 0, WIRE_HAVE), 1);
+    assert_int_equal(view_sent(&v, 6, WIRE_BROADCAST_MESSAGE), 0); /* where it came from */
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 0);
+    assert_int_equal(view_sent(&v, 0, WIRE_BROADCAST_HAVE), 1);
     view_forget(&v);
     assert_false(view_cast(&v, 7, 2, SEQ(1, 1), 5));
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 0);
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 0);
     assert_int_equal(view_sent(&v, 7, WIRE_PRUNE), 0); /* the child may have had it by a pull */
     assert_false(view_cast(&v, 8, 2, SEQ(1, 1), 5));
     assert_int_equal(view_sent(&v, 8, WIRE_PRUNE), 1); /* but 8 is neither parent nor child */
-    assert_int_equal(view_sent(&v, 0, WIRE_HAVE), 0);
+    assert_int_equal(view_sent(&v, 0, WIRE_BROADCAST_HAVE), 0);
     assert_int_equal(v.core.counts.payloads_received, 3);
     assert_int_equal(v.core.counts.payloads_new, 1);
     view_deinit(&v);
@@ -49,8 +49,9 @@ static void own_broadcasts_go_to_parent_and_children(void **unused)
     struct bytes record = bytes_str("mine");
     in_the_tree(&v);
     broadcast_originate(v.spread, &v.turn, &record, 1);
-    assert_int_equal(view_sent(&v, 6, WIRE_CAST) + view_sent(&v, 7, WIRE_CAST), 2);
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 0);
+    assert_int_equal(
+        view_sent(&v, 6, WIRE_BROADCAST_MESSAGE) + view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 2);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 0);
     assert_false(view_cast(&v, 6, FIVE, SEQ(1, 1), 2)); /* and do not come back */
     view_deinit(&v);
 }
@@ -64,17 +65,17 @@ static void the_first_hops_go_to_all_neighbours(void **unused)
     in_the_tree(&v);
     view_crowd(&v, 250);
     broadcast_originate(v.spread, &v.turn, &record, 1);
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 1);
     view_forget(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 1));
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 1);
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 0);
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 0);
     for (int i = 0; i < 100; i++)
-        core_record_delay(&v.core, i % 2 == 0); /* as under 30 % loss */
+        gossip_ctx_record_ack(&v.core, i % 2 == 0); /* as under 30 % loss */
     assert_true(view_cast(&v, 6, 2, SEQ(1, 2), 1));
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 1);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 3), 2));
-    assert_int_equal(view_sent(&v, 8, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, 8, WIRE_BROADCAST_MESSAGE), 1);
     view_forget(&v);
     assert_false(view_cast(&v, 8, 2, SEQ(1, 3), 2)); /* it was meant so: no prune */
     assert_int_equal(view_sent(&v, 8, WIRE_PRUNE), 0);
@@ -117,7 +118,7 @@ static void announcement_from_an_eager_neighbour_is_pulled_soon(void **unused)
     assert_int_equal(view_sent(&v, 6, WIRE_GRAFT), 1); /* then from the other */
     view_forget(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 3));
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 1);
     view_wait(&v, 2 * KITH_SEC);
     assert_int_equal(view_sent(&v, 6, WIRE_GRAFT) + view_sent(&v, 8, WIRE_GRAFT), 0);
     view_deinit(&v);
@@ -145,7 +146,7 @@ static void an_overloaded_host_pulls_later_and_less_often(void **unused)
     (void)unused;
     struct view v;
     in_the_tree(&v);
-    v.core.lag_us = KITH_SEC;
+    v.core.cpu_lag_us = KITH_SEC;
     view_have(&v, 8, 2, SEQ(1, 1));
     view_wait(&v, 3 * KITH_SEC - 1);
     assert_int_equal(view_sent(&v, 8, WIRE_GRAFT), 0);
@@ -163,7 +164,7 @@ static void broadcast_is_not_sent_to_its_announcer(void **unused)
     in_the_tree(&v);
     view_have(&v, 7, 2, SEQ(1, 1));
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 3));
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 0);
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 0);
     view_deinit(&v);
 }
 
@@ -175,7 +176,7 @@ static void a_pull_is_answered_on_its_connection(void **unused)
     view_cast(&v, 6, 2, SEQ(1, 1), 3);
     view_graft(&v, 8, 2, SEQ(1, 1));
     view_graft(&v, 8, 2, SEQ(1, 2)); /* not here */
-    assert_int_equal(view_replied(&v, WIRE_CAST), 1);
+    assert_int_equal(view_replied(&v, WIRE_BROADCAST_MESSAGE), 1);
     view_deinit(&v);
 }
 
@@ -186,9 +187,9 @@ static void expired_broadcast_cannot_be_pulled(void **unused)
     struct view v;
     in_the_tree(&v);
     view_cast(&v, 6, 2, SEQ(1, 1), 3);
-    view_wait(&v, BROADCAST_KEEP_US + KITH_SEC);
+    view_wait(&v, BROADCAST_CACHE_TTL + KITH_SEC);
     view_graft(&v, 8, 2, SEQ(1, 1));
-    assert_int_equal(view_replied(&v, WIRE_CAST), 0);
+    assert_int_equal(view_replied(&v, WIRE_BROADCAST_MESSAGE), 0);
     view_deinit(&v);
 }
 
@@ -220,7 +221,7 @@ static void loops_replays_and_absurd_numbers_are_dropped(void **unused)
     assert_false(view_cast(&v, 6, 2, UINT64_MAX, 3)); /* would make all others old */
     assert_int_equal(v.core.refusal_log.refused[REFUSAL_PAYLOAD], 2);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 1), BROADCAST_HOPS_MAX));
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 0); /* taken, and goes no further */
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 0); /* taken, and goes no further */
     for (uint64_t i = 2; i < 300; i++)
         assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
     for (uint64_t i = 1; i < 300; i++)
@@ -250,33 +251,34 @@ static void a_burst_is_forwarded_in_one_frame_without_delay(void **unused)
     for (uint64_t i = 1; i <= 10; i++)
         assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
     view_wait(&v, 0);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1); /* the first found this peer idle */
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
-    assert_int_equal(view_sent(&v, 7, WIRE_CAST), 10); /* an earlier release */
-    assert_int_equal(view_sent(&v, 7, WIRE_CASTS), 0);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_MESSAGE),
+                     1); /* the first found this peer idle */
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_BATCH), 1);
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_MESSAGE), 10); /* an earlier release */
+    assert_int_equal(view_sent(&v, 7, WIRE_BROADCAST_BATCH), 0);
     view_wait(&v, KITH_SEC);
     view_forget(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 11), 3));
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_MESSAGE), 1);
     view_deinit(&v);
 }
 
 static void a_frame_has_a_bounded_number_and_size_of_broadcasts(void **unused)
 {
     (void)unused;
-    static const uint8_t large[CAST_QUEUE_BYTES + 1];
+    static const uint8_t large[FORWARD_QUEUE_BYTES + 1];
     struct bytes record = bytes_of(large, sizeof(large));
     struct view v;
     with_a_newer_child(&v);
-    for (uint64_t i = 1; i <= 1 + CASTS_PAYLOADS_MAX_ITEMS + 2; i++)
+    for (uint64_t i = 1; i <= 1 + BROADCAST_BATCH_PAYLOADS_MAX_ITEMS + 2; i++)
         assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_BATCH), 1);
     view_forget(&v);
     broadcast_originate(v.spread, &v.turn, &record, 1);
     assert_true(view_cast(&v, 6, 3, SEQ(1, 1), 3));
     view_wait(&v, 0);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1); /* the two that were queued */
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 2);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_BATCH), 1); /* the two that were queued */
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_MESSAGE), 2);
     view_deinit(&v);
 }
 
@@ -291,7 +293,7 @@ static void broadcast_waiting_for_the_disk_is_not_queued(void **unused)
     view_forget(&v);
     effects_wait(&v.out, 7);
     broadcast_originate(v.spread, &v.turn, &record, 1);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_MESSAGE), 1);
     view_deinit(&v);
 }
 
@@ -305,7 +307,7 @@ static void the_queue_of_a_lost_neighbour_is_dropped(void **unused)
     view_unlink(&v, slot);
     assert_int_equal(view_link(&v, 9, 20 * KITH_MS), slot);
     view_wait(&v, 0);
-    assert_int_equal(view_sent(&v, 9, WIRE_CASTS), 0);
+    assert_int_equal(view_sent(&v, 9, WIRE_BROADCAST_BATCH), 0);
     view_deinit(&v);
 }
 
@@ -330,7 +332,8 @@ static void late_tree_deliveries_are_not_pulled(void **unused)
     }
     assert_true(pulled_at_first > 0);
     assert_int_equal(v.core.counts.grafts_sent, pulled_at_first);
-    assert_in_range(view_sent(&v, 0, WIRE_HAVE), 1, 4 * KITH_SEC / BROADCAST_GATHER_BUSY + 1);
+    assert_in_range(view_sent(&v, 0, WIRE_BROADCAST_HAVE), 1,
+                    4 * KITH_SEC / BROADCAST_ANNOUNCE_BUSY + 1);
 
     view_have(&v, 6, 3, SEQ(1, 1)); /* this one is lost */
     view_wait(&v, 2 * KITH_SEC);
@@ -350,16 +353,16 @@ static void in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent(void **un
     v.core.surge_until_us = KITH_NEVER;
     for (uint64_t i = 1; i <= 3; i++)
         assert_true(view_cast(&v, 6, 2, SEQ(1, i), 3));
-    view_wait(&v, BROADCAST_GATHER_SURGE - KITH_MS);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 0);
+    view_wait(&v, BROADCAST_BATCH_SURGE - KITH_MS);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_BATCH), 0);
     view_wait(&v, KITH_MS);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CASTS), 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_BATCH), 1);
 
     view_forget(&v);
     assert_true(view_cast(&v, 6, 2, SEQ(1, 4), 3));
     broadcast_forward_now(v.spread, v.turn.now_us);
     view_wait(&v, 0);
-    assert_int_equal(view_sent(&v, NEWER, WIRE_CAST), 1);
+    assert_int_equal(view_sent(&v, NEWER, WIRE_BROADCAST_MESSAGE), 1);
     view_deinit(&v);
 }
 
@@ -379,9 +382,9 @@ static void in_a_surge_a_loss_is_pulled_but_a_backlog_is_not(void **unused)
         view_have(&v, 6, 2, SEQ(1, i));
     view_wait(&v, SECONDS * KITH_SEC);
     assert_true(broadcast_is_behind(v.spread));
-    assert_in_range(v.core.counts.grafts_sent, MISSING_SURGE_BURST,
-                    1 + MISSING_SURGE_BURST + SECONDS * MISSING_SURGE_PULLS);
-    view_wait(&v, MISSING_AGE_MAX);
+    assert_in_range(v.core.counts.grafts_sent, PULL_QUEUE_SURGE_BURST,
+                    1 + PULL_QUEUE_SURGE_BURST + SECONDS * PULL_QUEUE_SURGE_PULLS);
+    view_wait(&v, PULL_QUEUE_AGE_MAX);
     assert_false(broadcast_is_behind(v.spread));
     view_deinit(&v);
 }

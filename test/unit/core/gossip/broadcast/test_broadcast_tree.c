@@ -207,14 +207,15 @@ static void successor_takes_over_with_the_next_term(void **unused)
     view_init(&v, FIVE);
     int up = view_link(&v, 6, KITH_MS);
     view_beacon(&v, 6, 1, 1, 1000, 1);
-    struct beacon b = {.root = view_id(1), .round = ROUND(2), .heir = view_id(FIVE), .term = 3};
+    struct beacon b = {
+        .root = view_id(1), .round = ROUND(2), .next_root = view_id(FIVE), .term = 3};
     view_forget(&v);
     view_tell(&v, 6, &b);
     assert_int_equal(v.tree.root.b[15], FIVE);
     assert_int_equal(v.tree.term, 4);
     assert_int_equal(view_sent(&v, 0, WIRE_BEACON), 1);
     b.round = ROUND(3); /* the former root has not heard of it yet */
-    b.heir = view_id(0);
+    b.next_root = view_id(0);
     view_tell(&v, 6, &b);
     assert_int_equal(v.tree.root.b[15], FIVE);
     view_wait(&v, 2 * BROADCAST_TREE_ROUND + KITH_SEC);
@@ -233,9 +234,9 @@ static void a_higher_term_counts_more_than_a_lower_id(void **unused)
     struct view v;
     view_init(&v, FIVE);
     view_link(&v, 6, KITH_MS);
-    struct beacon b = {.root = view_id(7), .round = ROUND(1), .term = 1, .heir = view_id(8)};
+    struct beacon b = {.root = view_id(7), .round = ROUND(1), .term = 1, .next_root = view_id(8)};
     view_tell(&v, 6, &b);
-    assert_true(ulid_equal(&v.tree.heir, &b.heir)); /* passed on to those below */
+    assert_true(ulid_equal(&v.tree.heir, &b.next_root)); /* passed on to those below */
     view_beacon(&v, 6, 1, 9, 1000, 1);
     assert_int_equal(v.tree.root.b[15], 7);
     b = (struct beacon){.root = view_id(8), .round = ROUND(1), .term = 2};

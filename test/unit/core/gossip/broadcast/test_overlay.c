@@ -113,9 +113,9 @@ static void bad_rows_are_rejected_counted_and_logged_once(void **unused)
     published(c, 0, 2, WIRE_ROWS, bytes_str("\xc1"));
     published(c, 0, 2, WIRE_PROBE, bytes_str("\xc1"));
     published(c, 0, 2, WIRE_PROBE_ACK, bytes_str("\xc1"));
-    published(c, 0, 2, WIRE_MISS, bytes_str("\xc1"));
-    published(c, 0, 2, WIRE_NEWS, bytes_str("\xc1"));
-    published(c, 0, 2, WIRE_CASTS, bytes_str("\xc1"));
+    published(c, 0, 2, WIRE_PROBE_MISS, bytes_str("\xc1"));
+    published(c, 0, 2, WIRE_MEMBER_GOSSIP, bytes_str("\xc1"));
+    published(c, 0, 2, WIRE_BROADCAST_BATCH, bytes_str("\xc1"));
     assert_int_equal(node_count(c, 0, "refused_payload"), 6);
     assert_true(cluster_agrees(c, 0));
     buf_deinit(&payload);
@@ -183,7 +183,7 @@ static void a_wrong_verdict_is_refuted(void **unused)
 {
     (void)unused;
     is_refuted_when_it_comes_as(WIRE_ROWS);
-    is_refuted_when_it_comes_as(WIRE_NEWS);
+    is_refuted_when_it_comes_as(WIRE_MEMBER_GOSSIP);
 }
 
 /* Another host has taken a member's address. The member is declared dead, and the new host is not mistaken for it. */
@@ -325,13 +325,13 @@ static void shrunken_cluster_returns_to_a_full_mesh(void **unused)
     struct cluster *c = running(n);
     for (size_t i = 0; i < n; i++)
         assert_in_range(node_count(c, i, "neighbours"), 2, 8);
-    for (size_t i = OVERLAY_FULL_AGAIN; i < n; i++)
+    for (size_t i = OVERLAY_FULL_RESUME; i < n; i++)
         node_kill(c, i);
     assert_true(cluster_agrees(c, 5 * KITH_SEC));
     cluster_run(c, KITH_SEC);
-    for (size_t i = 0; i < OVERLAY_FULL_AGAIN; i++) {
+    for (size_t i = 0; i < OVERLAY_FULL_RESUME; i++) {
         assert_int_equal(node_count(c, i, "neighbours"), 0);
-        assert_true(node_subscriptions(c, i) >= OVERLAY_FULL_AGAIN - 1);
+        assert_true(node_subscriptions(c, i) >= OVERLAY_FULL_RESUME - 1);
     }
     cluster_free(c);
 }

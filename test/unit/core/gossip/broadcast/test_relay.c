@@ -59,7 +59,7 @@ static void pass_on(struct bench *b)
 static void loses(struct bench *b)
 {
     for (int i = 0; i < 100; i++)
-        core_record_delay(&b->view.core, i % 2 == 0); /* as under 30 % loss */
+        gossip_ctx_record_ack(&b->view.core, i % 2 == 0); /* as under 30 % loss */
 }
 
 static void verdicts_are_published(void **unused)
@@ -71,8 +71,8 @@ static void verdicts_are_published(void **unused)
         changed(&b, TABLE_ID_VERDICT, about);
         pass_on(&b);
         assert_int_equal(view_sent(&b.view, 0, WIRE_ROWS), 1);
-        assert_int_equal(view_sent(&b.view, 6, WIRE_NEWS), 0);
-        assert_int_equal(view_replied(&b.view, WIRE_NEWS), 0);
+        assert_int_equal(view_sent(&b.view, 6, WIRE_MEMBER_GOSSIP), 0);
+        assert_int_equal(view_replied(&b.view, WIRE_MEMBER_GOSSIP), 0);
     }
     bench_close(&b);
 }
@@ -89,8 +89,8 @@ static void verdicts_use_different_paths_under_packet_loss(void **unused)
         pass_on(&b);
         assert_int_equal(view_sent(&b.view, 0, WIRE_ROWS), about == 1 || about == 4);
         for (unsigned i = 6; i <= 8; i++)
-            assert_int_equal(view_sent(&b.view, i, WIRE_NEWS), about == 2);
-        assert_int_equal(view_replied(&b.view, WIRE_NEWS), about == 3 ? 3 : 0);
+            assert_int_equal(view_sent(&b.view, i, WIRE_MEMBER_GOSSIP), about == 2);
+        assert_int_equal(view_replied(&b.view, WIRE_MEMBER_GOSSIP), about == 3 ? 3 : 0);
     }
     bench_close(&b);
 }
@@ -106,7 +106,7 @@ static void member_rows_are_still_published_under_packet_loss(void **unused)
         changed(&b, TABLE_ID_MEMBER, about);
         pass_on(&b);
         assert_int_equal(view_sent(&b.view, 0, WIRE_ROWS), 1);
-        assert_int_equal(view_sent(&b.view, 7, WIRE_NEWS), about == 2);
+        assert_int_equal(view_sent(&b.view, 7, WIRE_MEMBER_GOSSIP), about == 2);
     }
     bench_close(&b);
 }

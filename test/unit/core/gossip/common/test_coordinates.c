@@ -88,12 +88,12 @@ static void later_probes_rarely_carry_a_coordinate(void **unused)
     (void)unused;
     struct bench b;
     bench_open(&b);
-    for (int i = 0; i < COORDINATES_EAGER; i++) {
+    for (int i = 0; i < COORDINATES_FIRST_PROBES; i++) {
         struct probe p = next_probe(&b);
         assert_true(vivaldi_is_known(&p.coord));
     }
     int carried = 0;
-    for (int i = 0; i < 10 * COORDINATES_EVERY; i++) {
+    for (int i = 0; i < 10 * COORDINATES_PROBE_STRIDE; i++) {
         struct probe p = next_probe(&b);
         carried += vivaldi_is_known(&p.coord);
     }
@@ -149,7 +149,7 @@ static int writers(size_t alive, bool loss)
         b.turn.state = state_new(&(struct state_config){.self = b.self, .incarnation = 1});
         state_begin_step(b.turn.state, KITH_SEC, 0);
         struct probe_ack ack = {.coord = {.height = 500, .error = 100}};
-        for (int i = 0; i < COORDINATES_SETTLED; i++)
+        for (int i = 0; i < COORDINATES_MIN_UPDATES; i++)
             coordinates_on_ack(b.atlas, &b.turn, &b.other, &ack, 20 * KITH_MS);
         coordinates_on_time(b.atlas, &b.turn, alive, loss); /* draws when */
         b.turn.now_us = coordinates_deadline(b.atlas);

@@ -375,7 +375,7 @@ static void peer_with_heavy_packet_loss_does_not_flap(void **unused)
 static size_t accuse(struct cluster *c, size_t who, uint64_t incarnation)
 {
     struct stranger by = {.id = node_id(c, 1), .boot = {"b"}, .socket = SOCKET_PROBE, .route = 1};
-    struct probe p = {.nonce = 1, .about = node_id(c, who), .incarnation = incarnation};
+    struct probe p = {.nonce = 1, .target = node_id(c, who), .incarnation = incarnation};
     struct buf payload = {0};
     p.dead = true;
     by.from = "127.0.0.2";
@@ -438,12 +438,12 @@ static void single_false_reporter_causes_no_verdict(void **unused)
     liar.from = "127.0.0.8";
     for (int i = 0; i < 100; i++) {
         for (size_t to = 0; to < 7; to++) {
-            struct miss m = {.about = node_id(c, (to + 1 + (size_t)i % 6) % 7),
-                             .incarnation = 1,
-                             .missing = true};
+            struct probe_miss m = {.target = node_id(c, (to + 1 + (size_t)i % 6) % 7),
+                                   .incarnation = 1,
+                                   .missing = true};
             struct buf payload = {0};
-            miss_encode(&payload, &m);
-            node_frame(c, to, &liar, WIRE_MISS, buf_bytes(&payload));
+            probe_miss_encode(&payload, &m);
+            node_frame(c, to, &liar, WIRE_PROBE_MISS, buf_bytes(&payload));
             buf_deinit(&payload);
         }
         cluster_run(c, 100 * KITH_MS);
@@ -622,11 +622,11 @@ static void answered_probe_causes_no_timer_wakeup(void **unused)
 static void restored_local_health_shortens_pending_timeouts(void **unused)
 {
     (void)unused;
-    struct core core = {0};
+    struct gossip_ctx core = {0};
     struct turn t = {.now_us = 100 * KITH_SEC};
     struct detect *d = detect_new(&core);
     const struct ulid id = {"suspect"};
-    struct probe_state *w = probe_state_get_or_add(&d->watches, &id);
+    struct probe_state *w = probe_state_get_or_add(&d->probe_states, &id);
     w->base_rtt_us = 100 * KITH_MS;
     w->unanswered_since_us = t.now_us - 2 * KITH_SEC;
     detect_arm_timer(d, w, w->unanswered_since_us + 4 * KITH_SEC);

@@ -17,10 +17,11 @@ static void five_reports_suffice_when_some_observers_are_silent(void **unused)
     for (size_t left = 0; left < 10; left++)
         assert_int_equal(failure_quorum_size(10, left), need[left]);
     /* With few observers from the start, all of them are required. */
-    assert_int_equal(failure_quorum_size(FAILURE_QUORUM_ALL, FAILURE_QUORUM_ALL - 1),
-                     FAILURE_QUORUM_ALL - 1);
-    assert_int_equal(failure_quorum_size(FAILURE_QUORUM_ALL + 1, FAILURE_QUORUM_ALL + 1),
-                     FAILURE_QUORUM_ALL);
+    assert_int_equal(failure_quorum_size(FAILURE_QUORUM_UNANIMOUS, FAILURE_QUORUM_UNANIMOUS - 1),
+                     FAILURE_QUORUM_UNANIMOUS - 1);
+    assert_int_equal(
+        failure_quorum_size(FAILURE_QUORUM_UNANIMOUS + 1, FAILURE_QUORUM_UNANIMOUS + 1),
+        FAILURE_QUORUM_UNANIMOUS);
 }
 
 static void failure_reports_expire(void **unused)
@@ -44,8 +45,8 @@ static void told(struct failure_quorum *j, struct probe_state *w, kith_time now_
 {
     struct turn t = {.now_us = now_us};
     struct incoming in = {.who = {.id = *from}};
-    struct miss m = {
-        .about = w->id, .missing = missing, .others = other, .others_n = other != NULL};
+    struct probe_miss m = {
+        .target = w->id, .missing = missing, .observers = other, .observers_n = other != NULL};
     failure_quorum_on_report(j, &t, &in, &m, w);
 }
 
@@ -53,7 +54,7 @@ static void indirect_report_counts_until_a_direct_one_arrives(void **unused)
 {
     (void)unused;
     static const struct ulid seats[] = {{"ann"}, {"bob"}, {"eve"}}, self = {"self"}, none = {"zoe"};
-    struct core core = {0};
+    struct gossip_ctx core = {0};
     struct failure_quorum j = {.core = &core};
     struct probe_state w = {.id = {"suspect"}};
     kith_time now_us = 100 * KITH_SEC;

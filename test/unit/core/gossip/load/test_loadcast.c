@@ -209,7 +209,7 @@ static void peer_cannot_report_for_another(void **unused)
 
 /* ---- batches ---- */
 
-static const struct roster nobody;
+static const struct host_map nobody;
 
 static void batch_has_only_new_reports_and_skips_their_source(void **unused)
 {
@@ -220,13 +220,14 @@ static void batch_has_only_new_reports_and_skips_their_source(void **unused)
     struct buf batch = {0};
     struct load_read_result read;
     struct wire_error err;
-    assert_false(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 15, .roster = &nobody}, 10 * KITH_SEC));
+    assert_false(load_batch_write(&batch, from,
+                                  &(struct load_target){.skip_source = 15, .host_map = &nobody},
+                                  10 * KITH_SEC));
     loads_put(from, loads_host_key(&host), &v, 1, 10 * KITH_SEC);
     loads_put(from, loads_host_key(&host) | loads_endpoint_key(&instance), &v, 1, 10 * KITH_SEC);
     loads_put(from, loads_host_key(&other), &v, 2, 10 * KITH_SEC);
     assert_true(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 2, .roster = &nobody}, 11 * KITH_SEC));
+        &batch, from, &(struct load_target){.skip_source = 2, .host_map = &nobody}, 11 * KITH_SEC));
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 5, 50 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.updated, 2);
@@ -237,22 +238,23 @@ static void batch_has_only_new_reports_and_skips_their_source(void **unused)
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 6, 50 * KITH_SEC, &err),
                      0);
     assert_int_equal(read.updated, 0);
-    assert_int_equal(read.old, 2);
+    assert_int_equal(read.outdated, 2);
     assert_true(batch.len < 30);
     assert_false(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = LOAD_BATCH_OWN, .roster = &nobody},
+        &batch, from, &(struct load_target){.skip_source = LOAD_BATCH_OWN, .host_map = &nobody},
         11 * KITH_SEC));
     /* A neighbour that has received nothing yet also gets the reports that were already sent to others. */
     loads_mark_forwarded(from);
     buf_reset(&batch);
     assert_false(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 2, .roster = &nobody}, 11 * KITH_SEC));
+        &batch, from, &(struct load_target){.skip_source = 2, .host_map = &nobody}, 11 * KITH_SEC));
     assert_true(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 2, .all = true, .roster = &nobody},
+        &batch, from,
+        &(struct load_target){.skip_source = 2, .include_unchanged = true, .host_map = &nobody},
         11 * KITH_SEC));
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&batch), 6, 50 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.old, 2);
+    assert_int_equal(read.outdated, 2);
     buf_deinit(&batch);
     loads_free(from);
     loads_free(to);
@@ -264,7 +266,7 @@ static void hosts_are_encoded_by_roster_index(void **unused)
     (void)unused;
     struct loads *from = loads_new(), *to = loads_new();
     static uint32_t keys[1000];
-    struct roster roster = {.current = {keys, 1000, 77}}, other = {.current = {keys, 1000, 78}};
+    struct host_map roster = {.current = {keys, 1000, 77}}, other = {.current = {keys, 1000, 78}};
     struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     struct buf batch = {0};
     struct load_read_result read;
@@ -277,18 +279,19 @@ static void hosts_are_encoded_by_roster_index(void **unused)
     loads_put(from, (uint64_t)keys[255] << 16 | 5, &v, 1, 10 * KITH_SEC); /* an endpoint there */
     loads_put(from, UINT64_C(3) << 16, &v, 1, 10 * KITH_SEC);             /* no member */
     assert_true(load_batch_write(
-        &batch, from, &(struct load_target){.not_from = 2, .roster = &roster, .remote_digest = 77},
+        &batch, from,
+        &(struct load_target){.skip_source = 2, .host_map = &roster, .remote_digest = 77},
         10 * KITH_SEC));
     assert_true(batch.len < 6 * 4 + 3 + 7 + 7 + 4 + 30);
     assert_int_equal(load_batch_read(&read, to, &other, buf_bytes(&batch), 1, 10 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.unknown, 6);
+    assert_int_equal(read.unknown_hosts, 6);
     assert_int_equal(read.updated, 1);
-    assert_int_equal(read.roster, 77);
+    assert_int_equal(read.sender_digest, 77);
     other.previous = roster.current; /* it was so a moment ago */
     assert_int_equal(load_batch_read(&read, to, &other, buf_bytes(&batch), 1, 10 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.unknown, 0);
+    assert_int_equal(read.unknown_hosts, 0);
     assert_int_equal(read.updated, 7);
     assert_int_equal(loads_count(to), loads_count(from));
     size_t a = 0, b = 0;
@@ -301,7 +304,7 @@ static void hosts_are_encoded_by_roster_index(void **unused)
     /* Cut short within a host, it is none. */
     buf_reset(&batch);
     load_batch_encode(&batch,
-                      &(struct load_batch){.roster = 77, .places = bytes_of("\xff\xff", 2)});
+                      &(struct load_batch){.roster = 77, .indexed_hosts = bytes_of("\xff\xff", 2)});
     assert_int_equal(load_batch_read(&read, to, &roster, buf_bytes(&batch), 1, KITH_SEC, &err),
                      WIRE_BAD);
     buf_deinit(&batch);
@@ -313,7 +316,7 @@ static void hosts_are_encoded_by_roster_index(void **unused)
 static void batch_of_a_thousand(struct buf *ret, struct loads *from, uint32_t every)
 {
     static uint32_t keys[1000];
-    struct roster roster = {.current = {keys, 1000, 77}};
+    struct host_map roster = {.current = {keys, 1000, 77}};
     struct load_value v = {.value = 7, .measured_us = 9 * KITH_SEC};
     for (uint32_t i = 0; i < 1000; i++) {
         keys[i] = 1 + i;
@@ -322,7 +325,7 @@ static void batch_of_a_thousand(struct buf *ret, struct loads *from, uint32_t ev
         for (uint16_t k = 1; k <= 2 && every > 0 && i % every == every - 1; k++)
             loads_put(from, key | k, &v, 1, 10 * KITH_SEC);
     }
-    const struct load_target target = {.not_from = 2, .roster = &roster, .remote_digest = 77};
+    const struct load_target target = {.skip_source = 2, .host_map = &roster, .remote_digest = 77};
     assert_true(load_batch_write(ret, from, &target, 10 * KITH_SEC));
 }
 
@@ -340,7 +343,7 @@ static void endpoints_cost_nothing_for_hosts_that_have_none(void **unused)
     /* A peer without the roster applies nothing, but still parses the whole batch. */
     assert_int_equal(load_batch_read(&read, to, &nobody, buf_bytes(&all), 1, 10 * KITH_SEC, &err),
                      0);
-    assert_int_equal(read.unknown, 1000);
+    assert_int_equal(read.unknown_hosts, 1000);
     assert_int_equal(loads_count(to), 0);
     buf_deinit(&hosts);
     buf_deinit(&all);

@@ -7,11 +7,11 @@
 
 #define NOW_MS INT64_C(1790000000000)
 
-static const struct rotated never;
+static const struct peer_keyring never;
 
 /* An admitting peer, an issuer and a joining party. */
 struct porch {
-    struct core core;
+    struct gossip_ctx core;
     struct hello_context context;
     struct effects out;
     struct post post;
@@ -63,7 +63,7 @@ static void porch_init(struct porch *p, enum principal_kind kind)
     *p = (struct porch){.core = {.is_member = true, .self = {{1}}, .members = members_new()}};
     p->post = (struct post){.cluster = {{7}}, .self = {{1}}, .boot = {{1}}};
     p->context.core = &p->core;
-    p->context.rotated = &never;
+    p->context.keyring = &never;
     p->turn = (struct turn){.now_us = KITH_HOUR,
                             .wall_us = NOW_MS * KITH_MS,
                             .ulids = &ulids,
@@ -234,12 +234,12 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
         .sender = p.envelope.sender, .kind = WIRE_HELLO_OK, .lane = WIRE_LANE_MEMBER};
 
     p.core.clone_check = clone_check_new();
-    assert_true(
-        admit_identify(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who)); /* not known yet */
+    assert_true(admit_authenticate(a, &p.turn, &frame, &e, /* publisher= */ NULL,
+                                   &who)); /* not known yet */
     admission(&p, a, /* revoked= */ false);
-    assert_true(admit_identify(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who));
+    assert_true(admit_authenticate(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who));
     admission(&p, a, /* revoked= */ true);
-    assert_false(admit_identify(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who));
+    assert_false(admit_authenticate(a, &p.turn, &frame, &e, /* publisher= */ NULL, &who));
     assert_int_equal(p.core.refusal_log.refused[REFUSAL_REVOKED], 1);
     clone_check_free(p.core.clone_check);
     admit_free(a);

@@ -245,15 +245,15 @@ static void host_with_a_wrong_clock_joins_and_is_warned(void **unused)
         assert_true(cluster_same_tables(c, 5 * KITH_SEC));
         assert_int_equal(node_logged(c, 3, clocks[k].says), 1);
         for (size_t i = 0; i < 4; i++) { /* everybody can show it */
-            int64_t off_ms = node_member(c, i, 3)->row->clock_off_ms;
+            int64_t off_ms = node_member(c, i, 3)->row->clock_offset_ms;
             assert_in_range(off_ms - clocks[k].by_us / KITH_MS + 1000, 0, 2000);
         }
-        assert_int_equal(node_member(c, 0, 1)->row->clock_off_ms, 0);
+        assert_int_equal(node_member(c, 0, 1)->row->clock_offset_ms, 0);
 
         c->clock_us[3] = 0;
         cluster_run(c, 30 * KITH_SEC);
         assert_int_equal(node_logged(c, 3, "clock agrees with the others' again"), 1);
-        assert_int_equal(node_member(c, 0, 3)->row->clock_off_ms, 0);
+        assert_int_equal(node_member(c, 0, 3)->row->clock_offset_ms, 0);
         assert_true(cluster_agrees(c, 0));
         assert_true(cluster_same_tables(c, 5 * KITH_SEC));
         cluster_free(c);
@@ -331,8 +331,10 @@ static kith_time first_probe_us(size_t followers)
 static void a_newcomer_waits_with_its_connections_while_others_join(void **unused)
 {
     (void)unused;
-    assert_in_range(first_probe_us(0), NEWCOMERS_SETTLE, NEWCOMERS_SETTLE + 400 * KITH_MS);
-    assert_in_range(first_probe_us(12), NEWCOMERS_SETTLE_MAX, NEWCOMERS_SETTLE_MAX + 400 * KITH_MS);
+    assert_in_range(first_probe_us(0), NEWCOMERS_CONNECT_DELAY,
+                    NEWCOMERS_CONNECT_DELAY + 400 * KITH_MS);
+    assert_in_range(first_probe_us(12), NEWCOMERS_CONNECT_DELAY_MAX,
+                    NEWCOMERS_CONNECT_DELAY_MAX + 400 * KITH_MS);
 }
 
 int main(void)

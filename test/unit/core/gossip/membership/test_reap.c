@@ -9,7 +9,7 @@
 struct bench {
     struct state *state;
     struct members *members;
-    struct core core;
+    struct gossip_ctx core;
     struct turn turn;
     struct effects out;
     struct reaper reaper;
@@ -54,7 +54,7 @@ static void set_up(struct bench *b, const struct ulid *id)
 {
     struct state_config config = {.self = *id, .incarnation = 1};
     *b = (struct bench){.state = state_new(&config), .members = members_new()};
-    b->core = (struct core){.members = b->members, .self = *id, .is_member = true};
+    b->core = (struct gossip_ctx){.members = b->members, .self = *id, .is_member = true};
     b->turn = (struct turn){.state = b->state, .out = &b->out, .wall_us = 1000 * KITH_HOUR};
     state_begin_step(b->state, b->turn.wall_us / KITH_MS, 0);
     put_member(b->state, id, false);

@@ -190,7 +190,7 @@ static uint32_t behind(struct cluster *c, size_t at)
 
     assert_int_equal(rotation_info_decode(&info, answer, &mem, &err), 0);
     arena_deinit(&mem);
-    return info.behind_n;
+    return info.pending_hosts_n;
 }
 
 static void rotation_is_seamless_despite_clock_skew(void **unused)
@@ -232,7 +232,7 @@ static void signatures_of_a_previous_issuer_are_rejected(void **unused)
     make_next(c, &stolen);
     assert_int_equal(put(c, &stolen, 0), WIRE_FAILED);
     tell(&news, c, &stolen, 1);
-    assert_int_equal(node_frame(c, 1, &thief, WIRE_RING_NEWS, buf_bytes(&news)), 0);
+    assert_int_equal(node_frame(c, 1, &thief, WIRE_ROTATION_NOTICE, buf_bytes(&news)), 0);
     stolen.all[0] = f.all[0]; /* which is public */
     assert_int_equal(put(c, &stolen, 2), WIRE_FAILED);
     cluster_run(c, 2 * REKEY_DELAY);

@@ -12,7 +12,7 @@ struct house {
     struct ulid id;
     struct state *state;
     struct members *members;
-    struct core core;
+    struct gossip_ctx core;
     struct turn turn;
     struct effects out;
     struct tombstone_gc confirm;
@@ -90,7 +90,7 @@ static void set_up(struct street *s)
         struct state_config config = {.self = h->id, .incarnation = 1};
         h->state = state_new(&config);
         h->members = members_new();
-        h->core = (struct core){.members = h->members, .self = h->id, .is_member = true};
+        h->core = (struct gossip_ctx){.members = h->members, .self = h->id, .is_member = true};
         h->turn = (struct turn){.state = h->state, .out = &h->out, .wall_us = START};
         state_begin_step(h->state, START, 0);
         tombstone_gc_start(&h->confirm, &h->core, &h->turn, 0);

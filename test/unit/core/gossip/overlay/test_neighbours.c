@@ -69,7 +69,7 @@ static size_t asks_of_a_candidate(kith_time rtt_us, kith_time after_us, size_t *
     nearby_update(&v.links.nearby, &candidate, KITH_MS);
     v.turn.now_us += after_us;
     neighbours_on_time(&v.links, &v.turn);
-    size_t asks = view_sent(&v, CANDIDATE, WIRE_LINK_ASK);
+    size_t asks = view_sent(&v, CANDIDATE, WIRE_LINK_OPEN_REQUEST);
     *ret_near = neighbours_count_near(&v.links);
     view_deinit(&v);
     return asks;
@@ -106,7 +106,7 @@ static size_t unanswered_asks(kith_time allowance_us)
         v.turn.now_us += KITH_SEC;
     }
     for (unsigned member = 2; member <= VIEW_MEMBERS; member++)
-        asks += view_sent(&v, member, WIRE_LINK_ASK);
+        asks += view_sent(&v, member, WIRE_LINK_OPEN_REQUEST);
     view_deinit(&v);
     return asks;
 }

@@ -39,10 +39,11 @@ static bool every_third(void *arg, const struct ulid *id)
 static void play_from(struct play *p, const struct ulid *self, const struct ulid *before,
                       unsigned depth)
 {
-    struct fanout to[FANOUT_MAX];
+    struct fanout_target to[FANOUT_MAX];
     size_t served;
-    const struct fanout_plan plan = {.narrow = p->sparing, .avoid = every_third, .arg = p};
-    size_t n = fanout(p->peers, p->n, self, before, &plan, to, &served);
+    const struct fanout_options plan = {
+        .narrow = p->sparing, .is_unreliable = every_third, .arg = p};
+    size_t n = fanout_pick_targets(p->peers, p->n, self, before, &plan, to, &served);
     assert_true(n <= FANOUT_MAX);
     p->sent_most = n > p->sent_most ? (unsigned)n : p->sent_most;
     for (size_t i = 0; i < n; i++) {
@@ -52,8 +53,8 @@ static void play_from(struct play *p, const struct ulid *self, const struct ulid
         if (index_of(&to[i].to) == p->meets)
             p->met[index_of(self)] = true;
         p->depth = depth > p->depth ? depth : p->depth;
-        if (!ulid_is_zero(&to[i].before))
-            play_from(p, &to[i].to, &to[i].before, depth + 1);
+        if (!ulid_is_zero(&to[i].range_end))
+            play_from(p, &to[i].to, &to[i].range_end, depth + 1);
     }
 }
 
@@ -138,16 +139,16 @@ static void newcomer_is_reached_by_the_peer_serving_its_range(void **unused)
     (void)unused;
     static struct play old, now;
     struct ulid self = id_of(500);
-    struct fanout to[FANOUT_MAX];
+    struct fanout_target to[FANOUT_MAX];
     size_t served;
     peers_of(&old, 1000, 2);
     peers_of(&now, 1000, 1);
-    static const struct fanout_plan plan = {0};
-    size_t n = fanout(old.peers, old.n, &self, &self, &plan, to, &served);
+    static const struct fanout_options plan = {0};
+    size_t n = fanout_pick_targets(old.peers, old.n, &self, &self, &plan, to, &served);
     for (size_t i = 0; i < n; i++) {
         now.got[index_of(&to[i].to)]++;
-        if (!ulid_is_zero(&to[i].before))
-            play_from(&now, &to[i].to, &to[i].before, 2);
+        if (!ulid_is_zero(&to[i].range_end))
+            play_from(&now, &to[i].to, &to[i].range_end, 2);
     }
     size_t got = 0;
     for (size_t i = 0; i < 1000; i++) {

@@ -334,7 +334,7 @@ static void a_flood_is_dropped_at_its_origin_and_counted(void **unused)
     }
     assert_int_equal(accepted + dropped, asked);
     assert_true(asked > 100000);
-    assert_in_range(accepted, 2 * STORM_ORIGIN_MESSAGES, 3 * STORM_ORIGIN_MESSAGES);
+    assert_in_range(accepted, 2 * TOPIC_QUOTA_MESSAGES, 3 * TOPIC_QUOTA_MESSAGES);
     assert_int_equal(node_count(c, 0, "topic.dropped_at_origin"), dropped);
     assert_int_equal(node_count(c, 1, "topic.received_too_many"), 0);
     /* What is urgent still gets through, here and from others. */
@@ -366,14 +366,15 @@ static void a_slow_client_costs_a_bounded_queue(void **unused)
     assert_int_equal(sent, 8000);
     assert_int_equal(node_delivered_n(c, 1, NULL), LISTENER_WINDOW);
     assert_int_equal(node_count(c, 1, "topic.dropped_for_slow_clients"),
-                     8000 - LISTENER_WINDOW - LISTENER_WAITING);
+                     8000 - LISTENER_WINDOW - LISTENER_QUEUE_MAX);
     struct buf payload = {0};
     struct stranger local = {.id = {"kith"}, .boot = {"kith"}, .socket = SOCKET_LOCAL, .route = 1};
     local.from = "ipc";
-    taken_encode(&payload, &(struct taken){.subscription = 1, .count = LISTENER_WINDOW});
-    node_frame(c, 1, &local, WIRE_TAKEN, buf_bytes(&payload));
+    delivery_ack_encode(&payload,
+                        &(struct delivery_ack){.subscription = 1, .count = LISTENER_WINDOW});
+    node_frame(c, 1, &local, WIRE_DELIVERY_ACK, buf_bytes(&payload));
     assert_int_equal(node_delivered_n(c, 1, &dropped), 2 * LISTENER_WINDOW);
-    assert_int_equal(dropped, 8000 - LISTENER_WINDOW - LISTENER_WAITING);
+    assert_int_equal(dropped, 8000 - LISTENER_WINDOW - LISTENER_QUEUE_MAX);
     buf_deinit(&payload);
     cluster_free(c);
 }
@@ -450,9 +451,9 @@ static void bad_and_repeated_messages_are_harmless(void **unused)
 
     /* A loop: each claims that the other is to serve everybody. Its hops end it, and nobody hears it twice. */
     m.seq++;
-    batch_of(&payload, &m, &(struct topic_item){.hops = 0, .before = node_id(c, 0)});
+    batch_of(&payload, &m, &(struct topic_item){.hops = 0, .range_end = node_id(c, 0)});
     from_member(c, 0, 2, buf_bytes(&payload));
-    batch_of(&payload, &m, &(struct topic_item){.hops = 255, .before = node_id(c, 0)});
+    batch_of(&payload, &m, &(struct topic_item){.hops = 255, .range_end = node_id(c, 0)});
     from_member(c, 0, 2, buf_bytes(&payload));
     cluster_run(c, KITH_SEC);
     assert_string_equal(node_delivered(c, 0), "a=x\na=x\n");

@@ -38,7 +38,7 @@ static bool change(struct world *w, unsigned node, const struct key_op *ops, uin
 {
     ask(w, node, ops, n);
     world_until(w, w->reply_kind != 0, 10 * KITH_SEC);
-    return answer(w).done;
+    return answer(w).succeeded;
 }
 
 static struct key_op op(enum key_op_kind kind, const char *key, const char *value, uint64_t index)
@@ -115,9 +115,9 @@ static void unconditional_write_replicates_to_all_hosts(void **state)
     assert_true(change_one(w, 2, KEY_OP_KIND_DELETE_TREE, "a/", "", 0));
     assert_true(change_one(w, 2, KEY_OP_KIND_DELETE, "a/b", "", 0)); /* it is not there any more */
     world_until(w, !row_at(w, 0, "a/b") && !row_at(w, 1, "a/b"), 1 * KITH_SEC);
-    assert_int_equal(w->nodes[0].control->store.proposer.decisions +
-                         w->nodes[1].control->store.proposer.decisions +
-                         w->nodes[2].control->store.proposer.decisions,
+    assert_int_equal(w->nodes[0].control->kv.proposer.decisions +
+                         w->nodes[1].control->kv.proposer.decisions +
+                         w->nodes[2].control->kv.proposer.decisions,
                      0);
     world_free(w);
 }
@@ -196,7 +196,7 @@ static void a_side_without_a_majority_refuses(void **state)
 
     cut(w, 2, true);
     ask(w, 0, &one, 1); /* nobody has noticed that the others are gone */
-    world_until(w, w->reply_kind != 0, FORWARDING_TIMEOUT + KITH_SEC);
+    world_until(w, w->reply_kind != 0, KV_FORWARD_TIMEOUT + KITH_SEC);
     assert_int_equal(w->reply_kind, WIRE_FAILED);
     notice(w, 2);
     for (unsigned node = 0; node < 2; node++) {
@@ -230,7 +230,7 @@ static void half_is_no_majority(void **state)
 
 static struct proposer *keeper_at(struct world *w, unsigned node)
 {
-    return &w->nodes[node].control->store.proposer;
+    return &w->nodes[node].control->kv.proposer;
 }
 
 /* The node that decides, found by letting it decide. */
@@ -254,7 +254,7 @@ static void next_proposer_completes_an_interrupted_decision(void **state)
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     ask(w, keeper, both, 2);
-    world_until(w, w->nodes[other].control->store.acceptor.records_n == 2, 1 * KITH_SEC);
+    world_until(w, w->nodes[other].control->kv.acceptor.records_n == 2, 1 * KITH_SEC);
     assert_null(row_at(w, other, "a")); /* held, and shown to nobody */
     world_kill(w, keeper);
     world_pass(w, 100 * KITH_MS);
@@ -274,7 +274,7 @@ static void interrupted_decision_completes_without_a_request(void **state)
 
     world_until(w, world_agree(w) && keeper_at(w, keeper)->phase == PROPOSER_IDLE, 1 * KITH_SEC);
     ask(w, keeper, &one, 1);
-    world_until(w, !w->nodes[other].control->store.acceptor.committed, 1 * KITH_SEC);
+    world_until(w, !w->nodes[other].control->kv.acceptor.committed, 1 * KITH_SEC);
     world_kill(w, keeper);
     world_until(w, row_at(w, other, "a") && row_at(w, 3 - keeper - other, "a"), 10 * KITH_SEC);
     world_free(w);
@@ -299,7 +299,7 @@ static void value_accepted_by_a_minority_can_be_discarded(void **state)
         if (w->pending[i].kind == PENDING_FRAME && w->pending[i].node != one)
             w->pending[i].boots = UINT64_MAX;
     }
-    world_until(w, w->nodes[one].control->store.acceptor.records_n == 1, 1 * KITH_SEC);
+    world_until(w, w->nodes[one].control->kv.acceptor.records_n == 1, 1 * KITH_SEC);
     world_kill(w, keeper);
     for (unsigned k = 0; k < 5; k++)
         w->nodes[k].cut_from[one] = w->nodes[one].cut_from[k] = k != one;
@@ -321,15 +321,14 @@ static void promises_outlast_a_restart(void **state)
     struct world *w = world_new(3);
     unsigned keeper = find_keeper(w), other = (keeper + 1) % 3;
 
-    world_until(w, world_agree(w) && w->nodes[other].control->store.acceptor.committed,
-                1 * KITH_SEC);
-    struct ballot promised = w->nodes[other].control->store.acceptor.promised;
+    world_until(w, world_agree(w) && w->nodes[other].control->kv.acceptor.committed, 1 * KITH_SEC);
+    struct ballot promised = w->nodes[other].control->kv.acceptor.promised;
 
     assert_true(ballot_compare(&promised, &keeper_at(w, keeper)->ballot) == 0);
     world_crash(w, other);
     world_restart(w, other);
-    assert_true(ballot_compare(&promised, &w->nodes[other].control->store.acceptor.promised) == 0);
-    assert_true(w->nodes[other].control->store.acceptor.committed);
+    assert_true(ballot_compare(&promised, &w->nodes[other].control->kv.acceptor.promised) == 0);
+    assert_true(w->nodes[other].control->kv.acceptor.committed);
     world_free(w);
 }
 
@@ -339,18 +338,18 @@ static uint32_t read_at(struct world *w, unsigned node, struct ballot ballot, ui
 {
     struct node *n = &w->nodes[node];
     struct turn t = world_begin(n);
-    struct keys_ask ask = {.phase = KEYS_PHASE_READ,
-                           .ballot = ballot,
-                           .number = number,
-                           .set = n->control->context.catalog.voters.stamp};
-    struct keys_told told;
+    struct paxos_request ask = {.phase = KEYS_PHASE_PREPARE,
+                                .ballot = ballot,
+                                .number = number,
+                                .voter_set = n->control->context.catalog.voters.version};
+    struct paxos_response told;
     struct arena mem = {0};
 
-    assert_true(acceptor_handle(&n->control->store, &n->control->context, &t, &ask, &told, &mem));
+    assert_true(acceptor_handle(&n->control->kv, &n->control->context, &t, &ask, &told, &mem));
     assert_false(told.refused);
     arena_deinit(&mem);
     world_finish(n, &t);
-    return told.held_records_n;
+    return told.accepted_records_n;
 }
 
 /* Another proposer asks this node to follow it, with a later ballot than any before. */
@@ -384,7 +383,7 @@ static unsigned holders_of(struct world *w, const struct ballot *b)
     unsigned n = 0;
 
     for (unsigned k = 0; k < w->nodes_n; k++)
-        n += ballot_compare(&w->nodes[k].control->store.acceptor.accepted, b) == 0;
+        n += ballot_compare(&w->nodes[k].control->kv.acceptor.accepted, b) == 0;
     return n;
 }
 
@@ -406,7 +405,7 @@ static void proposer_sends_only_values_that_it_has_accepted(void **state)
     promise_another(w, keeper, (keeper + 1) % 5);
     world_until(w, w->reply_kind != 0 || holders_of(w, &first) > 0, 10 * KITH_SEC);
     assert_int_equal(holders_of(w, &first), 0);
-    assert_true(answer(w).done);
+    assert_true(answer(w).succeeded);
     assert_value(w, keeper, "a", "1");
     world_free(w);
 }

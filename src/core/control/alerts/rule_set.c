@@ -1,0 +1,309 @@
+#include "core/control/alerts/rule_set.h"
+
+#include "core/wire/wire_metric.h"
+
+#define COUNT(array) ((uint32_t)(sizeof(array) / sizeof((array)[0])))
+#define TEXT(text)                                                                                 \
+    {                                                                                              \
+        (const uint8_t *)(text), sizeof(text) - 1                                                  \
+    }
+#define SCALE     1000ull /* counts, percentages and milliseconds are in thousandths */
+#define DAY_MS    (24ull * 3600 * 1000)
+#define MINUTE_MS (60u * 1000)
+/* `kith status` learns of another host's proxy and tunnel from alerts, and has to report an outage within 30 s. */
+#define OUTAGE_MS 10000u
+
+/* The built-in rules. `when` is the condition as users see it, and `says` is the alert's message. */
+static const struct alert_rule defaults[] = {
+    {.name = TEXT("host-gone"),
+     .series = TEXT("member/*/gone"),
+     .condition = TEXT("member/*/gone > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("host {subject} does not respond"),
+     .advice = TEXT(
+         "Check its power and network, and whether kithd runs there: `kith probe`. If it will not come back: `kith forget {subject}`.")},
+    {.name = TEXT("no-majority"),
+     .series = TEXT("kith/no_majority"),
+     .condition = TEXT("kith/no_majority > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary =
+         TEXT("{subject} sees no majority of the voters: locks, jobs and leases are not granted"),
+     .advice = TEXT("`kith members -o wide` lists the voters. Bring the missing ones back. If they "
+                    "are permanently lost: `kith voters reset`.")},
+    {.name = TEXT("service-short"),
+     .series = TEXT("service/*/missing"),
+     .condition = TEXT("service/*/missing > 0 for 2m"),
+     .for_ms = 2 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("service {subject} has fewer healthy instances than desired"),
+     .advice = TEXT(
+         "`kith why {subject}` shows what they wait for, and `kith logs {subject}` shows their output.")},
+    {.name = TEXT("no-room"),
+     .series = TEXT("service/*/unplaced"),
+     .condition = TEXT("service/*/unplaced > 0 for 2m"),
+     .for_ms = 2 * MINUTE_MS,
+     .summary = TEXT("service {subject} needs more instances, and no host has capacity"),
+     .advice =
+         TEXT("Add a host, or see what uses the capacity: `kith advise`, `kith why {subject}`.")},
+    {.name = TEXT("job-failed"),
+     .series = TEXT("service/*/failed"),
+     .condition = TEXT("service/*/failed > 0"),
+     .summary = TEXT("the last run of job {subject} failed"),
+     .advice = TEXT(
+         "`kith jobs {subject}` shows the result, and `kith logs RUN` the output. `kith run {subject}` runs it again.")},
+    {.name = TEXT("trial-withdrawn"),
+     .series = TEXT("service/*/trial_withdrawn"),
+     .condition = TEXT("service/*/trial_withdrawn > 0"),
+     .summary = TEXT("a canary of {subject} failed and no longer gets requests"),
+     .advice = TEXT(
+         "`kith why {subject}` shows which one, and why. Apply {subject} without it in `traffic:`, or with another percentage to try it again.")},
+    {.name = TEXT("receiver-failing"),
+     .series = TEXT("receiver/*/failing"),
+     .condition = TEXT("receiver/*/failing > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("notifications do not reach the receiver {subject}"),
+     .advice = TEXT(
+         "Check that the hosts can reach it. `kith alerts rules` shows its address and the last error.")},
+    {.name = TEXT("not-mended"),
+     .series = TEXT("*/*/unmended"),
+     .condition = TEXT("*/*/unmended > 0"),
+     .summary = TEXT("auto-remediation could not fix {subject}"),
+     .advice = TEXT("`kith heal` shows what was tried.")},
+    {.name = TEXT("disk-full"),
+     .series = TEXT("host/disk"),
+     .condition = TEXT("host/disk > 95 % for 1m"),
+     .threshold = 95 * SCALE,
+     .unit = METRIC_UNIT_PERCENT,
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the disk of {subject} is nearly full"),
+     .advice = TEXT(
+         "Free space on the file system of kithd's data directory, or `kith drain {subject}`: a host with a full disk refuses changes.")},
+    {.name = TEXT("disk-full-soon"),
+     .series = TEXT("host/disk_full_in"),
+     .condition = TEXT("host/disk_full_in < 3d for 30m"),
+     .below = true,
+     .threshold = 3 * DAY_MS * SCALE,
+     .unit = METRIC_UNIT_MS,
+     .for_ms = 30 * MINUTE_MS,
+     .summary = TEXT("the disk of {subject} will be full within three days at this rate"),
+     .advice = TEXT("`kith plot {subject} disk --since 7d` shows when the growth began.")},
+    {.name = TEXT("memory-short"),
+     .series = TEXT("host/memory"),
+     .condition = TEXT("host/memory > 95 % for 10m"),
+     .threshold = 95 * SCALE,
+     .unit = METRIC_UNIT_PERCENT,
+     .for_ms = 10 * MINUTE_MS,
+     .summary = TEXT("{subject} is nearly out of memory"),
+     .advice = TEXT(
+         "`kith top` shows what uses it. Set resources.limits, or move a service with `kith move`.")},
+    {.name = TEXT("certificate-ends"),
+     .series = TEXT("kith/certificate_left"),
+     .condition = TEXT("kith/certificate_left < 14d"),
+     .below = true,
+     .threshold = 14 * DAY_MS * SCALE,
+     .unit = METRIC_UNIT_MS,
+     .summary = TEXT("the HTTPS certificate of {subject} expires within two weeks"),
+     .advice = TEXT("Replace the file that --http-cert names.")},
+    {.name = TEXT("disk-stands-still"),
+     .series = TEXT("kith/unstored"),
+     .condition = TEXT("kith/unstored > 10 for 1m"),
+     .threshold = 10 * SCALE,
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("writes to the disk of {subject} are stalled"),
+     .advice = TEXT(
+         "The host stays in the cluster and refuses changes until the disk recovers: see `dmesg` there.")},
+    {.name = TEXT("mesh-out"),
+     .series = TEXT("kith/mesh_out"),
+     .condition = TEXT("kith/mesh_out > 0 for 10s"),
+     .for_ms = OUTAGE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary =
+         TEXT("the mesh of {subject} is down: nothing on that host can reach a service through it"),
+     .advice =
+         TEXT("`kith why SERVICE -a {subject}` shows the reason, for any service with `mesh:`.")},
+    {.name = TEXT("network-out"),
+     .series = TEXT("kith/network_out"),
+     .condition = TEXT("kith/network_out > 0 for 10s"),
+     .for_ms = OUTAGE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("private networks do not work on {subject}"),
+     .advice = TEXT("The log of its kithd has the cause and the remedy.")},
+    {.name = TEXT("port-taken"),
+     .series = TEXT("kith/ports_taken"),
+     .condition = TEXT("kith/ports_taken > 0 for 30s"),
+     .for_ms = MINUTE_MS / 2,
+     .severity = ALERT_SEVERITY_WARNING,
+     .summary = TEXT("another program on {subject} has a published port"),
+     .advice = TEXT("`kith ports` names the port and the program.")},
+    {.name = TEXT("ingress-certificate"),
+     .series = TEXT("kith/ingress_certificate_bad"),
+     .condition = TEXT("kith/ingress_certificate_bad > 0 for 30s"),
+     .for_ms = MINUTE_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("an HTTPS ingress certificate on {subject} cannot be used"),
+     .advice = TEXT(
+         "`kith why SERVICE -a {subject}` shows which one, for any service with `ingress:`. It is loaded once its file is complete.")},
+    {.name = TEXT("https-expiring"),
+     .series = TEXT("service/*/https_used"),
+     .condition = TEXT("service/*/https_used > 83 %"),
+     .threshold = 83 * SCALE,
+     .unit = METRIC_UNIT_PERCENT,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("a certificate of {subject} has less than a sixth of its lifetime left"),
+     .advice = TEXT(
+         "`kith why {subject}` shows why it was not renewed. Replace a certificate of your own with `kith secret set`.")},
+    {.name = TEXT("backup-failed"),
+     .series = TEXT("service/*/backup_failed"),
+     .condition = TEXT("service/*/backup_failed > 0"),
+     .summary = TEXT("the last backup of {subject} has failed"),
+     .advice = TEXT("`kith backups {subject}` shows the reason.")},
+    {.name = TEXT("backup-overdue"),
+     .series = TEXT("service/*/backup_overdue"),
+     .condition = TEXT("service/*/backup_overdue > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("{subject} has missed two backups in a row"),
+     .advice = TEXT("`kith backups {subject}` shows the age of the last one, and the reason.")},
+    {.name = TEXT("volume-degraded"),
+     .series = TEXT("volume/*/degraded"),
+     .condition = TEXT("volume/*/degraded > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .summary = TEXT("a standby copy of the volume {subject} is missing or behind"),
+     .advice = TEXT("`kith volumes` shows the age of each copy, and the reason.")},
+    {.name = TEXT("volume-unavailable"),
+     .series = TEXT("volume/*/unavailable"),
+     .condition = TEXT("volume/*/unavailable > 0 for 1m"),
+     .for_ms = 1 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the volume {subject} is unavailable, and has not failed over"),
+     .advice = TEXT(
+         "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith volume move --empty` and `kith restore` with a backup.")},
+    {.name = TEXT("shared-user"),
+     .series = TEXT("service/*/shared_user"),
+     .condition = TEXT("service/*/shared_user > 0"),
+     .summary =
+         TEXT("service {subject} runs as the shared default user, and a limited role may run it"),
+     .advice =
+         TEXT("That role can read the data of all services with this user. Have its team apply "
+              "{subject} again, or apply it with `user: auto`.")},
+    {.name = TEXT("audit-unwritten"),
+     .series = TEXT("kith/audit_unwritten"),
+     .condition = TEXT("kith/audit_unwritten > 0 for 30s"),
+     .for_ms = MINUTE_MS / 2,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("{subject} cannot write the files of its audit log"),
+     .advice = TEXT(
+         "`kith audit {subject}` shows the reason. No line is lost, but the host refuses changes once 32 MiB of lines are pending.")},
+    {.name = TEXT("audit-broken"),
+     .series = TEXT("member/*/audit_broken"),
+     .condition = TEXT("member/*/audit_broken > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the audit log of {subject} has lost lines"),
+     .advice = TEXT(
+         "`kith audit verify {subject}` names the first one. Find out who removed its files or restored its data directory from a copy. This alert ends after a day.")},
+    {.name = TEXT("bus-growing"),
+     .series = TEXT("service/*/growing"),
+     .condition = TEXT("service/*/growing > 0 for 2m"),
+     .for_ms = 2 * MINUTE_MS,
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary =
+         TEXT("the message bus has not finished growing: queues and streams are closed or missing"),
+     .advice = TEXT(
+         "If `kith messages grow` was interrupted, run it again with the same directory: `kith messages` names it.")},
+    {.name = TEXT("standby-behind"),
+     .series = TEXT("realm/*/behind"),
+     .condition = TEXT("realm/*/behind > 5m"),
+     .threshold = 5ull * MINUTE_MS * SCALE,
+     .unit = METRIC_UNIT_MS,
+     .summary = TEXT("the standby cluster of {subject} is behind"),
+     .advice = TEXT(
+         "`kith standby {subject}` shows since when, and `kith bridges` whether the clusters are connected. If the active cluster is lost, so are the writes since then.")},
+    {.name = TEXT("clock-off"),
+     .series = TEXT("kith/clock_off"),
+     .condition = TEXT("kith/clock_off > 0s for 1m"),
+     .unit = METRIC_UNIT_MS,
+     .for_ms = 1 * MINUTE_MS,
+     .summary = TEXT("the clock of {subject} differs from most other hosts by more than 30 s"),
+     .advice = TEXT("Check that time is synchronised there: `timedatectl`.")},
+};
+
+static bool has_rule_named(const struct alert_rules *applied, struct bytes name)
+{
+    for (uint32_t i = 0; i < applied->rules_n; i++) {
+        if (bytes_equal(applied->rules[i].name, name))
+            return true;
+    }
+    return false;
+}
+
+const struct alert_rule *rule_set_defaults(uint32_t *ret_n)
+{
+    *ret_n = COUNT(defaults);
+    return defaults;
+}
+
+/* Returns the offset after the last slash. */
+static size_t last_part_offset(struct bytes series)
+{
+    size_t at = series.len;
+
+    while (at > 0 && series.data[at - 1] != '/')
+        at--;
+    return at;
+}
+
+const struct bytes *rule_set_anomaly_series(const struct rule_set *r, struct arena *mem,
+                                            uint32_t *ret_n)
+{
+    struct bytes *ret = arena_array(mem, r->rules_n, sizeof(*ret));
+    const struct bytes prefix = bytes_str(METRIC_ANOMALY);
+
+    *ret_n = 0;
+    for (uint32_t i = 0; i < r->rules_n; i++) {
+        struct bytes series = r->rules[i].series;
+        size_t at = last_part_offset(series), len = series.len - at;
+
+        if (r->rules[i].disabled || !bytes_starts(bytes_of(series.data + at, len), prefix))
+            continue;
+        ret[(*ret_n)++] = bytes_str(arena_printf(mem, "%.*s%.*s", (int)at,
+                                                 (const char *)series.data, (int)(len - prefix.len),
+                                                 (const char *)series.data + at + prefix.len));
+    }
+    return ret;
+}
+
+void rule_set_load(struct rule_set *r, const struct state *state)
+{
+    struct alert_rules applied = {0};
+    struct wire_error err;
+    struct row row;
+
+    rule_set_deinit(r);
+    if (state_get_into(state, TABLE_ID_ALERT, bytes_str(ALERT_KEY_RULES), &row) &&
+        alert_rules_decode(&applied, arena_bytes(&r->mem, row.value), &r->mem, &err) != 0)
+        applied = (struct alert_rules){0};
+    struct alert_rule *rules =
+        arena_array(&r->mem, applied.rules_n + COUNT(defaults), sizeof(*rules));
+
+    for (uint32_t i = 0; i < applied.rules_n; i++)
+        rules[r->rules_n++] = applied.rules[i];
+    for (uint32_t i = 0; i < COUNT(defaults) && !applied.no_defaults; i++) {
+        if (!has_rule_named(&applied, defaults[i].name))
+            rules[r->rules_n++] = defaults[i];
+    }
+    r->rules = rules;
+    r->applied_n = applied.rules_n;
+    r->no_defaults = applied.no_defaults;
+    r->receivers = applied.receivers;
+    r->receivers_n = applied.receivers_n;
+}
+
+void rule_set_deinit(struct rule_set *r)
+{
+    arena_deinit(&r->mem);
+    *r = (struct rule_set){0};
+}

@@ -1,0 +1,230 @@
+#include "core/control/commands/new_version.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/resize.h"
+#include "core/control/commands/rollback_data.h"
+#include "core/control/commands/spec_ownership.h"
+#include "core/control/commands/validate.h"
+#include "core/control/commands/validate_network.h"
+#include "core/control/control_internal.h"
+#include "core/control/placement/slot_data.h"
+#include "core/control/services/dedicated_uid.h"
+#include "core/control/services/progress.h"
+
+bool new_version_specs_equal(const struct service_spec *a, const struct service_spec *b)
+{
+    struct buf one = {0}, two = {0};
+
+    service_spec_encode(&one, a);
+    service_spec_encode(&two, b);
+    bool same = bytes_equal(buf_bytes(&one), buf_bytes(&two));
+
+    buf_deinit(&one);
+    buf_deinit(&two);
+    return same;
+}
+
+uint32_t new_version_health_baseline(const struct cmd_txn *cmd, const struct service *s)
+{
+    struct progress p;
+
+    progress_compute(&cmd->control->context.catalog, s, &p);
+    return p.next_to_update && s->row.healthy_baseline > p.healthy_count + 1
+               ? s->row.healthy_baseline
+               : p.healthy_count + 1;
+}
+
+void new_version_apply(struct cmd_txn *cmd, const struct service *s,
+                       const struct service_spec *spec, const struct ulid *spec_id)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    row.name = arena_bytes(&cmd->mem, s->row.name); /* Writing the row frees the catalog's copy. */
+    row.spec = *spec_id;
+    row.healthy_baseline = new_version_health_baseline(cmd, s);
+    cmd_txn_put_spec(cmd, &id, spec_id, spec);
+    cmd_txn_put_service(cmd, &id, &row);
+}
+
+struct service_spec new_version_inherit(struct cmd_txn *cmd, const struct service *s,
+                                        const struct service_spec *spec)
+{
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    struct service_spec ret = current ? resize_inherit(current, spec) : *spec;
+    bool has_data = current && (current->dir_name.len || slot_data_is_tracked(current));
+
+    ret.name = arena_bytes(&cmd->mem, s->row.name);
+    if (current && !ret.container.architectures_n &&
+        bytes_equal(current->container.image, ret.container.image) &&
+        bytes_equal(current->container.digest, ret.container.digest)) {
+        struct container_spec kept = {.architectures = current->container.architectures,
+                                      .architectures_n = current->container.architectures_n},
+                              copy;
+
+        wire_copy(&cmd->mem, &container_spec_struct, &copy, &kept);
+        ret.container.architectures = copy.architectures;
+        ret.container.architectures_n = copy.architectures_n;
+    }
+    if (current)
+        ret.dedicated_uid = dedicated_uid_inherit(current, spec);
+    ret.dir_name = has_data && !bytes_equal(spec_data_dir(current), ret.name)
+                       ? arena_bytes(&cmd->mem, spec_data_dir(current))
+                       : (struct bytes){0};
+    return ret;
+}
+
+bool new_version_matches_current(struct cmd_txn *cmd, const struct service *s,
+                                 const struct service_spec *spec)
+{
+    struct service_spec current =
+        new_version_inherit(cmd, s, service_spec(&cmd->control->context.catalog, s));
+    struct service_spec other = new_version_inherit(cmd, s, spec);
+
+    return new_version_specs_equal(&current, &other);
+}
+
+/* Returns the newest earlier version that differs from the current one, in cmd->mem, and its id; NULL if there is
+ * none. */
+static const struct service_spec *find_previous(struct cmd_txn *cmd, const struct service *s,
+                                                struct ulid *ret_id)
+{
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct state *state = cmd->turn->state;
+    struct ulid at = s->row.spec, before;
+
+    while (current && version_find_previous(state, &s->id, &at, &before)) {
+        const struct service_spec *spec = version_spec(state, &s->id, &before, &cmd->mem);
+
+        if (spec && !new_version_matches_current(cmd, s, spec)) {
+            *ret_id = before;
+            return spec;
+        }
+        at = before;
+    }
+    return NULL;
+}
+
+bool new_version_is_rolled_back(const struct service *s, const struct ulid *version)
+{
+    struct ulid applied = service_applied_version(s);
+
+    return ulid_is_zero(version) && !ulid_equal(&applied, &s->row.spec);
+}
+
+const struct service_spec *new_version_rollback_spec(struct cmd_txn *cmd, const struct service *s,
+                                                     const struct ulid *version)
+{
+    struct ulid id;
+
+    return ulid_is_zero(version) ? find_previous(cmd, s, &id)
+                                 : version_spec(cmd->turn->state, &s->id, version, &cmd->mem);
+}
+
+bool new_version_is_acyclic(struct cmd_txn *cmd, const struct service_spec *specs,
+                            const struct ulid *ids, uint32_t count)
+{
+    struct validate_error why = {0};
+    bool ok = validate_cycles(&cmd->control->context.catalog,
+                              &(struct apply){.specs = specs, .specs_n = count}, ids, &why);
+
+    if (!ok)
+        buf_printf(&cmd->text, "with the previous version of " BYTES_FMT " %s",
+                   BYTES_ARG(why.service), buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
+/* Makes the running version the applied one. The user may not have seen the automatic rollback, so going back
+ * further could undo a good version. */
+static void confirm_rollback(struct cmd_txn *cmd, const struct service *s,
+                             const struct ulid *applied)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id, earlier;
+
+    row.name = arena_bytes(&cmd->mem, s->row.name);
+    buf_printf(&cmd->text, BYTES_FMT " was already rolled back automatically, because ",
+               BYTES_ARG(row.name));
+    version_describe(&cmd->text, cmd->turn->state, &id, applied);
+    buf_str(&cmd->text, " failed. It keeps ");
+    version_describe(&cmd->text, cmd->turn->state, &id, &row.spec);
+    if (find_previous(cmd, s, &earlier)) {
+        buf_str(&cmd->text, ", and nothing restarts. Repeat the command to roll back to ");
+        version_describe(&cmd->text, cmd->turn->state, &id, &earlier);
+    } else {
+        buf_str(&cmd->text, ", and nothing restarts. There is no earlier version");
+    }
+    cmd_txn_put_service(cmd, &id, &row);
+}
+
+/* Claims the specification's ingress names and ports again. Another service may have taken one since the previous
+ * version released it. */
+static bool reclaim_names_and_ports(struct cmd_txn *cmd, struct service_spec *spec)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+    struct spec_ownership owner = {
+        .catalog = c, .turn = cmd->turn, .who = cmd->in->permissions, .mem = &cmd->mem};
+    struct apply request = {.specs = spec, .specs_n = 1};
+    struct validate_error why = {0};
+
+    *spec = *spec_ownership_record(&owner, spec, 1);
+    bool ok = spec_ownership_validate(c, &request, &why) &&
+              validate_network(c, &request, spec, &why.text);
+
+    if (!ok)
+        buf_printf(&cmd->text, "with the previous version %s", buf_cstr(&why.text));
+    buf_deinit(&why.text);
+    return ok;
+}
+
+bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const struct ulid *version,
+                           bool with_data)
+{
+    struct ulid applied = service_applied_version(s),
+                spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, 0);
+    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    bool auto_rolled_back = new_version_is_rolled_back(s, version);
+    struct ulid target = auto_rolled_back ? s->row.spec : *version;
+    bool has_target = !ulid_is_zero(&target);
+
+    if (auto_rolled_back && !with_data) {
+        confirm_rollback(cmd, s, &applied);
+        return true;
+    }
+    const struct service_spec *spec =
+        has_target ? new_version_rollback_spec(cmd, s, &target) : find_previous(cmd, s, &target);
+
+    if (!spec || !current) {
+        buf_str(&cmd->text, has_target
+                                ? "it has no such version: `kith rollout` lists those that are kept"
+                                : "it has no other version to roll back to");
+        return false;
+    }
+    struct service_spec next = new_version_inherit(cmd, s, spec);
+
+    /* A rollback keeps the confinement if that version uses the host's network. */
+    if (current->network.confined)
+        next.network.confined = next.network.mode == NETWORK_MODE_HOST;
+    if (validate_becomes_job(s, &next)) {
+        buf_str(&cmd->text, VALIDATE_BECOMES_JOB_TEXT);
+        return false;
+    }
+    if (!new_version_is_acyclic(cmd, &next, &s->id, 1) || !reclaim_names_and_ports(cmd, &next) ||
+        (with_data && !rollback_data_find_snapshot(cmd, s, &target, &next, &cmd->snapshot)))
+        return false;
+    buf_printf(&cmd->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
+    version_describe(&cmd->text, cmd->turn->state, &s->id, &target);
+    if (with_data) {
+        buf_printf(&cmd->text, ", with the data of the snapshot %s", ulid_text(&cmd->snapshot).s);
+        cmd->undo_log.why_irreversible =
+            "it has replaced data: use `kith rollback --with-data` again";
+        rollback_data_mark_good(cmd, &s->id, &spec_id);
+    }
+    if (current->copies && current->copies->count && !(next.copies && next.copies->count))
+        buf_str(&cmd->text, "; warning: that version has no standby copies, so they are removed");
+    if (current->backup && !next.backup)
+        buf_str(&cmd->text, "; warning: that version makes no backups");
+    new_version_apply(cmd, s, &next, &spec_id);
+    return true;
+}

@@ -1,0 +1,118 @@
+#include "core/control/endpoints/discovery_mesh.h"
+
+#include "core/control/catalog/catalog.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/context.h"
+#include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/endpoints/remote_mesh.h"
+#include "core/control/services/spec_vars.h"
+#include "core/wire/ingress_names.h"
+
+/* ---- allowed callers ---- */
+
+/*
+ * Applies `allow:` without an outage. A permitted caller is identified by its own address, which it gets when it
+ * starts. So when a list of callers takes effect, all callers stay permitted until the listed ones have restarted with
+ * their addresses.
+ */
+
+static bool has_outdated_instance(const struct catalog *c, const struct service *caller)
+{
+    const struct service_spec *spec = service_spec(c, caller);
+    struct instance *i;
+    bool outdated = false;
+
+    if (!spec || spec->on_change == ON_CHANGE_IGNORE || !spec_uses_variable(spec, "mesh"))
+        return false;
+    uint64_t values = spec_vars_hash(c, spec);
+
+    INSTANCES_FOREACH (i, service_instances(caller)) {
+        struct arena mem = {0};
+
+        outdated = outdated ||
+                   (instance_is_running(c, i) && instance_decode(i, &mem)->values_hash != values);
+        arena_deinit(&mem);
+    }
+    return outdated;
+}
+
+/* Whether an allowed caller still has an instance that was started with outdated variable values, and is going to
+ * restart. */
+static bool is_allow_pending(const struct catalog *c, const struct service_spec *spec)
+{
+    bool pending = false;
+
+    for (uint32_t i = 0; i < spec->mesh.allow_n && !pending; i++) {
+        const struct service *caller = catalog_find(c, spec->mesh.allow[i]);
+
+        pending = caller && has_outdated_instance(c, caller);
+    }
+    return pending;
+}
+
+/* ---- lookups ---- */
+
+/* Removes the ingress names for which another service has the winning claim. */
+static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog *c,
+                                   const struct service *s, struct arena *mem)
+{
+    uint32_t count = ingress_names_count(spec), kept = 0;
+    struct ingress_name *names = arena_array(mem, count, sizeof(*names));
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (!ingress_claims_winner(c, s, k))
+            names[kept++] = ingress_names_get(spec, k);
+    }
+    ingress_names_set(spec, names, kept);
+}
+
+void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const struct turn *t,
+                         struct effect_lookup *e, struct arena *mem)
+{
+    struct lookup_mesh *list = arena_array(mem, e->services_n, sizeof(*list));
+
+    e->mesh = list;
+    for (uint32_t k = 0; k < e->services_n; k++) {
+        struct bytes name = e->services[k].name;
+        const struct service *s = catalog_find(&c->catalog, name);
+        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+
+        if (!spec || spec->mesh.kind == MESH_KIND_NONE) {
+            e->mesh_n += remote_mesh_fill_entry(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
+            continue;
+        }
+        struct lookup_mesh *m = &list[e->mesh_n++];
+        *m = (struct lookup_mesh){.service = name,
+                                  .address = mesh_address_of(c->mesh_addrs, name, mem),
+                                  .spec = spec->mesh,
+                                  .version = s->row.spec,
+                                  .scales_to_zero = spec->scale.max && !spec->scale.min};
+        if (spec->scale.max && spec->scale.metric != SCALE_BY_CPU)
+            m->concurrency = spec->scale.concurrency ? spec->scale.concurrency : 1;
+        drop_conflicting_names(&m->spec, &c->catalog, s, mem);
+        remote_mesh_set_fallback(ep, c, t, spec, m, mem);
+        m->callers = mesh_list_callers(c->mesh_addrs, spec, &m->callers_n, mem);
+        mesh_canaries_fill(m, t->state, s, spec, mem);
+        if (is_allow_pending(&c->catalog, spec)) {
+            m->spec.allow_n = 0;
+            ep->discovery.allow_pending = true;
+        }
+    }
+}
+
+void discovery_mesh_recheck_allow(struct discovery *d, const struct catalog *c)
+{
+    const struct service *s;
+
+    if (!d->allow_pending)
+        return;
+    d->allow_pending = false;
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = service_spec(c, s);
+
+        if (spec && spec->mesh.allow_n)
+            lookup_changes_add_name(&d->changes, s->row.name);
+    }
+}

@@ -1,0 +1,54 @@
+#ifndef KITH_CONTROL_EGRESS_POLICY_H
+#define KITH_CONTROL_EGRESS_POLICY_H
+/*
+ * The egress policy, checked before anything is sent to another cluster. An item may leave if the bridge or the
+ * service's own file exports it and no residency (data location) rule forbids it. `stay: [EU]` allows clusters whose
+ * location is EU or inside it, such as EU/DE, but not a cluster without a location. A rule overrides every export. The
+ * services and keys of a drill (failover test) are never exported. The other cluster's role may restrict more:
+ * bridge_permissions.h.
+ *
+ * The encoder (exports.h) takes a struct export_permit, which only this module can create.
+ */
+#include "core/control/federation/bridge_rows.h"
+#include "lib/base/arena.h"
+#include "lib/base/pattern.h"
+
+struct export_permit;
+
+/* Returns a proof, in mem, that the service may be exported, or NULL. Then *ret_rule names the residency rule that
+ * withholds it, or is empty if it is not exported at all. `spec` is NULL for a service without a specification. */
+const struct export_permit *egress_permit_service(struct bytes service,
+                                                  const struct service_spec *spec,
+                                                  const struct bridge *to,
+                                                  const struct residency_row *rules,
+                                                  struct bytes *ret_rule, struct arena *mem);
+/* Returns the name of the residency rule that forbids copying a service or key to the cluster, such as the standby
+ * of its realm (realm_snapshot.h); empty if there is none. Checks `key` if `service` is empty. */
+struct bytes egress_find_realm_rule(struct bytes service, struct bytes key, const struct bridge *to,
+                                    const struct residency_row *rules);
+/* Whether the service's own specification exports it to the bridge. */
+bool egress_spec_exports_to(const struct service_spec *spec, struct bytes bridge);
+/* Whether the key is exported to the other cluster, and not withheld. */
+bool egress_allows_key(struct bytes key, const struct bridge *to,
+                       const struct residency_row *rules);
+/* Returns the residency rule that withholds a stream or queue of the message bus from the cluster, or an empty
+ * string. */
+struct bytes egress_find_bus_rule(struct bytes name, const struct bridge *to,
+                                  const struct residency_row *rules);
+/* Whether the queue or stream is exported to the cluster, and not withheld. */
+bool egress_allows_stream(struct bytes name, bool queue, const struct bridge *to,
+                          const struct residency_row *rules);
+/* The parsed topic patterns of a bridge, built once for many messages. */
+struct egress_topics { /* A zeroed struct allows nothing. */
+    struct pattern *exported, *withheld;
+    uint32_t exported_n, withheld_n;
+};
+void egress_parse_topics(const struct bridge *to, const struct residency_row *rules,
+                         struct egress_topics *ret, struct arena *mem);
+bool egress_allows_topic(const struct egress_topics *topics, const struct topic *topic);
+/* Returns the residency rule that withholds a topic from the cluster, or an empty string. */
+struct bytes egress_find_topic_rule(const struct topic *topic, const struct bridge *to,
+                                    const struct residency_row *rules);
+struct bytes export_permit_name(const struct export_permit *permit);
+
+#endif

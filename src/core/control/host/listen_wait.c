@@ -1,0 +1,97 @@
+#include "core/control/host/listen_wait.h"
+
+#include "core/control/common/context.h"
+#include "core/control/host/local_instance.h"
+#include "core/control/host/net_attach.h"
+#include "core/control/host/rebind.h"
+
+/* The numbers that identify this module's check results. health_probes.c and request_drain.c use lower numbers. */
+#define CHECK_OWN_SOCKETS         (UINT64_C(2) << 56)
+#define CHECK_PREDECESSOR_SOCKETS (UINT64_C(3) << 56)
+
+#define TIMEOUT_MS 1000
+
+/* On the host's network, an instance's sockets can be identified only by its ports. */
+static bool has_known_sockets(const struct local_instance *i)
+{
+    return i->ports_n || net_attach_has_namespace(i->spec);
+}
+
+static const struct local_instance *find_predecessor(const struct local_instances *locals,
+                                                     const struct local_instance *i)
+{
+    struct local_instance *other;
+
+    TREE_FOREACH_FROM(other, local_tree, local_instances_first(locals))
+    {
+        if (other != i && other->being_replaced && other->phase == PHASE_UP &&
+            ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0)
+            return has_known_sockets(other) ? other : NULL;
+    }
+    return NULL;
+}
+
+void listen_wait_begin(const struct local_instances *locals, struct local_instance *i)
+{
+    bool has_checks =
+        i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
+
+    i->listening = (struct listen_wait){0};
+    if (!has_checks && has_known_sockets(i) && find_predecessor(locals, i))
+        i->listening.next_us = i->min_up_at_us;
+}
+
+static void poll_sockets(const struct context *c, struct turn *t, const struct local_instance *i,
+                         const struct local_instance *target, uint64_t number)
+{
+    struct open_requests sockets = {.ports = target->ports,
+                                    .ports_n = target->ports_n,
+                                    .pid = net_attach_has_namespace(target->spec) ? target->pid : 0,
+                                    .listeners = true};
+
+    if (!sockets.pid)
+        sockets.addr = rebind_local_addr(c, target);
+    effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
+                                         .check = {.instance = i->id,
+                                                   .number = number,
+                                                   .timeout_ms = TIMEOUT_MS,
+                                                   .requests = sockets}});
+}
+
+void listen_wait_tick(const struct context *c, struct turn *t, struct local_instance *i)
+{
+    if (!listen_wait_is_active(&i->listening) || t->now_us < i->listening.next_us)
+        return;
+    i->listening.next_us = t->now_us + LISTEN_WAIT_POLL;
+    poll_sockets(c, t, i, i, CHECK_OWN_SOCKETS);
+}
+
+static void end_wait(struct local_instance *i)
+{
+    if (i->listening.reported)
+        local_instance_set_reason(i, "runs");
+    i->listening = (struct listen_wait){0};
+}
+
+void listen_wait_on_check_result(const struct local_instances *locals, struct context *c,
+                                 struct turn *t, struct local_instance *i,
+                                 const struct event_checked *e)
+{
+    if (i->phase != PHASE_UP || !listen_wait_is_active(&i->listening))
+        return;
+    if (e->number == CHECK_OWN_SOCKETS) {
+        const struct local_instance *other = e->ok ? NULL : find_predecessor(locals, i);
+
+        if (other)
+            poll_sockets(c, t, i, other, CHECK_PREDECESSOR_SOCKETS);
+        else
+            end_wait(i);
+    } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !e->ok) {
+        end_wait(i);
+    } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !i->listening.reported) {
+        i->listening.reported = true;
+        local_instance_set_reason(
+            i, "does not listen on a port yet; the previous instance serves until it does");
+        local_instance_publish(c, t, i);
+    }
+}

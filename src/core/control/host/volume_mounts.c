@@ -1,0 +1,329 @@
+#include "core/control/host/volume_mounts.h"
+
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/common/context.h"
+#include "core/control/host/fencing.h"
+#include "core/control/host/lifecycle.h"
+#include "core/control/placement/slot_data.h"
+
+#include <string.h>
+
+struct bytes stored_row_make_key(const struct ulid *node, struct bytes what, struct arena *mem)
+{
+    uint8_t *key = arena_alloc(mem, sizeof(node->b) + what.len);
+
+    memcpy(key, node->b, sizeof(node->b));
+    if (what.len)
+        memcpy(key + sizeof(node->b), what.data, what.len);
+    return bytes_of(key, sizeof(node->b) + what.len);
+}
+
+static bool has_blob(const struct context *c, const struct turn *t, struct bytes digest)
+{
+    struct arena mem = {0};
+    bool has =
+        state_get(t->state, TABLE_ID_STORED, stored_row_make_key(&c->self, digest, &mem)) != NULL;
+
+    arena_deinit(&mem);
+    return has;
+}
+
+static const struct mount_spec *find_missing_content(const struct context *c, const struct turn *t,
+                                                     const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_CONTENT && !has_blob(c, t, m->content))
+            return m;
+    }
+    return NULL;
+}
+
+bool volume_mounts_in_use(const struct local_instances *locals, struct bytes name)
+{
+    struct local_instance *i;
+
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        if (i->phase != PHASE_IDLE && spec_mounts_volume(i->spec, name))
+            return true;
+    }
+    return false;
+}
+
+/* Whether a job run in progress uses a volume that is part of `move`. */
+static bool has_job_run(const struct local_instances *locals, const struct context *c,
+                        const struct ulid *move)
+{
+    struct local_instance *i;
+
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        VOLUME_USES_FOREACH (m, &c->catalog.volumes,
+                             i->scheduled_run_ms && i->phase != PHASE_IDLE ? i->spec : NULL) {
+            const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+            if (v && ulid_equal(&v->move, move))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether a move of the volume forbids the instance to run now. Job runs in progress finish first. */
+static bool is_blocked_by_move(const struct local_instances *locals, const struct context *c,
+                               const struct local_instance *i, const struct volume *v)
+{
+    if (v->state != VOLUME_STATE_STOPPING)
+        return v->state == VOLUME_STATE_STOPPED;
+    return (i->scheduled_run_ms && i->phase == PHASE_IDLE) || !has_job_run(locals, c, &v->move);
+}
+
+bool volume_mounts_are_locked(const struct context *c, const struct data_lock *lock,
+                              const struct local_instance *i)
+{
+    if (lock->has_directory && ulid_equal(&i->service, &lock->service) &&
+        slot_compare(&i->slot, &lock->slot) == 0)
+        return true;
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes,
+                         lock->mode != DATA_LOCK_NONE || lock->volumes_n ? i->spec : NULL) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        if (v && volume_is_pooled(v) && ulid_equal(&v->pool.set, &lock->copy_set))
+            return true;
+        for (uint32_t k = 0; v && k < lock->volumes_n; k++) {
+            if (ulid_equal(&v->id, &lock->volumes[k]) &&
+                (!m->read_only || lock->mode == DATA_LOCK_REPLACE))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Whether the service's data directory is a removed volume that this host has yet to delete. */
+static bool is_dir_being_removed(const struct context *c, const struct service_spec *spec)
+{
+    const struct volumes *all = &c->catalog.volumes;
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING && volume_is_directory(v->name) &&
+            spec_mounts_volume(spec, v->name) && volume_has_leftover_on(v, &c->self))
+            return true;
+    }
+    return false;
+}
+
+const char *volume_mounts_stop_reason(const struct local_instances *locals, const struct context *c,
+                                      const struct turn *t, const struct local_instance *i)
+{
+    if (c->data_lock.mode == DATA_LOCK_REPLACE && volume_mounts_are_locked(c, &c->data_lock, i))
+        return "its data is being restored";
+    if (is_dir_being_removed(c, i->spec))
+        return "its data directory was removed";
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        if (!v)
+            return "its volume was removed";
+        if (!ulid_equal(&v->home, &c->self))
+            return "its volume is on another host";
+        if (is_blocked_by_move(locals, c, i, v))
+            return "its volume moves to another host";
+        if (v->state == VOLUME_STATE_SWITCHING)
+            return "its volume moves into or out of the pool";
+        if (fencing_must_stop(c, t, v))
+            return "its host's lease has expired: a majority of the voters must renew it";
+    }
+    return NULL;
+}
+
+/* Whether a removed volume of this name is still here. Its deletion waits until no instance uses the name. */
+static bool awaits_old_volume_removal(const struct context *c, struct bytes name)
+{
+    const struct volumes *all = &c->catalog.volumes;
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+
+        if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->home, &c->self) &&
+            volume_has_leftover_on(v, &c->self) && bytes_equal(v->name, name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_usable(const struct context *c, const struct volume *v)
+{
+    return v && ulid_equal(&v->home, &c->self) && !awaits_old_volume_removal(c, v->name) &&
+           (v->state == VOLUME_STATE_READY || v->state == VOLUME_STATE_COPYING ||
+            v->state == VOLUME_STATE_STARTING || v->state == VOLUME_STATE_CONVERTING);
+}
+
+/* The volumes of a group are converted together, so all of them wait for the next attempt. */
+static bool has_conversion_failed(const struct context *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(&c->catalog, v->name, &mem);
+    bool failed = v->conversion_failed;
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *other = volumes_find(&c->catalog.volumes, group.names[k]);
+
+        failed |= other && other->conversion_failed;
+    }
+    arena_deinit(&mem);
+    return failed;
+}
+
+/* Returns why the start must wait for the pool, or NULL. A volume is converted before the start, because a database
+ * that is stopped while it initialises may never start again. */
+static const char *pool_wait_reason(const struct context *c, const struct turn *t,
+                                    const struct local_instance *i, const struct volume *v)
+{
+    if (i->spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
+        !has_conversion_failed(c, v))
+        return " to move into the pool";
+    return fencing_wait_reason(c, t, v);
+}
+
+bool volume_mounts_are_ready(const struct context *c, const struct turn *t,
+                             const struct service_spec *spec)
+{
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, spec) {
+        if (!is_usable(c, volumes_find(&c->catalog.volumes, m->volume)))
+            return false;
+    }
+    return !find_missing_content(c, t, spec);
+}
+
+/* Whether the slot's own data is here. That data must first follow the volumes (slot_handover.h). */
+static bool has_slot_data(const struct context *c, const struct local_instance *i)
+{
+    const struct placement *p = local_own_placement(c, i);
+    struct data_location data = slot_data_locate(&c->catalog, p);
+
+    return p && !i->scheduled_run_ms && slot_data_is_tracked(i->spec) &&
+           ulid_equal(&data.node, &c->self);
+}
+
+static void set_wait_reason(const struct context *c, struct local_instance *i,
+                            const struct mount_spec *m, const struct volume *v)
+{
+    if (!v && m->must_exist)
+        local_instance_set_reason(i,
+                                  "waits for the volume " BYTES_FMT
+                                  ", which does not exist: `kith volume create` makes it",
+                                  BYTES_ARG(m->volume));
+    else if (!v)
+        local_instance_set_reason(
+            i, "waits until a majority of the voters has created the volume " BYTES_FMT,
+            BYTES_ARG(m->volume));
+    else
+        local_instance_set_reason(
+            i, "waits for the volume " BYTES_FMT ", which is %s on " BYTES_FMT "%s" BYTES_FMT,
+            BYTES_ARG(m->volume), volume_state_name(v->state),
+            BYTES_ARG(node_display_name(&c->catalog, &v->home)), v->note.len ? ": " : "",
+            BYTES_ARG(v->note));
+}
+
+static bool awaits_snapshot(struct context *c, struct turn *t, struct local_instance *i)
+{
+    const struct volume *v = snapshot_volume_of(&c->catalog, i->spec);
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    struct arena mem = {0};
+    const char *why = v && s ? snapshot_wait_reason(t->state, v, s, &mem) : NULL;
+
+    if (why) {
+        local_instance_set_reason(i, "waits for the volume " BYTES_FMT "%s", BYTES_ARG(v->name),
+                                  why);
+        local_instance_publish(c, t, i);
+    }
+    arena_deinit(&mem);
+    return why != NULL;
+}
+
+/* New data is created in the pool, for the reason given at pool_wait_reason(). Existing data is converted while the
+ * instance runs. */
+static bool awaits_directory(struct context *c, struct turn *t, struct local_instance *i)
+{
+    bool needs_volume = spec_pools_directory(i->spec) && slot_number(&i->slot) == 0 &&
+                        !volumes_directory_of(&c->catalog.volumes, i->spec);
+    struct data_location data =
+        slot_data_locate(&c->catalog, needs_volume ? local_own_placement(c, i) : NULL);
+
+    if (is_dir_being_removed(c, i->spec))
+        local_instance_set_reason(i, "waits until its previous data directory is deleted");
+    else if (needs_volume && ulid_is_zero(&data.node))
+        local_instance_set_reason(
+            i, "waits until a majority of the voters has made its data directory a volume");
+    else
+        return false;
+    local_instance_publish(c, t, i);
+    return true;
+}
+
+bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, struct turn *t,
+                             struct local_instance *i)
+{
+    const struct volume *pinning_volume = volumes_find_pinning(&c->catalog, i->spec);
+    const struct mount_spec *content = find_missing_content(c, t, i->spec);
+
+    if (pinning_volume && !ulid_equal(&pinning_volume->home, &c->self) && !has_slot_data(c, i)) {
+        local_instance_set_reason(i, "the volume " BYTES_FMT " is on " BYTES_FMT,
+                                  BYTES_ARG(pinning_volume->name),
+                                  BYTES_ARG(node_display_name(&c->catalog, &pinning_volume->home)));
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        return true;
+    }
+    if (volume_mounts_are_locked(c, &c->data_lock, i)) {
+        local_instance_set_reason(i, "waits for a backup or a restore of its data");
+        local_instance_publish(c, t, i);
+        return true;
+    }
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+        bool move_deferred = v && ulid_equal(&v->home, &c->self) &&
+                             v->state == VOLUME_STATE_STOPPING &&
+                             !is_blocked_by_move(locals, c, i, v);
+        const char *pool_reason =
+            move_deferred || is_usable(c, v) ? pool_wait_reason(c, t, i, v) : NULL;
+
+        if (pool_reason)
+            local_instance_set_reason(i, "waits for the volume " BYTES_FMT "%s",
+                                      BYTES_ARG(m->volume), pool_reason);
+        else if (move_deferred || is_usable(c, v))
+            continue;
+        else
+            set_wait_reason(c, i, m, v);
+        local_instance_publish(c, t, i);
+        return true;
+    }
+    if (content) {
+        local_instance_set_reason(i,
+                                  "waits for the files of " BYTES_FMT
+                                  " from another host; if none has them, deploy again",
+                                  BYTES_ARG(content->target));
+        local_instance_publish(c, t, i);
+    }
+    return content != NULL || awaits_directory(c, t, i) || awaits_snapshot(c, t, i);
+}
+
+void volume_mounts_resolve(const struct context *c, struct local_instance *i)
+{
+    struct container_spec *container = &i->launch.container;
+    struct mount_spec *mounts = arena_array(&i->launch_mem, container->mounts_n, sizeof(*mounts));
+
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        mounts[k] = container->mounts[k];
+        if (mounts[k].kind != MOUNT_KIND_VOLUME)
+            continue;
+        const struct volume *v = volumes_find(&c->catalog.volumes, mounts[k].volume);
+
+        mounts[k].volume =
+            v ? arena_bytes(&i->launch_mem, bytes_str(ulid_text(&v->id).s)) : (struct bytes){0};
+    }
+    container->mounts = mounts;
+}

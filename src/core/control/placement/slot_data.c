@@ -1,0 +1,208 @@
+#include "core/control/placement/slot_data.h"
+
+#include "core/control/services/references.h"
+
+bool slot_data_is_tracked(const struct service_spec *spec)
+{
+    return spec && (spec->data == DATA_KIND_PERSISTENT || spec_uses_variable(spec, "data"));
+}
+
+bool spec_is_stateful(const struct service_spec *spec)
+{
+    return slot_data_is_tracked(spec) || spec_has_volumes(spec);
+}
+
+const struct mount_spec *slot_data_find_host_path(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; spec && spec->data == DATA_KIND_PERSISTENT && k < spec->container.mounts_n;
+         k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_HOST &&
+            !spec->container.mounts[k].read_only)
+            return &spec->container.mounts[k];
+    }
+    return NULL;
+}
+
+struct data_location slot_data_locate_placed(const struct catalog *c, const struct placement *p)
+{
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
+    struct data_location ret = {0};
+    struct arena mem = {0};
+
+    if (!p)
+        return ret;
+    const struct instance_row *reported = i ? instance_decode(i, &mem) : NULL;
+
+    if (reported && !ulid_is_zero(&reported->lineage))
+        ret = (struct data_location){.node = *instance_node(i), .lineage = reported->lineage};
+    else if (!ulid_is_zero(&p->row.data_node))
+        ret = (struct data_location){.node = p->row.data_node, .lineage = p->row.lineage};
+    else if (!reported ||
+             reported->started_ms) /* a host that has not reported may have started it */
+        ret.node = p->row.node;
+    arena_deinit(&mem);
+    return ret;
+}
+
+const struct volume *slot_data_find_volume(const struct catalog *c, const struct placement *p)
+{
+    const struct service *s = p && c->volumes.directories_n ? catalog_get(c, &p->service) : NULL;
+    struct slot first = slot_ordinal(0);
+
+    if (!s || !s->has_row || slot_compare(&p->slot, &first) != 0)
+        return NULL;
+    return volumes_directory_of(&c->volumes, service_spec(c, s));
+}
+
+struct data_location slot_data_locate(const struct catalog *c, const struct placement *p)
+{
+    const struct volume *v = slot_data_find_volume(c, p);
+
+    return v ? (struct data_location){.node = v->home, .lineage = v->id}
+             : slot_data_locate_placed(c, p);
+}
+
+/* Whether the host has been lost for longer than the service waits for its data. */
+static bool has_data_wait_expired(const struct lost_hosts *lost_hosts, const struct turn *t,
+                                  const struct service_spec *spec, const struct ulid *node,
+                                  kith_time *at_us)
+{
+    const struct lost_host *host = lost_hosts_find(lost_hosts, node);
+
+    if (!spec->data_wait_ms || !host)
+        return false;
+    kith_time until_us = host->lost_us + (kith_time)spec->data_wait_ms * KITH_MS;
+
+    if (t->now_us < until_us)
+        *at_us = kith_time_min(*at_us, until_us);
+    return t->now_us >= until_us;
+}
+
+/* The instance may still run on its dead host, and a partition must not create a second one. */
+static bool waits_for_owner(const struct catalog *c, const struct placement *previous)
+{
+    const struct member *host = members_get(c->members, &previous->row.node);
+    const struct instance *i = catalog_placed_instance(c, previous);
+
+    if (!host || host->state != MEMBER_STATE_DEAD || host->forgotten)
+        return false;
+    return !i || (i->state != INSTANCE_STATE_REFUSED && i->state != INSTANCE_STATE_FAILED &&
+                  (!i->abandoned || instance_state_has_process((enum instance_state)i->state)));
+}
+
+static bool is_slot_bound(const struct catalog *c, const struct lost_hosts *lost_hosts,
+                          const struct turn *t, const struct service_spec *spec,
+                          const struct placement *previous, struct ulid *ret, kith_time *at_us)
+{
+    *ret = previous->row.node;
+    if (spec->partition == PARTITION_OWNER && waits_for_owner(c, previous))
+        return true;
+    if (spec->data != DATA_KIND_PERSISTENT)
+        return false;
+    *ret = slot_data_locate(c, previous).node;
+    return !ulid_is_zero(ret) &&
+           (node_is_alive(c, ret) || !has_data_wait_expired(lost_hosts, t, spec, ret, at_us));
+}
+
+bool slot_data_find_bound_host(const struct catalog *c, const struct lost_hosts *lost_hosts,
+                               const struct turn *t, const struct service *s,
+                               const struct placement *previous, struct ulid *ret, kith_time *at_us)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    if (spec && previous && !slot_data_find_volume(c, previous) &&
+        is_slot_bound(c, lost_hosts, t, spec, previous, ret, at_us))
+        return true;
+    const struct volume *pinning_volume = volumes_find_pinning(c, spec);
+
+    if (pinning_volume)
+        *ret = pinning_volume->home;
+    return pinning_volume != NULL;
+}
+
+/* Whether the row names an existing instance, which keeps its data. Copies the reported lineage to row->data. The
+ * host reports it only after the start; until then it is zero, which requires no particular lineage. */
+static bool adopt_instance_data(const struct catalog *c, struct placement_row *row)
+{
+    const struct instance *i = catalog_instance(c, &row->node, &row->instance);
+    struct arena mem = {0};
+    bool ret = false;
+
+    if (i) {
+        const struct instance_row *reported = instance_decode(i, &mem);
+
+        row->lineage = reported->lineage;
+        ret = !ulid_is_zero(&reported->lineage) || i->state != INSTANCE_STATE_PENDING;
+    }
+    arena_deinit(&mem);
+    return ret;
+}
+
+void slot_data_fill_placement(const struct catalog *c, const struct service *s,
+                              const struct placement *previous, struct placement_row *row)
+{
+    struct data_location current = slot_data_locate(c, previous);
+
+    if (!previous || !slot_data_is_tracked(service_spec(c, s)))
+        return;
+    row->previous_lineage = previous->row.previous_lineage;
+    if (!ulid_is_zero(&row->node) && adopt_instance_data(c, row)) {
+        row->data_node = row->node;
+        if (ulid_is_zero(&row->lineage) && ulid_equal(&row->instance, &previous->row.instance))
+            row->lineage = previous->row.lineage; /* the lineage it is starting with */
+        if (!ulid_is_zero(&row->lineage) && !ulid_equal(&row->lineage, &current.lineage))
+            row->previous_lineage = current.lineage;
+    } else if (ulid_is_zero(&current.node)) { /* no data yet: keep a request for a new lineage */
+        row->lineage = ulid_is_zero(&previous->row.lineage) ? previous->row.lineage : row->instance;
+    } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &current.node)) {
+        row->lineage = current.lineage;
+        row->data_node = current.node;
+    } else {
+        /* The slot starts on a host without its data: a new lineage, named after the instance. */
+        row->lineage = row->instance;
+        row->previous_lineage =
+            ulid_is_zero(&current.lineage) ? previous->row.instance : current.lineage;
+    }
+}
+
+bool slot_data_has_moved(const struct placement *p, const struct instance *i)
+{
+    if (!p || p->epoch < SLOT_DATA_HANDOVER_EPOCHS || ulid_equal(&p->row.instance, instance_id(i)))
+        return false;
+    struct arena mem = {0};
+    const struct instance_row *reported = instance_decode(i, &mem);
+    bool moved = reported->epoch <= p->epoch - SLOT_DATA_HANDOVER_EPOCHS &&
+                 ulid_equal(&reported->lineage, &p->row.lineage);
+
+    arena_deinit(&mem);
+    return moved;
+}
+
+static const struct placement *find_placement_by_name(const struct service *s, struct bytes slot)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    {
+        struct buf text = {0};
+
+        slot_print(&text, &p->slot);
+        bool same = bytes_equal(buf_bytes(&text), slot);
+
+        buf_deinit(&text);
+        if (same)
+            return p;
+    }
+    return NULL;
+}
+
+bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
+                          const struct ulid *node, const struct ulid *lineage)
+{
+    const struct service *s = references_data_owner(c, row->service);
+    struct data_location current =
+        slot_data_locate(c, s ? find_placement_by_name(s, row->slot) : NULL);
+
+    return !row->retained && ulid_equal(&current.node, node) &&
+           (ulid_is_zero(&current.lineage) || ulid_equal(&current.lineage, lineage));
+}

@@ -1,0 +1,69 @@
+#ifndef KITH_CONTROL_SLOT_DATA_H
+#define KITH_CONTROL_SLOT_DATA_H
+/*
+ * Tracks the persistent data of a slot (one replica position of a service): its identity, the host that holds it, and
+ * whether it binds the slot to that host.
+ *
+ * Data is identified by its lineage, a ULID whose timestamp is the creation time. A slot starts a new lineage whenever
+ * it does not start from the directory on the last host that accepted it. The placement names the lineage that the
+ * instance should have, and the instance's host reports the actual lineage. A directory of another lineage is retained
+ * but not used, so older state never replaces newer state.
+ *
+ * With `data: state` the slot waits for the host that has the data, even if that host left or was forgotten, until the
+ * service's timeout expires or a user abandons the data. A cache does not bind its slot.
+ *
+ * With `partition: owner` a slot likewise stays with a lost host, regardless of data, until that host returns, leaves
+ * or is forgotten.
+ *
+ * Otherwise a slot is bound to the host of its named volumes, if it has any (catalog/volumes.h). While its data
+ * directory is itself a volume (storage/directory_volumes.h), that volume determines where the data is.
+ *
+ * Lineages are tracked only for services with `data: state` or ${data}.
+ */
+#include "core/control/catalog/lost_hosts.h"
+#include "core/control/catalog/service_status.h"
+
+#define SLOT_DATA_HANDOVER_EPOCHS 10000u /* epochs that a placement skips when its data has moved */
+
+struct data_location {
+    struct ulid node;    /* the host that has the data; zero if there is no data yet */
+    struct ulid lineage; /* zero if unknown, as for data that predates lineages */
+};
+
+/* Whether the service's slots have a data directory whose lineage is tracked. */
+bool slot_data_is_tracked(const struct service_spec *spec);
+
+/* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
+bool spec_is_stateful(const struct service_spec *spec);
+
+/* Returns a writable host path that a `data: state` service mounts, or NULL. Kith cannot move such state, so a drain
+ * skips the service. */
+const struct mount_spec *slot_data_find_host_path(const struct service_spec *spec);
+
+/* Locates the data of the placement's slot. Returns zeros if `p` is NULL. */
+struct data_location slot_data_locate(const struct catalog *c, const struct placement *p);
+/* Like slot_data_locate(), but uses only the placement and its instance, and ignores volumes. */
+struct data_location slot_data_locate_placed(const struct catalog *c, const struct placement *p);
+/* Returns the volume that serves as the slot's data directory, or NULL. */
+const struct volume *slot_data_find_volume(const struct catalog *c, const struct placement *p);
+
+/* Whether `lineage` on `node` is the current data of the slot that `row` names. */
+bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
+                          const struct ulid *node, const struct ulid *lineage);
+
+/* Stores the host that the slot is bound to in *ret, or returns false if it is unbound. Lowers *at_us to when the
+ * binding times out. */
+bool slot_data_find_bound_host(const struct catalog *c, const struct lost_hosts *lost_hosts,
+                               const struct turn *t, const struct service *s,
+                               const struct placement *previous, struct ulid *ret,
+                               kith_time *at_us);
+
+/* Fills in the data fields of a slot's next placement. row->node and row->instance must be set. */
+void slot_data_fill_placement(const struct catalog *c, const struct service *s,
+                              const struct placement *previous, struct placement_row *row);
+
+/* Whether the instance's data has since moved to another host. If so, a row that shows the instance as running is
+ * stale. */
+bool slot_data_has_moved(const struct placement *p, const struct instance *i);
+
+#endif

@@ -1,0 +1,160 @@
+/* Rebalancing moves instances off busy hosts gradually and without disruption. */
+#include "test.h"
+
+#include "world.h"
+
+/* Three hosts of which the third was away when all was placed. */
+static struct world *uneven(const struct service_spec *specs, uint32_t n, uint32_t instances)
+{
+    struct world *w = world_new(3);
+
+    world_leave(w, 2);
+    world_run(w, 2 * KITH_SEC);
+    world_apply(w, 0, specs, n);
+    world_until(w, world_healthy(w, 0, "web") == instances, 10 * KITH_SEC);
+    world_restart(w, 2);
+    world_run(w, 5 * KITH_SEC);
+    assert_int_equal(world_running_on(w, 2, "web"), 0);
+    return w;
+}
+
+static void ask(struct world *w)
+{
+    struct change request = {.kind = COMMAND_KIND_REBALANCE};
+    struct buf payload = {0};
+
+    request.id.b[0] = 1;
+    change_encode(&payload, &request);
+    world_request(w, 0, WIRE_CHANGE, buf_bytes(&payload));
+    buf_deinit(&payload);
+    assert_true(world_done(w));
+}
+
+static void test_instances_are_moved_one_at_a_time(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    world_run(w, REBALANCE_QUIET_PERIOD - 10 * KITH_SEC);
+    assert_int_equal(world_running_on(w, 2, "web"), 0); /* it waits for quiet first */
+    world_until(w, world_running_on(w, 2, "web") == 1, 2 * KITH_MIN);
+    world_pass(w, REBALANCE_INTERVAL - 2 * KITH_MIN);
+    assert_int_equal(world_running_on(w, 2, "web"), 1);
+    world_until(w, world_running_on(w, 2, "web") == 2, 5 * KITH_MIN);
+    size_t at = world_log_end(w);
+    world_pass(w, 3 * REBALANCE_INTERVAL);
+    assert_int_equal(world_logged(w, "\nstart web", at), 0); /* even is even */
+    world_free(w);
+}
+
+/* The coordinator checks the cluster once a minute. This deploy starts and ends between two checks. */
+static void test_a_short_deploy_restarts_the_quiet_period(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL), api = world_spec("api", 1, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    world_run(w, REBALANCE_QUIET_PERIOD - 40 * KITH_SEC);
+    world_apply(w, 0, &api, 1);
+    world_until(w, world_healthy(w, 0, "api") == 1, 10 * KITH_SEC);
+    world_run(w, REBALANCE_QUIET_PERIOD - 20 * KITH_SEC);
+    assert_int_equal(world_running_on(w, 2, "web"), 0);
+    world_until(w, world_running_on(w, 2, "web") == 1, 2 * KITH_MIN);
+    world_free(w);
+}
+
+static void test_the_runs_of_a_job_do_not_restart_the_quiet_period(void **state)
+{
+    (void)state;
+    struct service_spec specs[] = {world_spec("web", 6, NULL), world_spec("report", 0, NULL)};
+
+    specs[1].check = (struct check_spec){0};
+    specs[1].on_exit = ON_EXIT_NEVER;
+    specs[1].job =
+        (struct job_spec){.kind = JOB_KIND_EVERY, .interval_ms = 30000, .timeout_ms = 29000};
+    struct world *w = uneven(specs, 2, 6);
+
+    world_run(w, REBALANCE_QUIET_PERIOD - KITH_MIN);
+    assert_int_not_equal(world_logged(w, "start report", world_logged(w, "start report", 0)), 0);
+    world_until(w, world_running_on(w, 2, "web") == 1, 3 * KITH_MIN);
+    world_free(w);
+}
+
+static void test_a_start_time_far_in_the_future_does_not_delay_it(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL), api = world_spec("api", 1, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    w->start_times_ahead_us = 60 * KITH_MIN;
+    world_apply(w, 0, &api, 1);
+    world_until(w, world_healthy(w, 0, "api") == 1, 10 * KITH_SEC);
+    world_until(w, world_running_on(w, 2, "web") == 1, REBALANCE_QUIET_PERIOD + 2 * KITH_MIN);
+    world_free(w);
+}
+
+static void test_manual_rebalance_is_immediate_and_has_no_downtime(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    ask(w);
+    for (int k = 0; k < 600 && world_running_on(w, 2, "web") < 2; k++) {
+        world_run(w, 100 * KITH_MS);
+        assert_in_range(world_healthy(w, 0, "web"), 6, 7);
+    }
+    assert_int_equal(world_running_on(w, 2, "web"), 2);
+    world_run(w, KITH_MIN);
+    assert_int_equal(world_running(w, "web"), 6);
+    for (unsigned k = 0; k < 3; k++) { /* no later coordinator takes it for news */
+        const struct row *row =
+            state_get(w->nodes[k].state, TABLE_ID_CLUSTER, bytes_str(REBALANCE_REQUEST_KEY));
+
+        assert_true(!row || row->flags & ROW_TOMBSTONE);
+    }
+    world_free(w);
+}
+
+static void test_stateful_instances_are_not_moved(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL);
+    web.data = DATA_KIND_PERSISTENT;
+    struct world *w = uneven(&web, 1, 6);
+
+    ask(w);
+    world_run(w, 2 * KITH_MIN);
+    assert_int_equal(world_running_on(w, 2, "web"), 0);
+    world_free(w);
+}
+
+static void test_rebalancing_waits_while_the_cluster_is_unhealthy(void **state)
+{
+    (void)state;
+    struct service_spec specs[] = {world_spec("web", 6, NULL), world_spec("bad", 1, NULL)};
+
+    struct world *w = uneven(specs, 1, 6);
+    world_trait(w, "bad", TRAIT_SICK);
+    world_apply(w, 0, &specs[1], 1);
+    ask(w);
+    world_run(w, 2 * KITH_MIN);
+    assert_int_equal(world_running_on(w, 2, "web"), 0);
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_instances_are_moved_one_at_a_time),
+        cmocka_unit_test(test_a_short_deploy_restarts_the_quiet_period),
+        cmocka_unit_test(test_the_runs_of_a_job_do_not_restart_the_quiet_period),
+        cmocka_unit_test(test_a_start_time_far_in_the_future_does_not_delay_it),
+        cmocka_unit_test(test_manual_rebalance_is_immediate_and_has_no_downtime),
+        cmocka_unit_test(test_stateful_instances_are_not_moved),
+        cmocka_unit_test(test_rebalancing_waits_while_the_cluster_is_unhealthy),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
