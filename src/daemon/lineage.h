@@ -15,9 +15,9 @@ struct lineage_want {
     struct ulid instance; /* the instance that is about to start */
     struct ulid data;     /* the required lineage; zero: any; the instance's own id: start empty */
     bool stateful;        /* if the lineage is missing, fail instead of starting empty */
-    bool
-        already_created; /* the instance has already created its lineage, so the data must be here */
-    bool start_empty;    /* start empty, with `data` as the new lineage */
+    /* the instance has already created its lineage, so the data must be here */
+    bool already_created;
+    bool start_empty; /* start empty, with `data` as the new lineage */
 };
 
 struct lineage_found {

@@ -37,8 +37,8 @@ struct loop {
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
         mesh_item, network_item, acme_item, audit_item, logs_item;
     struct gossip_metrics gossip;
-    zactor_t *streams, *alerts, *mesh, *network, *acme, *logs,
-        *audit; /* each is NULL until its first use */
+    /* each is NULL until its first use */
+    zactor_t *streams, *alerts, *mesh, *network, *acme, *logs, *audit;
     struct telemetry *telemetry;
     struct ulid self, boot;
     kith_time overdue_since_us; /* since when a backlog has delayed EVENT_TIME, or KITH_NEVER */

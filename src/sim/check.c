@@ -410,8 +410,8 @@ static bool is_deleted(struct check *c, struct bytes storage_key, const struct r
 static void check_removed(struct check *c, uint32_t host, kith_time now_us, const struct disk *disk,
                           const struct state *state, struct bytes storage_key)
 {
-    struct bytes stored =
-        disk_get_latest(disk, storage_key); /* other hosts may have newer versions */
+    /* other hosts may have newer versions */
+    struct bytes stored = disk_get_latest(disk, storage_key);
     struct record r;
     struct wire_error err;
     struct arena mem = {0};

@@ -269,8 +269,8 @@ static void check_increment(struct churn_clients *all, uint32_t host, kith_time 
 
 static kith_time lock_valid_until(const struct client *c)
 {
-    return c->renewed_us + (c->watched ? SESSION_TTL - CLOCK_SKEW
-                                       : SESSION_TTL - SESSION_TTL / 50); /* clocks drift */
+    /* clocks drift */
+    return c->renewed_us + (c->watched ? SESSION_TTL - CLOCK_SKEW : SESSION_TTL - SESSION_TTL / 50);
 }
 
 /* The response may be late, so this client may already have lost the lock. */

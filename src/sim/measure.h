@@ -114,8 +114,8 @@ struct measure_false_verdict {
 struct measure_result {
     struct measure_row rows[128];
     size_t rows_n;
-    struct measure_false_verdict
-        false_verdicts[MEASURE_FALSE_VERDICTS_MAX]; /* the first MEASURE_FALSE_VERDICTS_MAX */
+    /* the first MEASURE_FALSE_VERDICTS_MAX */
+    struct measure_false_verdict false_verdicts[MEASURE_FALSE_VERDICTS_MAX];
     size_t false_verdicts_n;
     char *names[128]; /* generated row names; owned */
     size_t names_n;

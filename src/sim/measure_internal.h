@@ -31,8 +31,8 @@ struct measured_host {
     kith_time resumed_us;       /* -1: never paused */
     uint32_t wrong_views;       /* number of hosts of which it has a wrong view */
     uint32_t connections, connections_max;
-    uint16_t open[MEASURE_SOCKETS][2],
-        open_max[MEASURE_SOCKETS][2]; /* by role; outgoing and incoming */
+    /* by role; outgoing and incoming */
+    uint16_t open[MEASURE_SOCKETS][2], open_max[MEASURE_SOCKETS][2];
     uint64_t lane_bytes[MEASURE_LANES];
     uint64_t load_bytes;
     uint64_t kind_bytes[MEASURE_KINDS];

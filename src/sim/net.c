@@ -30,8 +30,8 @@ struct conn {
     kith_time stalled_us;         /* since when frames have been blocked; 0 if not stalled */
     kith_time backoff_us;
     kith_time used_us; /* when the opener last sent a frame */
-    struct queued_frame *backlog,
-        **backlog_end; /* waiting for the connection, or for a partition to end */
+    /* waiting for the connection, or for a partition to end */
+    struct queued_frame *backlog, **backlog_end;
     size_t backlog_n;
 };
 

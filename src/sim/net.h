@@ -82,8 +82,8 @@ void net_on_change(struct net *n, kith_time now_us);
 kith_time net_changed_us(const struct net *n); /* time of the last net_on_change() */
 /* Closes the host's sockets. With `silent`, hosts that are connected to it get no reset. */
 void net_drop_host(struct net *n, uint32_t host, bool silent, kith_time now_us);
-void net_reset_connections(struct net *n, uint32_t host,
-                           kith_time now_us); /* each with probability 1/2 */
+/* each with probability 1/2 */
+void net_reset_connections(struct net *n, uint32_t host, kith_time now_us);
 
 void net_send(struct net *n, uint32_t from, struct bytes uri, struct bytes frame, kith_time now_us);
 void net_reply(struct net *n, uint32_t from, uint64_t route, struct bytes frame, kith_time now_us);

@@ -39,8 +39,8 @@ enum shape {
 static bool shape_blocks(enum shape shape, uint32_t n, uint32_t from, uint32_t to, uint32_t i,
                          uint32_t j)
 {
-    uint32_t a = (i + n - from % n) % n,
-             b = (j + n - from % n) % n; /* rotated so that `from` is 0 */
+    /* rotated so that `from` is 0 */
+    uint32_t a = (i + n - from % n) % n, b = (j + n - from % n) % n;
     uint32_t size = (to + n - from % n) % n;
 
     if (a == b)

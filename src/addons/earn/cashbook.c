@@ -116,8 +116,8 @@ static void add_monthly_reading(struct cashbook *b, const struct reading *r, int
     int64_t month = month_of(now_s), begin_s = month_begin_s(month);
 
     if (b->at_s >= begin_s) {
-        spread_earnings(b, r->before - b->last.before, begin_s - 1,
-                        begin_s); /* a late correction */
+        /* a late correction */
+        spread_earnings(b, r->before - b->last.before, begin_s - 1, begin_s);
         spread_earnings(b, r->counted - b->last.counted, b->at_s, now_s);
         return;
     }

@@ -10,10 +10,10 @@
 #include <sys/syscall.h>
 #include <unistd.h>
 
-#define RING_BYTES                                                                                 \
-    (512u << 10) /* Holds 15 samples, which covers the time that the profiler waits for a CPU. */
-#define FAULTS_HZ 25
-#define WORD      sizeof(uint64_t)
+/* Holds 15 samples, which covers the time that the profiler waits for a CPU. */
+#define RING_BYTES (512u << 10)
+#define FAULTS_HZ  25
+#define WORD       sizeof(uint64_t)
 
 static size_t page_bytes(void)
 {

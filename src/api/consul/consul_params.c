@@ -164,8 +164,8 @@ static int compare_near(const void *a, const void *b)
 
     if (i != k)
         return i < k ? -1 : 1;
-    return x->endpoints < y->endpoints ? -1
-                                       : x->endpoints > y->endpoints; /* keep the sort stable */
+    /* keep the sort stable */
+    return x->endpoints < y->endpoints ? -1 : x->endpoints > y->endpoints;
 }
 
 void consul_sort_by_distance(struct consul_instance *instances, uint32_t n)

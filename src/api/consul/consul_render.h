@@ -13,8 +13,8 @@ struct filter;
 
 struct consul_instance { /* a service instance, with one endpoint per port */
     const struct dir_service *service;
-    const struct lookup_endpoint
-        *endpoints; /* at least one; the first has the instance's attributes */
+    /* at least one; the first has the instance's attributes */
+    const struct lookup_endpoint *endpoints;
     uint32_t endpoints_n;
     uint64_t index; /* index to report; never above the response's index */
 };

@@ -16,8 +16,8 @@
 #define ANSWER_CACHE_SETS      8192u
 #define ANSWER_CACHE_WAYS      2u
 #define ANSWER_CACHE_BYTES_MAX ((size_t)64 << 20)
-#define ANSWER_CACHE_PARTIAL_US                                                                    \
-    KITH_SEC /* Partial answers expire, so that another subset of the endpoints gets served. */
+/* Partial answers expire, so that another subset of the endpoints gets served. */
+#define ANSWER_CACHE_PARTIAL_US KITH_SEC
 
 struct answer_cache;
 

@@ -287,8 +287,8 @@ bool answers_add_name(struct answers_draft *d, uint16_t type, struct bytes name)
 bool answers_add_soa(struct answers_draft *d, struct bytes server, struct bytes mail,
                      uint32_t serial, uint32_t negative_ttl_s)
 {
-    static const uint32_t refresh_s = 3600, retry_s = 600,
-                          expire_s = 86400; /* irrelevant without zone transfers */
+    /* irrelevant without zone transfers */
+    static const uint32_t refresh_s = 3600, retry_s = 600, expire_s = 86400;
     size_t at = begin_record(d, DNS_SOA);
 
     push_name(d, server);

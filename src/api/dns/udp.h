@@ -14,9 +14,9 @@
 
 struct udp;
 
-struct udp *udp_open(const char *address, struct dns_context *ctx,
-                     struct buf *why); /* NULL: see *why */
-void udp_close(struct udp *u);         /* accepts NULL */
+/* NULL: see *why */
+struct udp *udp_open(const char *address, struct dns_context *ctx, struct buf *why);
+void udp_close(struct udp *u); /* accepts NULL */
 int udp_fd(const struct udp *u);
 
 /* Between responder_begin() and responder_end(). */

@@ -21,8 +21,8 @@
 #include "api/dns/dns_nodes.h"
 #include "api/dns/query_name.h"
 
-#define ZONE_ENDPOINTS_MAX                                                                         \
-    4096 /* Endpoints examined per lookup, since no message holds more. For larger services the subset rotates. */
+/* Endpoints examined per lookup, since no message holds more. For larger services the subset rotates. */
+#define ZONE_ENDPOINTS_MAX 4096
 
 struct zone_config { /* borrowed */
     struct domain domains[QUERY_NAME_DOMAINS_MAX];

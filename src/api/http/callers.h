@@ -22,10 +22,10 @@
 #define CALLERS_IDLE_US (30 * KITH_SEC)
 /* A client that sends requests more often is never checked. */
 #define CALLERS_EOF_CHECK_US (100 * KITH_MS)
-#define CALLERS_SPARE                                                                              \
-    64u /* More than one loop iteration accepts, yet small compared with the usual minimum of 512 slots. */
-#define CALLERS_ADDRESS_MAX                                                                        \
-    512u /* Enough for a host with a dozen clients that have a few dozen connections each. */
+/* More than one loop iteration accepts, yet small compared with the usual minimum of 512 slots. */
+#define CALLERS_SPARE 64u
+/* Enough for a host with a dozen clients that have a few dozen connections each. */
+#define CALLERS_ADDRESS_MAX 512u
 
 struct caller_host { /* a remote address with open connections */
     TREE_ENTRY(caller_host) by_address;
@@ -63,8 +63,8 @@ struct caller *callers_add(struct callers *c, int fd, const struct sockaddr *fro
                            const struct sockaddr *own, kith_time now_us);
 void callers_remove(struct callers *c, struct caller *conn);
 
-void callers_mark_busy(struct callers *c,
-                       struct caller *conn); /* a complete request has been read */
+/* a complete request has been read */
+void callers_mark_busy(struct callers *c, struct caller *conn);
 void callers_mark_idle(struct callers *c, struct caller *conn, kith_time now_us);
 
 /* Calls shutdown() on connections that have been idle too long or are half-closed. libmicrohttpd then sees EOF and

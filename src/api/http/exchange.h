@@ -35,10 +35,9 @@
 #define EXCHANGE_CALL_US (10 * KITH_SEC)
 
 #define EXCHANGE_POLL_US (250 * KITH_MS)
-#define EXCHANGE_POLL_STEP_US                                                                      \
-    (20 *                                                                                          \
-     KITH_MS) /* Added to the interval for each polling exchange, which keeps the total near 50 requests per second. */
-#define EXCHANGE_POLLERS_MAX 64u
+/* Added to the interval for each polling exchange, which keeps the total near 50 requests per second. */
+#define EXCHANGE_POLL_STEP_US (20 * KITH_MS)
+#define EXCHANGE_POLLERS_MAX  64u
 
 /* Limits of one slice of a long response. A slice takes under a millisecond; then other clients are served. */
 #define EXCHANGE_SLICE_BYTES    (64u << 10)
@@ -83,9 +82,9 @@ struct hub { /* state shared by all exchanges; owned by the HTTP thread */
      * with the reason in *why. */
     int (*reload)(void *arg, struct buf *why);
     void *arg;
-    uint64_t
-        requests[HUB_STATUS_CLASSES]; /* counters for /metrics, by the first digit of the status */
-    uint64_t completed;               /* all completed requests; read by other threads */
+    /* counters for /metrics, by the first digit of the status */
+    uint64_t requests[HUB_STATUS_CLASSES];
+    uint64_t completed; /* all completed requests; read by other threads */
     /* Blocking queries: parked, woken by a change, over the limit. */
     uint64_t blocked, woken, refused;
     struct times times; /* latency of requests that did not block */

@@ -23,8 +23,8 @@ struct http_stream {
     struct bytes last_service; /* when following all services */
     struct arena last_service_mem;
     bool members, all;
-    struct watcher
-        main_watcher; /* watches the members, everything, the mailbox or the event feed */
+    /* watches the members, everything, the mailbox or the event feed */
+    struct watcher main_watcher;
     struct service_watch *follows;
     unsigned follows_n;
     struct mailbox *mailbox;       /* set for a topic stream, which follows nothing else */

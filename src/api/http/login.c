@@ -27,8 +27,8 @@ struct login {
     login_discovered_fn *discovered;
     login_step *step; /* runs when the login is resumed */
     login_step *after_fetch;
-    kith_time started_us,
-        deadline_us; /* start of the login, and deadline of its wait for a fetch */
+    /* start of the login, and deadline of its wait for a fetch */
+    kith_time started_us, deadline_us;
 };
 
 struct redemption {

@@ -24,8 +24,8 @@ struct mailbox {
     struct subscribe request; /* in mem */
     struct message_queue queue;
     uint64_t consumed, acked; /* messages read by the client, and acknowledged to the peer */
-    uint64_t dropped,
-        dropped_reported; /* the peer's count, and the count last sent to the client */
+    /* the peer's count, and the count last sent to the client */
+    uint64_t dropped, dropped_reported;
     kith_time renew_us;
     struct resource resource;
     struct arena mem;

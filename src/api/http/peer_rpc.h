@@ -34,7 +34,7 @@ struct peer_rpc_reply { /* borrowed until the next peer_rpc_receive() */
     struct bytes payload;
 };
 
-bool peer_rpc_receive(struct peer_rpc *rpc,
-                      struct peer_rpc_reply *ret); /* false if there is no reply */
+/* false if there is no reply */
+bool peer_rpc_receive(struct peer_rpc *rpc, struct peer_rpc_reply *ret);
 
 #endif

@@ -121,8 +121,8 @@ enum MHD_Result server_start_stream(struct server_request *req);
 bool websocket_has_capacity(struct server_request *req);
 bool websocket_is_valid_request(const struct server_request *req);
 enum MHD_Result websocket_begin(struct server_request *req);
-void websocket_wake(struct websockets *all,
-                    struct websocket *ws); /* the stream may have new messages */
+/* the stream may have new messages */
+void websocket_wake(struct websockets *all, struct websocket *ws);
 
 void websockets_init(struct websockets *all, uint32_t tls_max);
 void websockets_deinit(struct websockets *all); /* sends each client an `end` message */

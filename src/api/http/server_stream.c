@@ -9,8 +9,8 @@
 
 /* Libmicrohttpd allocates this per stream, but uses it only for HTTP/1.0. */
 #define STREAM_BLOCK 512u
-#define STREAM_KEEPALIVE_US                                                                        \
-    (15 * KITH_SEC) /* An idle stream sends a comment this often, so that proxies keep it open. */
+/* An idle stream sends a comment this often, so that proxies keep it open. */
+#define STREAM_KEEPALIVE_US (15 * KITH_SEC)
 
 static void write_event(struct buf *out, const struct http_stream_message *m)
 {

@@ -95,14 +95,14 @@ struct directory {
     struct dir_names names;
     struct dir_changes changes; /* names ordered by index */
     struct dir_members members;
-    struct dir_members
-        external_hosts; /* external hosts, keyed by fingerprint_host_id() of their name */
+    /* external hosts, keyed by fingerprint_host_id() of their name */
+    struct dir_members external_hosts;
     struct dir_gone gone;
     uint32_t gone_n, present_n;
-    uint64_t health_counts
-        [FINGERPRINT_HEALTHS]; /* endpoint counts per health state, over all services */
-    uint64_t index;            /* the last index assigned */
-    uint64_t floor;            /* the index of unknown names; at least that of every evicted name */
+    /* endpoint counts per health state, over all services */
+    uint64_t health_counts[FINGERPRINT_HEALTHS];
+    uint64_t index; /* the last index assigned */
+    uint64_t floor; /* the index of unknown names; at least that of every evicted name */
     uint64_t round;
     bool rebuilding;  /* a full rebuild is in progress */
     bool ready;       /* the first rebuild has completed */

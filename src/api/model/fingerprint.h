@@ -22,8 +22,8 @@ struct fingerprint {
     /* The entry in the service list: "+" if there are endpoints, otherwise "-", followed by the NUL-terminated tags. */
     struct bytes list_entry;
     uint32_t healths[FINGERPRINT_HEALTHS]; /* endpoint counts per health state */
-    bool
-        has_check[FINGERPRINT_HEALTHS]; /* there is a check in that state (endpoint_is_checked()) */
+    /* there is a check in that state (endpoint_is_checked()) */
+    bool has_check[FINGERPRINT_HEALTHS];
     uint32_t parts_n;
     struct fingerprint_part parts[]; /* sorted by node; the bytes of `list_entry` follow */
 };

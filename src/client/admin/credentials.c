@@ -9,9 +9,8 @@
 #include <sys/stat.h>
 
 #define DAY_MS INT64_C(86400000)
-#define OWN_TOKEN_MS                                                                               \
-    (10 * 365 *                                                                                    \
-     DAY_MS) /* Long-lived, because the operator's key is stored next to the keys that could renew it anyway. */
+/* Long-lived, because the operator's key is stored next to the keys that could renew it anyway. */
+#define OWN_TOKEN_MS   (10 * 365 * DAY_MS)
 #define NAME_MAX_BYTES 64
 
 static struct key32 random_key(void)

@@ -19,8 +19,8 @@ struct log_sources {
     const char *const *words;
     uint32_t words_n;
     bool with_exited;
-    int64_t since_ms,
-        until_ms; /* Exited instances outside this period are omitted. 0 means no limit. */
+    /* Exited instances outside this period are omitted. 0 means no limit. */
+    int64_t since_ms, until_ms;
 
     struct log_source *items;
     size_t count;

@@ -7,8 +7,8 @@
 #define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
 #define REQUEST_MS 2000
 #define POLL_US    100000
-#define CRASH_LOOP_EXITS                                                                           \
-    9 /* Leaves time for a dependency to come up, and for an update to be rolled back first (ROLLBACK_CRASH_EXITS). */
+/* Leaves time for a dependency to come up, and for an update to be rolled back first (ROLLBACK_CRASH_EXITS). */
+#define CRASH_LOOP_EXITS 9
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
 

@@ -27,8 +27,8 @@ struct pushing {
     struct bytes reference;
     const char *name; /* for messages */
     struct progress progress;
-    uint64_t sent_bytes,
-        done_bytes; /* Bytes sent in total, and the size of this round's completed layers. */
+    /* Bytes sent in total, and the size of this round's completed layers. */
+    uint64_t sent_bytes, done_bytes;
     uint8_t *part;
 };
 

@@ -27,8 +27,8 @@ struct upload {
     enum packing packing;
     int archive_fd;       /* the ready-made archive, for PACKING_NONE */
     struct put_blob blob; /* without offset and data */
-    struct mount_spec
-        *seed_mount; /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
+    /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
+    struct mount_spec *seed_mount;
     bool skip, sync_requested;
     struct bytes sync_volume; /* the volume to copy the files into; may be empty */
     struct arena mem;

@@ -39,9 +39,9 @@ enum link_state link_state(const struct link *l);
 /* The outcomes of the connection attempts so far, for diagnostics. */
 struct link_history {
     bool connected; /* the other end accepted a connection at least once */
-    bool
-        mechanism_mismatch; /* a handshake failed since one side uses keys and the other does not */
-    bool not_zeromq;        /* a handshake failed since the other end uses another protocol */
+    /* a handshake failed since one side uses keys and the other does not */
+    bool mechanism_mismatch;
+    bool not_zeromq; /* a handshake failed since the other end uses another protocol */
 };
 struct link_history link_history(const struct link *l);
 

@@ -26,8 +26,8 @@ struct host_service {
 };
 
 struct host_state {
-    const char *version,
-        *build; /* of the package; the build is empty unless it is fully installed */
+    /* of the package; the build is empty unless it is fully installed */
+    const char *version, *build;
     bool is_configured, has_identity;
     const char *cluster;    /* the id from the daemon, else from the join token */
     const char **addresses; /* ADDRESS/BITS */

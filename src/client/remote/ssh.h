@@ -20,8 +20,8 @@ struct ssh_target {
     const char *address;     /* ssh://[USER@]HOST[:PORT] */
     const char *user, *port; /* NULL: ssh decides */
     const char *host;
-    const char
-        *control_path; /* sessions share one connection through this socket; NULL: they do not */
+    /* sessions share one connection through this socket; NULL: they do not */
+    const char *control_path;
     bool has_config, has_timeout, has_keepalive; /* filled in by the first session */
 };
 

@@ -110,8 +110,8 @@ int cli_configure(struct kith *k)
 struct connection *cli_use_own_daemon(struct kith *k)
 {
     static char path[PATH_MAX];
-    const char *home =
-        getenv("HOME"); /* the instance's directory, three levels below the data directory */
+    /* the instance's directory, three levels below the data directory */
+    const char *home = getenv("HOME");
     int len = snprintf(path, sizeof(path), "%s/../../../kithd.sock", home ? home : "");
 
     if (!k->args.text[FLAG_ADDR] && (size_t)len < sizeof(path) && access(path, F_OK) == 0)

@@ -19,8 +19,8 @@
 
 struct flags { /* strings point into the arena of flags_read(), or into argv */
     bool help, version, sample, manual, markdown;
-    const char
-        *repeated; /* A flag that was repeated, so that only its last value applies; or NULL. */
+    /* A flag that was repeated, so that only its last value applies; or NULL. */
+    const char *repeated;
     const char *data, *name;
     const char *bind, *advertise; /* the first addresses of the two lists below */
     struct listen_list binds, advertised;

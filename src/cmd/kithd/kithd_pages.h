@@ -3,8 +3,8 @@
 /* The sample configuration and the manual page of kithd, generated from the same table of flags as --help. */
 #include "lib/base/buf.h"
 
-void kithd_print_sample(
-    struct buf *out); /* a configuration file: every key, explained and commented out */
+/* a configuration file: every key, explained and commented out */
+void kithd_print_sample(struct buf *out);
 void kithd_print_manual(struct buf *out);   /* a manual page */
 void kithd_print_markdown(struct buf *out); /* docs/reference/kithd.md */
 

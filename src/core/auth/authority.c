@@ -69,8 +69,8 @@ static size_t match_score_in_stack(const struct access_rule *rule,
     if (on->kind == OBJECT_KIND_STACK) {
         size_t score = match_score(on, stack);
 
-        return score && on->prefix ? score + 1
-                                   : score; /* stack:* is more specific than service:* */
+        /* stack:* is more specific than service:* */
+        return score && on->prefix ? score + 1 : score;
     }
     if (on->kind != OBJECT_KIND_SERVICE)
         return on->kind == OBJECT_KIND_ANY;

@@ -18,9 +18,9 @@
 #define BALANCER_SAMPLES  4
 /* Above this count, take one sample fewer: the statistics tend to miss the CPU cache. */
 #define BALANCER_LARGE_SET 512
-#define BALANCER_ATTEMPTS                                                                          \
-    10 /* maximum random picks to find enough endpoints that are not ejected */
-#define BALANCER_NONE UINT32_MAX
+/* maximum random picks to find enough endpoints that are not ejected */
+#define BALANCER_ATTEMPTS 10
+#define BALANCER_NONE     UINT32_MAX
 
 struct balancer_cost {
     uint64_t cost; /* UINT64_MAX if the request excludes the endpoint or has already tried it */

@@ -11,8 +11,8 @@
  */
 #include "core/mesh/mesh.h"
 
-#define HAPROXY_STALE_MB                                                                           \
-    8 /* Cache size per service. Responses larger than 1/16 of it are not stored. */
+/* Cache size per service. Responses larger than 1/16 of it are not stored. */
+#define HAPROXY_STALE_MB 8
 
 /* These write the cache sections, and the rules of a service's frontend. `no_servers` is the ACL condition that no
  * endpoint is available. They write nothing for services without `stale`. */

@@ -38,8 +38,8 @@ struct mesh_tls { /* valid when zeroed: no certificates, and no encryption */
     struct mesh_authority authority;
     bool cas_pending;     /* new CAs can be sent with a runtime command */
     bool cas_need_reload; /* new CAs need a rate-limited reload (reloads.h) */
-    struct buf bind,
-        local_addr; /* the listen address for other hosts; the address of local instances */
+    /* the listen address for other hosts; the address of local instances */
+    struct buf bind, local_addr;
     struct mesh_nodes nodes;
     int64_t host_renew_s;           /* when this host's own certificate is to be renewed */
     struct mesh_departed *departed; /* instances whose ports HAProxy still has, oldest first */

@@ -38,8 +38,8 @@ struct termination { /* valid when zeroed: running */
 void termination_stop(struct termination *term); /* exits immediately; services keep running */
 /* Stops after announcing a return within downtime_us. If a shutdown is already in progress, exits immediately. */
 void termination_pause(struct termination *term, kith_time now_us, kith_time downtime_us);
-void termination_leave(struct termination *term,
-                       kith_time now_us); /* leave or halt; ignored during a shutdown */
+/* leave or halt; ignored during a shutdown */
+void termination_leave(struct termination *term, kith_time now_us);
 bool termination_awaits_instances(const struct termination *term);
 /* Extends the wait for an instance whose grace period lasts until kill_us. Call it only while
  * termination_awaits_instances(). */

@@ -62,8 +62,8 @@ struct digest_item *digest_at(const struct digest_walk *walk); /* the current it
 /* Whether the node exists: the depth is in range, and the prefix has no bits set below that depth. */
 bool digest_is_node(uint32_t depth, uint64_t prefix);
 uint64_t digest_last(uint32_t depth, uint64_t prefix); /* the largest key hash of a node */
-uint64_t digest_child(uint32_t depth, uint64_t prefix,
-                      uint32_t i); /* prefix of a node's i-th child */
+/* prefix of a node's i-th child */
+uint64_t digest_child(uint32_t depth, uint64_t prefix, uint32_t i);
 
 struct digest_sum digest_sum(const struct digest *d, uint32_t depth, uint64_t prefix);
 /* Fills `ret` with the sums of a node's DIGEST_FANOUT children. Requires depth < DIGEST_DEPTH_MAX. */

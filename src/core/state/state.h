@@ -189,8 +189,8 @@ uint64_t state_token(const struct state *s);
 uint64_t state_unstored_token(const struct state *s);
 /* Returns the number of batches that are not on disk, including the batch being collected. */
 uint64_t state_store_backlog(const struct state *s);
-void state_put_local(struct state *s, struct bytes name,
-                     struct bytes value); /* not replicated; len 0 deletes */
+/* not replicated; len 0 deletes */
+void state_put_local(struct state *s, struct bytes name, struct bytes value);
 /* Adds an EFFECT_STORE without a wait token. Returns false if there is nothing to store. */
 bool state_take_batch(struct state *s, struct effects *out);
 /* Takes the next records to push, as one encoded `rows` payload of bounded size. Returns false if none are left. */

@@ -63,8 +63,8 @@ struct turn {
     /* Sends messages, and has the ids of this node and its cluster. */
     struct post *post;
     const struct ring_keys *ring; /* may be NULL, as in unit tests of one part */
-    const struct first_start
-        *first_start; /* core/state/votes.h; NULL for parts that are tested alone */
+    /* core/state/votes.h; NULL for parts that are tested alone */
+    const struct first_start *first_start;
     size_t changed_n; /* number of changed rows being delivered together */
 };
 

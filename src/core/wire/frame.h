@@ -13,8 +13,8 @@
 
 #define FRAME_FORMAT 1
 /* Bits of envelope.flags. */
-#define FRAME_READS_LOOKUPS                                                                        \
-    1u /* the sender reads this host's lookup file: kithd's own HTTP server */
+/* the sender reads this host's lookup file: kithd's own HTTP server */
+#define FRAME_READS_LOOKUPS 1u
 
 /* The inclusive range of supported protocol versions. */
 #define FRAME_PROTO_MIN 1

@@ -51,8 +51,8 @@ struct mesh_actor {
     struct buf inherited;
     /* Until then, `inherited` is kept if it has services that this daemon does not know. */
     kith_time keep_until_us;
-    kith_time
-        earliest_load_us; /* no load before this: other hosts are still learning this host's CA */
+    /* no load before this: other hosts are still learning this host's CA */
+    kith_time earliest_load_us;
     kith_time loaded_us, load_took_us;
     struct reloads reloads;
     kith_time read_us;       /* next read of the request log; 0: as soon as lines arrive */

@@ -346,8 +346,8 @@ static int count_reloads(struct proxy *p, bool *ret_failed)
 {
     struct buf text = {0};
     int reloads = -1, failed = 0;
-    (void)query_master_briefly(p, "show proc\nquit\n",
-                               &text); /* without quit, the master waits for input */
+    /* without quit, the master waits for input */
+    (void)query_master_briefly(p, "show proc\nquit\n", &text);
     const char *at = strstr(buf_cstr(&text), " master ");
     if (at != NULL && sscanf(at, " master %d [failed: %d]", &reloads, &failed) < 1)
         reloads = -1;

@@ -19,8 +19,8 @@ struct recorder_config { /* must outlive the actor */
     const char *data; /* directory whose file system is measured */
     struct ulid node;
     const char *name;
-    uint64_t (*count_lookups)(
-        void *arg); /* returns the lookups served since startup, over all threads */
+    /* returns the lookups served since startup, over all threads */
+    uint64_t (*count_lookups)(void *arg);
     void *arg;
     /* Returns the wall-clock expiry; 0 without a certificate. */
     int64_t (*cert_expiry_s)(void);

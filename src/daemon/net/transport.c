@@ -19,10 +19,10 @@
 #define TICK_SLACK_US    (1 * KITH_SEC) /* allowed delay if nothing else wakes the thread */
 #define REBIND_US        (50 * KITH_MS) /* retry delay; a closed socket's port is soon free */
 #define GATEWAY_RETRY_US (5 * KITH_SEC) /* retry delay if the gateway's port is in use */
-#define REVOKE_DELAY_US                                                                            \
-    (500 * KITH_MS)                /* lets published frames, including the revocation, be sent */
-#define QUIET_US    (3 * KITH_SEC) /* mutes handshake errors while a new ring key spreads */
-#define EXIT_LINGER 200            /* ms for libzmq to send its remaining frames */
+/* lets published frames, including the revocation, be sent */
+#define REVOKE_DELAY_US (500 * KITH_MS)
+#define QUIET_US        (3 * KITH_SEC) /* mutes handshake errors while a new ring key spreads */
+#define EXIT_LINGER     200            /* ms for libzmq to send its remaining frames */
 
 struct transport {
     void *ctx;

@@ -18,9 +18,9 @@
 
 #include <czmq.h>
 
-#define NETWORK_ACTOR_DEBOUNCE_US                                                                  \
-    (200 * KITH_MS) /* debounces changes of links, routes or iptables */
-#define NETWORK_ACTOR_RETRY_US (2 * KITH_SEC)
+/* debounces changes of links, routes or iptables */
+#define NETWORK_ACTOR_DEBOUNCE_US (200 * KITH_MS)
+#define NETWORK_ACTOR_RETRY_US    (2 * KITH_SEC)
 /* The interval of full checks, because legacy iptables and sysctls send no notifications. */
 #define NETWORK_ACTOR_RECHECK_US (1 * KITH_MIN)
 

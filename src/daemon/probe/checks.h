@@ -17,8 +17,8 @@
 #define CHECKS_MAX 64
 /* Queue length. Further checks fail with "too many concurrent checks". */
 #define CHECKS_QUEUE_MAX 1024
-#define CHECKS_STOP_GRACE_US                                                                       \
-    (2 * KITH_SEC) /* grace period between asking kith-run to stop its program and SIGKILL */
+/* grace period between asking kith-run to stop its program and SIGKILL */
+#define CHECKS_STOP_GRACE_US (2 * KITH_SEC)
 
 struct checks_config {
     /* The data directory. Its run/ records each instance's user, directory and environment. */

@@ -18,8 +18,8 @@
 
 #define OTLP_RESOURCE_ATTRIBUTES 1
 #define OTLP_ITEM                2
-#define OTLP_REQUEST_BYTES                                                                         \
-    (1u << 20) /* size at which a request is closed; receivers commonly accept 4 MiB */
+/* size at which a request is closed; receivers commonly accept 4 MiB */
+#define OTLP_REQUEST_BYTES (1u << 20)
 
 /* The protobuf_begin() offsets of two open, nested messages. */
 struct otlp_group {

@@ -10,8 +10,8 @@
 
 #define OTLP_TIMEOUT       (10 * KITH_SEC)
 #define OTLP_FLUSH_TIMEOUT (300 * KITH_MS)
-#define OTLP_BACKOFF_MIN                                                                           \
-    (500 * KITH_MS) /* doubles with each failure; jitter subtracts up to half */
+/* doubles with each failure; jitter subtracts up to half */
+#define OTLP_BACKOFF_MIN (500 * KITH_MS)
 #define OTLP_BACKOFF_MAX (15 * KITH_SEC)
 
 struct otlp_sender;

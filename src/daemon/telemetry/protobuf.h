@@ -7,8 +7,8 @@
  */
 #include "lib/base/buf.h"
 
-void protobuf_varint(struct buf *out, uint32_t field,
-                     uint64_t value); /* also int64, bool and enum */
+/* also int64, bool and enum */
+void protobuf_varint(struct buf *out, uint32_t field, uint64_t value);
 void protobuf_fixed64(struct buf *out, uint32_t field, uint64_t value); /* also sfixed64 */
 void protobuf_double(struct buf *out, uint32_t field, double value);
 void protobuf_bytes(struct buf *out, uint32_t field, struct bytes value);

@@ -11,8 +11,8 @@
 #include "core/wire/effect.h"
 
 #define TELEMETRY_LOG_US (5 * KITH_MIN)
-#define TELEMETRY_SPANS_BYTES                                                                      \
-    (4u << 20) /* limit of queued spans; further ones are dropped and counted */
+/* limit of queued spans; further ones are dropped and counted */
+#define TELEMETRY_SPANS_BYTES (4u << 20)
 #define TELEMETRY_BATCH_BYTES (128u << 10) /* this many bytes of queued spans wake the task */
 
 struct telemetry;

@@ -23,10 +23,10 @@
 #include <unistd.h>
 
 #define DISK_CHECK_US KITH_SEC /* interval of free-space checks during a copy */
-#define RSYNC_VANISHED                                                                             \
-    24 /* exit status: source files vanished, which is normal under a running service */
-#define PROBE_HOST_FAULT                                                                           \
-    2 /* exit status of `kith-run probe` if the host is at fault (CHILD_HOST_ERROR) */
+/* exit status: source files vanished, which is normal under a running service */
+#define RSYNC_VANISHED 24
+/* exit status of `kith-run probe` if the host is at fault (CHILD_HOST_ERROR) */
+#define PROBE_HOST_FAULT  2
 #define SHELL_PROGRAM_MAX (64u << 20)
 
 enum state {

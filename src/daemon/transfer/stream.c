@@ -11,8 +11,8 @@
 #include <unistd.h>
 
 #define FRAMES_PER_PUMP 8 /* so that one stream does not starve the others */
-#define COMPACT_BYTES                                                                              \
-    (1u << 20) /* written bytes at the front of `pending` that trigger compaction */
+/* written bytes at the front of `pending` that trigger compaction */
+#define COMPACT_BYTES (1u << 20)
 
 /* ---- closing ---- */
 

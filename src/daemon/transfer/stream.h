@@ -37,8 +37,8 @@ struct stream {
     struct buf pending; /* received bytes that wait for to_fd */
     size_t pending_at;  /* offset of the first unwritten byte */
     kith_time opened_us, last_received_us, last_sent_us;
-    kith_time
-        next_send_us; /* when the rate limit allows sending again; KITH_NEVER: not throttled */
+    /* when the rate limit allows sending again; KITH_NEVER: not throttled */
+    kith_time next_send_us;
 };
 
 TAILQ_HEAD(stream_list, stream);

@@ -38,8 +38,8 @@ struct tree {
     enum tree_base base; /* of the source of a bind mount */
     const char *text;    /* of a scalar, never NULL; numbers are decimal */
     const char *key;     /* in a map */
-    const char *literal,
-        *key_literal; /* an unquoted number or boolean as written; otherwise NULL */
+    /* an unquoted number or boolean as written; otherwise NULL */
+    const char *literal, *key_literal;
     struct compose_at at, key_at;
     struct tree **items;
     uint32_t count, capacity;

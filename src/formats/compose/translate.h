@@ -10,8 +10,8 @@
 #include "formats/compose/builds.h"
 
 struct translate_options {
-    struct compose_list
-        ignore; /* keys, as the reference page names them; "deploy" covers all below it */
+    /* keys, as the reference page names them; "deploy" covers all below it */
+    struct compose_list ignore;
     struct compose_list publish; /* OLD=NEW, +OFFSET, auto or none */
     /* The images of the services. If NULL, their settings are not merged in; the translation still finds nearly all
      * errors. */

@@ -17,8 +17,8 @@ enum {
 
 int units_parse_uint(struct bytes text, uint64_t *ret);       /* an unsigned integer */
 int units_parse_duration_us(struct bytes text, int64_t *ret); /* us ms s m h d, or words; 1m30s */
-int units_parse_size(struct bytes text,
-                     uint64_t *ret); /* B kB MB GB TB KiB MiB GiB TiB; Ki Mi Gi Ti */
+/* B kB MB GB TB KiB MiB GiB TiB; Ki Mi Gi Ti */
+int units_parse_size(struct bytes text, uint64_t *ret);
 int units_parse_millis(struct bytes text, uint64_t *ret);  /* 0.5 or 500m: 500 */
 int units_parse_percent(struct bytes text, uint32_t *ret); /* 30%: 300000; 0% to 100% */
 

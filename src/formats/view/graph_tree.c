@@ -126,8 +126,8 @@ struct drawing {
     struct buf *out;
     struct graph_tree_style style;
     const struct link *path[MAX_DEPTH]; /* from the root to the line that is being drawn */
-    struct vertex *queue_head,
-        *queue_tail; /* queue of roots that continue trees which got too deep */
+    /* queue of roots that continue trees which got too deep */
+    struct vertex *queue_head, *queue_tail;
 };
 
 static void print_service(const struct drawing *d, const struct node_info *n)

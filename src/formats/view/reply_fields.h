@@ -10,8 +10,8 @@
 
 struct reply_fields {
     enum wire_kind kind; /* of the response */
-    const char
-        *list_field; /* the field that holds the items; NULL: the response is the only item */
+    /* the field that holds the items; NULL: the response is the only item */
+    const char *list_field;
     const struct columns *columns;
     const char *text_field; /* if not NULL, table output prints only this field */
 };

@@ -6,8 +6,8 @@
 #include "lib/base/buf.h"
 
 #define ALERTS_MAIL_MAX 50u /* further alerts are only counted */
-#define ALERTS_VALID_MS                                                                            \
-    INT64_C(300000) /* outlasts several failed resends, and the loss of the sender */
+/* outlasts several failed resends, and the loss of the sender */
+#define ALERTS_VALID_MS INT64_C(300000)
 
 /* Writes {"text": ..., "alerts": [...], "more": N}. Chat services display `text`. Each alert has the form of `kith
  * alerts -o json`. */

@@ -9,8 +9,8 @@
 #define INTERPOLATION_STEPS 5u /* before a search falls back to bisection */
 #define PREFETCH_RADIUS     4u /* most searches end this close to the first estimate */
 #define CHUNK_MIN           4u
-#define CHUNK_STEP                                                                                 \
-    8u /* Growth step of a large chunk, and the spare capacity of each half after a split. */
+/* Growth step of a large chunk, and the spare capacity of each half after a split. */
+#define CHUNK_STEP 8u
 
 void sorted_list_deinit(struct sorted_list *s)
 {

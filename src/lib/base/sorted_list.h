@@ -19,8 +19,8 @@
 
 /* Callbacks that define the order and the checksum of elements. */
 struct sorted_list_ops {
-    int (*compare)(const void *element,
-                   const void *key);           /* < 0: the element comes before the key */
+    /* < 0: the element comes before the key */
+    int (*compare)(const void *element, const void *key);
     uint64_t (*checksum)(const void *element); /* NULL: no checksums */
     /* Optional numeric sort key. If it is set, a search key must start with a uint64_t, and searches touch few
      * elements, because each chunk caches its first sort key. `compare` then only breaks ties, and may be NULL. */

@@ -7,8 +7,8 @@
 /* Named volumes are stored as if they were the slots of this service: workload/runtime/storage_layout.h. */
 #define VOLUMES_SERVICE "_volumes"
 #define BLOBS_SERVICE   "_blobs" /* likewise, with the digest as the slot */
-#define BACKUPS_SERVICE                                                                            \
-    "_backups" /* the working files of kith-backup: workload/storage/backup_job.h */
+/* the working files of kith-backup: workload/storage/backup_job.h */
+#define BACKUPS_SERVICE "_backups"
 
 #define VOLUME_NAME_LONGEST 200
 #define VOLUME_NAME_RULE                                                                           \

@@ -14,8 +14,8 @@ struct tz_change {
 };
 
 struct tz_rule {
-    int32_t offset_s,
-        dst_offset_s; /* standard and daylight saving offsets; equal if there is no DST */
+    /* standard and daylight saving offsets; equal if there is no DST */
+    int32_t offset_s, dst_offset_s;
     struct tz_change begin, end;
 };
 

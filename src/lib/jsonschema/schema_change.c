@@ -18,11 +18,11 @@ struct pair {
 
 struct proof {
     const struct json_schema *old, *next;
-    struct pair
-        stack[NESTING_MAX]; /* comparisons in progress; one that recurs is assumed to hold */
+    /* comparisons in progress; one that recurs is assumed to hold */
+    struct pair stack[NESTING_MAX];
     size_t depth, steps;
-    const struct schema_node
-        *unproved_node; /* the first node with a rule that could not be proved */
+    /* the first node with a rule that could not be proved */
+    const struct schema_node *unproved_node;
     const char *unproved_rule;
 };
 

@@ -46,8 +46,8 @@ static uint32_t merge_equal_names(struct history_values_series *series, uint32_t
             continue;
         }
         struct history_values_series *merged = &series[kept - 1];
-        uint64_t *values =
-            (uint64_t *)(uintptr_t)merged->values; /* align_series() has copied them */
+        /* align_series() has copied them */
+        uint64_t *values = (uint64_t *)(uintptr_t)merged->values;
 
         /* Only the host on which the instance runs now has a forecast. */
         if (!merged->forecast || !merged->forecast->minutes_n)

@@ -17,8 +17,8 @@ struct profile {
     float current_sum;  /* their sum */
     uint8_t warmup;     /* an interval uses the arithmetic mean for its first `warmup` periods */
     float weight;       /* EWMA weight of each later period */
-    uint8_t
-        seen[PROFILE_INTERVALS_MAX / 2]; /* periods seen per interval, capped at 15; 4 bits each */
+    /* periods seen per interval, capped at 15; 4 bits each */
+    uint8_t seen[PROFILE_INTERVALS_MAX / 2];
     float mean[PROFILE_INTERVALS_MAX];
 };
 

@@ -10,8 +10,8 @@ struct columns {
     struct layout_entry *entries; /* points into the file */
     uint32_t max, count;
     uint16_t *by_name; /* the columns in use, sorted by name */
-    uint32_t
-        *last_row; /* per column: the last row of the finest ring buffer that it was written in */
+    /* per column: the last row of the finest ring buffer that it was written in */
+    uint32_t *last_row;
 };
 
 /* Frees the columns of damaged entries. */

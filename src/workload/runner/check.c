@@ -18,9 +18,8 @@
 #include <time.h>
 #include <unistd.h>
 
-#define TIMEOUT_MARGIN_US                                                                          \
-    (1 *                                                                                           \
-     KITH_SEC) /* Margin after the timeout. kithd enforces the timeout, so this is only a fallback. */
+/* Margin after the timeout. kithd enforces the timeout, so this is only a fallback. */
+#define TIMEOUT_MARGIN_US (1 * KITH_SEC)
 
 struct check {
     struct stopper stopper;

@@ -11,9 +11,9 @@
 
 #define CHUNK_BYTES  (64 << 10)
 #define DRAIN_CHUNKS 256 /* a process outside of the instance may keep writing to a pipe */
-#define BUILTIN_LOG_BYTES                                                                          \
-    (4 << 20)            /* the retention for a process of the daemon itself, such as HAProxy */
-#define STDIO_BYTES 1024 /* the smallest output buffer of a C library */
+/* the retention for a process of the daemon itself, such as HAProxy */
+#define BUILTIN_LOG_BYTES (4 << 20)
+#define STDIO_BYTES       1024 /* the smallest output buffer of a C library */
 /* Waking up for every line would cost more than printing it. So after a burst of small reads, pause to let the pipes
  * fill. The pause is too short for a program to fill a pipe line by line. */
 #define SMALL_READ  (8 << 10)

@@ -13,8 +13,8 @@
 
 #include <sys/types.h>
 
-#define CONTAINER_INIT                                                                             \
-    "/dev/kith-init" /* kith-init's path in the container. Below /dev it cannot collide with a file of the image. */
+/* kith-init's path in the container. Below /dev it cannot collide with a file of the image. */
+#define CONTAINER_INIT "/dev/kith-init"
 /* Subdirectory of the bundle for files whose contents and modes the container can change. The host's users must not
  * have access to it. */
 #define CONTAINER_ETC        "etc"
@@ -64,8 +64,8 @@ struct container_plan {
     const char *secrets;     /* directory with the secret files, or NULL */
     uint64_t grantable;      /* the capabilities that this process can pass on */
     uint64_t open_files_max; /* hard limit */
-    bool
-        oom_protected; /* this process has a negative OOM score, which the container must not inherit */
+    /* this process has a negative OOM score, which the container must not inherit */
+    bool oom_protected;
 };
 
 /* Returns the capabilities of root in the container (lib/base/capabilities.h). cap_add and cap_drop combine as in

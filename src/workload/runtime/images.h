@@ -39,8 +39,8 @@
 #define IMAGES_UPLOAD  "upload-"
 #define IMAGES_SOCKET  "peers.sock"
 
-#define IMAGES_SECCOMP_PROFILE                                                                     \
-    "/usr/share/containers/seccomp.json" /* of containers-common, which skopeo needs */
+/* of containers-common, which skopeo needs */
+#define IMAGES_SECCOMP_PROFILE  "/usr/share/containers/seccomp.json"
 #define IMAGES_SECCOMP_NAME_MAX 64
 
 /* The store also holds the artifacts of plain processes, under the reference "artifact:SUM:URL". */

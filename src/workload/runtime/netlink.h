@@ -26,8 +26,8 @@ void netlink_begin(struct netlink *n, uint16_t type, uint16_t flags, const void 
                    size_t size);
 void netlink_put(struct netlink *n, uint16_t type, const void *data, size_t size);
 void netlink_put_u32(struct netlink *n, uint16_t type, uint32_t value);
-void netlink_put_ipv4(struct netlink *n, uint16_t type,
-                      uint32_t address); /* from host byte order */
+/* from host byte order */
+void netlink_put_ipv4(struct netlink *n, uint16_t type, uint32_t address);
 void netlink_put_str(struct netlink *n, uint16_t type, const char *text);
 size_t netlink_nest(struct netlink *n, uint16_t type);
 void netlink_nest_end(struct netlink *n, size_t nest);

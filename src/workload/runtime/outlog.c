@@ -8,8 +8,8 @@
 #include <unistd.h>
 
 #define SEGMENTS 8 /* segments per retention */
-#define CLOCK_STEP_MS                                                                              \
-    1000 /* A larger backward step of the clock starts a new segment. A smaller one is clamped. */
+/* A larger backward step of the clock starts a new segment. A smaller one is clamped. */
+#define CLOCK_STEP_MS 1000
 
 /* The log is a series of segment files. Each has an index file of marks: entries that give the time and the stream
  * of the output from an offset on. */

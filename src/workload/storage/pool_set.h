@@ -13,8 +13,8 @@
 
 #define POOL_LIVE     "live-"
 #define POOL_INCOMING ".incoming" /* a copy that is not complete */
-#define POOL_RETIRED                                                                               \
-    ".former" /* Data that has a complete copy elsewhere. The next snapshot deletes it. */
+/* Data that has a complete copy elsewhere. The next snapshot deletes it. */
+#define POOL_RETIRED ".former"
 
 #define POOL_LABEL     ".label"    /* a file in a generation: pool_snapshots.h */
 #define POOL_NO_PARENT "no-parent" /* a file in the set: the next transfer is a full one */

@@ -23,8 +23,8 @@ struct bus_link {
     struct connection *conn;
     struct nats *nats;
     kith_time deadline_us; /* Deadline of requests. */
-    kith_time
-        wait_end_us;  /* Overall deadline of a long wait, or KITH_NEVER; 0 for ordinary requests. */
+    /* Overall deadline of a long wait, or KITH_NEVER; 0 for ordinary requests. */
+    kith_time wait_end_us;
     unsigned attempt; /* Selects the server that is tried first. */
     /* No state is tied to the connection, so it may move to another server at any time. */
     bool roams;
@@ -81,8 +81,8 @@ int bus_api_do(struct bus_link *b, const char *what, const char *name, json_t *b
 
 /* The code of a failure that may be retried. */
 #define BUS_UNAVAILABLE 503
-#define BUS_NO_STORAGE                                                                             \
-    "insufficient storage" /* In the error text for a stream that is too large. */
+/* In the error text for a stream that is too large. */
+#define BUS_NO_STORAGE "insufficient storage"
 /* Parses a JetStream response. Returns NULL with the reason in *ret if it is an error. */
 json_t *bus_parse_response(struct bytes text, struct bus_refusal *ret);
 
@@ -91,8 +91,8 @@ json_t *bus_list_streams(struct bus_link *b);
 
 /* A message that was read from a stream. */
 struct bus_stored {
-    struct bytes subject, payload,
-        headers; /* Header lines with their CRLF, without the version line. All in mem. */
+    /* Header lines with their CRLF, without the version line. All in mem. */
+    struct bytes subject, payload, headers;
     uint64_t seq;
     struct bytes time; /* RFC 3339 */
 };
@@ -187,8 +187,8 @@ int bus_topics_join(struct connection *conn, struct bus_topics topics);
 /* The main loops of the bus's services. `argv` ends with NULL. */
 /* kith-nats: executes the server `argv`, which listens at ADDR:PORT. */
 int bus_watch(const char *address, char *const *argv);
-int bus_function_serve(struct connection *conn,
-                       char *const *argv); /* a service with `run: {function: ...}` */
+/* a service with `run: {function: ...}` */
+int bus_function_serve(struct connection *conn, char *const *argv);
 int bus_topics_serve(struct connection *conn, struct bus_topics topics); /* BUS_TOPICS */
 int bus_replicator_serve(struct connection *conn);                       /* kith-bridge */
 int bus_serve(struct connection *conn);                                  /* kith-bus */

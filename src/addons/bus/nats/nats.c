@@ -271,8 +271,8 @@ int nats_reply_empty(struct nats *n, const struct nats_frame *f, kith_time until
 
 void nats_subscribe(struct nats *n, const char *subject, const char *queue)
 {
-    buf_printf(&n->out, "SUB %s %s %u\r\n", subject, queue,
-               ++n->subscriptions + 1); /* 1 is the inbox */
+    /* 1 is the inbox */
+    buf_printf(&n->out, "SUB %s %s %u\r\n", subject, queue, ++n->subscriptions + 1);
 }
 
 int nats_flush(struct nats *n, kith_time until_us)

@@ -4,8 +4,8 @@
 #include "addons/bus/nats/bus_link.h"
 
 struct bus_send_options {
-    const char *
-        to; /* a subject without wildcards, or a queue or stream, which stands for its first subject */
+    /* a subject without wildcards, or a queue or stream, which stands for its first subject */
+    const char *to;
     const char *text;     /* NULL: read standard input */
     bool lines;           /* each line of standard input is a message */
     const char *id;       /* for deduplication of a single message; NULL: a random one */

@@ -67,8 +67,8 @@ struct lane {
     struct ulid cluster;         /* the remote one; zero: the bridge was removed */
     bool bridge_up;
     kith_time due_us, received_us;
-    kith_time
-        backoff_until_us; /* after a timeout it is skipped until then, so that other lanes can proceed */
+    /* after a timeout it is skipped until then, so that other lanes can proceed */
+    kith_time backoff_until_us;
     uint64_t error_hash; /* hash of the last logged error */
     struct sending sending;
     struct copying copying;

@@ -4,11 +4,11 @@
 /* The interval between polls for new messages grows while there are none. */
 #define POLL_MIN (20 * KITH_MS)
 #define POLL_MAX (400 * KITH_MS)
-#define REMOVAL_REPORT_US                                                                          \
-    (200 * KITH_MS)                   /* Minimum interval between reports of completed messages. */
-#define FULL_RETRY_US (500 * KITH_MS) /* Delay after the receiver could not store a whole batch. */
-#define INFLIGHT_MAX  4u              /* Batches with messages in flight, over all lanes. */
-#define HOLES_MAX     200000u /* Beyond this many deleted messages in a queue, they are not listed. */
+/* Minimum interval between reports of completed messages. */
+#define REMOVAL_REPORT_US (200 * KITH_MS)
+#define FULL_RETRY_US     (500 * KITH_MS) /* Delay after the receiver could not store a whole batch. */
+#define INFLIGHT_MAX      4u              /* Batches with messages in flight, over all lanes. */
+#define HOLES_MAX         200000u /* Beyond this many deleted messages in a queue, they are not listed. */
 
 /* Whether the source removes the messages that the other end has stored. */
 static bool removes_after_send(const struct lane *l)
@@ -199,8 +199,8 @@ void replicator_send(struct replicator *r, struct lane *l)
     int status = replicator_get_info(r, l->stream, &info);
 
     l->due_us = replicator_now(r) + RETRY_US;
-    l->sending.has_data =
-        l->sending.has_data && !l->sending.awaits_receipt; /* The batch has timed out. */
+    /* The batch has timed out. */
+    l->sending.has_data = l->sending.has_data && !l->sending.awaits_receipt;
     l->finished = status == LOOKUP_ABSENT && !l->planned;
     if (status || info.parked)
         return;

@@ -73,15 +73,15 @@ struct pane *panes_first_by_end(struct panes *p);
 void panes_move(struct panes *p, struct pane *pane, int64_t start_ms, int64_t end_ms,
                 struct origin origin);
 
-void pane_add_message(struct panes *p, struct pane *pane,
-                      const struct held_message *m); /* Appends a copy. */
-void pane_clear_messages(struct panes *p,
-                         struct pane *pane); /* Frees all of the pane's messages. */
+/* Appends a copy. */
+void pane_add_message(struct panes *p, struct pane *pane, const struct held_message *m);
+/* Frees all of the pane's messages. */
+void pane_clear_messages(struct panes *p, struct pane *pane);
 /* Replaces *to with an owned copy of *v. */
 void panes_set_value(struct panes *p, struct value *to, const struct value *v);
 
-void panes_add_waiting(struct panes *p,
-                       const struct held_message *m);      /* Adds a copy to the reorder buffer. */
+/* Adds a copy to the reorder buffer. */
+void panes_add_waiting(struct panes *p, const struct held_message *m);
 struct held_message *panes_first_waiting(struct panes *p); /* The earliest, or NULL. */
 struct held_message *panes_waiting_next(struct held_message *m);
 void panes_remove_waiting(struct panes *p, struct held_message *m); /* Frees the message. */

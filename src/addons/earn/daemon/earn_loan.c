@@ -8,16 +8,15 @@
 #include <string.h>
 #include <unistd.h>
 
-#define NO_CAPACITY                                                                                \
-    "no host has room" /* prefix of the `problem` of a service that fits on no host */
+/* prefix of the `problem` of a service that fits on no host */
+#define NO_CAPACITY       "no host has room"
 #define FIELDS            "name,count,running,spec_id,problem"
 #define CHECK_INTERVAL_US 20000
 /* Time for the service's coordinator to learn of freed capacity. */
 #define PLACEMENT_DELAY_US (150 * KITH_MS)
 #define STOP_TIMEOUT_US    (2 * KITH_MIN) /* time for a pool's instances to stop */
-#define START_TIMEOUT_US                                                                           \
-    (20 *                                                                                          \
-     KITH_SEC) /* Time for the service to start after that. Retries on a host that was full back off. */
+/* Time for the service to start after that. Retries on a host that was full back off. */
+#define START_TIMEOUT_US (20 * KITH_SEC)
 
 static bool can_lend(const struct pool_service *s)
 {

@@ -189,8 +189,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
-    d->images.work.interrupt_message =
-        NULL; /* from here on, the deploy continues without this process */
+    /* from here on, the deploy continues without this process */
+    d->images.work.interrupt_message = NULL;
     if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);

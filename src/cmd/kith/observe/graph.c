@@ -5,8 +5,8 @@
 #include "core/wire/gen/health.h"
 #include "formats/view/graph_tree.h"
 
-#define CHECK_TIMEOUT_MS                                                                           \
-    (2 * 60 * 1000)             /* The daemon responds earlier, after the check's own timeout. */
+/* The daemon responds earlier, after the check's own timeout. */
+#define CHECK_TIMEOUT_MS    (2 * 60 * 1000)
 #define DEFAULT_RESULT_ROWS 10u /* in a table, without -n */
 
 static struct bytes arg_or_empty(const struct kith *k, int i)

@@ -17,8 +17,8 @@
 
 struct bus_tokens {  /* zero-initialize before use */
     bool up_to_date; /* the catalog's bus_users match the current rows and roles */
-    int64_t
-        first_expiry_ms; /* wall-clock time when the first of their tokens expires; 0 if none does */
+    /* wall-clock time when the first of their tokens expires; 0 if none does */
+    int64_t first_expiry_ms;
 };
 
 /* Call when a row of a rolebook table or of table bus_holder has changed. */

@@ -18,8 +18,8 @@
 
 #define ALERTS_MAX      1000u
 #define ALERTS_INTERVAL (5 * KITH_SEC)
-#define ALERTS_START_DELAY                                                                         \
-    (10 * KITH_SEC) /* delay after a start, until members and metrics are known */
+/* delay after a start, until members and metrics are known */
+#define ALERTS_START_DELAY  (10 * KITH_SEC)
 #define ALERTS_RESOLVED_TTL (24 * KITH_HOUR) /* how long a resolved alert is listed */
 #define ALERTS_SHORT_TTL    (5 * KITH_MIN)   /* the same, with more than ALERTS_HIGH_WATER rows */
 #define ALERTS_HIGH_WATER   (ALERTS_MAX * 3 / 4)
@@ -33,8 +33,8 @@ struct alerts { /* zero-initialize before use */
     uint32_t overflow_count; /* the last published count of alerts over the limit */
     kith_time next_pass_us;
     kith_time running_since_us; /* start of this host's uninterrupted evaluation */
-    int64_t
-        minority_since_ms; /* wall-clock time when this host lost the majority; 0 while it has one */
+    /* wall-clock time when this host lost the majority; 0 while it has one */
+    int64_t minority_since_ms;
 };
 
 void alerts_deinit(struct alerts *a);

@@ -19,8 +19,8 @@
 #include "lib/base/time.h"
 
 #define PEER_HEADS_MAX 24u
-#define PEER_HEADS_EVIDENCE_MAX                                                                    \
-    8u /* maximum number of contradicted heads per log; the earliest are kept */
+/* maximum number of contradicted heads per log; the earliest are kept */
+#define PEER_HEADS_EVIDENCE_MAX 8u
 
 struct peer_heads { /* zero-initialize before use */
     struct peer_log *logs;

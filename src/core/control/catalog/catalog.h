@@ -70,8 +70,8 @@ struct service {
     bool has_copies : 1;   /* has `data: {copies: N}` */
     bool uses_network : 1; /* has or had a private network; control/network clears the flag */
     bool dirty : 1;        /* changed since the scheduler last examined it */
-    uint8_t
-        coordinator_cache; /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
+    /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
+    uint8_t coordinator_cache;
     uint64_t lookup_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
     struct content *contents[2]; /* references to its service row and spec row, or NULL */
     struct placement_tree placements;
@@ -117,8 +117,8 @@ struct catalog {
     struct sorted_list renamed; /* the names of services that were renamed */
     struct name_ref_tree name_refs, affinity_refs;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
-    struct own_placement_tree
-        local_placements; /* placements on this host, and of slots that move to it */
+    /* placements on this host, and of slots that move to it */
+    struct own_placement_tree local_placements;
     struct leases leases;
     struct ingress_claims *ingress; /* NULL until a service has an ingress name */
     /* Incremented by each change that may affect what is placed on hosts; see ranking_revalidate(). */

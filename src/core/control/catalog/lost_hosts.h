@@ -20,8 +20,8 @@
 #define LOST_RESULT_TTL      (10 * KITH_SEC) /* a result that is not queried for this long is dropped */
 #define LOST_PROBES_MAX      4096u
 #define LOST_RECENT_PERIOD   (1 * KITH_SEC)
-#define LOST_RETURN_GRACE                                                                          \
-    (5 * KITH_SEC) /* how long a returned host's instances stay unconfirmed at most */
+/* how long a returned host's instances stay unconfirmed at most */
+#define LOST_RETURN_GRACE (5 * KITH_SEC)
 /* When a partition heals, its hosts are expected to reappear within this time of each other. */
 #define LOST_HEAL_WINDOW (3 * KITH_SEC)
 /* lost_hosts_are_at_most_half() ignores hosts that were lost this long before the host in question. */
@@ -39,8 +39,8 @@ struct lost_host {
     struct ulid id;
     kith_time lost_us;
     bool unreachable; /* its daemon announced a restart, but the whole host is unreachable */
-    bool
-        recently_lost; /* lost less than LOST_RECENT_PERIOD ago; its ports are still being probed */
+    /* lost less than LOST_RECENT_PERIOD ago; its ports are still being probed */
+    bool recently_lost;
     bool address_reused; /* another member has its address, so responses are not from this host */
     bool reuse_reported; /* lost_hosts_poll_changes() has reported `address_reused` */
 };

@@ -27,8 +27,8 @@ struct cmd_tracker { /* A zeroed struct is valid and empty. */
 };
 
 void cmd_tracker_deinit(struct cmd_tracker *tracker);
-void cmd_tracker_add(struct cmd_tracker *tracker,
-                     const struct tracked_command *command); /* Copies the list of services. */
+/* Copies the list of services. */
+void cmd_tracker_add(struct cmd_tracker *tracker, const struct tracked_command *command);
 /* Records the outcome of commands that have taken effect or failed, and stops tracking them. */
 void cmd_tracker_reconcile(struct cmd_tracker *tracker, struct context *c, struct turn *t);
 /* Takes over the unfinished commands of `node`: a lost host, or this host after a restart. */

@@ -14,8 +14,8 @@ struct stale_scan {
     const struct turn *turn;
     stale_row_fn *found;
     void *arg;
-    struct ulid
-        *referenced; /* Sorted ids of the versions and renamed services that commands refer to. */
+    /* Sorted ids of the versions and renamed services that commands refer to. */
+    struct ulid *referenced;
     size_t referenced_n;
     struct arena mem; /* Reset after each row. */
 };

@@ -62,8 +62,8 @@ struct context {
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
     bool cluster_dirty;
     bool kv_dirty; /* Only the consensus on KV keys needs to be reconciled. */
-    bool
-        instances_steady; /* The local instances depend only on their own slots and services (host.h). */
+    /* The local instances depend only on their own slots and services (host.h). */
+    bool instances_steady;
     kith_time deadline_us;    /* Next deadline of all modules except the KV store's consensus. */
     kith_time kv_deadline_us; /* Next deadline of the KV store's consensus. */
     kith_time wall_offset_us, boot_offset_us; /* Offsets from the monotonic clock. */
@@ -74,8 +74,8 @@ struct context {
     struct recent_exits recent_exits;
     struct quarantines quarantines; /* Hosts that placement uses only as a last resort. */
     struct tz_cache time_zones;     /* Time zones of jobs. */
-    struct pending_confirms
-        confirms; /* Commands that wait for acknowledgements from other hosts. */
+    /* Commands that wait for acknowledgements from other hosts. */
+    struct pending_confirms confirms;
     struct control_counts counters;
 };
 

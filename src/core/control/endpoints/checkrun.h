@@ -29,8 +29,8 @@
 #define CHECKRUN_TIMEOUT         (10 * KITH_SEC)
 #define CHECKRUN_OUTPUT_SYNC     (5 * KITH_MIN)
 #define CHECKRUN_INTERVAL_MIN_MS 1000u
-#define CHECKRUN_RESULT_GRACE                                                                      \
-    (5 * KITH_SEC) /* After the timeout plus this, the result counts as lost. */
+/* After the timeout plus this, the result counts as lost. */
+#define CHECKRUN_RESULT_GRACE (5 * KITH_SEC)
 
 struct checkrun_entry;
 struct context;

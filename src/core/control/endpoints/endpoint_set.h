@@ -14,8 +14,8 @@
 
 struct endpoint_set {                   /* A zeroed struct is valid and empty. */
     struct registrations registrations; /* endpoints that Kith did not start */
-    kith_time
-        orphan_probe_us; /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
+    /* Next probe of dead hosts' registrations (orphaned_registrations.h). */
+    kith_time orphan_probe_us;
     struct check_ttl check_ttl;
     struct checkrun check_runner; /* Runs the checks of registrations. */
     struct maintenance maintenance;

@@ -33,8 +33,8 @@ struct remote_mesh { /* A zeroed struct is valid and empty. */
     struct arena mem;
     struct remote_mesh_route *routes;
     uint32_t routes_n;
-    struct bytes
-        *exported; /* Services that other clusters call through this host, sorted by name. */
+    /* Services that other clusters call through this host, sorted by name. */
+    struct bytes *exported;
     uint32_t exported_n;
 };
 

@@ -7,8 +7,8 @@
 void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
 void bridge_join(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
 void bridge_finish(struct context *c, struct turn *t, const struct incoming *in); /* end_bridge */
-void bridge_export(struct context *c, struct turn *t,
-                   const struct incoming *in); /* export_bridge */
+/* export_bridge */
+void bridge_export(struct context *c, struct turn *t, const struct incoming *in);
 void handle_get_bridges(const struct endpoint_set *ep, const struct context *c, struct turn *t,
                         const struct incoming *in); /* get_bridges */
 

@@ -30,8 +30,8 @@
 /* Retry interval of a hello while its join is being decided. */
 #define BRIDGES_JOIN_RETRY (250 * KITH_MS)
 #define BRIDGES_DEBOUNCE   (200 * KITH_MS) /* Minimum time between rebuilds of the exports. */
-#define BRIDGES_REFRESH                                                                            \
-    (10 * KITH_SEC) /* The exports are rebuilt this often even without changes. */
+/* The exports are rebuilt this often even without changes. */
+#define BRIDGES_REFRESH         (10 * KITH_SEC)
 #define BRIDGES_DIAL_BACK_DELAY (5 * KITH_SEC)
 /* Connections are accepted for this long after a bridge's removal, so that the other side learns of it. */
 #define BRIDGES_LINGER         (24 * KITH_HOUR)

@@ -14,8 +14,8 @@
 
 #define EXPORTS_MAX           1024u
 #define EXPORTS_ENDPOINTS_MAX 64u
-#define EXPORTS_FRAME_MAX                                                                          \
-    (512u << 10) /* Row bytes per response; a gateway accepts frames of 1 MiB. */
+/* Row bytes per response; a gateway accepts frames of 1 MiB. */
+#define EXPORTS_FRAME_MAX (512u << 10)
 
 struct endpoint_set;
 

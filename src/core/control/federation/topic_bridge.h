@@ -39,14 +39,14 @@ struct topic_bridge {  /* A zeroed struct is valid and empty. */
     bool is_forwarder; /* This member forwards messages; another takes over if it disconnects. */
     struct arena mem;
     struct egress_topics export_filter; /* in mem */
-    struct bytes
-        local_subs[TOPIC_BRIDGE_SUBS_MAX]; /* Patterns that this cluster subscribes to; in mem. */
+    /* Patterns that this cluster subscribes to; in mem. */
+    struct bytes local_subs[TOPIC_BRIDGE_SUBS_MAX];
     uint32_t local_subs_n;
     uint64_t local_subs_hash; /* 0 if there are none. */
     struct arena remote_mem;
-    struct bytes
-        remote_subs[TOPIC_BRIDGE_SUBS_MAX]; /* Patterns that the other cluster subscribes to. */
-    struct pattern *remote_patterns;        /* `remote_subs`, parsed; in remote_mem. */
+    /* Patterns that the other cluster subscribes to. */
+    struct bytes remote_subs[TOPIC_BRIDGE_SUBS_MAX];
+    struct pattern *remote_patterns; /* `remote_subs`, parsed; in remote_mem. */
     uint32_t remote_subs_n;
     struct token_bucket out_messages, out_bytes, in_messages, in_bytes;
     struct topic_rate_limit *limits; /* Owned; NULL until the first message is sent. */

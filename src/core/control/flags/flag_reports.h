@@ -12,14 +12,13 @@
 #include "core/flags/flag_words.h"
 
 #define FLAG_REPORTS_INTERVAL KITH_SEC
-#define FLAG_REPORTS_PER_HOST                                                                      \
-    (50 *                                                                                          \
-     KITH_MS) /* Write interval per live host, so that the cluster writes about 20 rows a second for a flag. */
+/* Write interval per live host, so that the cluster writes about 20 rows a second for a flag. */
+#define FLAG_REPORTS_PER_HOST (50 * KITH_MS)
 /* The request counts of a busy canary are halved this often, so that a long healthy history cannot hide recent
  * errors. */
 #define FLAG_REPORTS_HALF_LIFE (5 * KITH_MIN)
-#define FLAG_REPORTS_DECAY_MIN                                                                     \
-    4000u /* Counts are halved only if every arm has this many requests. */
+/* Counts are halved only if every arm has this many requests. */
+#define FLAG_REPORTS_DECAY_MIN 4000u
 
 struct flag_counts;
 

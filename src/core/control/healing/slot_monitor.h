@@ -19,14 +19,14 @@
 #define SLOT_CRASH_LOOP_WINDOW  (5 * KITH_MIN)
 #define SLOT_MONITOR_HUNG_AFTER (20 * KITH_SEC)
 #define SLOT_MONITOR_SETTLE     (10 * KITH_SEC) /* a shorter healthy period is not a recovery */
-#define SLOT_MONITOR_FAIL_RESET                                                                    \
-    (5 * KITH_SEC) /* healthy for this long ends a run of failed checks */
+/* healthy for this long ends a run of failed checks */
+#define SLOT_MONITOR_FAIL_RESET    (5 * KITH_SEC)
 #define SLOT_MONITOR_START_TIMEOUT (5 * KITH_MIN) /* start timeout after an earlier problem */
-#define SLOT_MONITOR_GRACE                                                                         \
-    (15 * KITH_SEC) /* time for a slot to recover unaided after its dependency has */
-#define SLOT_MONITOR_TTL (1 * KITH_MIN) /* a slot is forgotten when healthy for this long */
-#define SLOT_MONITOR_MAX                                                                           \
-    1024u /* Further slots are not tracked: so many failures have a common cause. */
+/* time for a slot to recover unaided after its dependency has */
+#define SLOT_MONITOR_GRACE (15 * KITH_SEC)
+#define SLOT_MONITOR_TTL   (1 * KITH_MIN) /* a slot is forgotten when healthy for this long */
+/* Further slots are not tracked: so many failures have a common cause. */
+#define SLOT_MONITOR_MAX 1024u
 
 struct slot_sample { /* a slot's current state, from the rows */
     struct ulid service, instance;
@@ -43,8 +43,8 @@ struct slot_sample { /* a slot's current state, from the rows */
 struct slot_monitor {
     struct ulid service, instance;
     struct slot slot;
-    uint32_t reported_exits,
-        recent_exits; /* the count in the instance's row; the slot's recent exits */
+    /* the count in the instance's row; the slot's recent exits */
+    uint32_t reported_exits, recent_exits;
     kith_time last_exit_us;
     kith_time unhealthy_since_us;  /* not stably healthy since then; otherwise 0 */
     kith_time failing_since_us;    /* running with failing checks since then; otherwise 0 */

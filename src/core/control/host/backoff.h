@@ -30,8 +30,8 @@ struct restart_history { /* valid and empty when zeroed */
  * *ret_wait_us, or false if the instance has failed. */
 bool restart_on_exit(struct restart_history *r, const struct restart_policy *policy,
                      bool started_ok, kith_time now_us, kith_time *ret_wait_us);
-void restart_reset_history(
-    struct restart_history *r); /* after a new specification or a manual restart */
+/* after a new specification or a manual restart */
+void restart_reset_history(struct restart_history *r);
 
 /* ---- flap damping ---- */
 

@@ -10,8 +10,8 @@
  */
 #include "core/control/common/context.h"
 
-#define EXIT_REASON_LEASE_LOST                                                                     \
-    "lost its lease" /* The abort_reason of a job run whose lease was lost. */
+/* The abort_reason of a job run whose lease was lost. */
+#define EXIT_REASON_LEASE_LOST "lost its lease"
 
 struct local_instance;
 struct local_instances;

@@ -9,8 +9,8 @@
  */
 #include "core/control/host/local_instance.h"
 
-#define FENCING_GRACE                                                                              \
-    (5 * KITH_SEC) /* Maximum grace period after the lease expires. A failover waits this long. */
+/* Maximum grace period after the lease expires. A failover waits this long. */
+#define FENCING_GRACE (5 * KITH_SEC)
 
 struct context;
 

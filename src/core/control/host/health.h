@@ -13,12 +13,12 @@
 #include "core/wire/gen/service.h"
 #include "lib/base/time.h"
 
-#define HEALTH_START_INTERVAL                                                                      \
-    (100 * KITH_MS) /* between checks while starting, if `every` is not shorter */
-#define HEALTH_INTERVAL (1 * KITH_SEC) /* default interval */
-#define HEALTH_TIMEOUT  (1 * KITH_SEC)
-#define HEALTH_RESULT_GRACE                                                                        \
-    (5 * KITH_SEC) /* after the timeout plus this, the result counts as lost */
+/* between checks while starting, if `every` is not shorter */
+#define HEALTH_START_INTERVAL (100 * KITH_MS)
+#define HEALTH_INTERVAL       (1 * KITH_SEC) /* default interval */
+#define HEALTH_TIMEOUT        (1 * KITH_SEC)
+/* after the timeout plus this, the result counts as lost */
+#define HEALTH_RESULT_GRACE (5 * KITH_SEC)
 
 struct health_tracker {    /* zeroed: no process */
     uint64_t check_number; /* of the last check started */
@@ -31,8 +31,8 @@ struct health_tracker {    /* zeroed: no process */
     kith_time next_us;      /* when the next check is due, or the pending check counts as lost */
 };
 
-void health_begin(struct health_tracker *h,
-                  kith_time now_us); /* a process runs: the first check is due */
+/* a process runs: the first check is due */
+void health_begin(struct health_tracker *h, kith_time now_us);
 void health_end(struct health_tracker *h);
 /* Call when the check has been replaced. Resets the counters, so that the new check must reach its own thresholds. */
 void health_reset_counts(struct health_tracker *h, kith_time now_us);

@@ -21,10 +21,10 @@ struct scheduler;
 
 #define HOST_RESTART_DELAY    (1500 * KITH_MS)
 #define HOST_CATCH_UP_TIMEOUT (10 * KITH_SEC)
-#define HOST_HANDOVER_TIMEOUT                                                                      \
-    (30 * KITH_SEC) /* a leaving host waits this long for other hosts to take over its instances */
-#define HOST_RECORD_TTL                                                                            \
-    (60 * KITH_SEC) /* how long a stopped instance that is no longer wanted stays visible */
+/* a leaving host waits this long for other hosts to take over its instances */
+#define HOST_HANDOVER_TIMEOUT (30 * KITH_SEC)
+/* how long a stopped instance that is no longer wanted stays visible */
+#define HOST_RECORD_TTL (60 * KITH_SEC)
 
 /* Admits new placements, and starts, stops and restarts instances. Sets locals->deadline_us to when to call again,
  * and records in the context whether all instances are stable (local_instance_is_stable()). `all`: something has changed, so

@@ -8,8 +8,8 @@ struct context;
 
 /* Environment variable with the fencing number, for instances that need a lease. */
 #define LAUNCH_FENCE_ENV "KITH_FENCE"
-#define LAUNCH_HOOK_TIMEOUT_MS                                                                     \
-    30000u /* default timeout of the before_start and before_stop hooks */
+/* default timeout of the before_start and before_stop hooks */
+#define LAUNCH_HOOK_TIMEOUT_MS 30000u
 
 /* Reserves a port for each port in the specification. If none is free, sets the instance's reason and returns false. */
 bool launch_choose_ports(struct local_instances *locals, const struct turn *t,

@@ -28,12 +28,12 @@ struct local_instances;
 
 #define LEASE_TERM           (12 * KITH_SEC) /* longer than a daemon restart takes */
 #define LEASE_RENEW_INTERVAL (3 * KITH_SEC)
-#define LEASE_REQUEST_MAX_AGE                                                                      \
-    (4 * KITH_SEC)                         /* a grant for an older request does not allow a start */
-#define LEASE_RETRY        (500 * KITH_MS) /* interval for repeating an unanswered request */
-#define LEASE_STOP_MARGIN  (200 * KITH_MS) /* the instance is stopped this long before the expiry */
-#define LEASE_REPORT_DELAY (1 * KITH_SEC)  /* a shorter wait is not shown in the instance's row */
-#define LEASE_KILL_MARGIN  (1 * KITH_SEC)  /* time to kill all processes after the grace period */
+/* a grant for an older request does not allow a start */
+#define LEASE_REQUEST_MAX_AGE (4 * KITH_SEC)
+#define LEASE_RETRY           (500 * KITH_MS) /* interval for repeating an unanswered request */
+#define LEASE_STOP_MARGIN     (200 * KITH_MS) /* the instance is stopped this long before the expiry */
+#define LEASE_REPORT_DELAY    (1 * KITH_SEC) /* a shorter wait is not shown in the instance's row */
+#define LEASE_KILL_MARGIN     (1 * KITH_SEC) /* time to kill all processes after the grace period */
 /* A stopping daemon waits this long for a release to be decided. */
 #define LEASE_RELEASE_TIMEOUT (3 * KITH_SEC)
 

@@ -120,8 +120,8 @@ struct local_instance {
     struct ulid service;
     struct slot slot;
     int64_t scheduled_run_ms; /* the scheduled time of a job's run; 0: not a job */
-    struct ulid
-        run_previous_host; /* the host that was granted the run before, and did not start it */
+    /* the host that was granted the run before, and did not start it */
+    struct ulid run_previous_host;
     uint64_t run_previous_attempt;
     uint64_t run_attempt;     /* see services/run_grants.h; 0: admitted by an older version */
     bool run_grant_seen;      /* the run's grant has been read once */
@@ -142,8 +142,8 @@ struct local_instance {
     bool awaits_grant;            /* a job: it waits to be granted this run (local_job.h) */
     /* PHASE_ENDING: the state after the exit, unless restarted; 0: stopped. */
     enum instance_state final_state;
-    bool
-        awaits_preemption; /* PHASE_IDLE: preempted instances are still stopping (host_preempt.h) */
+    /* PHASE_IDLE: preempted instances are still stopping (host_preempt.h) */
+    bool awaits_preemption;
     /* PHASE_ENDING: static text if the stop counts as a failure (exit_policy.h); else NULL. */
     const char *abort_reason;
     struct ulid spec_id;             /* of `spec` */
@@ -157,10 +157,10 @@ struct local_instance {
     uint64_t log_source_hash; /* of the last label of its output (log_source.h) */
     /* A restart was requested if this differs from the service's stamp. */
     uint64_t restart_stamp;
-    struct ulid
-        adopted_spec; /* the version that it had started with before this daemon; zero: none */
-    struct ulid
-        deps_met_spec; /* the version, and restart stamp, whose depends_on it has waited for */
+    /* the version that it had started with before this daemon; zero: none */
+    struct ulid adopted_spec;
+    /* the version, and restart stamp, whose depends_on it has waited for */
+    struct ulid deps_met_spec;
     uint64_t deps_met_stamp;
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
@@ -172,11 +172,11 @@ struct local_instance {
     uint64_t network_plan;
     enum rebind_state rebind;
     struct arena ports_mem;
-    struct effect_start
-        launch; /* argv and environment as resolved for the process; in launch_mem */
+    /* argv and environment as resolved for the process; in launch_mem */
+    struct effect_start launch;
     struct arena launch_mem;
-    const struct bytes
-        *waits_for; /* names of the services that the instance waits for; in waits_mem */
+    /* names of the services that the instance waits for; in waits_mem */
+    const struct bytes *waits_for;
     uint32_t waits_for_n;
     struct arena waits_mem;
     kith_time mesh_deadline_us; /* deadline of the wait for this host's mesh; 0: it never waited */
@@ -209,9 +209,9 @@ struct local_instance {
     kith_time kill_us;        /* PHASE_ENDING: when to send SIGKILL */
     kith_time ended_us;       /* PHASE_IDLE: when it became idle */
     kith_time run_until_us;   /* PHASE_UP: when a job's run times out; 0: not computed yet */
-    kith_time
-        unhealthy_us; /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
-    bool started_ok;  /* the process became healthy, or was up for min_up */
+    /* PHASE_UP: unhealthy since then; 0: healthy, or no restart.unhealthy */
+    kith_time unhealthy_us;
+    bool started_ok;        /* the process became healthy, or was up for min_up */
     kith_time min_up_at_us; /* when the process will have been up for min_up */
     kith_time reported_us;  /* when the row last got a reason for not being healthy yet */
     uint64_t reported_hash; /* hash of that reason */
@@ -221,17 +221,17 @@ struct local_instance {
     struct listen_wait listening;
     struct preflight_state preflight;
     struct lease lease;
-    struct ulid
-        unreachable_dep; /* an unreachable dependency (healing/reachability.h); zero: none */
+    /* an unreachable dependency (healing/reachability.h); zero: none */
+    struct ulid unreachable_dep;
     struct rollout_wait rollout_wait;
-    kith_time
-        handover_until_us; /* it stays stopped until then, while another host copies its data */
+    /* it stays stopped until then, while another host copies its data */
+    kith_time handover_until_us;
     kith_time target_search_us; /* the last search for a host to move to */
     struct ulid data_lineage;   /* lineage (persistent id) of its data; zero: not known */
     kith_time publish_data_us;  /* when to publish the data's row; KITH_NEVER: done */
     bool on_fallback;           /* it uses the previous version; see rolling_fallback_version() */
-    bool
-        being_replaced; /* it runs until its replacement in the same slot is healthy (rolling_update.h) */
+    /* it runs until its replacement in the same slot is healthy (rolling_update.h) */
+    bool being_replaced;
     kith_time being_replaced_us; /* when `being_replaced` last changed */
 };
 
@@ -253,8 +253,8 @@ struct local_instances {
 
 struct local_instance *local_instance_find(const struct local_instances *l, const struct ulid *id);
 struct local_instance *local_instance_new(struct local_instances *l, const struct ulid *id);
-void local_instance_free(struct local_instances *l,
-                         struct local_instance *i); /* also releases its ports */
+/* also releases its ports */
+void local_instance_free(struct local_instances *l, struct local_instance *i);
 void local_instances_deinit(struct local_instances *l);
 struct local_instance *local_instances_first(const struct local_instances *l);
 

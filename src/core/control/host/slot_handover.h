@@ -17,11 +17,11 @@
 struct context;
 struct scheduler;
 
-#define SLOT_HANDOVER_EXITS_MAX                                                                    \
-    3u /* exits without ever being healthy, after which a host counts as unable to run it */
-#define SLOT_HANDOVER_TIMEOUT (8 * KITH_SEC) /* four times MIGRATION_KEEPALIVE */
-#define SLOT_HANDOVER_RETRY                                                                        \
-    (5 * KITH_SEC) /* interval between searches for a target host during a drain */
+/* exits without ever being healthy, after which a host counts as unable to run it */
+#define SLOT_HANDOVER_EXITS_MAX 3u
+#define SLOT_HANDOVER_TIMEOUT   (8 * KITH_SEC) /* four times MIGRATION_KEEPALIVE */
+/* interval between searches for a target host during a drain */
+#define SLOT_HANDOVER_RETRY (5 * KITH_SEC)
 
 /* Whether the instance must leave this host and has no data to take along. */
 bool slot_handover_is_leaving(const struct context *c, const struct local_instance *i);

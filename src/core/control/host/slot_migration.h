@@ -21,12 +21,12 @@
 #include "core/state/turn.h"
 
 #define MIGRATION_PASSES_MAX 5 /* maximum number of pre-copy passes */
-#define MIGRATION_SMALL_PASS                                                                       \
-    (UINT64_C(4) << 20) /* After a pre-copy pass of fewer bytes, the final copy will be short. */
-#define MIGRATION_POLL                                                                             \
-    (50 * KITH_MS) /* request interval while the service waits for the handover */
-#define MIGRATION_KEEPALIVE                                                                        \
-    (2 * KITH_SEC) /* request interval otherwise, such as during the final copy */
+/* After a pre-copy pass of fewer bytes, the final copy will be short. */
+#define MIGRATION_SMALL_PASS (UINT64_C(4) << 20)
+/* request interval while the service waits for the handover */
+#define MIGRATION_POLL (50 * KITH_MS)
+/* request interval otherwise, such as during the final copy */
+#define MIGRATION_KEEPALIVE   (2 * KITH_SEC)
 #define MIGRATION_BACKOFF     (10 * KITH_SEC) /* after the first failure */
 #define MIGRATION_BACKOFF_MAX (10 * KITH_MIN)
 

@@ -11,8 +11,8 @@
 
 #define KV_FORWARDS_MAX    512u
 #define KV_FORWARD_TIMEOUT (5 * KITH_SEC) /* longer than the proposer's timeout */
-#define KV_FORWARD_LINGER                                                                          \
-    (500 * KITH_MS) /* a host that shuts down still answers pending requests */
+/* a host that shuts down still answers pending requests */
+#define KV_FORWARD_LINGER (500 * KITH_MS)
 /* The correlation numbers that logs.h uses are lower. */
 #define KV_FORWARD_ID_BASE (UINT64_C(1) << 62)
 

@@ -15,8 +15,8 @@
 #define KEYS_VALUE_MAX_LEGACY 65536u /* value size limit of earlier versions, in bytes */
 #define KEYS_MAX              65536u
 #define KEYS_BYTES_MAX        (32u << 20)
-#define KEYS_RECOUNT_INTERVAL                                                                      \
-    KITH_SEC /* minimum interval between recounts while the store is full */
+/* minimum interval between recounts while the store is full */
+#define KEYS_RECOUNT_INTERVAL KITH_SEC
 /* Interval at which the proposer retries the release of locks whose session has ended. */
 #define KEYS_RELEASE_RETRY KITH_SEC
 

@@ -21,8 +21,8 @@ struct session_entry {
     bool ended, expired, unwatched;
     uint64_t validated_set; /* renewals.h: no voter set before this one has released its locks */
     kith_time confirmed_us; /* renewals.h: when this voter last confirmed a renewal; 0: never */
-    kith_time
-        end_us; /* when this host ends the orphaned session (orphan_sessions.h), or KITH_NEVER */
+    /* when this host ends the orphaned session (orphan_sessions.h), or KITH_NEVER */
+    kith_time end_us;
 };
 
 static inline int session_entry_compare(const struct session_entry *a,

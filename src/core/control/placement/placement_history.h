@@ -14,8 +14,8 @@
 #include "core/control/placement/ranking.h"
 
 #define HISTORY_STARTS_MIN 10u
-#define HISTORY_STARTS_MAX                                                                         \
-    32u /* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
+/* At this many starts of a slot on a host, both counts are halved, so that old results decay. */
+#define HISTORY_STARTS_MAX 32u
 
 /* Adds the service's start history to each host of `t`. */
 void placement_history_count(struct ranking *t, const struct service *s);

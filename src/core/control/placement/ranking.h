@@ -80,8 +80,8 @@ void ranking_select_service(struct ranking *r, const struct catalog *c, const st
 /* These two account for one more or one less instance of the selected service on `node`. They ignore unknown hosts. */
 void ranking_reserve(struct ranking *r, const struct ulid *node, const struct service_spec *spec);
 void ranking_release(struct ranking *r, const struct ulid *node, const struct service_spec *spec);
-struct ranked_host *ranking_find_host(const struct ranking *r,
-                                      const struct ulid *node); /* NULL if absent */
+/* NULL if absent */
+struct ranked_host *ranking_find_host(const struct ranking *r, const struct ulid *node);
 bool ranking_host_fits(const struct ranked_host *h, const struct service_spec *spec);
 /* Whether one more instance would exceed the host's physical CPU or memory. */
 bool ranking_overcommits(const struct ranked_host *h, const struct service_spec *spec);

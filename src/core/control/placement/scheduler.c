@@ -19,18 +19,18 @@
 /* Limits the slots placed in one turn, because frames and probes wait until the turn ends. */
 #define PLACEMENTS_PER_TURN_MAX 500
 #define FILL_PAUSE              (1 * KITH_MS)
-#define RESCAN_THROTTLE_SLOTS                                                                      \
-    200 /* With this many slots or more, a service's waiting slots are not rescanned on every change. */
-#define RESCAN_PER_SLOT                                                                            \
-    (100 * KITH_US) /* The rescan interval per slot: 100 times the cost of checking it. */
+/* With this many slots or more, a service's waiting slots are not rescanned on every change. */
+#define RESCAN_THROTTLE_SLOTS 200
+/* The rescan interval per slot: 100 times the cost of checking it. */
+#define RESCAN_PER_SLOT     (100 * KITH_US)
 #define RESCAN_INTERVAL_MAX (1 * KITH_SEC)
 /* How long to wait for a service related by affinity to be placed first. */
 #define AFFINITY_WAIT_MAX  (1 * KITH_SEC)
 #define AFFINITY_WAIT_POLL (50 * KITH_MS)
 /* Minimum interval between such waits, since the other service may never find a host. */
 #define AFFINITY_WAIT_COOLDOWN (10 * KITH_SEC)
-#define FAILED_FILLS_MAX                                                                           \
-    32 /* After this many consecutive slots find no host, the remaining ones are assumed to fail too. */
+/* After this many consecutive slots find no host, the remaining ones are assumed to fail too. */
+#define FAILED_FILLS_MAX 32
 
 void scheduler_deinit(struct scheduler *p)
 {

@@ -113,8 +113,8 @@ static enum port_reach probe_instance(struct scheduler *sched, struct turn *t,
 
     arena_deinit(&mem);
     *ret_certain = port_result == REACH_REFUSED && (has_check || !host->restarting);
-    return port_result == REACH_NO_RESPONSE ? REACH_REFUSED
-                                            : port_result; /* a firewall may block that port */
+    /* a firewall may block that port */
+    return port_result == REACH_NO_RESPONSE ? REACH_REFUSED : port_result;
 }
 
 /* For a slot on a lost host: returns true once the slot may be placed elsewhere. */

@@ -75,8 +75,8 @@ struct scheduler { /* valid when zeroed */
     kith_time first_join_us; /* start of the current burst of joins */
     kith_time recheck_us;    /* when to recheck all services */
     kith_time job_check_us;  /* when to recheck jobs; KITH_NEVER if there are none */
-    kith_time
-        surge_until_us; /* end of the current burst of instance starts; see control_on_report_surge() */
+    /* end of the current burst of instance starts; see control_on_report_surge() */
+    kith_time surge_until_us;
     kith_time filled_us;   /* time of the turn that `filled_count` refers to */
     uint32_t filled_count; /* slots that got a host in this turn */
     uint32_t failed_fills; /* consecutive slots of the current service that found no host */

@@ -31,9 +31,8 @@
 #include "lib/base/time.h"
 
 #define ROLLBACK_DEFAULT_TIMEOUT (5 * KITH_MIN) /* default of `rollback` */
-#define ROLLBACK_IDLE_RESET                                                                        \
-    (10 *                                                                                          \
-     KITH_SEC) /* If no instance tries the version for this long, its rollback timer restarts. */
+/* If no instance tries the version for this long, its rollback timer restarts. */
+#define ROLLBACK_IDLE_RESET  (10 * KITH_SEC)
 #define ROLLBACK_CRASH_EXITS 7u /* about 10 s with the backoff of Compose services */
 #define ROLLBACK_TIMERS_MAX  1024u
 

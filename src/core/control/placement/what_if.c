@@ -237,8 +237,8 @@ void what_if_simulate_loss(struct scheduler *scheduler, struct context *c, const
                                   .lost_n = lost_n,
                                   .ranking.mem = mem,
                                   .ret = ret};
-    kith_time at_us =
-        scheduler->recheck_us; /* a simulation must not change the scheduler's deadline */
+    /* a simulation must not change the scheduler's deadline */
+    kith_time at_us = scheduler->recheck_us;
     uint32_t n;
 
     *ret = (struct what_if){.votes = quorum_of(&c->catalog)};

@@ -139,8 +139,8 @@ void what_if_simulate_apply(struct scheduler *scheduler, struct context *c, cons
 {
     struct apply_simulation sim = {
         .scheduler = scheduler, .context = c, .turn = t, .report = report, .arg = arg};
-    kith_time at_us =
-        scheduler->recheck_us; /* a simulation must not change the scheduler's deadline */
+    /* a simulation must not change the scheduler's deadline */
+    kith_time at_us = scheduler->recheck_us;
 
     sim.has_rules = affinity_is_used(&c->catalog);
     for (uint32_t k = 0; k < n; k++)

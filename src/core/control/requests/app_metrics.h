@@ -15,9 +15,9 @@
 #define APP_METRICS_SERIES 5u /* series per application */
 /* A report is stale this long after the next one was due, judging by the last interval. */
 #define APP_METRICS_GRACE (10 * KITH_SEC)
-#define APP_METRICS_FIRST_INTERVAL                                                                 \
-    (10 * KITH_SEC) /* the interval assumed for an application's first report */
-#define APP_METRICS_EXPIRY (10 * KITH_MIN) /* an application overdue by this much is dropped */
+/* the interval assumed for an application's first report */
+#define APP_METRICS_FIRST_INTERVAL (10 * KITH_SEC)
+#define APP_METRICS_EXPIRY         (10 * KITH_MIN) /* an application overdue by this much is dropped */
 
 struct app_metric {
     struct bytes prefix; /* prefix of the series names; owned */

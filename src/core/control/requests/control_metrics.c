@@ -96,8 +96,8 @@ static void collect_instance(struct collector *col, struct local_instance *i,
                since->checks ? since->check_time_us / since->checks : none, METRIC_UNIT_MS,
                /* additive= */ false);
     add_latency_slo(col, s, name, since->checks ? since->check_time_us / since->checks : none);
-    bool starting =
-        !i->scheduled_run_ms && (!i->started_ok || since->ready_pid != i->pid); /* never for jobs */
+    /* never for jobs */
+    bool starting = !i->scheduled_run_ms && (!i->started_ok || since->ready_pid != i->pid);
 
     col->processes[col->processes_n++] = (struct metric_process){
         .series_prefix = name, .pid = i->pid, .instance = i->id, .starting = starting};

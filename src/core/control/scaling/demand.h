@@ -27,8 +27,8 @@ struct demand_entry {
     bool unmeasured;    /* the host has no measurements, and only relays the idle time */
     bool seen_load; /* local entry only: load was seen since this host began to receive reports */
     kith_time last_load_us; /* when the host last reported any load; 0 if never */
-    kith_time
-        idle_since_us; /* start of the idle period according to that host; KITH_NEVER if unknown */
+    /* start of the idle period according to that host; KITH_NEVER if unknown */
+    kith_time idle_since_us;
     struct instance_size needs; /* the largest CPU and memory needs of any instance on that host */
     kith_time reported_us;
 };

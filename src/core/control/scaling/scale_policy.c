@@ -44,8 +44,8 @@ kith_time scale_pick_idle_timeout(const struct scale_gaps *g)
 #define ONE_TOKEN    1000000u /* one reversal */
 #define DAY          (24 * KITH_HOUR)
 #define LOAD_CEILING UINT64_C(1000000000000) /* far above any real load */
-#define FORECAST_NOISE                                                                             \
-    100u /* Forecasts below this are noise: even an idle service gets a small one. */
+/* Forecasts below this are noise: even an idle service gets a small one. */
+#define FORECAST_NOISE      100u
 #define OBSERVATION_GAP_MAX KITH_MIN
 
 uint32_t scale_count_for_load(uint64_t load, bool strict)

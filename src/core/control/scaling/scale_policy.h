@@ -49,10 +49,9 @@ kith_time scale_pick_idle_timeout(const struct scale_gaps *g);
 #define SCALE_DOWN_WINDOW       (5 * KITH_MIN)
 #define SCALE_REVERSALS_PER_DAY 8u
 #define SCALE_REVERSALS_BURST   2u /* capacity of the token bucket */
-#define SCALE_LATENCY_COOLDOWN                                                                     \
-    (30 *                                                                                          \
-     KITH_SEC) /* Minimum time between latency-driven steps, so that the previous step can take effect. */
-#define SCALE_HISTORY_MINUTES 6u
+/* Minimum time between latency-driven steps, so that the previous step can take effect. */
+#define SCALE_LATENCY_COOLDOWN (30 * KITH_SEC)
+#define SCALE_HISTORY_MINUTES  6u
 
 struct scale_load {    /* in thousandths of an instance */
     uint64_t now;      /* current load */
@@ -61,9 +60,9 @@ struct scale_load {    /* in thousandths of an instance */
 };
 
 struct scale_history { /* valid when zeroed */
-    uint32_t
-        desired_counts[SCALE_HISTORY_MINUTES]; /* ring of the highest desired count per minute */
-    int64_t minute;                            /* the ring's newest minute; 0 if empty */
+    /* ring of the highest desired count per minute */
+    uint32_t desired_counts[SCALE_HISTORY_MINUTES];
+    int64_t minute; /* the ring's newest minute; 0 if empty */
     kith_time observed_since_us;
     kith_time mean_updated_us; /* last update of `mean` */
     int64_t mean;              /* exponential moving average of the load */

@@ -9,8 +9,8 @@
 
 #include <stdbool.h>
 
-#define VERTICAL_SCALE_INTERVAL_MS                                                                 \
-    (INT64_C(24) * 3600 * 1000) /* since the last version was applied */
+/* since the last version was applied */
+#define VERTICAL_SCALE_INTERVAL_MS (INT64_C(24) * 3600 * 1000)
 
 struct instance_size { /* 0 means unknown */
     uint64_t cpu_millis, memory_bytes;

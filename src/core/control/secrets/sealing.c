@@ -2,9 +2,8 @@
 
 #include <string.h>
 
-#define GENERATION_MAX                                                                             \
-    ((UINT64_C(1) << 48) -                                                                         \
-     1) /* The limit in proto/secret.toml. Normal operation never reaches it. */
+/* The limit in proto/secret.toml. Normal operation never reaches it. */
+#define GENERATION_MAX ((UINT64_C(1) << 48) - 1)
 
 /* One pass over the pending work. It does the work if `apply` is set, and otherwise only counts it. */
 struct sealing_pass {

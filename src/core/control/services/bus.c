@@ -132,8 +132,8 @@ static void print_permissions(struct buf *out, const struct service_spec *spec, 
         add_subject(&l, "", bytes_str("$JS.API.CONSUMER.INFO.*.*"), "");
     add_streams(&l, inspect_subjects, bus->streams, bus->streams_n);
     add_streams(&l, consume_subjects, bus->streams, bus->streams_n);
-    buf_str(out, l.has_items ? "], subscribe: ["
-                             : "\"_\"], subscribe: ["); /* an empty list allows all */
+    /* an empty list allows all */
+    buf_str(out, l.has_items ? "], subscribe: [" : "\"_\"], subscribe: [");
     l.has_items = false;
     for (uint32_t k = 0; k < bus->subscribe_n; k++)
         add_subject(&l, "", bus->subscribe[k], "");

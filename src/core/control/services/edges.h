@@ -24,8 +24,8 @@ static inline uint32_t edges_count(const struct service_spec *spec) /* `spec` ma
 struct edge_view edges_at(const struct catalog *c, const struct service *from,
                           const struct service_spec *spec, uint32_t k);
 enum on_loss edges_loss_policy(const struct service_spec *spec, uint32_t k); /* by index */
-enum on_loss edges_find_loss_policy(const struct service_spec *spec,
-                                    struct bytes need); /* by name */
+/* by name */
+enum on_loss edges_find_loss_policy(const struct service_spec *spec, struct bytes need);
 
 /* Explains to the user why an edge is ignored: prints the cycle that it would close. */
 void edges_explain_ignored(struct buf *out, const struct catalog *c, const struct service *from,

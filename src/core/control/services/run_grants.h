@@ -18,8 +18,8 @@
 #include "lib/base/rng.h"
 
 #define RUN_GRANTS_MAX JOB_ROW_RUNS_MAX_ITEMS
-#define RUN_GRANTS_COUNTER_MASK                                                                    \
-    UINT64_C(0xffffff) /* mask of an attempt's counter within its series */
+/* mask of an attempt's counter within its series */
+#define RUN_GRANTS_COUNTER_MASK UINT64_C(0xffffff)
 
 uint64_t run_grants_new_series(struct rng *rng); /* returns the first attempt; never 0 */
 bool run_grants_same_series(uint64_t a, uint64_t b);

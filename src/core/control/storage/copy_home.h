@@ -17,8 +17,8 @@
 #define COPY_CLEANUP_INTERVAL (1 * KITH_HOUR)
 /* After a reboot, a home without a lease waits this long to learn of a promotion. */
 #define COPY_REBOOT_WAIT (3 * KITH_SEC)
-#define COPY_FINAL_TIMEOUT                                                                         \
-    (30 * KITH_SEC) /* timeout for the standbys to fetch the final snapshot */
+/* timeout for the standbys to fetch the final snapshot */
+#define COPY_FINAL_TIMEOUT (30 * KITH_SEC)
 /* A standby that is down stays listed until its copy is this old, so that it can catch up incrementally. */
 #define COPY_ABSENT_MAX_AGE (24 * KITH_HOUR)
 /* No further standby is added once the failing standbys exceed the desired count by more than this: the cause is

@@ -370,8 +370,8 @@ void image_copies_on_result(struct image_copies *images, struct context *c, stru
         return;
     }
     images->catalog_stale |= images->prune_task_id && e->number == images->prune_task_id;
-    images->catalog_stale |=
-        cluster_has_images(images); /* a copy or a probe may have fetched an image */
+    /* a copy or a probe may have fetched an image */
+    images->catalog_stale |= cluster_has_images(images);
     for (struct image_prefetch *copy = images->prefetches; copy; copy = copy->next) {
         if (!copy->task_id || copy->task_id != e->number)
             continue;

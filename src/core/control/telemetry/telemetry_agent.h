@@ -19,8 +19,8 @@ struct telemetry_agent { /* valid when zeroed */
     bool enabled;
     uint64_t sent_hash; /* hash of the last effect */
     struct bytes kith_version;
-    kith_time interval_us,
-        next_push_us;               /* metrics push interval (0: disabled), and the next push */
+    /* metrics push interval (0: disabled), and the next push */
+    kith_time interval_us, next_push_us;
     struct telemetry_status status; /* the daemon's last report, in mem */
     struct arena mem;
     kith_time row_written_us; /* time of the last row write; 0 if none since the start */

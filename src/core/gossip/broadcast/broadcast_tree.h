@@ -61,8 +61,8 @@ struct broadcast_tree {
     uint32_t root_rounds;     /* consecutive rounds as the root */
     int parent;               /* neighbour slot; -1 for the root, or if there is no parent */
     kith_time round_start_us; /* when the current round was adopted */
-    kith_time
-        parent_deadline_us;  /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    /* deadline for the parent's beacon of a new round, or KITH_NEVER */
+    kith_time parent_deadline_us;
     kith_time next_round_us; /* next round, or next check whether to become the root */
     kith_time publish_at_us; /* time of a deferred beacon, or KITH_NEVER */
 };

@@ -8,8 +8,8 @@
 struct path {
     struct ulid id;
     kith_time unanswered_since_us; /* 0 if no probe is outstanding */
-    kith_time
-        others_probed_us;  /* when the other transports were last probed in this outage, or 0 */
+    /* when the other transports were last probed in this outage, or 0 */
+    kith_time others_probed_us;
     kith_time failover_us; /* time of the last failover, or 0 */
     /* When to retry the preferred transports; KITH_NEVER if the best is in use. */
     kith_time failback_at_us;

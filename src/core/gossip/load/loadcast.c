@@ -16,8 +16,8 @@
 #define LINK_BYTES      580u
 #define LINKS_MAX       (LOADS_SOURCES - 1)
 #define EXPIRE_INTERVAL (30 * KITH_SEC)
-#define ENDPOINT_TTL                                                                               \
-    KITH_MIN /* a local endpoint expires after this long without a successful check */
+/* a local endpoint expires after this long without a successful check */
+#define ENDPOINT_TTL      KITH_MIN
 #define LATENCY_SMOOTHING 8 /* latency EWMA weight of 1/8 */
 
 static const struct token_rate rate = {LOADCAST_BYTES, LOADCAST_BURST};

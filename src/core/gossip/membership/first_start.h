@@ -20,8 +20,8 @@
 #include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/membership/seeds.h"
 
-#define FIRST_START_LOCAL                                                                          \
-    "node/first-start" /* A local (unreplicated) row that exists during the wait: one byte, 1 for a founder. */
+/* A local (unreplicated) row that exists during the wait: one byte, 1 for a founder. */
+#define FIRST_START_LOCAL "node/first-start"
 /* Local row: member_row.store, an id that changes when the host loses its data. */
 #define FIRST_START_STORE "node/store"
 

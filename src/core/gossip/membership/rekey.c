@@ -5,8 +5,8 @@
 
 #define CHAIN_ROW_KEY    "news" /* key of the row in TABLE_ID_ROTATION that lists all rotations */
 #define ROTATION_ROW_TTL KITH_HOUR /* far longer than a row takes to reach a live member */
-#define ISOLATED_AFTER                                                                             \
-    (3 * KITH_SEC) /* a peer that has received nothing for this long is isolated */
+/* a peer that has received nothing for this long is isolated */
+#define ISOLATED_AFTER (3 * KITH_SEC)
 
 /* Any sender may announce a rotation, and each announcement costs a signature check. */
 static const struct token_rate verify_rate = {20, 40};

@@ -19,9 +19,9 @@
 #define FANOUT_DIRECT 12
 #define FANOUT_PARTS  8
 #define FANOUT_NARROW 2 /* replaces both limits above */
-#define FANOUT_UNRELIABLE_MAX                                                                      \
-    2 /* Up to this many unreliable peers at the start of a range get the message directly, and forward nothing. */
-#define FANOUT_MAX (FANOUT_PARTS * (1 + FANOUT_UNRELIABLE_MAX))
+/* Up to this many unreliable peers at the start of a range get the message directly, and forward nothing. */
+#define FANOUT_UNRELIABLE_MAX 2
+#define FANOUT_MAX            (FANOUT_PARTS * (1 + FANOUT_UNRELIABLE_MAX))
 
 struct fanout_target {
     struct ulid to;

@@ -12,8 +12,8 @@
 
 #define TOPIC_BATCHING_GAP   (2 * KITH_MS)
 #define TOPIC_BATCHING_ITEMS 256
-#define TOPIC_BATCHING_BYTES                                                                       \
-    65536 /* A batch is sent once its items reach this size. Twice this size still fits into a topic_batch. */
+/* A batch is sent once its items reach this size. Twice this size still fits into a topic_batch. */
+#define TOPIC_BATCHING_BYTES    65536
 #define TOPIC_BATCHING_ZSTD_MIN 1024
 #define TOPIC_BATCHING_LEVEL    1 /* zstd level, chosen for speed */
 /* A connection used within this time is still open, because the transport's idle timeout is longer. The queue of a

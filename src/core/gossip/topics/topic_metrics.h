@@ -25,8 +25,8 @@ void topic_metrics_free(struct topic_metrics *m);
 
 /* Returns a topic's counters, never NULL. `m` owns them. */
 struct topic_counters *topic_metrics_get(struct topic_metrics *m, struct bytes topic);
-void topic_metrics_add_latency(struct topic_counters *t,
-                               int64_t latency_us); /* negative values count as 0 */
+/* negative values count as 0 */
+void topic_metrics_add_latency(struct topic_counters *t, int64_t latency_us);
 
 /* Lists all topics, with the overflow entry last. The array is allocated in `mem`. */
 uint32_t topic_metrics_list(const struct topic_metrics *m, struct arena *mem,

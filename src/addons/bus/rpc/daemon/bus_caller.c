@@ -9,8 +9,8 @@
 #include <string.h>
 
 #define NO_RESPONDERS 503
-#define WORKER_RECONNECT_US                                                                        \
-    (10 * KITH_SEC) /* a worker notices within 8 s that its server is silent */
+/* a worker notices within 8 s that its server is silent */
+#define WORKER_RECONNECT_US (10 * KITH_SEC)
 
 /* Deadline propagation: a program that serves a call passes on only its remaining time. */
 void caller_reset_deadline(struct caller *c)

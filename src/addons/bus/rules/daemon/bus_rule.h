@@ -137,8 +137,8 @@ struct rule_out {
 };
 /* Whether an earlier process already published it. */
 bool rule_is_duplicate(struct rule_out *out, const struct rule_output *output);
-void rule_out_on_result(void *job,
-                        const struct rule_result *r); /* The callback for rule_run_new(). */
+/* The callback for rule_run_new(). */
+void rule_out_on_result(void *job, const struct rule_result *r);
 void rule_out_add(struct rule_out *out, const struct rule_output *output);
 /* Publishes the batch, and waits until it is stored. Sets `failed` on error. */
 void rule_out_flush(struct rule_out *out);

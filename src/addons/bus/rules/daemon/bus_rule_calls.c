@@ -11,8 +11,8 @@
 
 #include <stdlib.h>
 
-#define BOOK_RELOAD_US                                                                             \
-    KITH_SEC /* Reload interval; the daemon rewrites the file when functions change. */
+/* Reload interval; the daemon rewrites the file when functions change. */
+#define BOOK_RELOAD_US KITH_SEC
 
 struct rule_call {
     struct rule_output result;

@@ -12,13 +12,13 @@
 #include "core/control/federation/bridge_rows.h"
 
 #define REALM_SNAPSHOT_BUCKETS 256u
-#define REALM_SNAPSHOT_FRAME_MAX                                                                   \
-    (512u << 10) /* bytes of rows per message; a gateway accepts 1 MiB */
+/* bytes of rows per message; a gateway accepts 1 MiB */
+#define REALM_SNAPSHOT_FRAME_MAX (512u << 10)
 
 struct realm_item {
     enum table_id table;
-    struct bytes key,
-        value; /* borrowed from the state; valid only in the turn of realm_snapshot_collect() */
+    /* borrowed from the state; valid only in the turn of realm_snapshot_collect() */
+    struct bytes key, value;
     uint64_t id, hash; /* hash of (table, key); hash of (table, key, value) */
 };
 

@@ -72,8 +72,8 @@ struct realm_sync {
     uint32_t missing_n;
     kith_time stopped_us; /* in a handover, since when no instance runs; otherwise 0 */
     struct realm_votes votes;
-    kith_time
-        takeover_request_us; /* when the other cluster last requested a takeover; 0: no request */
+    /* when the other cluster last requested a takeover; 0: no request */
+    kith_time takeover_request_us;
 };
 
 void realm_sync_deinit(struct realm_sync *rs);

@@ -182,8 +182,8 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
     /* `level` asks the voters for digests of their rows (voter_reconfig.h). */
     p->changes_voters = request.want_digests = changes_voters;
     if (changes_voters) {
-        store->reconfig.replan_at_us =
-            t->now_us + VOTER_RECONFIG_RETRY; /* the retry, in case no set is decided */
+        /* the retry, in case no set is decided */
+        store->reconfig.replan_at_us = t->now_us + VOTER_RECONFIG_RETRY;
         p->digests = arena_alloc(&p->mem, sizeof(*p->digests));
     } else {
         proposer_take_batch(p, t->state, &request);
@@ -420,8 +420,8 @@ static void expire_queue(struct key_store *store, struct context *c, struct turn
 {
     struct proposer *p = &store->proposer;
     struct arena mem = {0};
-    bool bootstrapping =
-        voters_start_stage(&c->catalog) != FIRST_START_OVER; /* usually for milliseconds */
+    /* usually for milliseconds */
+    bool bootstrapping = voters_start_stage(&c->catalog) != FIRST_START_OVER;
     uint32_t kept = 0;
 
     if (p->queue_n && !bootstrapping && !quorum_has_majority(quorum_of(&c->catalog))) {

@@ -35,9 +35,8 @@
 #define PROPOSER_READ_BYTES   (2u << 20)     /* of the local rows that a batch touches */
 #define PROPOSER_TIMEOUT      (3 * KITH_SEC) /* for a queued request, and for each round */
 #define PROPOSER_RETRY        (250 * KITH_MS) /* resend interval for voters that have not responded */
-#define PROPOSER_RECOVER_AFTER                                                                     \
-    (2 *                                                                                           \
-     KITH_SEC) /* A value that is accepted but not committed for this long is completed by the current proposer. */
+/* A value that is accepted but not committed for this long is completed by the current proposer. */
+#define PROPOSER_RECOVER_AFTER (2 * KITH_SEC)
 /* After a higher ballot was seen; randomized up to twice this. */
 #define PROPOSER_BACKOFF (100 * KITH_MS)
 

@@ -52,8 +52,8 @@
 #define VOTER_RECONFIG_RETRY (500 * KITH_MS) /* after a change could not be decided */
 /* For each round of a change; short, since requests wait meanwhile. */
 #define VOTER_RECONFIG_TIMEOUT (1 * KITH_SEC)
-#define VOTER_RESIGN_TIMEOUT                                                                       \
-    (10 * KITH_SEC) /* `kith leave` waits at most this long to be removed */
+/* `kith leave` waits at most this long to be removed */
+#define VOTER_RESIGN_TIMEOUT (10 * KITH_SEC)
 
 struct context;
 struct key_store;
@@ -85,8 +85,8 @@ struct voter voter_from_member(const struct member *m);
 /* Compares the digests in the prepare responses. This host's own response must come first. */
 struct digest_matches {
     uint64_t own[STATE_DIGESTS];
-    uint32_t
-        matches[STATE_DIGESTS]; /* members whose digest equals this host's, including this host */
+    /* members whose digest equals this host's, including this host */
+    uint32_t matches[STATE_DIGESTS];
 };
 void digest_matches_add(struct digest_matches *count, const struct paxos_response *response);
 
