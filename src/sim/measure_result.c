@@ -14,10 +14,7 @@ struct samples {
 
 static void add_sample(struct samples *s, double value)
 {
-    if (s->n == s->cap) {
-        s->cap = s->cap ? 2 * s->cap : 64;
-        s->values = mem_grow(s->values, s->cap, sizeof(*s->values));
-    }
+    MEM_RESERVE_ONE(s->values, s->n, s->cap);
     s->values[s->n++] = value;
 }
 

@@ -216,10 +216,7 @@ TREE_FUNCTIONS(conn_tree, conn, by_uri, conn_compare)
 
 static void conns_add(struct conns *list, struct conn *c)
 {
-    if (list->n == list->cap) {
-        list->cap = list->cap ? list->cap * 2 : 8;
-        list->list = mem_grow(list->list, list->cap, sizeof(struct conn *));
-    }
+    MEM_RESERVE_ONE(list->list, list->n, list->cap);
     list->list[list->n++] = c;
 }
 

@@ -93,10 +93,7 @@ struct race_counts race_counts(const struct race *r)
 
 static void record_latency(struct race *r, kith_time took_us)
 {
-    if (r->took_n == r->took_cap) {
-        r->took_cap = r->took_cap ? 2 * r->took_cap : 256;
-        r->took_us = mem_grow(r->took_us, r->took_cap, sizeof(*r->took_us));
-    }
+    MEM_RESERVE_ONE(r->took_us, r->took_n, r->took_cap);
     r->took_us[r->took_n++] = (uint32_t)took_us;
 }
 

@@ -112,10 +112,7 @@ static void receive_alert(struct site_world *w, uint32_t host, const struct aler
                         "tells of an alert again that host %" PRIu32 " told of",
                         a->received[at].host);
     if (!known) {
-        if (a->received_n == a->received_cap) {
-            a->received_cap = a->received_cap * 2 + 1024;
-            a->received = mem_grow(a->received, a->received_cap, sizeof(*a->received));
-        }
+        MEM_RESERVE_ONE(a->received, a->received_n, a->received_cap);
         for (size_t i = a->received_n++; i > at; i--)
             a->received[i] = a->received[i - 1];
     }

@@ -148,10 +148,7 @@ static bool add_record(struct answers_draft *d, uint16_t len, uint16_t target_at
 {
     if (len == 0)
         return false;
-    if (d->records_n == d->records_cap) {
-        d->records_cap = d->records_cap ? d->records_cap * 2 : CAPACITY_MIN;
-        d->records = mem_grow(d->records, d->records_cap, sizeof(*d->records));
-    }
+    MEM_RESERVE_ONE(d->records, d->records_n, d->records_cap);
     d->records[d->records_n++] = (struct answer_record){
         .at = (uint32_t)d->bytes.len - len, .len = len, .target_at = target_at, .address = address};
     return true;
@@ -252,10 +249,7 @@ static uint32_t add_target_address(struct answers_draft *d, int family, const vo
         return ANSWERS_NO_ADDRESS;
     if (!keep_if_new(d, len, d->addresses_n, &idx))
         return idx;
-    if (d->addresses_n == d->addresses_cap) {
-        d->addresses_cap = d->addresses_cap ? d->addresses_cap * 2 : CAPACITY_MIN;
-        d->addresses = mem_grow(d->addresses, d->addresses_cap, sizeof(*d->addresses));
-    }
+    MEM_RESERVE_ONE(d->addresses, d->addresses_n, d->addresses_cap);
     d->addresses[d->addresses_n++] =
         (struct answer_address){.at = (uint32_t)d->bytes.len - len, .len = len};
     return idx;

@@ -119,10 +119,7 @@ static void rebuild_index(struct dns_nodes *nodes, const struct lookup_map *map)
         *(is_dead(&member) ? &nodes->not_alive : &nodes->alive) += 1;
         nodes->dotted =
             nodes->dotted || (member.name.len && memchr(member.name.data, '.', member.name.len));
-        if (nodes->n == cap) {
-            cap = cap ? 2 * cap : 16;
-            nodes->items = mem_grow(nodes->items, cap, sizeof(*nodes->items));
-        }
+        MEM_RESERVE_ONE(nodes->items, nodes->n, cap);
         nodes->items[nodes->n++] = member;
     }
     if (nodes->n == 0)

@@ -35,8 +35,7 @@ int audit_newest_add(void *newest, struct bytes lines)
     for (struct bytes line; audit_line_next(&lines, &line);) {
         if (!audit_line_read(&read, line))
             continue;
-        if (n->count == n->capacity)
-            n->lines = mem_grow(n->lines, n->capacity = 2 * n->capacity + 64, sizeof(*n->lines));
+        MEM_RESERVE_ONE(n->lines, n->count, n->capacity);
         (void)audit_line_read(&n->lines[n->count++],
                               bytes_of(mem_copy(line.data, line.len), line.len));
     }

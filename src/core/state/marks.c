@@ -90,10 +90,7 @@ struct marked *marks_add(struct marks *m, enum mark which, struct content *c, bo
     }
     if (x->slot[which])
         return x;
-    if (list->count == list->cap) {
-        list->cap = list->cap ? 2 * list->cap : 16;
-        list->items = mem_grow(list->items, list->cap, sizeof(struct marked *));
-    }
+    MEM_RESERVE_ONE(list->items, list->count, list->cap);
     assert(list->count < UINT32_MAX);
     list->items[list->count++] = x;
     x->slot[which] = (uint32_t)list->count;

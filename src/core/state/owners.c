@@ -248,10 +248,7 @@ void owners_on_row_accepted(struct state *s, const struct row *row, struct conte
 
 static void retain_original(struct owners *o, struct content *c)
 {
-    if (o->originals_n == o->originals_cap) {
-        o->originals_cap = 2 * o->originals_cap + SWEEP_MIN;
-        o->originals = mem_grow(o->originals, o->originals_cap, sizeof(struct content *));
-    }
+    MEM_RESERVE_ONE(o->originals, o->originals_n, o->originals_cap);
     o->originals[o->originals_n++] = content_reference(c);
     o->originals_added++;
 }

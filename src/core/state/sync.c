@@ -46,10 +46,7 @@ static void clear_request(struct sync_request *req)
 
 void sync_add_task(struct sync_session *session, const struct sync_task *task)
 {
-    if (session->tasks_n == session->tasks_cap) {
-        session->tasks_cap = session->tasks_cap ? 2 * session->tasks_cap : 16;
-        session->tasks = mem_grow(session->tasks, session->tasks_cap, sizeof(*session->tasks));
-    }
+    MEM_RESERVE_ONE(session->tasks, session->tasks_n, session->tasks_cap);
     session->tasks[session->tasks_n++] = *task;
 }
 

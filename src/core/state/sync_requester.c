@@ -13,10 +13,7 @@ struct key_list {
 
 static void key_add(struct key_list *list, uint64_t key)
 {
-    if (list->n == list->cap) {
-        list->cap = list->cap ? 2 * list->cap : 64;
-        list->v = mem_grow(list->v, list->cap, sizeof(*list->v));
-    }
+    MEM_RESERVE_ONE(list->v, list->n, list->cap);
     list->v[list->n++] = key;
 }
 

@@ -70,10 +70,7 @@ static void add_unsorted(struct table_rows *rows, struct content *c)
 {
     if (rows->unsorted_n == TABLE_UNSORTED_MAX)
         merge_unsorted(rows);
-    if (rows->unsorted_n == rows->unsorted_cap) {
-        rows->unsorted_cap = rows->unsorted_cap ? 2 * rows->unsorted_cap : 4;
-        rows->unsorted = mem_grow(rows->unsorted, rows->unsorted_cap, sizeof(struct content *));
-    }
+    MEM_RESERVE_ONE(rows->unsorted, rows->unsorted_n, rows->unsorted_cap);
     rows->unsorted[rows->unsorted_n++] = c;
 }
 
@@ -122,10 +119,7 @@ struct content *table_find(const struct table *t, enum table_id table, struct by
 
 void table_defer_release(struct table *t, struct content *content)
 {
-    if (t->deferred_n == t->deferred_cap) {
-        t->deferred_cap = t->deferred_cap ? 2 * t->deferred_cap : 16;
-        t->deferred = mem_grow(t->deferred, t->deferred_cap, sizeof(struct content *));
-    }
+    MEM_RESERVE_ONE(t->deferred, t->deferred_n, t->deferred_cap);
     t->deferred[t->deferred_n++] = content;
 }
 

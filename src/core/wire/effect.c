@@ -63,10 +63,7 @@ static void copy_body(struct arena *mem, struct effect *e)
 struct effect *effects_add(struct effects *e, const struct effect *effect)
 {
     assert(effect->kind <= EFFECT_EXIT);
-    if (e->count == e->cap) {
-        e->cap = e->cap == 0 ? 16 : e->cap * 2;
-        e->items = mem_grow(e->items, e->cap, sizeof(*e->items));
-    }
+    MEM_RESERVE_ONE(e->items, e->count, e->cap);
     struct effect *copy = &e->items[e->count++];
     *copy = *effect;
     copy_body(&e->mem, copy);

@@ -163,8 +163,7 @@ static void find_directories(struct log_cursors *c)
         if (ulid_parse(&found.instance, bytes_str(e->d_name)) != 0 ||
             (known && bsearch(&found, c->items, known, sizeof(found), compare_cursors)))
             continue;
-        if (c->count == capacity)
-            c->items = mem_grow(c->items, capacity = 2 * capacity + 1, sizeof(found));
+        MEM_RESERVE_ONE(c->items, c->count, capacity);
         c->items[c->count++] = found;
     }
     closedir(dir);

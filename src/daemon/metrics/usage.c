@@ -126,10 +126,7 @@ static void scan_proc(struct usage *u, bool reread_all)
         pid_t pid = (pid_t)atoi(e->d_name);
         if (pid <= 0)
             continue;
-        if (n == capacity) {
-            capacity = capacity * 2 + 256;
-            list = mem_grow(list, capacity, sizeof *list);
-        }
+        MEM_RESERVE_ONE(list, n, capacity);
         const struct proc_entry *before =
             reread_all ? NULL : find_by_pid(u->entries, u->entries_n, pid);
         if (before != NULL && before->owner == OWNER_NONE)

@@ -181,10 +181,7 @@ static void free_block(struct lookup_table *t, uint64_t at, uint64_t row_words)
     uint64_t units;
     struct lookup_blocks *blocks = &t->free[size_class_of(row_words, &units)];
 
-    if (blocks->count == blocks->cap) {
-        blocks->cap = blocks->cap ? blocks->cap * 2 : 16;
-        blocks->at = mem_grow(blocks->at, blocks->cap, sizeof(*blocks->at));
-    }
+    MEM_RESERVE_ONE(blocks->at, blocks->count, blocks->cap);
     blocks->at[blocks->count++] = (uint32_t)(at / LOOKUP_ROW_ALIGN);
     t->live_words -= units * LOOKUP_ROW_ALIGN;
 }

@@ -167,10 +167,7 @@ static bool parse_rows(struct redo_content *c, struct bytes rows, size_t *cap)
 
         if (rows.len < len)
             return false;
-        if (c->writes_n == *cap) {
-            *cap = *cap ? 2 * *cap : 64;
-            c->writes = mem_grow(c->writes, *cap, sizeof(*c->writes));
-        }
+        MEM_RESERVE_ONE(c->writes, c->writes_n, *cap);
         c->writes[c->writes_n++] = (struct store_write){
             .local = rows.data[0] & FLAG_LOCAL,
             .key = bytes_of(rows.data + ROW_HEAD, key_len),

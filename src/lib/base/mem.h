@@ -13,4 +13,16 @@ void *mem_copy(const void *p, size_t size);              /* NULL for size 0 */
 char *mem_str(const char *s);                            /* copy of a C string */
 void mem_free(void *p);
 
+#define MEM_INITIAL_ITEMS 8
+
+/* Makes items[count] valid in a heap array, by doubling a full one. Updates `items` and `capacity`, which start as NULL
+ * and 0. The arguments are evaluated several times. */
+#define MEM_RESERVE_ONE(items, count, capacity)                                                    \
+    do {                                                                                           \
+        if ((count) >= (capacity)) {                                                               \
+            (capacity) = (capacity) ? 2 * (capacity) : MEM_INITIAL_ITEMS;                          \
+            (items) = mem_grow(items, capacity, sizeof(__typeof__(*(items))));                     \
+        }                                                                                          \
+    } while (0)
+
 #endif

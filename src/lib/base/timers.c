@@ -2,8 +2,6 @@
 
 #include "lib/base/mem.h"
 
-#define INITIAL_CAPACITY 16
-
 static bool fires_before(const struct timer *a, const struct timer *b)
 {
     return a->at_us != b->at_us ? a->at_us < b->at_us : a->order < b->order;
@@ -46,10 +44,7 @@ static void sift_down(struct timer *items, size_t count, struct timer timer)
 
 void timers_add(struct timers *t, struct timer timer)
 {
-    if (t->count == t->cap) {
-        t->cap = t->cap ? 2 * t->cap : INITIAL_CAPACITY;
-        t->items = mem_grow(t->items, t->cap, sizeof(*t->items));
-    }
+    MEM_RESERVE_ONE(t->items, t->count, t->cap);
     timer.order = t->order++;
     sift_up(t->items, t->count++, timer);
 }

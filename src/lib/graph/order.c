@@ -16,10 +16,7 @@
 
 static void push_node(struct node_list *list, struct node *node)
 {
-    if (list->count == list->cap) {
-        list->cap = list->cap ? 2 * list->cap : 16;
-        list->items = mem_grow(list->items, list->cap, sizeof(*list->items));
-    }
+    MEM_RESERVE_ONE(list->items, list->count, list->cap);
     list->items[list->count++] = node;
 }
 

@@ -155,8 +155,7 @@ static struct proc_entry *scan_processes(size_t *ret_count)
     if (proc == NULL)
         return NULL;
     for (pid_t pid; (pid = next_process(proc)) != 0;) {
-        if (count == cap)
-            procs = mem_grow(procs, cap = 2 * cap + 256, sizeof *procs);
+        MEM_RESERVE_ONE(procs, count, cap);
         procs[count] = (struct proc_entry){.pid = pid};
         if (read_stat(pid, &procs[count].stat))
             count++;

@@ -144,10 +144,7 @@ static void queue_update(struct swim *s, const struct swim_update *u)
             entry = &s->queue[i]; /* supersedes the older update about this member */
     }
     if (!entry) {
-        if (s->queue_n == s->queue_cap) {
-            s->queue_cap = s->queue_cap ? 2 * s->queue_cap : 16;
-            s->queue = mem_grow(s->queue, s->queue_cap, sizeof(*s->queue));
-        }
+        MEM_RESERVE_ONE(s->queue, s->queue_n, s->queue_cap);
         entry = &s->queue[s->queue_n++];
     }
     *entry = (struct queued_update){.update = *u};
@@ -156,10 +153,7 @@ static void queue_update(struct swim *s, const struct swim_update *u)
 static void emit_view_change(struct swim_out *ret, uint32_t member, uint32_t incarnation,
                              bool alive)
 {
-    if (ret->views_n == ret->views_cap) {
-        ret->views_cap = ret->views_cap ? 2 * ret->views_cap : 16;
-        ret->views = mem_grow(ret->views, ret->views_cap, sizeof(*ret->views));
-    }
+    MEM_RESERVE_ONE(ret->views, ret->views_n, ret->views_cap);
     ret->views[ret->views_n++] =
         (struct swim_view){.member = member, .incarnation = incarnation, .alive = alive};
 }
@@ -266,10 +260,7 @@ static void send_frame(struct swim *s, struct swim_out *ret, uint32_t to, struct
 {
     f.from = s->self;
     piggyback_updates(s, &f);
-    if (ret->messages_n == ret->messages_cap) {
-        ret->messages_cap = ret->messages_cap ? 2 * ret->messages_cap : 16;
-        ret->messages = mem_grow(ret->messages, ret->messages_cap, sizeof(*ret->messages));
-    }
+    MEM_RESERVE_ONE(ret->messages, ret->messages_n, ret->messages_cap);
     ret->messages[ret->messages_n++] = (struct swim_message){.to = to, .frame = f};
 }
 

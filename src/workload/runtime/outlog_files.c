@@ -230,8 +230,7 @@ static struct outlog_segments list_once(int dir_fd)
     for (const struct dirent *e; (e = readdir(dir)) != NULL;) {
         if (!describe_segment(dir_fd, e->d_name, &found))
             continue;
-        if (s.count == capacity)
-            s.items = mem_grow(s.items, capacity = 2 * capacity + 8, sizeof(*s.items));
+        MEM_RESERVE_ONE(s.items, s.count, capacity);
         s.items[s.count++] = found;
     }
     closedir(dir);

@@ -45,10 +45,7 @@ struct call_graph {
 
 static void link_to(struct links *l, struct call *to)
 {
-    if (l->count == l->cap) {
-        l->cap = l->cap ? 2 * l->cap : 4;
-        l->items = mem_grow(l->items, l->cap, sizeof(struct call *));
-    }
+    MEM_RESERVE_ONE(l->items, l->count, l->cap);
     l->items[l->count++] = to;
 }
 

@@ -28,10 +28,7 @@ static struct subscription *find_or_add(struct subscriptions *s, const struct ul
     }
     if (s->count == SUBSCRIPTIONS_MAX)
         return NULL;
-    if (s->count == s->capacity) {
-        s->capacity = s->capacity ? 2 * s->capacity : 4;
-        s->items = mem_grow(s->items, s->capacity, sizeof(*s->items));
-    }
+    MEM_RESERVE_ONE(s->items, s->count, s->capacity);
     s->items[s->count] = (struct subscription){.client = *client, .id = id};
     return &s->items[s->count++];
 }

@@ -49,10 +49,7 @@ struct alert *alert_rows_load(const struct state *state, struct arena *mem, uint
 
     for (const struct row *row = state_first(state, TABLE_ID_ALERT, prefix); row;
          row = state_next(state, row, prefix)) {
-        if (n == capacity) {
-            capacity = capacity * 2 + 16;
-            list = mem_grow(list, capacity, sizeof(*list));
-        }
+        MEM_RESERVE_ONE(list, n, capacity);
         n += decode_alert(row, &list[n], mem);
     }
     struct alert *ret = arena_array(mem, n, sizeof(*ret));

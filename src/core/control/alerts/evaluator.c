@@ -94,10 +94,7 @@ struct match_list {
 
 static void add_match(struct match_list *f, const struct alert_match *match)
 {
-    if (f->count == f->capacity) {
-        f->capacity = f->capacity * 2 + 16;
-        f->items = mem_grow(f->items, f->capacity, sizeof(*f->items));
-    }
+    MEM_RESERVE_ONE(f->items, f->count, f->capacity);
     f->items[f->count++] = *match;
 }
 

@@ -66,10 +66,7 @@ void confirm_rows_deinit(struct confirm_rows *r)
 
 static void add_record(struct confirm_rows *r, struct bytes record)
 {
-    if (r->records_n == r->cap) {
-        r->cap = r->cap ? 2 * r->cap : 16;
-        r->records = mem_grow(r->records, r->cap, sizeof(*r->records));
-    }
+    MEM_RESERVE_ONE(r->records, r->records_n, r->cap);
     r->records[r->records_n++] = arena_bytes(&r->mem, record);
 }
 
@@ -167,10 +164,7 @@ static struct member_acks *find_or_add_member(struct confirmation *conf, const s
 
     if (m)
         return m;
-    if (conf->members_n == conf->members_cap) {
-        conf->members_cap = conf->members_cap ? 2 * conf->members_cap : 16;
-        conf->members = mem_grow(conf->members, conf->members_cap, sizeof(*conf->members));
-    }
+    MEM_RESERVE_ONE(conf->members, conf->members_n, conf->members_cap);
     assert(conf->members_n < conf->members_cap);
     conf->members[conf->members_n] = (struct member_acks){.node = *node, .sent_us = KITH_NEVER};
     return &conf->members[conf->members_n++];

@@ -304,9 +304,7 @@ void topic_bridge_on_messages(struct bridges *b, const struct context *c, struct
         if (!bridge_role_allows_remote(&c->rolebook, bytes_str(from->name), ACCESS_PERMISSION_WRITE,
                                        OBJECT_KIND_TOPIC, m->topic))
             continue;
-        if (inbox->count == inbox->capacity)
-            inbox->items = mem_grow(inbox->items, inbox->capacity = 2 * inbox->capacity + 16,
-                                    sizeof(*inbox->items));
+        MEM_RESERVE_ONE(inbox->items, inbox->count, inbox->capacity);
         inbox->items[inbox->count++] = (struct topic_inbox_item){
             .message = *m, .cluster = arena_bytes(&inbox->mem, bytes_str(from->name))};
     }

@@ -161,10 +161,7 @@ void renewals_begin(struct key_store *store, struct context *c, struct turn *t,
                              "too many renewals wait for the voters: try again");
         return;
     }
-    if (r->count == r->cap) {
-        r->cap = r->cap ? 2 * r->cap : 4;
-        r->items = mem_grow(r->items, r->cap, sizeof(*r->items));
-    }
+    MEM_RESERVE_ONE(r->items, r->count, r->cap);
     r->last_id = r->last_id ? r->last_id + 1 : kv_initial_correlation(t);
     r->items[r->count++] = (struct renewal){.id = r->last_id,
                                             .session = *session,

@@ -104,10 +104,7 @@ static void restart_ttl(struct key_store *store, struct context *c, struct turn 
     struct session_timer *timer = find_timer(s, id);
 
     if (!timer) {
-        if (s->timers_n == s->timers_cap) {
-            s->timers_cap = s->timers_cap ? 2 * s->timers_cap : 16;
-            s->timers = mem_grow(s->timers, s->timers_cap, sizeof(*s->timers));
-        }
+        MEM_RESERVE_ONE(s->timers, s->timers_n, s->timers_cap);
         assert(s->timers_n < s->timers_cap);
         timer = &s->timers[s->timers_n++];
         timer->id = *id;

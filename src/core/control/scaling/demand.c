@@ -35,10 +35,7 @@ static void store_entry(struct demand *d, const struct demand_entry *entry)
         i++;
     if (i == DEMAND_MAX)
         return;
-    if (i == d->capacity) {
-        d->capacity = d->capacity * 2 + 16;
-        d->items = mem_grow(d->items, d->capacity, sizeof(*d->items));
-    }
+    MEM_RESERVE_ONE(d->items, i, d->capacity);
     kith_time last_load_us = i < d->count ? d->items[i].last_load_us : 0;
 
     d->count += i == d->count;

@@ -9,10 +9,7 @@
 
 static void add_change(struct edge_history *h, struct edge_change change)
 {
-    if (h->count == h->capacity) {
-        h->capacity = h->capacity ? 2 * h->capacity : 16;
-        h->changes = mem_grow(h->changes, h->capacity, sizeof(*h->changes));
-    }
+    MEM_RESERVE_ONE(h->changes, h->count, h->capacity);
     change.from = arena_bytes(&h->mem, change.from);
     change.to = arena_bytes(&h->mem, change.to);
     h->changes[h->count++] = change;

@@ -83,10 +83,7 @@ static void record_batch_add(struct record_batch *b, struct bytes record, uint32
 {
     if (b->n >= max || b->records.len + record.len > RELAY_MAX_BYTES)
         return;
-    if (b->n == b->capacity) {
-        b->capacity = b->capacity ? 2 * b->capacity : 16;
-        b->lengths = mem_grow(b->lengths, b->capacity, sizeof(*b->lengths));
-    }
+    MEM_RESERVE_ONE(b->lengths, b->n, b->capacity);
     buf_append(&b->records, record.data, record.len);
     b->lengths[b->n++] = (uint32_t)record.len;
 }

@@ -93,10 +93,7 @@ static bool add_to_burst(struct member_events_burst *b, const struct ulid *id, k
 {
     bool individually =
         b->n < MEMBER_EVENTS_UNGROUPED && b->reported_count < MEMBER_EVENTS_UNGROUPED;
-    if (b->n == b->cap) {
-        b->cap = b->cap ? 2 * b->cap : 16;
-        b->list = mem_grow(b->list, b->cap, sizeof(*b->list));
-    }
+    MEM_RESERVE_ONE(b->list, b->n, b->cap);
     b->list[b->n++] = (struct member_events_entry){.id = *id, .reported = individually};
     b->reported_count += individually;
     b->last_us = now_us;

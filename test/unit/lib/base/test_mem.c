@@ -32,6 +32,20 @@ static void test_grow_keeps_what_was_there(void **state)
     mem_free(items);
 }
 
+static void test_reserve_doubles_a_full_array(void **state)
+{
+    (void)state;
+    unsigned *items = NULL, capacity = 0;
+
+    for (unsigned count = 0; count < 1000; count++) {
+        MEM_RESERVE_ONE(items, count, capacity);
+        items[count] = count;
+        assert_int_equal(items[count / 2], count / 2);
+        assert_in_range(capacity, count + 1, 2 * count + MEM_INITIAL_ITEMS);
+    }
+    mem_free(items);
+}
+
 static void test_copies(void **state)
 {
     (void)state;
@@ -50,6 +64,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_alloc_is_zeroed_and_never_null),
         cmocka_unit_test(test_grow_keeps_what_was_there),
+        cmocka_unit_test(test_reserve_doubles_a_full_array),
         cmocka_unit_test(test_copies),
     };
 

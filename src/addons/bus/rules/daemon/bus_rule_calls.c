@@ -73,10 +73,7 @@ bool rule_calls_has_pending(const struct rule_calls *c)
 
 void rule_calls_add(struct rule_calls *c, const struct rule_output *output)
 {
-    if (c->n == c->capacity) {
-        c->capacity = c->capacity ? 2 * c->capacity : BUS_BATCH_MAX;
-        c->items = mem_grow(c->items, c->capacity, sizeof(*c->items));
-    }
+    MEM_RESERVE_ONE(c->items, c->n, c->capacity);
     c->items[c->n++] = (struct rule_call){.result = rule_output_copy(output, &c->mem),
                                           .finished = !output->call.len || output->loops};
     c->results += output->job != NULL;

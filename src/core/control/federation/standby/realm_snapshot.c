@@ -50,10 +50,7 @@ static unsigned bucket_of(uint64_t id)
 
 static void add_row(struct realm_snapshot *s, const struct row *row)
 {
-    if (s->count == s->capacity) {
-        s->capacity = s->capacity ? 2 * s->capacity : 64;
-        s->items = mem_grow(s->items, s->capacity, sizeof(*s->items));
-    }
+    MEM_RESERVE_ONE(s->items, s->count, s->capacity);
     struct realm_item *copy = &s->items[s->count++];
 
     *copy = (struct realm_item){.table = row->table,
