@@ -90,7 +90,6 @@ void access_print_object(struct buf *out, const struct access_object *object)
         buf_printf(out, ":" BYTES_FMT "%s", BYTES_ARG(object->name), object->prefix ? "*" : "");
 }
 
-/* In a rule, `may` is the permission and `on` is the object. */
 void access_print_rule(struct buf *out, const struct access_rule *rule)
 {
     buf_printf(out, "%s on ", access_permission_name(rule->permission));

@@ -2,8 +2,7 @@
 
 #include "core/auth/rolebook.h"
 
-/* Maximum number of rules that a role name such as app:NAME implies. In a rule, `may` is the permission and `on` is
- * the object. */
+/* Maximum number of rules that a role name such as app:NAME implies. */
 #define IDENTITY_RULES 3u
 
 struct access_object authority_object(enum object_kind kind, struct bytes name)

@@ -437,7 +437,6 @@ void control_on_timezone(struct control *c, struct turn *t, const struct event_z
 void control_on_measurements(struct control *c, struct turn *t, const struct event_measure *e)
 {
     metrics_report_add_usage(c, e);
-    /* `figures` are the measured metrics. */
     alert_inputs_replace(&c->alerts.inputs, e->metrics, e->metrics_n, t->now_us);
     control_metrics_measure(&c->metrics, &c->mesh_report, &c->context, &c->local_instances,
                             &c->alerts, &c->autoscaler, t);

@@ -12,7 +12,7 @@
  * A round first clears `dirty` and `cluster_dirty`. A write sets them again, which causes a second round. If they are
  * set after that, control_deadline() requests another turn at once. The order matters for these calls:
  *
- * - control_watch_lost_hosts() is first: it updates `place.lost` for the other parts, and its result resets the
+ * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for the other parts, and its result resets the
  *   deadline.
  * - scheduler_reconcile() precedes host_reconcile(), which admits the new placements in the same round.
  * - network_reconcile() and host_reconcile() precede reconcile_mesh(), because they set `mesh_check_due`.
@@ -21,8 +21,8 @@
  *   proposal, such as the executor's, relies on `kv_dirty`.
  * - audit_recorder_finish() follows all parts and precedes audit_reconcile(): it reads the response and adds audit lines.
  *
- * host_query_reconcile(), why_output_reconcile(), log_list_reconcile(), check_now_reconcile() and kv_forward_expire() are
- * independent of each other: each only advances or expires its own pending requests. Between parts that communicate
+ * host_query_reconcile(), why_output_reconcile(), log_list_reconcile(), check_now_reconcile() and kv_forward_expire()
+ * are independent of each other: each only advances or expires its own pending requests. Between parts that communicate
  * only through rows, the order determines in which round a change is seen. */
 #include "core/auth/bus_keys.h"
 #include "core/control/audit/audit.h"

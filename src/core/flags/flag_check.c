@@ -29,7 +29,7 @@ static const char *check_rule(const struct flag_rule *r)
     return NULL;
 }
 
-/* Validates `trial`, which is a rollout (one new value) or an experiment (several values). */
+/* Validates `rollout`, which is a rollout (one new value) or an experiment (several values). */
 static const char *check_rollout(const struct flag_spec *spec)
 {
     const struct flag_rollout *t = &spec->rollout;

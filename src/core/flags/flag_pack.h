@@ -1,9 +1,7 @@
 #ifndef KITH_FLAGS_FLAG_PACK_H
 #define KITH_FLAGS_FLAG_PACK_H
-/*
- * Packs a flag for one host (flag_words.h). The result omits the rules for other hosts, and has the current percentage
- * of the flag's rollout or experiment (`trial` in the specification). The flag must have passed flag_check().
- */
+/* Packs a flag for one host (flag_words.h). The result omits the rules for other hosts, and has the current percentage
+ * of the flag's rollout or experiment. The flag must have passed flag_check(). */
 #include "core/flags/flag_words.h"
 #include "core/wire/gen/flag.h"
 

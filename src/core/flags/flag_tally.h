@@ -19,7 +19,7 @@ struct flag_tally { /* valid and empty when zeroed */
 
 /* Counts one report. Its score must be within FLAG_SCORE_MAX. */
 void flag_tally_count(struct flag_tally *t, const struct flag_report *report);
-/* Adds another tally, given in its wire format. `arm->took` is the latency histogram. */
+/* Adds another tally, given in its wire format. */
 void flag_tally_add(struct flag_tally *t, const struct flag_arm *arm);
 /* Halves the request, error and latency counts. Scores are unchanged. */
 void flag_tally_decay(struct flag_tally *t);

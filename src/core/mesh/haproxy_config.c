@@ -119,8 +119,8 @@ static void write_body(struct buf *out, const struct mesh_fallback_response *res
     haproxy_quote(out, response->text);
 }
 
-/* Writes the rules for a service without servers: use another service, a stale cached response, or the fixed
- * response `spec.answer`. */
+/* Writes the rules for a service without servers: use another service, a stale cached response, or the fixed response
+ * `spec.fallback_response`. */
 static void write_fallback(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
     const struct mesh_spec *spec = &s->spec;

@@ -433,8 +433,8 @@ static void drop_unseen(struct mesh *m, struct mesh_services *tree)
     }
 }
 
-/* A full snapshot begins with e->anew and ends with e->whole. `gateways` are gateways to another cluster, which replace
- * the service's endpoints. */
+/* A full snapshot begins with e->full_begin and ends with e->full_end. `gateways` are gateways to another cluster,
+ * which replace the service's endpoints. */
 void mesh_apply_lookup(struct mesh *m, const struct effect_lookup *e)
 {
     struct mesh_service *s;

@@ -128,7 +128,8 @@ struct mesh_service {
     struct mesh_server *servers; /* sorted by id */
     uint32_t servers_n;
     struct mesh_service_stats stats;
-    uint32_t per_instance; /* concurrent requests that saturate an instance (lookup_mesh.at_once) */
+    uint32_t
+        per_instance; /* concurrent requests that saturate an instance (lookup_mesh.concurrency) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
     bool scales_to_zero;             /* requests wait for an instance to start (haproxy_hold.h) */
     bool seen;                       /* updated since the current full snapshot began */

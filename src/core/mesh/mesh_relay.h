@@ -4,7 +4,7 @@
  * Calls between clusters, through a gateway in each. The path is: application, its host's HAProxy, its cluster's
  * gateway, the other cluster's gateway, endpoint. All hosts of a cluster present certificates of one CA, which is
  * derived from the ring's secret. The other cluster gets its public key from the bridge
- * (core/control/federation/relays.h). A `struct relay_way` is the route to one such cluster.
+ * (core/control/federation/relays.h). A `struct relay_route` is the route to one such cluster.
  *
  * The caller's host and the other cluster's gateway authenticate each other. The gateway between them forwards the
  * traffic without being able to read it, since a second encryption would take longer than the rest of the path. The SNI

@@ -25,7 +25,7 @@ void mesh_status_end_window(struct mesh *m)
     }
 }
 
-/* `out_ms` is the remaining time of an ejection, and `outs` is the breaker's count of ejections. */
+/* `ejected_ms` is the remaining time of an ejection. */
 static void fill_endpoint(struct mesh_endpoint *ret, const struct mesh_server *server,
                           uint32_t now_ms)
 {

@@ -1,8 +1,8 @@
 #ifndef KITH_NETWORK_PUBLISHED_TEXT_H
 #define KITH_NETWORK_PUBLISHED_TEXT_H
-/* A published port as Docker writes it: [[ADDRESS:][PORT[-LAST]]:]INSIDE[-LAST][/tcp|/udp]. In struct
- * published_port, `port` is the host's port, `inside` is the container's, and `more` is the number of ports in a
- * range after the first. */
+/* A published port as Docker writes it: [[ADDRESS:][PORT[-LAST]]:]INSIDE[-LAST][/tcp|/udp]. In struct published_port,
+ * `port` is the host's port, `container_port` is the container's, and `extra_ports` is the number of ports in a range
+ * after the first. */
 #include "core/wire/gen/network.h"
 #include "lib/base/buf.h"
 

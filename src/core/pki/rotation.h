@@ -2,8 +2,8 @@
 #define KITH_TRUST_ROTATION_H
 /*
  * Rotations: statements that give a cluster a new issuer key and a new ring key. The issuer key signs the grants in
- * join tokens, and the ring key is the CURVE pair that all members share. A `ring_news` message carries the chain of
- * rotations, and optionally the latest ring secret.
+ * join tokens, and the ring key is the CURVE pair that all members share. A `rotation_notice` message carries the chain
+ * of rotations, and optionally the latest ring secret.
  *
  * The previous issuer signs each rotation, so a host that knows the first issuer can verify the chain without trusting
  * the sender. A host accepts only rotations that continue the chain that it has. So a previous issuer key, even if
@@ -15,8 +15,9 @@
 #include "core/pki/sealed.h"
 #include "core/wire/gen/rotation.h"
 
-#define ROTATION_LABEL            "KITH ROTATIONS" /* armor label (armor.h) of a ring_news without secrets */
-#define ROTATION_KEY_PREFIX_BYTES 8 /* length of each key prefix in ring_news.revoked */
+#define ROTATION_LABEL                                                                             \
+    "KITH ROTATIONS"                /* armor label (armor.h) of a rotation_notice without secrets */
+#define ROTATION_KEY_PREFIX_BYTES 8 /* length of each key prefix in rotation_notice.revoked */
 
 struct rotations { /* the whole chain, oldest first */
     const struct signed_part *all;
@@ -40,8 +41,8 @@ enum rotation_problem {
 int rotation_check(struct rotations received, struct rotations known, const struct ulid *cluster,
                    const struct key32 *first_issuer);
 
-/* Appends a ring_news with the secret sealed to `to`, or without the secret if `to` is NULL. Returns false if `to`
- * is not a valid key. */
+/* Appends a rotation_notice with the secret sealed to `to`, or without the secret if `to` is NULL. Returns false if
+ * `to` is not a valid key. */
 bool rotation_encode_news(struct buf *out, struct rotations r, struct bytes revoked,
                           const struct key32 *ring_secret, const struct key32 *to);
 /* Unseals the ring's latest key pair. Returns false if the secret is sealed to another key or does not match the

@@ -254,7 +254,7 @@ static void apply_verdict(struct members *m, struct node *n, const struct row *r
     a->stamp = row->version.minor;
 }
 
-/* A member stays forgotten, regardless of its incarnation, until it starts over with empty state (`anew` is the
+/* A member stays forgotten, regardless of its incarnation, until it starts over with empty state (`reset_stamp` is the
  * timestamp of that). `a` may be NULL, here and below. */
 static bool is_forgotten(const struct member *m, const struct accusation *a)
 {
@@ -268,7 +268,7 @@ static bool verdict_applies(const struct member *m, const struct accusation *a,
            (a && a->active && a->grace_until_us == 0 && a->incarnation >= incarnation);
 }
 
-/* row->back_ms is the downtime that a member announced when it stopped. */
+/* row->return_within_ms is the downtime that a member announced when it stopped. */
 static enum member_state derive_state(const struct member *m, const struct accusation *a)
 {
     if (!m->row)

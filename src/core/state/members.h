@@ -63,7 +63,7 @@ struct members;
 #define FEATURE_BATCHES       3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_STACKS        4 /* table stack, rules on stacks */
 #define FEATURE_REMOTE_TOPICS 3 /* topic_message.abroad */
-#define FEATURE_RENEWALS      4 /* message confirm_renewal, keys_ask.ending */
+#define FEATURE_RENEWALS      4 /* message confirm_renewal, paxos_request.ending */
 #define FEATURE_RECEIVERS     4 /* alert_receiver.alertmanager */
 #define FEATURE_HTTPS         4 /* table certificate, the row `https` */
 #define FEATURE_INGRESS       4 /* the row `ingress`, more characters in ingress paths */

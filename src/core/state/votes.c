@@ -17,7 +17,8 @@ bool votes_can_cast(const struct voter *voter, const struct member *m)
         return true;
     if (m->state == MEMBER_STATE_UNKNOWN || m->forgotten)
         return false;
-    /* `anew` is when the host last restarted with an empty state, and `store` identifies its on-disk store. */
+    /* `reset_stamp` is when the host last restarted with an empty state, and `store_id` identifies its on-disk
+     * store. */
     return !m->row ||
            (m->row->reset_stamp == voter->reset_stamp &&
             (!m->row->store_id || !voter->store_id || m->row->store_id == voter->store_id));

@@ -63,7 +63,7 @@ static const char *auth_method_name(const struct incoming *in)
     return "key";
 }
 
-/* Responds with `identity_told`: the caller's name, authentication method and roles. */
+/* Responds with `identity_response`: the caller's name, authentication method and roles. */
 static void handle_get_identity(struct access_call *a, const void *request)
 {
     const struct authority_subject *who = a->in->permissions;
@@ -171,7 +171,8 @@ static bool evaluate_query(struct access_call *a, const struct check_permission 
     return true;
 }
 
-/* Handles `ask_may`, which asks whether a principal has a permission. The response is `may_told`. */
+/* Handles `check_permission`, which asks whether a principal has a permission. The response is
+ * `permission_response`. */
 static void handle_permission_query(struct access_call *a, const void *request)
 {
     struct authority_verdict verdict;

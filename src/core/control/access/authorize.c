@@ -55,7 +55,7 @@ void authorizer_on_row(struct control *c, const struct turn *t, const struct row
 static void log_bad_token(struct authorizer *auth, struct turn *t,
                           const struct access_decision *decision)
 {
-    /* `more` counts further refusals that this decision stands for. */
+    /* `suppressed` counts further refusals that this decision stands for. */
     auth->unlogged_count += decision->suppressed;
     if (t->now_us < auth->next_log_us) {
         auth->unlogged_count++;
@@ -215,8 +215,8 @@ static enum bearer_problem authenticate_token(struct admission *adm, const struc
     return problem;
 }
 
-/* Replaces a `bearing` message with the request that it wraps, and authenticates the caller. Returns false if the
- * request is refused. */
+/* Replaces a `bearer_request` message with the request that it wraps, and authenticates the caller. Returns false if
+ * the request is refused. */
 static bool unwrap_request(struct admission *adm)
 {
     struct incoming *in = adm->in;

@@ -6,8 +6,8 @@
  * (core/auth/authority.h), and enforces the quotas of its roles (quotas.h). Forwarded requests are not checked again:
  * hosts trust each other.
  *
- * A token arrives in a `bearing` message, which wraps the actual request. After the check, its holder counts as an
- * operator with the token's name.
+ * A token arrives in a `bearer_request` message, which wraps the actual request. After the check, its holder counts as
+ * an operator with the token's name.
  *
  * record_decision() is called for every permitted change, before it is made and in the same step, and for every
  * refusal, including those of the HTTP server. It writes to the audit log (audit_recorder.h).
@@ -25,7 +25,7 @@ struct row;
 struct authorizer { /* zero-initialize before use */
     /* Caller of the current request; owned, allocated on first use. */
     struct authority_subject *caller;
-    struct envelope envelope; /* of the request unwrapped from a `bearing` */
+    struct envelope envelope; /* of the request unwrapped from a `bearer_request` */
     struct subscriptions subscriptions;
     struct bus_tokens bus_tokens;
     bool has_suspended_tokens; /* some instance tokens are suspended (orphan_tokens.h) */

@@ -7,7 +7,7 @@
 
 #include <string.h>
 
-/* A holder's `named` objects are the topics and streams that it has explicitly asked to use. */
+/* A holder's `requested` objects are the topics and streams that it has explicitly asked to use. */
 #define NAMED_OBJECTS_MAX BUS_HOLDER_ROW_REQUESTED_MAX_ITEMS
 
 /* The bus user of one token. `revision` identifies its permissions. */

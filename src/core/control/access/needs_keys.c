@@ -48,7 +48,6 @@ void needs_keys(struct needs *n, const void *request)
         NEED_ALL(GRANT, ANY);
 }
 
-/* A read_abroad request reads KV keys of another cluster. */
 void needs_remote_keys(struct needs *n, const void *request)
 {
     const struct read_remote_keys *r = request;

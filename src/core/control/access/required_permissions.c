@@ -523,8 +523,8 @@ static void put_flags(struct needs *n, const void *request)
         NEED(WRITE, FLAG, r->flags[i].name);
 }
 
-/* With `put`, the request asks for the rules as users applied them. That needs `read`, because the receivers'
- * addresses may be secret. */
+/* With `configured_only`, the request asks for the rules as users applied them. That needs `read`, because the
+ * receivers' addresses may be secret. */
 static void alert_rules(struct needs *n, const void *request)
 {
     bool put = ((const struct get_alert_rules *)request)->configured_only;

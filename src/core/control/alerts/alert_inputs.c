@@ -124,7 +124,7 @@ static void collect_job(struct metric_batch *out, const struct catalog *c, const
                METRIC_UNIT_COUNT);
 }
 
-/* Reports a canary (a `trial` in rows and series) that was withdrawn. */
+/* Reports a canary (a `trial` in series names) that was withdrawn. */
 static void collect_canary(struct metric_batch *out, const struct catalog *c,
                            const struct state *state, const struct service *s)
 {

@@ -5,8 +5,9 @@
  * the state of members and services.
  *
  * Each cluster-wide series is evaluated by one host. A service's series belong to its coordinator, the host that is
- * elected by the service's id to schedule it (placement/scheduler.h). Queues and streams belong to the host of one message
- * bus server (catalog/bus_series.h). Members and everything else belong to the coordinator elected for the all-zero id.
+ * elected by the service's id to schedule it (placement/scheduler.h). Queues and streams belong to the host of one
+ * message bus server (services/bus_series.h). Members and everything else belong to the coordinator elected for the
+ * all-zero id.
  */
 #include "core/control/common/context.h"
 #include "core/wire/wire_metric.h"

@@ -7,8 +7,7 @@
 const struct silence_info *alert_list_silences(const struct turn *t, struct arena *mem,
                                                uint32_t *ret_n);
 
-/* Combines an alert with its acknowledgement and silences. The result borrows strings from `alert`. Its `over_ms` is
- * when the alert was resolved, and `silenced_ms` is when its last silence ends; 0 if not applicable. */
+/* Combines an alert with its acknowledgement and silences. The result borrows strings from `alert`. */
 struct alert_info alert_list_describe(const struct turn *t, const struct alert *alert,
                                       const struct silence_info *silences, uint32_t silences_n,
                                       struct arena *mem);

@@ -15,7 +15,7 @@
 
 /* ---- queries ---- */
 
-/* Sorts active alerts first (`over_ms`, the time of resolution, is 0), then by severity, then newest first. */
+/* Sorts active alerts first, then by severity, then newest first. */
 static int compare_by_severity(const void *a, const void *b)
 {
     const struct alert_info *x = a, *y = b;
@@ -334,7 +334,7 @@ static const char *validate_rules(const struct context *c, const struct alert_ru
     return NULL;
 }
 
-/* Fills in the stored address of each receiver marked `kept`, because clients never see the full address
+/* Fills in the stored address of each receiver marked `keep_address`, because clients never see the full address
  * (redact_url()). Returns the name of such a receiver that does not exist; otherwise empty. */
 static struct bytes fill_kept_receivers(const struct turn *t, struct alert_rules *rules,
                                         struct arena *mem)

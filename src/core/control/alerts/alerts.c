@@ -19,8 +19,7 @@ void alerts_deinit(struct alerts *a)
     notifier_deinit(&a->notifier);
 }
 
-/* One evaluation pass over all rules and alerts. In an alert's row, `over_ms` is the time of resolution, or 0 while
- * the alert is active. */
+/* One evaluation pass over all rules and alerts. */
 struct eval_pass {
     struct alerts *alerts;
     struct context *context;

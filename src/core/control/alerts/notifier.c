@@ -41,7 +41,7 @@ static struct bytes sender_key(struct bytes receiver, struct arena *mem)
     return bytes_str(arena_printf(mem, "%s" BYTES_FMT, ALERT_PREFIX_SENDER, BYTES_ARG(receiver)));
 }
 
-/* In the row, `turn` selects the sender among the live hosts, and `failed` counts consecutive failures. */
+/* In the row, `host_offset` selects the sender among the live hosts. */
 static struct alert_notifier_row read_sender_row(const struct turn *t, struct bytes receiver,
                                                  struct arena *mem)
 {
@@ -88,7 +88,7 @@ static bool is_sender(const struct context *c, const struct turn *t, struct byte
 
 /* ---- pending notifications ---- */
 
-/* An alert_told records a delivery to one receiver. Its `over` is set if the resolution was delivered. */
+/* An alert_notified records a delivery to one receiver. */
 static const struct alert_notified *find_delivery(const struct alert_notified_row *row,
                                                   struct bytes receiver)
 {

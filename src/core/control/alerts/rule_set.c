@@ -13,7 +13,7 @@
 /* `kith status` learns of another host's proxy and tunnel from alerts, and has to report an outage within 30 s. */
 #define OUTAGE_MS 10000u
 
-/* The built-in rules. `when` is the condition as users see it, and `says` is the alert's message. */
+/* The built-in rules. */
 static const struct alert_rule defaults[] = {
     {.name = TEXT("host-gone"),
      .series = TEXT("member/*/gone"),

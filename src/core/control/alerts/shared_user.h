@@ -1,8 +1,9 @@
 #ifndef KITH_CONTROL_ALERTS_SHARED_USER_H
 #define KITH_CONTROL_ALERTS_SHARED_USER_H
 /*
- * Finds the services that break the isolation of teams: they run as the shared default user (catalog/own_users.h), and
- * a team may run programs in them. A team is a role that may run some services, but neither all of them nor on node:*.
+ * Finds the services that break the isolation of teams: they run as the shared default user (services/dedicated_uid.h),
+ * and a team may run programs in them. A team is a role that may run some services, but neither all of them nor on
+ * node:*.
  */
 #include "core/auth/rolebook.h"
 #include "core/control/catalog/catalog.h"

@@ -347,8 +347,8 @@ static void drop_flushed_lines(struct audit *a, struct turn *t, uint64_t flushed
     a->unflushed = unflushed;
 }
 
-/* In the event, `is_write` marks the result of a flush, `filed` is the last line in the files, and `astray` is a line
- * that did not follow the last one there, or 0. */
+/* In the event, `is_write` marks the result of a flush, `written_to` is the last line in the files, and
+ * `out_of_sequence` is a line that did not follow the last one there, or 0. */
 void audit_on_flush_done(struct audit *a, struct turn *t, const struct event_audited *e)
 {
     if (!e->is_write)

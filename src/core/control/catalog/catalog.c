@@ -533,8 +533,8 @@ void catalog_set_unconfirmed(struct catalog *c, const struct state *state, const
         struct instance *i = catalog_instance_of(c, row);
         struct slot slot = i ? instance_slot(i) : (struct slot){0};
         const struct placement *p = i ? catalog_placement(i->service, &slot) : NULL;
-        /* `answers` is the host's incarnation during whose outage the instance kept responding. If that was the
-         * outage that just ended, the instance stayed in use. */
+        /* `serving_incarnation` is the host's incarnation during whose outage the instance kept responding. If that was
+         * the outage that just ended, the instance stayed in use. */
         bool stayed_in_use = p && host && p->row.serving_incarnation &&
                              p->row.serving_incarnation + 1 >= host->incarnation &&
                              ulid_equal(&p->row.instance, instance_id(i));

@@ -106,7 +106,7 @@ bool lost_hosts_poll_changes(struct lost_hosts *l, struct turn *t, const struct 
 /* Return `unreachable` and `recently_lost`, as lost_hosts_poll_changes() last updated them. */
 bool lost_hosts_is_unreachable(const struct lost_hosts *l, const struct ulid *host);
 bool lost_hosts_is_recent(const struct lost_hosts *l, const struct ulid *host);
-/* Returns whether the last probe of this port succeeded. */
+/* Returns whether the last probe of this port succeeded, and the host's address has not been reused. */
 bool lost_hosts_is_port_open(const struct lost_hosts *l, const struct ulid *host, uint16_t port);
 
 /* Returns the latest result for a port of a host, and starts a probe if one is due. Port 0 means the daemon's port.

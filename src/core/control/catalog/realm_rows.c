@@ -52,8 +52,8 @@ bool realm_has_role(const struct realm_row *r, struct bytes role)
            !bytes_starts(role, bytes_str(ROLEBOOK_BRIDGE));
 }
 
-/* An active cluster does not run the realm while it hands over to the other cluster (`yields`), still lacks that
- * cluster's last writes (`waits`), or has no majority of the votes (`lapsed`). */
+/* An active cluster does not run the realm while it hands over to the other cluster, still lacks that cluster's last
+ * writes, or has no majority of the votes. */
 bool realm_is_active_here(const struct realm_row *r)
 {
     return r->active && !r->handing_over && !r->catching_up && !r->quorum_lost;

@@ -223,7 +223,6 @@ static bool simulate_step(struct cmd_txn *cmd, struct dry_run *run, const struct
                    BYTES_ARG(text));
         return false;
     }
-    /* `lasting` is the reason why a command cannot be undone. */
     if (step.no_undo_reason.len && row->batch.steps_n > 1) {
         buf_printf(&cmd->text,
                    "nothing was done, since %s could not be undone (" BYTES_FMT

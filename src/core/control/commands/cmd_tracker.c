@@ -216,8 +216,8 @@ enum command_state cmd_tracker_outcome(const struct context *c, const struct sta
     return ret;
 }
 
-/* Returns the instance's problem, or an empty string. Between two crashes an instance reports only that it is
- * starting, or nothing, so this reports its number of exits (`ends`). */
+/* Returns the instance's problem, or an empty string. Between two crashes an instance reports only that it is starting,
+ * or nothing, so this reports its number of exits. */
 static struct bytes describe_problem(const struct instance_row *status, struct arena *mem)
 {
     bool is_up = status->state == INSTANCE_STATE_RUNNING;

@@ -168,8 +168,7 @@ void cmd_txn_write_event(struct context *c, struct turn *t, const struct ulid *c
     buf_deinit(&value);
 }
 
-/* Writes the command's row and its first history event. The row's `lasting` is the reason why the command cannot be
- * undone. */
+/* Writes the command's row and its first history event. */
 static void write_command(struct cmd_txn *cmd)
 {
     struct command_row row = {

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_RELOCATION_H
 #define KITH_CONTROL_RELOCATION_H
 /*
- * The commands about the location of slots and their data: move, drain, undrain (move_command.h), rebalance and drop_data.
- * Some write a `struct stay_row` to table cluster, under keys that earlier versions replicate without understanding
- * them:
+ * The commands about the location of slots and their data: move, drain, undrain (move_command.h), rebalance and
+ * drop_data. Some write a `struct relocation_row` to table cluster, under keys that earlier versions replicate without
+ * understanding them:
  *
  *   drain/NODE     move everything off this host that can run elsewhere
  *   rebalance/     a user requested rebalancing (placement/rebalancer.h)
@@ -12,7 +12,7 @@
 #include "core/control/commands/cmd_txn.h"
 #include "core/wire/gen/client.h"
 
-/* A stay_row holds the id and time of the command. A lineage is the id of one history of a slot's data, and
+/* A relocation_row holds the id and time of the command. A lineage is the id of one history of a slot's data, and
  * identifies its directory. */
 struct control;
 

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_RENAME_H
 /*
  * `kith rename` and `kith registry migrate`. A renamed service keeps its ULID, its instances, its data and its previous
- * names, under which other services still find it (catalog/references.h).
+ * names, under which other services still find it (services/references.h).
  *
  * A rename is refused if others trust the service by name: if it is shared with another cluster in a realm, or listed
  * under the `allow:` of a mesh service.

@@ -58,7 +58,6 @@ bool restart_instance_in_slot(struct cmd_txn *cmd, const struct service *s,
     struct slot slot = p->slot; /* Copied, because writing the row invalidates `p`. */
     struct bytes reason =
         request->why.len ? request->why : bytes_str("a user requested the restart");
-    /* `again_ms` is the start time of the process to restart. */
     struct placement_row row = {.node = p->row.node,
                                 .instance = p->row.instance,
                                 .reasons = &reason,

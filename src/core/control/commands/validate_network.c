@@ -126,8 +126,6 @@ static bool validate_names(const struct network_spec *n, struct buf *why)
 
 /* ---- ports ---- */
 
-/* In a published_port, `port` is the host's port, `inside` is the container's, and `more` counts the further ports
- * of a range. */
 static bool validate_published(const struct network_spec *n, struct buf *why)
 {
     uint32_t count = 0, address;

@@ -201,7 +201,6 @@ static bool can_undo(const struct context *c, const struct row *loser)
            table_schema(loser->table)->conflicts == CONFLICTS_UNDOABLE;
 }
 
-/* In conflict_info, `lost` is the overwritten value and `held` is the current value. */
 static void describe_conflict(const struct context *c, const struct turn *t,
                               const struct conflict *from, struct conflict_info *ret,
                               struct arena *mem)

@@ -69,7 +69,7 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
  * spread although this host is about to exit. */
 void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows);
 
-/* confirm_receive() handles another host's request to store rows (`confirm_ask`). confirm_received() handles the
+/* confirm_receive() handles another host's request to store rows (`confirm_request`). confirm_received() handles the
  * acknowledgement (`confirmed`) of this host's request. */
 void confirm_receive(struct turn *t, const struct incoming *in);
 void confirm_received(struct context *c, struct turn *t, const struct incoming *in);

@@ -5,8 +5,8 @@
  * of their check lists (checklist.h) that have a TTL or that this host runs (checkrun.h), and maps each check ID to its
  * registration.
  *
- * A check that is not reported within its TTL becomes critical. If a check stays critical for its reap_ms, its
- * registration is deleted. All timers start again when the daemon starts.
+ * A check that is not reported within its TTL becomes critical. If a check stays critical for its deregister_after_ms,
+ * its registration is deleted. All timers start again when the daemon starts.
  *
  * A registration with one plain check is not tracked here, and costs only its row (registration.h keeps its timer).
  */

@@ -4,10 +4,10 @@
  * Presents the health checks of a registration (an endpoint that a client registered) as one list, whichever of two
  * forms its row has.
  *
- * Most registrations have at most one check, and use the plain form: the row's `health`, `output`, `keep`, `ttl_ms` and
- * `reap_ms` describe the check, which is named after the registration. Otherwise the row has a list, and the row's
- * health and output are those of the worst check, so code that only needs the endpoint's health can ignore the list. A
- * TTL without `keep` belongs to the registration, not to a check.
+ * Most registrations have at most one check, and use the plain form: the row's `health`, `output`, `keep_on_expiry`,
+ * `ttl_ms` and `deregister_after_ms` describe the check, which is named after the registration. Otherwise the row has a
+ * list, and the row's health and output are those of the worst check, so code that only needs the endpoint's health can
+ * ignore the list. A TTL without `keep_on_expiry` belongs to the registration, not to a check.
  *
  * No I/O. Results are allocated in `mem` or borrowed from the row.
  */
@@ -19,8 +19,8 @@
 /* This prefix and the registration's name form the default ID of its check, as in Consul. */
 #define CHECKLIST_DEFAULT_PREFIX "service:"
 
-/* A row with `keep` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells this
- * host how to run the check itself. */
+/* A row with `keep_on_expiry` becomes critical, instead of being deleted, when its TTL expires. A check's `plan` tells
+ * this host how to run the check itself. */
 struct checklist {
     struct endpoint_check *items; /* Capacity CHECKLIST_MAX; IDs are unique. */
     uint32_t n;

@@ -5,9 +5,9 @@
  * registration is an endpoint that a client registered. A check's plan is its definition: kind, target, interval and
  * thresholds.
  *
- * This module schedules each check, has it run (EFFECT_CHECK), and interprets the results: passing after `pass`
- * consecutive successes, critical after `fail` failures. The registration's row is written when the check's health
- * changes. If only the output changes, the write waits for CHECKRUN_OUTPUT_SYNC.
+ * This module schedules each check, has it run (EFFECT_CHECK), and interprets the results: passing after
+ * `success_threshold` consecutive successes, critical after `failure_threshold` failures. The registration's row is
+ * written when the check's health changes. If only the output changes, the write waits for CHECKRUN_OUTPUT_SYNC.
  *
  * An alias check runs nothing: it mirrors the health of another registration and of that registration's host, and is
  * evaluated when either changes.
@@ -16,7 +16,7 @@
  * `--check-other-hosts`, because the permission to register services must not grant either. Both rules are checked at
  * registration, and again at each run.
  *
- * A check is due `every_ms` after it was last due, however long it takes, but never overlaps with itself. After the
+ * A check is due `interval_ms` after it was last due, however long it takes, but never overlaps with itself. After the
  * daemon starts, the checks are spread over their intervals.
  */
 #include "core/state/turn.h"

@@ -468,7 +468,6 @@ void discovery_publish(struct endpoint_set *ep, struct context *c, struct turn *
     effect.lookup.mesh_used = d->mesh_used;
     if (d->mesh_used)
         discovery_mesh_fill(ep, c, t, &effect.lookup, &mem);
-    /* `anew` starts a full publication, and `whole` completes it. */
     effect.lookup.full_begin = d->start_full_sync;
     bool is_last_batch = !more && TREE_EMPTY(&d->changes.members);
     effect.lookup.full_end = !d->full_sync_done && is_last_batch;

@@ -82,8 +82,7 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
     return s ? service_spec(&c->catalog, s) : NULL;
 }
 
-/* Rebuilds the list of services with `failover:`, keeping their states. spec->abroad holds a service's cross-cluster
- * settings. */
+/* Rebuilds the list of services with `failover:`, keeping their states. */
 static void load_services(struct failover *f, const struct context *c)
 {
     struct failover next = {0};

@@ -277,7 +277,7 @@ static void send_response(struct endpoint_set *ep, struct context *c, struct tur
     struct buf key = registrations_key(c, id), out = {0};
     struct confirm_rows rows = {0};
 
-    /* `told` lets the client wait until local lookups show the change. */
+    /* `lookup_seq` lets the client wait until local lookups show the change. */
     registered_encode(&out,
                       &(struct registered){.instance = *id,
                                            .name = request->name,

@@ -44,7 +44,7 @@ void maintenance_apply_member(const struct endpoint_set *ep, struct lookup_membe
 /* Deletes this host's entries for objects that no longer exist. */
 void maintenance_reconcile(struct endpoint_set *ep, struct context *c, struct turn *t);
 
-/* Handles a `maintain` request. */
+/* Handles a `set_maintenance` request. */
 void handle_set_maintenance(struct endpoint_set *ep, struct context *c, struct turn *t,
                             const struct incoming *in);
 

@@ -5,7 +5,7 @@
 
 #include <string.h>
 
-/* FNV-1a over the tags and their shares. A verdict (trial_row) stores this hash in `about`. */
+/* FNV-1a over the tags and their shares. A verdict (canary_row) stores this hash in `traffic_hash`. */
 static uint64_t hash_traffic(const struct mesh_spec *m)
 {
     uint64_t hash = 0xcbf29ce484222325u;

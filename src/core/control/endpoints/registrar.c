@@ -288,8 +288,8 @@ static int put_or_renew(struct endpoint_set *ep, struct context *c, struct turn 
     return result;
 }
 
-/* Writes the registration and responds. `what` describes the change in the response. The response's `told` lets the
- * client wait until local lookups show the change. */
+/* Writes the registration and responds. `what` describes the change in the response. The response's `lookup_seq` lets
+ * the client wait until local lookups show the change. */
 static void write_and_respond(struct endpoint_set *ep, struct context *c, struct turn *t,
                               const struct incoming *in, const struct ack *ack,
                               const struct ulid *id, const struct registration_row *row,

@@ -12,10 +12,10 @@
  * daemon starts.
  *
  * A registrant can report its endpoint's health (`report_endpoint`, which also renews). A critical endpoint is omitted
- * from lookups, and listed for clients that request all endpoints. A registration with `keep` becomes critical instead
- * of expiring when it is not renewed. If it has `reap_ms`, it is removed after being critical for that long. A
- * registration with several checks has a list of them, and the health of the worst (checklist.h); check_ttl.h keeps
- * their timers.
+ * from lookups, and listed for clients that request all endpoints. A registration with `keep_on_expiry` becomes
+ * critical instead of expiring when it is not renewed. If it has `deregister_after_ms`, it is removed after being
+ * critical for that long. A registration with several checks has a list of them, and the health of the worst
+ * (checklist.h); check_ttl.h keeps their timers.
  *
  * The checks of the host are a registration too, with no service and id zero. No endpoint on that host is healthier
  * than the worst of them. A registration with no service and another id represents a host that is not a member, so that
@@ -127,8 +127,8 @@ bool registration_is_external(const struct registration_row *row);
 struct registration *registrations_find(const struct endpoint_set *ep, const struct context *c,
                                         const struct ulid *id);
 struct bytes registration_service(const struct registration *r);
-/* Whether the registration is critical and stays until it is reaped (deleted after `reap_ms`), if ever. Its TTL does
- * not apply then. */
+/* Whether the registration is critical and stays until it is reaped (deleted after `deregister_after_ms`), if ever. Its
+ * TTL does not apply then. */
 bool registration_awaits_reaping(const struct registration_row *row);
 /* Restarts the registration's timer. */
 void registrations_renew(struct endpoint_set *ep, struct context *c, const struct turn *t,

@@ -78,7 +78,7 @@ static const struct lookup_endpoint *list_unmeshed(const struct lookup_service *
     return list;
 }
 
-/* ret->gates lists the endpoints that the mesh uses instead of those of the lookup entry. */
+/* ret->gateways lists the endpoints that the mesh uses instead of those of the lookup entry. */
 bool remote_mesh_fill_entry(const struct endpoint_set *ep, const struct context *c,
                             const struct turn *t, const struct lookup_service *entry,
                             struct lookup_mesh *ret, struct arena *mem)
@@ -131,7 +131,6 @@ void remote_mesh_set_fallback(const struct endpoint_set *ep, const struct contex
 {
     struct bytes first = {0};
 
-    /* `abroad` holds the service's cross-cluster settings. */
     if (!spec->remote.failover_n)
         return;
     list_local_endpoints(ep, c, ret, mem);

@@ -6,7 +6,7 @@
 /* Handles invite_bridge: writes an invitation row, and responds with the data for its token. */
 void bridge_invite(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
 void bridge_join(struct bridges *b, struct context *c, struct turn *t, const struct incoming *in);
-void bridge_finish(struct context *c, struct turn *t, const struct incoming *in); /* end_bridge */
+void bridge_finish(struct context *c, struct turn *t, const struct incoming *in);
 /* export_bridge */
 void bridge_export(struct context *c, struct turn *t, const struct incoming *in);
 void handle_get_bridges(const struct endpoint_set *ep, const struct context *c, struct turn *t,

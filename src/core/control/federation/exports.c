@@ -30,7 +30,7 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
 }
 
 /* Collects the candidate names: all services if a pattern has a *, and otherwise the listed names and the services
- * that export themselves (spec->abroad holds the settings for other clusters). */
+ * that export themselves (spec->remote holds the settings for other clusters). */
 static void collect_candidates(const struct endpoint_set *ep, const struct context *c,
                                const struct bridge *b, struct lookup_changes *names)
 {

@@ -161,7 +161,7 @@ static int compare_names(const void *a, const void *b)
     return bytes_compare(*x, *y);
 }
 
-/* Adds the exports that the cluster may call. r->served is the union over all clusters. */
+/* Adds the exports that the cluster may call. r->exported is the union over all clusters. */
 static void add_callable_exports(struct remote_mesh *r, struct relay_route *route,
                                  const struct context *c, struct bytes bridge,
                                  const struct exports *e)

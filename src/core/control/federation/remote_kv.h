@@ -21,7 +21,7 @@ struct remote_kv { /* A zeroed struct is valid and empty. */
 
 void remote_kv_deinit(struct remote_kv *r);
 
-/* Handles a client's `read_abroad` request, for keys of a remote cluster. */
+/* Handles a client's `read_remote_keys` request, for keys of a remote cluster. */
 void remote_kv_start_read(struct bridges *b, struct key_store *store, struct context *c,
                           struct turn *t, const struct incoming *in, bool forwarded);
 /* Handle a read request and a read response from the remote cluster. */

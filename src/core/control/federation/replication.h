@@ -11,7 +11,7 @@
  * Each of these hosts checks whether the batch may cross (replication_plan.h). A gateway itself rejects a request for
  * something that is not exported, so copies are withdrawn even while the message bus of their source is down.
  *
- * On the wire a batch is a `parcel`, its messages are `letters`, and `home` is the cluster that owns the stream or
+ * In a batch, `home` is the cluster that owns the stream or
  * queue.
  */
 #include "core/control/federation/bridge_links.h"
@@ -30,13 +30,13 @@ struct replication {           /* A zeroed struct is valid. */
     kith_time offered_until_us;
 };
 
-/* Handles carry_parcel, from the service. */
+/* Handles local_bridge_batch, from the service. */
 void replication_send_batch(struct bridges *b, const struct context *c, struct turn *t,
                             const struct incoming *in);
-/* Handles pass_parcel, from another member. */
+/* Handles relay_bridge_batch, from another member. */
 void replication_on_relayed(struct bridges *b, const struct context *c, struct turn *t,
                             struct bytes payload);
-/* Handles bridge_parcel, from the other side. */
+/* Handles bridge_batch, from the other side. */
 void replication_on_batch(struct bridges *b, const struct context *c, struct turn *t,
                           const struct bridge_link *from, struct bytes payload);
 

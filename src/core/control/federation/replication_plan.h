@@ -24,7 +24,7 @@ enum replication_verdict replication_plan_evaluate(const struct context *c, cons
 /* Whether any stream or queue is exported, or belongs to a realm. */
 bool replication_plan_has_work(const struct turn *t);
 
-/* Handles plan_parcels: responds to the replication service with the list of what to replicate. */
+/* Handles get_replication_plan: responds to the replication service with the list of what to replicate. */
 void handle_get_replication_plan(struct replication *repl, const struct context *c, struct turn *t,
                                  const struct incoming *in);
 

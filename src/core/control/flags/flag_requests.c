@@ -72,7 +72,8 @@ static bool is_same_canary(const struct flag_spec *a, const struct flag_spec *b)
     struct flag_spec y = {
         .name = b->name, .kind = b->kind, .value = b->value, .rollout = b->rollout};
 
-    /* `trial` holds the canary's settings. The time and the number of reports per step may change during a rollout. */
+    /* `rollout` holds the canary's settings. The time and the number of reports per step may change during a
+     * rollout. */
     x.rollout.min_step_ms = y.rollout.min_step_ms;
     x.rollout.min_reports = y.rollout.min_reports;
     return is_same_spec(&x, &y);

@@ -92,7 +92,7 @@ static bool is_replacing_host(const struct heal_pass *pass)
     return i < pass->rows_n;
 }
 
-/* Advances the remediation of one alert. `over_ms` is when an alert or remediation ended; 0 while it is open. */
+/* Advances the remediation of one alert. */
 static void check_alert(struct heal_pass *pass, const struct alert *alert,
                         const struct heal_flow *flow)
 {

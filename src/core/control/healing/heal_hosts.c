@@ -9,8 +9,7 @@
  */
 static const struct ulid zero_id;
 
-/* Whether the row records that a move to another host fixed a slot within the last HEALING_BAD_HOST_WINDOW. `over_ms` is when
- * the remediation ended. */
+/* Whether the row records that a move to another host fixed a slot within the last HEALING_BAD_HOST_WINDOW. */
 static bool was_fixed_by_move(const struct heal_pass *pass, const struct heal_row *row)
 {
     const struct heal_attempt *last = row->attempts_n ? &row->attempts[row->attempts_n - 1] : NULL;

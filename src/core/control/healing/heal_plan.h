@@ -35,9 +35,9 @@ enum heal_decision {
  * problem. */
 void heal_begin(struct heal_row *row, const struct heal_flow *flow, int64_t now_ms);
 
-/* Decides what to do next, and updates row->state. HEAL_STATE_REMEDIATED means fixed by a step, HEAL_STATE_SELF_RESOLVED
- * recovered otherwise, and HEAL_STATE_BLOCKED blocked or over budget. Sets row->over_ms when the problem ends. `spent`
- * is the sum of heal_count_recent_steps() over all rows. */
+/* Decides what to do next, and updates row->state. HEAL_STATE_REMEDIATED means fixed by a step,
+ * HEAL_STATE_SELF_RESOLVED recovered otherwise, and HEAL_STATE_BLOCKED blocked or over budget. Sets row->resolved_ms
+ * when the problem ends. `spent` is the sum of heal_count_recent_steps() over all rows. */
 enum heal_decision heal_decide(const struct heal_flow *flow, struct heal_row *row,
                                const struct heal_observation *observed, uint32_t spent,
                                int64_t now_ms);

@@ -60,7 +60,7 @@ static struct heal_info describe_remediation(const struct heal *heal, struct are
     };
 }
 
-/* Open remediations (no end time in over_ms) first, then newest first. */
+/* Open remediations first, then newest first. */
 static int compare_remediations(const void *a, const void *b)
 {
     const struct heal_info *x = a, *y = b;
@@ -175,7 +175,6 @@ static const char *validate_flows(const struct heal_flows *flows)
     return NULL;
 }
 
-/* `only_on`: the request only switches auto-remediation on or off, and keeps the workflows. */
 static struct bytes describe_change(const struct put_heal_flows *request, struct arena *mem)
 {
     const struct heal_flows *flows = &request->flows;

@@ -49,7 +49,6 @@ static void adopt_running(struct local_instances *locals, struct context *c, str
     health_probes_resume(i, t->now_us);
     rebind_adopt(c, t, i, row);
     launch_resolve(c, i);
-    /* `told`: the process has already been sent its stop signal. */
     if (found->stop_requested) {
         lifecycle_await_exit(c, t, i);
         return;

@@ -11,7 +11,7 @@
 
 /*
  * The restart policy. A process that exits is restarted after the delays that the specification lists, with the last
- * one repeating. After `max` exits within `per_ms`, the instance has failed. Older exits are forgotten. An instance
+ * one repeating. After `max` exits within `window_ms`, the instance has failed. Older exits are forgotten. An instance
  * that became healthy, or was up for min_up, starts again at the first delay. Pure; the caller keeps the history.
  */
 

@@ -61,8 +61,8 @@ static void write_row(struct context *c, struct turn *t, const struct ulid *data
     buf_deinit(&value);
 }
 
-/* The fields of *run: `has_lineage`, the data has a lineage; `data`, the expected lineage; `state`, no other data is
- * acceptable; `began`, the data must already be here; `anew`, start empty, with `data` as the new lineage. */
+/* The fields of *run: `has_lineage`, the data has a lineage; `require_lineage`, no other data is acceptable;
+ * `lineage_created`, the data must already be here; `start_empty`, start empty, with `lineage` as the new one. */
 void data_dirs_prepare_start(const struct context *c, const struct local_instance *i,
                              struct effect_start *run)
 {

@@ -5,7 +5,7 @@
  * instance starts with, and the rows that show other hosts what is stored here (table data). `data` is always a
  * lineage: the id that a directory's contents keep across restarts and moves.
  *
- * Data that a slot no longer uses is retained (`aside` in its row) until a user drops it. Of a cache, only the last
+ * Data that a slot no longer uses is retained (`retained` in its row) until a user drops it. Of a cache, only the last
  * directory is retained.
  */
 #include "core/control/host/local_instance.h"

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_HEALTH_H
 #define KITH_CONTROL_HEALTH_H
 /*
- * The schedule and thresholds of one health check: healthy after `pass` consecutive successes, unhealthy after `fail`
- * consecutive failures. A starting instance is checked more often, so that its dependents wait no longer than
- * necessary. No I/O; health_probes.h runs the checks.
+ * The schedule and thresholds of one health check: healthy after `success_threshold` consecutive successes, unhealthy
+ * after `failure_threshold` consecutive failures. A starting instance is checked more often, so that its dependents
+ * wait no longer than necessary. No I/O; health_probes.h runs the checks.
  *
  * The interval has a jitter of 10 %, so that instances that started together are not always checked together. The
  * jitter is derived from `jitter_seed` and the check's number, not from the host's random generator.

@@ -4,9 +4,9 @@
  * The checks of an instance whose process is up, which decide whether it is starting, running or unhealthy. There are
  * three optional checks, each run as health.h describes:
  *
- *   startup     runs alone until it has passed. When it has failed `fail` times the instance is restarted
+ *   startup     runs alone until it has passed. When it has failed `failure_threshold` times the instance is restarted
  *   readiness   (`check`) decides whether the instance is used
- *   liveness    restarts the instance when it has failed `fail` times in a row
+ *   liveness    restarts the instance when it has failed `failure_threshold` times in a row
  *
  * Liveness does not stop an instance that is merely slow to start: its failures count once any of the three has passed,
  * or, if it is the only check, after min_up. A start counts as successful only when liveness has passed too, so a new

@@ -451,7 +451,7 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
     return true;
 }
 
-/* `given_up` asks the coordinator to place a replacement before this instance stops. */
+/* `needs_replacement` asks the coordinator to place a replacement before this instance stops. */
 static void update_replacement_request(struct context *c, struct turn *t, struct local_instance *i)
 {
     bool leaving = (c->leaving && !c->halting) || slot_handover_is_leaving(c, i);

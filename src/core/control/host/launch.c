@@ -19,8 +19,7 @@ const struct bound_port *launch_find_port(const struct local_instance *i, struct
     return NULL;
 }
 
-/* Returns the fixed port, the instance's previous port, or the next free one; 0 if there is none. spec->inside is
- * the port inside the container. */
+/* Returns the fixed port, the instance's previous port, or the next free one; 0 if there is none. */
 static uint16_t choose_port(struct local_instances *locals, const struct turn *t,
                             const struct local_instance *i, const struct port_spec *spec)
 {

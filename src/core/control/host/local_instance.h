@@ -94,7 +94,7 @@ struct lease {               /* zeroed: no lease */
     struct lease_row request; /* the requested row; number 0: not requested */
     struct ulid name_id;      /* leases_name_id() of the service's name */
     uint64_t name_number;     /* requested number of the name's row; 0: not requested */
-    kith_time since_us;       /* when `step` last changed */
+    kith_time since_us;       /* when `phase` last changed */
     kith_time retry_us;       /* when the request is repeated */
     bool send_due;            /* the request must be sent now */
     bool releasing;           /* the daemon must not exit before the release is decided */

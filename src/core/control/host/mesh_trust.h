@@ -6,8 +6,8 @@
  * return, and stays trusted.
  *
  * In TLS 1.3 a client learns that its certificate was refused only after it has sent the request, which then cannot be
- * retried. So a host publishes its row MESH_TRUST_NOTICE_MS before its HAProxy first starts. The row says `shut` until
- * that HAProxy accepts connections.
+ * retried. So a host publishes its row MESH_TRUST_NOTICE_MS before its HAProxy first starts. The row says
+ * `outbound_only` until that HAProxy accepts connections.
  *
  * Nothing is derived, written or sent until this host uses the mesh, and never with --insecure.
  */
@@ -47,7 +47,7 @@ enum mesh_trust_status {
 void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status);
 /* Like mesh_trust_sync(), for the call once a second. After MESH_TRUST_FAILURES_MAX consecutive failures this host's
- * row has `shut` set, and other hosts connect to its instances without TLS. */
+ * row has `outbound_only` set, and other hosts connect to its instances without TLS. */
 void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status);
 

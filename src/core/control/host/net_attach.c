@@ -155,7 +155,7 @@ static bool awaits_private_network(struct local_instances *locals, struct contex
 /* ---- mode service ---- */
 
 /* Attaches the instance to the network namespace of a running instance of another service (the owner), recorded in
- * `joined`. Returns true if the instance must wait, or was refused. */
+ * `netns_instance`. Returns true if the instance must wait, or was refused. */
 static bool awaits_namespace_owner(struct local_instances *locals, struct context *c,
                                    struct turn *t, struct local_instance *i)
 {

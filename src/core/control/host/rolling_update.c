@@ -41,7 +41,7 @@ static uint32_t count_unplaceable(const struct turn *t, struct rollout_wait *rol
     return 0;
 }
 
-/* Whether as many slots are healthy as before the rollout. row.served is that number plus 1; 0 if unknown. */
+/* Whether as many slots are healthy as before the rollout. row.healthy_baseline is that number plus 1; 0 if unknown. */
 static bool has_health_recovered(const struct turn *t, const struct service *s,
                                  struct rollout_wait *rollout, const struct progress *p,
                                  kith_time *at_us)
@@ -219,7 +219,8 @@ static enum difference reconcile_spec(struct context *c, struct turn *t, struct 
     return DIFF_NONE;
 }
 
-/* Whether a restart of this specific process was requested. again_ms identifies the process by its start time. */
+/* Whether a restart of this specific process was requested. restart_started_ms identifies the process by its start
+ * time. */
 static bool is_restart_requested(const struct context *c, const struct local_instance *i)
 {
     const struct placement *p = local_own_placement(c, i);

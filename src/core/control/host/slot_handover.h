@@ -42,7 +42,7 @@ bool slot_handover_cannot_run(const struct local_instance *i);
 bool slot_handover_blocks_start(const struct context *c, const struct local_instance *i,
                                 kith_time now_us, kith_time *ret_until_us);
 
-/* Handles slot_hand, in which the target host asks to stop the instance (HANDOVER_STEP_STOP), to resume it
+/* Handles slot_handover_request, in which the target host asks to stop the instance (HANDOVER_STEP_STOP), to resume it
  * (HANDOVER_STEP_RESUME), or to hand over the slot (HANDOVER_STEP_COMMIT). */
 void slot_handover_on_request(struct local_instances *locals, struct context *c, struct turn *t,
                               const struct incoming *in);

@@ -73,7 +73,7 @@ kith_time slot_migration_reconcile(struct slot_migrations *all,
 void slot_migration_on_pass_done(struct slot_migrations *all, struct local_instances *locals,
                                  struct context *c, struct turn *t,
                                  const struct event_data_moved *e);
-/* Handles slot_handed, the source's response to a handover request. */
+/* Handles slot_handover_response, the source's response to a handover request. */
 void slot_migration_on_handover(struct slot_migrations *all, struct context *c, struct turn *t,
                                 const struct incoming *in);
 

@@ -39,7 +39,7 @@ void step_down_cancel(struct context *c, struct turn *t, struct local_instance *
 bool step_down_must_delay_start(struct lost_hosts *lost_hosts, const struct context *c,
                                 struct turn *t, const struct local_instance *i, kith_time *at_us);
 
-/* Handle the confirmation request (slot_ask) and its response (slot_told) from other hosts. */
+/* Handle the confirmation request (slot_health_request) and its response (slot_health_response) from other hosts. */
 void step_down_on_request(struct local_instances *locals, struct context *c, struct turn *t,
                           const struct incoming *in);
 void step_down_on_response(struct local_instances *locals, struct context *c,

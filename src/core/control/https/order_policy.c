@@ -80,7 +80,7 @@ bool order_policy_on_check(struct certificate_row *row, const struct acme_result
         row->unreachable_ms = now_ms;
         row->skip_check_from_ms = now_ms + ORDER_HOUR_MS;
     }
-    /* Order anyway from unchecked_ms on, since some hosts cannot reach their own public address. */
+    /* Order anyway from skip_check_from_ms on, since some hosts cannot reach their own public address. */
     if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->skip_check_from_ms)
         return true;
     int64_t since_ms = now_ms - row->unreachable_ms;

@@ -8,7 +8,7 @@
 #include "core/control/common/context.h"
 
 struct served_certs {  /* valid when zeroed */
-    struct ulid *sent; /* owned, sorted: the `stored` ids of the certificates already sent */
+    struct ulid *sent; /* owned, sorted: the secret ids of the certificates already sent */
     uint32_t sent_n;
     uint64_t hash; /* of the last effect without its keys; 0: it was empty */
 };

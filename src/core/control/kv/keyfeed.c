@@ -116,7 +116,6 @@ void keyfeed_flush(struct key_store *store, struct context *c, struct turn *t)
     struct key_update *keys = arena_array(&mem, KEYFEED_BATCH, sizeof(*keys));
     struct session_update *sessions = arena_array(&mem, KEYFEED_BATCH, sizeof(*sessions));
     struct access_update *access = NULL;
-    /* `anew` marks the first update of a snapshot, and `whole` the update that completes it. */
     struct effect e = {.kind = EFFECT_KEYS,
                        .keys = {.number = ++f->sequence,
                                 .full_begin = f->starts_snapshot,

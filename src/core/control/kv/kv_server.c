@@ -305,7 +305,7 @@ static int apply_plain_op(struct turn *t, const struct key_op *op, struct arena 
 static void write_locally(struct key_store *store, struct turn *t, const struct incoming *in,
                           const struct key_op *op, struct arena *mem)
 {
-    /* `told` is the number of the keyfeed update that makes the change visible over HTTP. */
+    /* `keys_seq` is the number of the keyfeed update that makes the change visible over HTTP. */
     struct keys_changed changed = {.succeeded = true, .keys_seq = keyfeed_reserve_sequence(store)};
     struct buf out = {0};
     struct key_info info;

@@ -4,11 +4,11 @@
  * Handles orphans: sessions whose host is down. The first live host by rendezvous hashing of the session's id
  * (coordinator.h) is responsible, as long as a majority of the voters is alive (catalog/voters.h).
  *
- * When a client renews an orphan, the responsible host takes it over: it writes its own row with `moves` incremented,
- * and tracks the TTL. If the takeover turns out to be void (session_index.h), the session ends.
+ * When a client renews an orphan, the responsible host takes it over: it writes its own row with `takeovers`
+ * incremented, and tracks the TTL. If the takeover turns out to be void (session_index.h), the session ends.
  *
  * An orphan also ends on a client's request, or when its TTL expires, counted from when this host became responsible.
- * It ends immediately if its host is dead and not restarting, unless the session is `unwatched` (independent of its
+ * It ends immediately if its host is dead and not restarting, unless the session is `survives_host` (independent of its
  * host's health).
  *
  * Only the original host can delete its row. So a session that ends here leaves a row marked `ended` until its other

@@ -294,7 +294,7 @@ void sessions_reply(struct key_store *store, struct context *c, struct turn *t,
                     const struct incoming *in, bool forwarded, const struct ulid *id,
                     const struct session_row *row)
 {
-    /* `told` is the number of the keyfeed update that makes the change visible over HTTP. */
+    /* `keys_seq` is the number of the keyfeed update that makes the change visible over HTTP. */
     struct session_response response = {.id = *id,
                                         .node = c->self,
                                         .session = *row,

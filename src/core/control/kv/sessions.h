@@ -5,8 +5,8 @@
  * owned by the host where it was opened. That host counts its TTL, and renews or ends it on request; other hosts
  * forward such requests. While that host is down, another one handles the session: orphan_sessions.h.
  *
- * A session ends on request, when its TTL expires, and, unless it is `unwatched`, when its node is considered dead and
- * is not restarting. In that case every host treats it as ended, and the node ends it permanently when it learns of
+ * A session ends on request, when its TTL expires, and, unless it is `survives_host`, when its node is considered dead
+ * and is not restarting. In that case every host treats it as ended, and the node ends it permanently when it learns of
  * that. Its TTL starts again after its daemon restarts. The voters confirm each renewal (renewals.h).
  *
  * A host has at most SESSIONS_MAX sessions.
@@ -66,7 +66,7 @@ bool sessions_read(struct key_store *store, struct context *c, struct turn *t,
 /* Whether the session is known and session_is_alive(). *ret has no name. */
 bool sessions_read_live(struct key_store *store, struct context *c, struct turn *t,
                         const struct ulid *id, struct ulid *ret_node, struct session_row *ret);
-/* Whether the session has not ended, and is `unwatched` or its node is alive or restarting. */
+/* Whether the session has not ended, and is `survives_host` or its node is alive or restarting. */
 bool session_is_alive(const struct context *c, const struct ulid *node,
                       const struct session_row *row);
 

@@ -163,7 +163,6 @@ struct ordered_port {
     uint32_t order;
 };
 
-/* In a published_port, `inside` is the container port, and `more` the number of further consecutive ports. */
 static void add_published_ports(struct builder *b, const struct private_service *s,
                                 struct backends anywhere, struct backends here)
 {

@@ -27,7 +27,7 @@ static bool reserve_index(struct address_pool *p, uint32_t index)
     return true;
 }
 
-/* Marks ports as used. `more` is the number of consecutive ports after the first. */
+/* Marks ports as used. */
 static void mark_ports(struct address_pool *p, const struct published_port *want, uint32_t first)
 {
     for (uint32_t port = first; port <= first + want->extra_ports && port <= PORT_PUBLISHED_LAST;

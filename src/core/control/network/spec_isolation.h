@@ -8,8 +8,8 @@
 #include "core/control/catalog/catalog.h"
 #include "core/state/turn.h"
 
-/* Returns a shallow copy of `specs` in `mem`, with network.confined, own_user and container.login set for the sender
- * of the request. */
+/* Returns a shallow copy of `specs` in `mem`, with network.confined, dedicated_uid and container.login set for the
+ * sender of the request. */
 const struct service_spec *spec_isolation_apply(const struct catalog *c, struct turn *t,
                                                 const struct incoming *in,
                                                 const struct service_spec *specs, uint32_t n,

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_COLOCATION_H
 #define KITH_CONTROL_COLOCATION_H
 /*
- * How the other services on a host affect the one that is being placed (catalog/affinity.h).
+ * How the other services on a host affect the one that is being placed (services/affinity.h).
  *
  * `with` and `not_with` rule a host out; `near` and `not_near` count like a preferred tag. Rules are symmetric: a
  * service avoids the hosts of a service that has anti-affinity with it, and prefers the hosts of one that has affinity

@@ -31,7 +31,7 @@ struct filter_inputs {
 };
 
 /* Whether an instance of the slot runs on `node` (anywhere if NULL), even one that must leave its host. A second
- * instance there would share its data and fail with it. */
+ * instance there would share its data and fail with it. Instances marked `being_replaced` do not count. */
 static bool is_slot_running(const struct catalog *c, const struct slot_eval *v,
                             const struct ulid *node)
 {

@@ -126,7 +126,7 @@ static bool write_placement(struct context *c, struct turn *t, const struct serv
         row->move_to = previous->row.move_to;
     if (s->is_job && ulid_equal(&row->move_to, &row->data_node)) /* the data has arrived */
         row->move_to = (struct ulid){0};
-    /* `fared` is the slot's history of good and bad starts on each host. */
+    /* `host_history` is the slot's history of good and bad starts on each host. */
     if (spec && spec->strategy == STRATEGY_ADAPTIVE) {
         row->host_history_n = placement_history_next(&c->catalog, previous, &row->node, history);
         row->host_history = history;
@@ -171,7 +171,7 @@ void scheduler_adopt_instance(struct context *c, struct turn *t, const struct sl
         .reasons_n = 1,
     };
 
-    /* `answers` records that the instance still responds although its daemon is down. */
+    /* `serving_incarnation` records that the instance still responds although its daemon is down. */
     if (v->action == SLOT_ACTION_MARK_RESPONDING)
         row.serving_incarnation = members_get(c->catalog.members, &row.node)->incarnation;
     (void)scheduler_write_placement(c, t, v->service, &v->slot, &row);

@@ -120,7 +120,7 @@ bool slot_data_find_bound_host(const struct catalog *c, const struct lost_hosts 
     return pinning_volume != NULL;
 }
 
-/* Whether the row names an existing instance, which keeps its data. Copies the reported lineage to row->data. The
+/* Whether the row names an existing instance, which keeps its data. Copies the reported lineage to row->lineage. The
  * host reports it only after the start; until then it is zero, which requires no particular lineage. */
 static bool adopt_instance_data(const struct catalog *c, struct placement_row *row)
 {

@@ -97,7 +97,7 @@ static void roll_back_version(struct context *c, struct turn *t, const struct se
 /* Whether as many slots are healthy with this version as with the previous one. */
 static bool is_good(const struct service *s, const struct progress *p)
 {
-    /* `served` is 1 + the number of slots that were healthy when the version was applied. */
+    /* `healthy_baseline` is 1 + the number of slots that were healthy when the version was applied. */
     uint32_t before = s->row.healthy_baseline - 1;
 
     return p->updated_count && !p->next_to_update &&

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_APP_METRICS_H
 #define KITH_CONTROL_APP_METRICS_H
 /*
- * The metrics that this host's applications report (message give_figures): how many requests they handled since their
- * last report, how many of these failed, and how long they took. The history stores them as
+ * The metrics that this host's applications report (message report_app_metrics): how many requests they handled since
+ * their last report, how many of these failed, and how long they took. The history stores them as
  * instance/SERVICE/SLOT/requests and so on, and alert rules evaluate them.
  *
  * An application may report at any interval. Its last report stays valid until somewhat after the next one is due. At

@@ -50,7 +50,7 @@ static struct node_info describe_node(const struct catalog *c, const struct serv
                               .count = service_desired_count(c, s)};
 }
 
-/* Describes the service's k-th dependency. In edge_info, `held` means that the graph ignores the edge. */
+/* Describes the service's k-th dependency. */
 static struct edge_info describe_edge(const struct catalog *c, const struct service *s, uint32_t k,
                                       struct arena *mem)
 {

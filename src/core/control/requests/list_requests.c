@@ -31,7 +31,7 @@ static void fail_unknown_service(struct turn *t, const struct incoming *in, stru
 
 /* -- services -- */
 
-/* Fills info->held with the `needs` entries that the dependency graph ignores. */
+/* Fills info->cyclic_deps with the `needs` entries that the dependency graph ignores. */
 static void list_ignored_needs(const struct context *c, const struct service *s,
                                struct service_info *info, struct arena *mem)
 {
@@ -167,7 +167,6 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         info->image = spec->container.image;
         info->digest = spec->container.digest;
     }
-    /* `promises`: the service declares an SLA. */
     info->has_slo = spec && (spec->sla.available_ppm || spec->sla.latency_p95_ms);
     if (spec && request->functions) {
         info->functions = spec->functions;

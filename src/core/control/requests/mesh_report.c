@@ -101,7 +101,7 @@ enum mesh_trust_status mesh_report_state(const struct mesh_report *m)
         return MESH_TRUST_FAILS;
     if (m->status.starting)
         return MESH_TRUST_UNKNOWN;
-    /* `entry` is the reason why this host cannot accept encrypted traffic from other hosts. */
+    /* `inbound_problem` is the reason why this host cannot accept encrypted traffic from other hosts. */
     return m->status.inbound_problem.len ? MESH_TRUST_NO_INBOUND : MESH_TRUST_WORKS;
 }
 
@@ -120,7 +120,6 @@ const struct mesh_info *mesh_report_describe(const struct mesh_report *m, const 
     else
         info->problem = bytes_str(
             "nothing on this host uses it: no running instance here uses ${mesh.NAME}, or lists it in needs or wants");
-    /* `goes_on`: the mesh still serves with its previous configuration. */
     if (m->status.problem.len && !m->status.still_serving)
         info->problem = m->status.problem;
     mesh_address_print(&address, mesh_ensure_number(c->mesh_addrs, spec->name));

@@ -22,7 +22,7 @@ static struct bytes find_listening_program(const struct network_row *host,
     return bytes_str("another program");
 }
 
-/* Appends why the host cannot publish the ports from p->port to p->port + p->more, if it cannot. */
+/* Appends why the host cannot publish the ports from p->port to p->port + p->extra_ports, if it cannot. */
 static void print_host_problem(struct buf *out, struct bytes name, const struct network_row *host,
                                const struct published_port *p)
 {

@@ -1,6 +1,6 @@
 /*
  * `kith registry`: how many rows each table has on this host, and which are stale (commands/stale_rows.h). `kith refs`:
- * where services are named, and what these names resolve to (catalog/references.h).
+ * where services are named, and what these names resolve to (services/references.h).
  */
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/stale_rows.h"

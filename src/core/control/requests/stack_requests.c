@@ -35,7 +35,7 @@ static bool has_failed(const struct instance *i, const struct instance_row *repo
            i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
 }
 
-/* Sets ret->failure and the instance concerned. instance_row.ends counts an instance's exits. */
+/* Sets ret->failure and the instance concerned. */
 static void find_failure(const struct stack_listing *l, const struct service *s,
                          struct stack_service *ret)
 {

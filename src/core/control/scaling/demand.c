@@ -8,7 +8,7 @@
 #include <string.h>
 
 #define ONE_INSTANCE      1000u
-#define REPORTED_LOAD_MAX UINT64_C(1000000000000) /* the limit of tell_demand.busy */
+#define REPORTED_LOAD_MAX UINT64_C(1000000000000) /* the limit of report_demand.busy */
 
 void demand_deinit(struct demand *d)
 {

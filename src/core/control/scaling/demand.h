@@ -49,7 +49,7 @@ void demand_measure(struct demand *d, struct context *c, const struct alert_inpu
 /* Call between samples. Reports only services whose load has risen sharply, or from zero. */
 void demand_report_spikes(struct demand *d, struct context *c, const struct alert_inputs *facts,
                           const struct mesh_status *mesh, struct turn *t);
-/* Handles another host's report (message tell_demand). */
+/* Handles another host's report (message report_demand). */
 void demand_receive(struct demand *d, const struct turn *t, const struct incoming *in);
 
 /* Returns when the service became idle, including what earlier coordinators observed; `now_us` if unknown. */

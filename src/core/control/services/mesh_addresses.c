@@ -200,7 +200,6 @@ const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct serv
 
 bool mesh_addresses_on_status(struct mesh_addresses *m, const struct mesh_status *status)
 {
-    /* `goes_on`: the mesh still serves with its previous configuration. */
     bool mesh_failed = status->problem.len && !status->still_serving,
          became_ready = mesh_failed && !m->mesh_failed;
 

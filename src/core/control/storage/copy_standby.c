@@ -189,7 +189,7 @@ static bool has_role_in_set(const struct volume_ctx *w, const struct ulid *set)
 }
 
 /* Finds a retained data directory that is no longer a volume and has been purged. Returns NULL if there is none.
- * Retained data (`aside` in the row) is what this host kept from before a failover. */
+ * Retained data is what this host kept from before a failover. */
 static const struct ulid *find_purged(const struct volume_ctx *w, const struct copy_row *row)
 {
     for (uint32_t k = 0; k < row->retained_volumes_n; k++) {

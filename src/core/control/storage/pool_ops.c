@@ -113,7 +113,7 @@ struct copy_row pool_ops_row_after_task(struct volume_ctx *w, const struct ulid 
 
     if (!ulid_is_zero(&result.snapshot.id))
         row.snapshot = result.snapshot;
-    /* `aside` describes the data that this host retains from before a failover. */
+    /* `retained` describes the data that this host retains from before a failover. */
     if (task->run_count > task->failures) {
         row.retained = result.retained;
         row.retained_volumes = result.retained_volumes;

@@ -3,8 +3,8 @@
 /*
  * Delivers a payload of rows to every peer of a large cluster, once, and quickly even when frames are lost. It is based
  * on Plumtree (Leitao, Pereira, Rodrigues, 2007). Eager links form a spanning tree (broadcast_tree.h) and carry
- * payloads. The other, lazy links normally carry only announcements. On the wire, a broadcast is `cast`, an
- * announcement is `have`, and a pull is `graft`. Unlike in Plumtree, a graft does not change the tree.
+ * payloads. The other, lazy links normally carry only announcements. On the wire, a broadcast is `broadcast_message`,
+ * an announcement is `broadcast_have`, and a pull is `graft`. Unlike in Plumtree, a graft does not change the tree.
  *
  * A broadcast's id is its origin and a sequence number of that origin. A peer that receives a new broadcast merges its
  * rows and immediately forwards it over its eager links, except to peers that are known to have it. It also announces
@@ -33,8 +33,8 @@
  * During a surge of starting instances (core/peer/pacing.h), broadcasts are batched for BROADCAST_BATCH_SURGE, unless a
  * row is urgent, and announcements for BROADCAST_ANNOUNCE_SURGE.
  *
- * The numbers seen from each origin stop loops and replays (broadcast_dedup.h). The hop count, the cache that serves pulls, and
- * the number of pending pulls are bounded. Repair (anti-entropy) delivers anything beyond these limits.
+ * The numbers seen from each origin stop loops and replays (broadcast_dedup.h). The hop count, the cache that serves
+ * pulls, and the number of pending pulls are bounded. Repair (anti-entropy) delivers anything beyond these limits.
  */
 #include "core/gossip/broadcast/broadcast_tree.h"
 #include "lib/base/token_bucket.h"
@@ -73,9 +73,9 @@ void broadcast_stop(struct broadcast *b);
 void broadcast_originate(struct broadcast *b, struct turn *t, const struct bytes *records,
                          uint32_t records_n);
 
-/* Handles the messages `cast` (a broadcast), `have` (an announcement) and `graft` (a pull), and returns false for
- * other kinds. For a new `cast`, *ret_new has the rows to merge, in `mem`; otherwise it is empty. The caller must
- * then call broadcast_forward(). */
+/* Handles the messages `broadcast_message` (a broadcast), `broadcast_have` (an announcement) and `graft` (a pull), and
+ * returns false for other kinds. For a new `broadcast_message`, *ret_new has the rows to merge, in `mem`; otherwise it
+ * is empty. The caller must then call broadcast_forward(). */
 bool broadcast_receive(struct broadcast *b, struct turn *t, const struct incoming *in,
                        struct arena *mem, struct broadcast_message *ret_new);
 

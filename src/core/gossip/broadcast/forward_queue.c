@@ -36,7 +36,8 @@ void forward_queue_flush(struct forward_queue *q, const struct neighbours *links
 void forward_queue_add(struct forward_queue *q, const struct neighbours *links, struct turn *t,
                        int slot, struct bytes payload)
 {
-    /* This also ensures that an oversized payload is alone in the queue, and is sent as a single `cast`. */
+    /* This also ensures that an oversized payload is alone in the queue, and is sent as a single
+     * `broadcast_message`. */
     if (q->count == BROADCAST_BATCH_PAYLOADS_MAX_ITEMS ||
         q->payloads.len + payload.len > FORWARD_QUEUE_BYTES)
         forward_queue_flush(q, links, t, slot);

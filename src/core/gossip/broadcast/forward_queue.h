@@ -15,11 +15,11 @@ struct forward_queue {
     uint32_t count;
 };
 
-/* Appends an encoded `cast` (a broadcast) for the neighbour with the index `slot` in `links`. If that would exceed
- * the limits of a frame, the queue is sent first. */
+/* Appends an encoded `broadcast_message` (a broadcast) for the neighbour with the index `slot` in `links`. If that
+ * would exceed the limits of a frame, the queue is sent first. */
 void forward_queue_add(struct forward_queue *q, const struct neighbours *links, struct turn *t,
                        int slot, struct bytes payload);
-/* Empties the queue: a single broadcast goes as `cast`, and several as `casts`. */
+/* Empties the queue: a single broadcast goes as `broadcast_message`, and several as `broadcast_batch`. */
 void forward_queue_flush(struct forward_queue *q, const struct neighbours *links, struct turn *t,
                          int slot);
 void forward_queue_clear(struct forward_queue *q);

@@ -218,7 +218,7 @@ static void check_new_round(struct overlay *o, struct turn *t)
     neighbours_ping_early(&o->links, t->now_us);
 }
 
-/* Handles `rows`, and `news`, which carries only membership rows. */
+/* Handles `rows`, and `member_gossip`, which carries only membership rows. */
 static void handle_rows(struct overlay *o, struct turn *t, const struct incoming *in)
 {
     struct rows rows;

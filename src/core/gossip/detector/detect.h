@@ -40,7 +40,7 @@ void detect_on_sample(struct detect *d, const struct event_sample *sample);
 /* Call for each authenticated frame from another member, before processing its payload. `route` is the reply route
  * of a probe, and 0 for other frames. */
 void detect_on_frame(struct detect *d, struct turn *t, const struct ulid *from, uint64_t route);
-/* Handles `probe_ack` and `miss` (another observer's failure report). Returns false for other kinds. */
+/* Handles `probe_ack` and `probe_miss` (another observer's failure report). Returns false for other kinds. */
 bool detect_receive(struct detect *d, struct turn *t, const struct incoming *in);
 
 /* Sends to up to `count` random peers that have a probe connection and are not suspected. */

@@ -50,8 +50,8 @@ void failure_quorum_send(const struct failure_quorum *q, struct turn *t,
 /* Reports to the other observers that the member is suspected, or no longer is. */
 void failure_quorum_report(struct failure_quorum *q, struct turn *t, struct probe_state *ps,
                            bool suspected);
-/* Handles the message `miss`: records that another observer suspects the member, or no longer does, and any reports
- * that it relays. */
+/* Handles the message `probe_miss`: records that another observer suspects the member, or no longer does, and any
+ * reports that it relays. */
 void failure_quorum_on_report(struct failure_quorum *q, struct turn *t, const struct incoming *in,
                               const struct probe_miss *m, struct probe_state *ps);
 /* The number of other observers that currently suspect the member. */

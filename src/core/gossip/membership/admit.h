@@ -6,7 +6,7 @@
  * that carries its certificate.
  *
  * Replicated admission rows map each CURVE key to a node, operator or client. A frame's sender is the id for which its
- * key was admitted. From a key that is not admitted, only `hello` and `ring_news` (a key rotation) are read, at a
+ * key was admitted. From a key that is not admitted, only `hello` and `rotation_notice` (a key rotation) are read, at a
  * limited rate, as well as requests with a bearer token. Frames on this peer's outgoing connections carry no key. The
  * other end has proved that it holds the ring's secret, so it is a member; on a SUB socket it must be the member whose
  * PUB was connected to. With `insecure` the sender in the envelope is trusted.

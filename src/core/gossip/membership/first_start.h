@@ -39,7 +39,7 @@ bool first_start_awaits_seed(const struct gossip_ctx *core, const struct seed *s
 /* True if the host waits for a voter set that the cluster may never form (too many members, or old versions), so it
  * must query its seeds again. */
 bool first_start_must_requery(const struct gossip_ctx *core);
-/* Whether the cluster's first voter set is still expected. Sent as hello_ok.set_pending. */
+/* Whether the cluster's first voter set is still expected. Sent as hello_ok.voters_pending. */
 bool first_start_expects_voters(const struct gossip_ctx *core, const struct turn *t);
 
 #endif

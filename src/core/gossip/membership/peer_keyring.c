@@ -2,7 +2,7 @@
 
 #include <string.h>
 
-#define KEYRING_LOCAL_ROW "ring/rotated" /* a ring_news, sealed to this host */
+#define KEYRING_LOCAL_ROW "ring/rotated" /* a rotation_notice, sealed to this host */
 
 static bool read_stored(struct rotation_notice *ret, const struct event_start *start,
                         struct arena *mem)

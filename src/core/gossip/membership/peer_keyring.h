@@ -38,8 +38,8 @@ int peer_keyring_apply(struct peer_keyring *r, struct turn *t, const struct rota
 
 /* Whether the host's key is in the `revoked` list. */
 bool peer_keyring_is_revoked(const struct peer_keyring *r, const struct key32 *host);
-/* Appends a ring_news with the secret sealed to `host`, or without the secret if `host` is NULL. Its list of revoked
- * hosts includes those revoked in this peer's admission rows. Returns false if `host` is not a valid key. */
+/* Appends a rotation_notice with the secret sealed to `host`, or without the secret if `host` is NULL. Its list of
+ * revoked hosts includes those revoked in this peer's admission rows. Returns false if `host` is not a valid key. */
 bool peer_keyring_serialize(struct buf *out, const struct peer_keyring *r,
                             const struct state *state, const struct key32 *host);
 

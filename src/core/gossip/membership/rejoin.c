@@ -122,7 +122,7 @@ void rejoin_send_verdict(struct turn *t, const struct member *m, uint64_t route)
     uint64_t previous_wait = effects_wait(t->out, state_row_token(t->state, verdict));
     if (uri.len > 0)
         post_send(t->post, t->out, uri, WIRE_ROWS, buf_bytes(&payload), /* correlation= */ 0);
-    else /* `news` has the same fields as `rows` */
+    else /* `member_gossip` has the same fields as `rows` */
         post_reply(t->post, t->out, route, WIRE_MEMBER_GOSSIP, buf_bytes(&payload),
                    /* correlation= */ 0);
     effects_wait(t->out, previous_wait);

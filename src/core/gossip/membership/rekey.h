@@ -37,7 +37,7 @@ void rekey_set_issuer(struct rekey *r, const struct key32 *issuer);
 /* The result is borrowed, and is updated in place as rotations arrive. */
 const struct peer_keyring *rekey_keyring(const struct rekey *r);
 
-/* Applies an encoded ring_news (all rotations, and the sealed secret) from a hello_ok or a founder's token.
+/* Applies an encoded rotation_notice (all rotations, and the sealed secret) from a hello_ok or a founder's token.
  * `recipient` is the token's key pair, which unseals the secret, or NULL to use this host's. */
 void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
                            const struct curve_pair *recipient);
@@ -45,7 +45,7 @@ void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
  * latest keys once the batch `wait` is stored. */
 void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
 
-/* Handles ring_news, get_rotation and put_rotation. Returns false for other message kinds. */
+/* Handles rotation_notice, get_rotation and put_rotation. Returns false for other message kinds. */
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in);
 /* Call it for every changed row. */
 void rekey_on_row(struct rekey *r, struct turn *t, const struct row *row);

@@ -72,7 +72,7 @@ void seeds_record_response(struct seed *seed, kith_time now_us, const struct uli
 /* Decides at random whether this peer is among those that retry a lost seed. Call it before seeds_needs_hello(), so
  * that a new seed is always contacted once. */
 bool seeds_may_retry(const struct seed *seed, const struct members *members, struct rng *rng);
-/* True if no live member is known at the seed's address. Updates seed->member. */
+/* True if no live member is known at the seed's address. Updates seed->has_joined. */
 bool seeds_needs_hello(const struct seeds *s, struct seed *seed, const struct members *members,
                        kith_time now_us);
 /* Schedules the seed's next check, with exponential backoff while `needs_hello` is set. `has_joined`: this peer is

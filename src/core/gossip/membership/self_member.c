@@ -212,7 +212,7 @@ static void send_own_row(struct self_member *s, struct turn *t, struct bytes uri
         return;
     struct rows rows = {.records = &row->record, .records_n = 1};
     struct buf payload = {0};
-    rows_encode(&payload, &rows); /* `news` has the same fields as `rows` */
+    rows_encode(&payload, &rows); /* `member_gossip` has the same fields as `rows` */
     uint64_t previous_wait = effects_wait(t->out, s->store_token);
     post_send(t->post, t->out, uri, kind, buf_bytes(&payload), /* correlation= */ 0);
     effects_wait(t->out, previous_wait);

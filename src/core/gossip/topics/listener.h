@@ -36,7 +36,7 @@ enum listeners_result listeners_subscribe(struct listeners *l, struct turn *t,
                                           const struct incoming *in, const struct subscribe *s,
                                           uint32_t *ret_lease_ms, const char **ret_why);
 void listeners_unsubscribe(struct listeners *l, const struct ulid *client, uint64_t number);
-/* Applies a client's cumulative acknowledgement (message `taken`), which advances the window. */
+/* Applies a client's cumulative acknowledgement (message `delivery_ack`), which advances the window. */
 void listeners_ack(struct listeners *l, struct turn *t, const struct ulid *client,
                    const struct delivery_ack *taken);
 

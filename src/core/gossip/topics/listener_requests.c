@@ -38,7 +38,7 @@ static void handle_subscribe(struct listeners *l, struct turn *t, const struct i
     arena_deinit(&mem);
 }
 
-/* Handles `taken`, the client's cumulative acknowledgement of delivered messages. */
+/* Handles `delivery_ack`, the client's cumulative acknowledgement of delivered messages. */
 static void handle_ack(struct listeners *l, struct turn *t, const struct incoming *in)
 {
     struct delivery_ack taken;

@@ -3,7 +3,7 @@
 /*
  * Tracks a drill: a failover test in which a standby cluster starts copies of a realm's (replicated group's) services,
  * named drill-NAME (commands/drill.h). Records when all of them are healthy. Ends the drill on time, or immediately
- * when this cluster takes over or a residency rule withholds part of the realm (`kept` in its row).
+ * when this cluster takes over or a residency rule withholds part of the realm (`restricted` in its row).
  */
 #include "core/control/catalog/realm_rows.h"
 #include "core/state/turn.h"

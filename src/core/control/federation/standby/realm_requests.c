@@ -289,8 +289,7 @@ static void force_takeover(struct context *c, struct turn *t, const struct incom
 #define WITHHELD_TEXT                                                                              \
     "a residency rule keeps part of it in one cluster, so the other cluster has no complete copy"
 
-/* `lost`: the user declares the other cluster gone. In the realm's row, `wants` requests a takeover, `yields` means
- * that a handover is in progress, and `kept` that a residency rule withholds part of the realm. */
+/* `lost`: the user declares the other cluster gone. */
 static void begin_takeover(struct context *c, struct turn *t, const struct incoming *in,
                            struct realm *realm, bool lost, struct arena *mem)
 {

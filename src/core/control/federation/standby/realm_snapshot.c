@@ -354,7 +354,7 @@ static bool belongs_to_realm(const struct context *c, const struct realm *realm,
            realm_has_service(&realm->row, service.name);
 }
 
-/* Whether the local row differs and was written after as_of_ms, too late to reach the other cluster. */
+/* Whether the local row differs and was written after cutoff_ms, too late to reach the other cluster. */
 static bool is_unreplicated_write(const struct turn *t, const struct realm *realm,
                                   enum table_id table, struct bytes key, struct bytes value)
 {

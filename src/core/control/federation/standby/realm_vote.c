@@ -312,8 +312,7 @@ static void update_majority_lost(const struct election *el)
     el->realm->row.quorum_lost = lapsed;
 }
 
-/* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. In the row, `waits`
- * means that a takeover is still fetching rows, and `yields` that a handover is in progress. */
+/* In the active cluster: renews the votes, and marks the realm as lapsed without a majority. */
 static kith_time renew_votes(const struct election *el, bool handed_over)
 {
     struct realm_row *r = &el->realm->row;
@@ -345,8 +344,8 @@ static kith_time renew_votes(const struct election *el, bool handed_over)
            (left_us > 0 ? kith_time_min(left_us, REALM_VOTE_RETRY) : REALM_VOTE_RETRY);
 }
 
-/* In the standby: becomes a candidate once the lease of its own vote has expired, which means that the holder is
- * down or partitioned. The copy must have been complete once (`whole`), with nothing withheld (`kept`). */
+/* In the standby: becomes a candidate once the lease of its own vote has expired, which means that the holder is down
+ * or partitioned. The copy must have been complete once, with nothing withheld. */
 static kith_time run_as_candidate(const struct election *el)
 {
     const struct observed_lease *own_vote = find_vote_lease(el->c, &el->vote_id);

@@ -61,7 +61,7 @@ void realm_vote_on_request(struct bridges *b, struct context *c, struct turn *t,
                            const struct bridge_link *from, struct bytes payload);
 void realm_vote_on_response(struct bridges *b, struct context *c, struct turn *t,
                             const struct ulid *voter, struct bytes payload);
-/* Handles pass_vote: a request or response that a member of this cluster relays. */
+/* Handles relay_vote: a request or response that a member of this cluster relays. */
 void realm_vote_on_relayed(struct bridges *b, struct context *c, struct turn *t,
                            struct bytes payload);
 

@@ -147,9 +147,7 @@ static void adopt_epoch(struct realm_sync *rs, struct context *c, struct turn *t
                          : "the other cluster is the active one");
 }
 
-/* Merges the other cluster's state into the realm's row. The flags: `wants`, the standby requests a takeover;
- * `yields`, the active cluster is handing over; `waits`, the new active cluster is still fetching rows; `kept`, a
- * residency rule withholds part of the realm. */
+/* Merges the other cluster's state into the realm's row. */
 static void apply_remote_state(struct realm_sync *rs, struct context *c, struct turn *t,
                                struct realm *realm, const struct bridge *bridge,
                                const struct bridge_realm *msg, struct arena *mem)
@@ -255,8 +253,8 @@ void realms_on_rows(struct realms *r, struct context *c, struct turn *t,
 
 /* ---- periodic work ---- */
 
-/* Updates the row's `equal` flag, and `whole` (the copies were equal at least once). A difference is reported only
- * if it lasts for REALM_SYNC_MAX_LAG. */
+/* Updates the row's `in_sync` flag, and `synced_once` (the copies were equal at least once). A difference is reported
+ * only if it lasts for REALM_SYNC_MAX_LAG. */
 static kith_time update_sync_status(struct realm_sync *rs, const struct turn *t,
                                     struct realm *realm, bool up)
 {

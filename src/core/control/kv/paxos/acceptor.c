@@ -24,7 +24,6 @@ void acceptor_deinit(struct acceptor *acc)
 static void save_acceptor(const struct acceptor *acc, struct turn *t)
 {
     struct buf value = {0};
-    /* In rows and messages, `held` means accepted and `shown` means committed. */
     struct acceptor_row row = {.promised = acc->promised,
                                .accepted = acc->accepted,
                                .number = acc->sequence,
@@ -334,7 +333,7 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
         handle_prepare(acc, t, request, ret, mem);
         if (!ret->refused)
             renewals_check_release(store, c, t, request, ret, mem);
-        /* `level` requests digests, which the proposer compares before changing the voter set. */
+        /* `want_digests` requests digests, which the proposer compares before changing the voter set. */
         if (request->want_digests && !ret->refused)
             add_digests(c, t, ret, mem);
         break;

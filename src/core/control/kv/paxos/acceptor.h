@@ -3,12 +3,11 @@
 /*
  * The Paxos acceptor: a member's part in the decisions of proposers (proposer.h). It promises the highest ballot that
  * it has received, refuses lower ones, and keeps the value that it accepted last. Its promise and its accepted value
- * survive restarts (local row ACCEPTOR_LOCAL), and a promise is not sent before it is on disk. In messages and in that
- * row, `held` means accepted and `shown` means committed.
+ * survive restarts (local row ACCEPTOR_LOCAL), and a promise is not sent before it is on disk.
  *
- * It responds according to the voter set that the request names (voter_reconfig.h). It first adopts a later set, refuses an
- * earlier one and returns its own, and does not respond if it has no vote. It commits decided values regardless of the
- * set.
+ * It responds according to the voter set that the request names (voter_reconfig.h). It first adopts a later set,
+ * refuses an earlier one and returns its own, and does not respond if it has no vote. It commits decided values
+ * regardless of the set.
  *
  * An accepted value is not visible to readers, since it may never be decided. It is committed when the proposer
  * announces the decision, or when its rows, or newer ones, arrive in any other way.
@@ -50,12 +49,12 @@ void acceptor_reload_voters(struct context *c, struct turn *t);
 /* Orders by round, then by node. Returns < 0, 0 or > 0. */
 int ballot_compare(const struct ballot *a, const struct ballot *b);
 
-/* Executes a proposer's request (keys_ask). The response (keys_told) points into `mem` or into memory that is valid
- * for this turn. Returns false, for no response, if the request cannot be executed or this member has no vote. */
+/* Executes a proposer's request (paxos_request). The response (paxos_response) points into `mem` or into memory that is
+ * valid for this turn. Returns false, for no response, if the request cannot be executed or this member has no vote. */
 bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
                      const struct paxos_request *request, struct paxos_response *ret,
                      struct arena *mem);
-/* Handles keys_ask from another host's proposer. */
+/* Handles paxos_request from another host's proposer. */
 void acceptor_receive(struct key_store *store, struct context *c, struct turn *t,
                       const struct incoming *in);
 /* Whether a proposed voter set is accepted here and not yet known to be decided. */

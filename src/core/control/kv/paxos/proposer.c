@@ -179,7 +179,7 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
         p->sequence = 0;
         p->ballot_valid = true;
     }
-    /* `level` asks the voters for digests of their rows (voter_reconfig.h). */
+    /* `want_digests` asks the voters for digests of their rows (voter_reconfig.h). */
     p->changes_voters = request.want_digests = changes_voters;
     if (changes_voters) {
         /* the retry, in case no set is decided */
@@ -299,7 +299,6 @@ static void finish_round(struct key_store *store, struct context *c, struct turn
 
 /* ---- responses ---- */
 
-/* In a response, `held` means accepted and `shown` means committed. */
 static void copy_accepted(struct proposer *p, const struct paxos_response *response)
 {
     p->records = arena_array(&p->mem, response->accepted_records_n, sizeof(*p->records));

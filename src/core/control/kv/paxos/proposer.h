@@ -7,9 +7,10 @@
  *
  * Two proposers never make conflicting decisions, even when hosts disagree about who the proposer is, and despite
  * losses, delays and restarts. A decision takes three rounds, each answered by a majority of the voter set, counting
- * its dead hosts (voter_reconfig.h). Requests are keys_ask messages, and responses keys_told.
+ * its dead hosts (voter_reconfig.h). Requests are paxos_request messages, and responses paxos_response.
  *
- * 1. Prepare (KEYS_PHASE_PREPARE): voters return their rows for the keys and their accepted value, and promise to refuse
+ * 1. Prepare (KEYS_PHASE_PREPARE): voters return their rows for the keys and their accepted value, and promise to
+ * refuse
  *    lower ballots.
  * 2. Accept (KEYS_PHASE_ACCEPT): voters store the new rows, still invisible. Once a majority has, they are decided and
  *    clients are answered.
@@ -98,7 +99,7 @@ void proposer_deinit(struct proposer *p);
 /* Queues a copy of a change_keys request, which is answered later. `in` is NULL if no response is needed. */
 void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
                      const struct incoming *in, bool forwarded, struct bytes payload);
-/* Handles keys_told, a voter's response. */
+/* Handles paxos_response, a voter's response. */
 void proposer_on_response(struct key_store *store, struct context *c, struct turn *t,
                           const struct incoming *in);
 /* Advances the current decision and starts the next. Returns when to call again. */
