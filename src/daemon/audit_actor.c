@@ -4,8 +4,8 @@
 #include "daemon/store/audit_files.h"
 #include "lib/os/clock.h"
 
-/* In the report, `is_write` means that an append was attempted, `why` is its error, and `filed` is the number of the
- * last line written. */
+/* In the report, `is_write` means that an append was attempted, `why` is its error, and `written_to` is the number of
+ * the last line written. */
 static void append_lines(struct report *r, const char *directory, const struct effect_audit *e)
 {
     struct event_audited *ret = &r->event.audited;
@@ -21,7 +21,7 @@ static void append_lines(struct report *r, const char *directory, const struct e
         ret->written_to = head.chain.number;
 }
 
-/* Runs the encoded query e->question. The report gets the encoded page in `answer`, or an error in `read_error`. */
+/* Runs the encoded query e->query. The report gets the encoded page in `response`, or an error in `read_error`. */
 static void read_page(struct report *r, const char *directory, const struct effect_audit *e)
 {
     struct event_audited *ret = &r->event.audited;

@@ -44,7 +44,7 @@ static int begin_full_update(struct lookups *l)
     return r;
 }
 
-/* A full update can span several effects: `anew` marks the first, and `whole` the last. */
+/* A full update can span several effects: `full_begin` marks the first, and `full_end` the last. */
 static int apply_update(struct lookups *l, const struct effect_lookup *e)
 {
     int r = e->full_begin ? begin_full_update(l) : 0;

@@ -79,7 +79,7 @@ static struct proposal *find_or_add_proposal(struct churn_check *c, struct bytes
     return p;
 }
 
-/* `value` is a held_row: the Paxos proposal that the host has accepted. */
+/* `value` is a acceptor_row: the Paxos proposal that the host has accepted. */
 static void note_accepted(struct churn_check *c, uint32_t host, struct bytes value,
                           struct arena *mem)
 {

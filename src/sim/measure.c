@@ -496,7 +496,7 @@ static bool skim_envelope(struct bytes frame, unsigned *lane, unsigned *kind)
     return *lane < MEASURE_LANES && *kind < MEASURE_KINDS;
 }
 
-/* Records the time of the first failure report (a `miss` message) after a death. */
+/* Records the time of the first failure report (a `probe_miss` message) after a death. */
 static void observe_failure_report(struct measure *m, struct bytes frame, kith_time now_us)
 {
     struct measured_host key;

@@ -96,7 +96,6 @@ static size_t find_position(const struct sim_alerts *a, uint64_t id)
     return low;
 }
 
-/* An alert's `over_ms` is the time of its resolution, or 0 while it is firing. */
 static void receive_alert(struct site_world *w, uint32_t host, const struct alert_info *info,
                           kith_time now_us)
 {

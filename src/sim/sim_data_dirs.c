@@ -79,8 +79,8 @@ static struct lineage *find_or_add_lineage(struct sim_data_dirs *dirs, const str
     return &dirs->lineages[dirs->lineages_n++];
 }
 
-/* In the effect, `data` is the expected lineage, `has_lineage` enables lineage tracking, `state` means that the data
- * must not be lost, and `anew` requests a start with empty data. */
+/* In the effect, `lineage` is the expected lineage, `has_lineage` enables lineage tracking, `require_lineage` means
+ * that the data must not be lost, and `start_empty` requests a start with empty data. */
 const char *sim_data_dirs_on_start(struct sim_data_dirs *dirs, uint32_t host,
                                    const struct effect_start *e, struct event_started *ret)
 {

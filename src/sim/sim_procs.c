@@ -447,7 +447,6 @@ void sim_procs_list_found(struct sim_procs *p, struct event_start *ret, struct a
     TREE_FOREACH (proc, proc_tree, &p->tree) {
         if (proc->alive && !proc->exiting)
             proc->ended_us = 0;
-        /* `told` means that the process has been signalled to stop. */
         found[n++] = (struct found_instance){.instance = proc->instance,
                                              .running = proc->alive,
                                              .pid = proc->alive ? proc->pid : 0,

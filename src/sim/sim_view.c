@@ -47,9 +47,9 @@ static void add_once(struct ulid *list, size_t *n, const struct ulid *id)
     list[(*n)++] = *id;
 }
 
-/* Returns whether the instance stays in use while its daemon is down: the daemon announced a restart, or a
- * coordinator found that the instance still responds, and recorded the host's incarnation in the placement's
- * `answers`. */
+/* Returns whether the instance stays in use while its daemon is down: the daemon announced a restart, or a coordinator
+ * found that the instance still responds, and recorded the host's incarnation in the placement's
+ * `serving_incarnation`. */
 static bool is_responding(const struct state *state, const struct members *members,
                           const struct ulid *node, const struct ulid *instance,
                           const struct instance_row *i)
@@ -347,7 +347,7 @@ bool sim_view_describe_stop(const struct state *state, const struct members *mem
     /* An instance that is already draining keeps this reason when its service is stopped. */
     ret->for_update = bytes_equal_str(i.reason, "restarts with a new specification") &&
                       (!row || s.desired == DESIRED_RUNNING);
-    /* `served` is the number of healthy instances before the update plus 1, or 0 if unknown. */
+    /* `healthy_baseline` is the number of healthy instances before the update plus 1, or 0 if unknown. */
     ret->healthy_before = row && s.healthy_baseline ? s.healthy_baseline - 1 : 0;
     ret->slot = i.slot.len == 4 ? i.slot.data[3] : 0; /* simulated services are small */
     ret->started_ms = i.started_ms;

@@ -72,7 +72,6 @@ static void fail_target(struct profile_target *t, struct bytes why)
     t->done = t->failed = true;
 }
 
-/* exec_said is a poll's response: the next chunk of the program's output. */
 static void add_output(struct profile_target *t, const struct exec_response *part)
 {
     t->timeouts = 0;

@@ -396,7 +396,7 @@ static bool begin_node_read(struct exchange *x, const struct dir_member **ret)
     return !exchange_await_change(x, m ? &m->resource : &d->nodes);
 }
 
-/* `m` may be an external node (`foreign`): a registered host that is not a member. */
+/* `m` may be an external node: a registered host that is not a member. */
 static bool is_on_node(const struct consul_instance *inst, const struct lookup_member *m)
 {
     if (m->external)

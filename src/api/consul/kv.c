@@ -201,7 +201,7 @@ static void get_consistent(struct exchange *x)
         consul_keys_send(x, &op, 1, on_keys_read);
 }
 
-/* Reads the current value from a remote cluster, with the request read_abroad. Blocking queries are not supported. */
+/* Reads the current value from a remote cluster. Blocking queries are not supported. */
 static void get_remote(struct exchange *x, struct bytes cluster, bool many)
 {
     struct read_remote_keys request = {.name = cluster, .key = x->match.args[0], .recurse = many};
@@ -252,7 +252,7 @@ static void on_keys_changed(struct exchange *x, enum wire_kind kind, struct byte
         return;
     }
     buf_str(response_json(x), reply.succeeded ? "true" : "false");
-    /* Respond once the key cache has update number `told`, which contains this change. */
+    /* Respond once the key cache has update number `keys_seq`, which contains this change. */
     exchange_await_key_cache(x, reply.keys_seq);
 }
 

@@ -1,6 +1,6 @@
 /* Consul's sessions: /v1/session. Reads are served from the key cache, whose entries are session_update. Changes go to
- * the daemon's state machine, which replies with session_told. Its field `told` is the number of the cache update
- * that contains the change. */
+ * the daemon's state machine, which replies with session_response. Its field `keys_seq` is the number of the cache
+ * update that contains the change. */
 #include "api/consul/consul.h"
 #include "api/consul/consul_keys.h"
 #include "api/consul/consul_render.h"

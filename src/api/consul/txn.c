@@ -42,7 +42,7 @@ static void on_txn_reply(struct exchange *x, enum wire_kind kind, struct bytes p
     write_errors(out, &reply);
     json_close(out, '}');
     x->response.status = reply.succeeded ? 200 : 409;
-    /* Respond once the key cache has update number `told`, which contains this change. */
+    /* Respond once the key cache has update number `keys_seq`, which contains this change. */
     exchange_await_key_cache(x, reply.keys_seq);
 }
 

@@ -256,7 +256,6 @@ static void update_rolebook(struct hub *hub, const struct effect_keys *e)
     }
     if (e->access_n || !hub->roles.index)
         directory_bump_index(&hub->directory, &hub->roles);
-    /* `whole` ends the snapshot. Roles and tokens are sent before any key or session. */
     if (e->full_end || e->keys_n || e->sessions_n)
         hub->rolebook_loading = false;
 }

@@ -325,7 +325,7 @@ bool http_auth_wrap(const struct exchange *x, struct buf *out)
 
     if (!by_roles && x->match.route->effect == ROUTE_READS)
         return false;
-    /* A `bearing` message carries a request together with the client's credentials. */
+    /* A `bearer_request` message carries a request together with the client's credentials. */
     struct bearer_request b = {.kind = (uint16_t)x->call_kind,
                                .payload = buf_bytes(&x->call),
                                .anonymous = by_roles && x->identity == EXCHANGE_GUEST,

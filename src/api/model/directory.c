@@ -545,7 +545,6 @@ static void finish_rebuild(struct directory *d)
 
 void directory_apply(struct directory *d, const struct effect_lookup *e)
 {
-    /* `anew` starts a full rebuild, and `whole` completes it. */
     if (e->full_begin) {
         d->round++;
         d->rebuilding = true;

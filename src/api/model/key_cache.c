@@ -414,7 +414,6 @@ static void drop_unreported(struct key_cache *kc)
 
 void key_cache_apply(struct key_cache *kc, const struct effect_keys *e)
 {
-    /* `anew` starts a full snapshot, and `whole` completes it. */
     if (e->full_begin)
         kc->round++;
     for (uint32_t i = 0; i < e->keys_n; i++)

@@ -80,7 +80,6 @@ static int poll_rollout(struct drill_runner *d, uint32_t instances)
     if (!r)
         return status;
     d->wait_reason = arena_str(d->conn->mem, r->waiting_for);
-    /* `well` is the number of healthy instances. */
     return r->settled && r->desired == instances && r->healthy == instances ? KITH_DONE : WAITING;
 }
 

@@ -139,7 +139,7 @@ static void fetch_page(struct printer *p, struct log_source *s)
 
     flush_output(p);
     s->feed.query.page_bytes = (uint32_t)(share > PAGE_BYTES_MIN ? share : PAGE_BYTES_MIN);
-    /* `whole` makes the host withhold an unfinished last line for a few seconds. */
+    /* `complete_lines` makes the host withhold an unfinished last line for a few seconds. */
     s->feed.query.complete_lines =
         p->options.follows && (has_labels(p) || p->options.as_json || p->options.query.grep.len);
     if (p->status != KITH_DONE || !log_feed_fetch(p->conn, &s->feed))

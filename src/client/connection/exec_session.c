@@ -122,8 +122,8 @@ static void drop_input(struct exec_client *c, uint64_t acked)
 
 /* ---- requests ---- */
 
-/* Returns the host's response (exec_said), or NULL after reporting an error. Retries carry the same session id and
- * offsets, so they are idempotent. */
+/* Returns the host's response, or NULL after reporting an error. Retries carry the same session id and offsets, so they
+ * are idempotent. */
 static const struct exec_response *request_with_retry(struct exec_client *c, int *ret_status)
 {
     kith_time until_us = clock_now_us() + RETRY_PERIOD_US;

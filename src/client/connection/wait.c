@@ -33,7 +33,6 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
     const char *comma = line->len ? ", " : "";
 
     if (res.result == KITH_CLIENT_OK && res.kind == WIRE_ROLLOUT) {
-        /* `back` is the reason for a rollback, and `waits` the reason for a delay. */
         const struct rollout *r = res.response;
 
         if (w->fail_on_rollback && r->rollback_reason.len)

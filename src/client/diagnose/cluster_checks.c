@@ -8,7 +8,6 @@
 
 #define EXPORT_GRACE_MS 60000 /* longer than a restart of the receiver */
 
-/* In member_info, back_ms is set while a restart is announced, and rests_ms during a quarantine. */
 static void check_host(struct findings *f, const struct member_info *m)
 {
     if (m->state == MEMBER_STATE_DEAD && m->return_by_ms)

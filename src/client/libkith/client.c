@@ -262,7 +262,7 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     const struct wire_kind_info *info = frame_kind(kind);
     struct buf wrapped = {0};
 
-    /* A `bearing` message wraps the request together with the bearer token. */
+    /* A `bearer_request` message wraps the request together with the bearer token. */
     if (c->token.len && kind != WIRE_HELLO) {
         wire_encode_unchecked(&wrapped, &bearer_request_struct,
                               &(struct bearer_request){

@@ -1,6 +1,6 @@
 /* `kith messages`: shows the addresses of the message bus, or writes credentials for it. In the daemon's response
- * (struct bus), `holder` is set if the request used a token, and `edition` is the revision of the key's permissions,
- * or empty for full access. */
+ * (struct bus), `token_holder` is set if the request used a token, and `revision` is the revision of the key's
+ * permissions, or empty for full access. */
 #include "addons/bus/server/bus_growing.h"
 #include "client/connection/operator_dir.h"
 #include "cmd/kith/cli_request.h"

@@ -224,7 +224,8 @@ static void search_backwards(struct search *s)
     s->response->page.more = before > s->low;
 }
 
-/* In the query, `whole` withholds a last line that is still being written, and `last` requests the last N lines. */
+/* In the query, `complete_lines` withholds a last line that is still being written, and `tail_lines` requests the last
+ * N lines. */
 static void read_page(struct search *s)
 {
     if (s->query->complete_lines)

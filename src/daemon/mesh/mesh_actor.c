@@ -427,8 +427,8 @@ static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
 {
     mesh_apply_lookup(&a->mesh, e);
     a->used = e->mesh_used;
-    /* The daemon's initial full update arrives in parts: `anew` marks the first, and `whole` the last. Later updates
-     * are incremental. */
+    /* The daemon's initial full update arrives in parts: `full_begin` marks the first, and `full_end` the last. Later
+     * updates are incremental. */
     a->complete = a->complete || e->full_end || (!a->has_update && !e->full_begin);
     a->has_update = true;
     a->needs_reweight = true;

@@ -129,7 +129,6 @@ static void add_forecasts(const struct history *h, const struct history_series *
         series[i].forecast = convert_forecast(&all[i], series_maximum(&found[i]), wall_ms, mem);
 }
 
-/* Sets `needs`, the estimated resource requirement, and `course`, the name of the usage pattern. */
 static void add_needs(const struct history *h, const struct history_series *found, uint32_t n,
                       int64_t wall_ms, struct history_values_series *series)
 {

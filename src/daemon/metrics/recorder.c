@@ -102,8 +102,8 @@ static void add_duration(struct event_measure *m, struct metric_value *metrics, 
 }
 
 /* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
- * certificate expires, anomalies, forecasts and resource needs. e->odd and e->needs are patterns of the series to
- * watch for anomalies and to estimate needs for. */
+ * certificate expires, anomalies, forecasts and resource needs. e->anomaly_series and e->recommend_series are patterns
+ * of the series to watch for anomalies and to estimate needs for. */
 static void prepare_measure_event(struct recorder *r, const struct effect_metrics *e,
                                   size_t first_usage)
 {

@@ -152,7 +152,7 @@ static bool is_sysctl_on(const char *path)
     return on;
 }
 
-/* Lists the links with forwarding off in setup.closed. Does nothing if the host is already a router. */
+/* Lists the links with forwarding off in setup.non_forwarding. Does nothing if the host is already a router. */
 static void find_non_forwarding(struct routing *r)
 {
     struct if_nameindex *links =

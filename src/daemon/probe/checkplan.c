@@ -133,9 +133,9 @@ static void build_grpc_call(const struct checkplan *p, struct http_call *call, s
     call->http2 = true;
 }
 
-/* Whether the check may connect to a link-local address: only with --check-other-hosts (`elsewhere`), or if the
- * target is literally such an address. The state machine has validated a literal address (checkrun.h), but cannot
- * know what a name resolves to. */
+/* Whether the check may connect to a link-local address: only with --check-other-hosts, or if the target is literally
+ * such an address. The state machine has validated a literal address (checkrun.h), but cannot know what a name resolves
+ * to. */
 static bool may_be_link_local(const struct checkplan *p)
 {
     struct checktarget target;

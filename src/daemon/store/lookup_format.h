@@ -138,10 +138,10 @@ enum lookup_more_words {
 #define LOOKUP_MORE_CHECKS (UINT64_C(1) << 9)  /* a span of checks follows NAME's string */
 #define LOOKUP_MORE_HOST   (UINT64_C(1) << 10) /* the host's checks determine the health */
 
-/* A health check starts with a word that holds its health (8), its enum run_kind (8) and, from bit 32, its TTL in ms
- * (32). Its ID, name, notes and output follow, each as a length word and a string. */
+/* A health check starts with a word that holds its health (8), its enum check_plan_kind (8) and, from bit 32, its TTL
+ * in ms (32). Its ID, name, notes and output follow, each as a length word and a string. */
 #define LOOKUP_CHECK_TEXTS 4
-#define LOOKUP_CHECK_KIND  8 /* bit offset of the run_kind */
+#define LOOKUP_CHECK_KIND  8 /* bit offset of the check_plan_kind */
 
 enum lookup_member_words {
     LOOKUP_MEMBER_STATE = 0, /* enum member_state (32), RESTARTING (1) */

@@ -129,7 +129,8 @@ static bool is_finished(const struct session *ses)
     return ses->has_exited && ses->out[0].fd < 0 && ses->out[1].fd < 0;
 }
 
-/* Responds to the pending poll with the message `exec_said`: the buffered output, and at the end the exit status. */
+/* Responds to the pending poll with the message `exec_response`: the buffered output, and at the end the exit
+ * status. */
 static void send_response(struct session *ses)
 {
     struct report *r = report_new(EVENT_EXEC_RESPONSE);

@@ -172,7 +172,6 @@ static void send_started(struct procs *p, const struct ulid *id, const struct li
     actor_msg_send(p->pipe, new_started_report(id, data, started));
 }
 
-/* `ran_out` means that the memory limit was exceeded, and `lapsed` that the instance's lease expired. */
 static void send_exited(struct procs *p, const struct ulid *id, const struct run_exit *e)
 {
     struct report *r = report_new(EVENT_EXITED);

@@ -35,7 +35,7 @@ static void close_from_fd(struct stream *s)
     s->user.from_fd = -1;
 }
 
-/* Sends `stream_end`. With `half`, only the outgoing direction ends. Its field `again` marks a retryable failure. */
+/* Sends `stream_end`. With `half`, only the outgoing direction ends. */
 static void send_end(struct stream *s, bool half, const char *why)
 {
     struct buf payload = {0};

@@ -51,7 +51,7 @@ void stream_pump(struct stream *s, kith_time now_us);
 
 void stream_handle_frame(struct stream *s, const struct frame *frame, kith_time now_us);
 
-/* Advertises the receive window to the remote side, in the message `stream_room`. */
+/* Advertises the receive window to the remote side, in the message `stream_window`. */
 void stream_send_window(struct stream *s, kith_time now_us);
 
 /* Closes the stream and calls the user's ended(). With `notify`, also informs the remote side. `why` is NULL on

@@ -149,7 +149,7 @@ static void on_dial_event(void *arg)
     }
 }
 
-/* The field `room` of stream_open is the end of the initial receive window. */
+/* The field `window` of stream_open is the end of the initial receive window. */
 static void encode_open_frame(struct stream *s, const struct stream_call *call)
 {
     struct buf payload = {0};

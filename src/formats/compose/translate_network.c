@@ -167,8 +167,7 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     return port != UNPUBLISHED;
 }
 
-/* Whether `p` directly follows `range`. `inside` is the container's port, and `more` counts the ports after the
- * first. */
+/* Whether `p` directly follows `range`. */
 static bool extends_range(const struct published_port *range, const struct published_port *p)
 {
     return range->port && p->port == range->port + range->extra_ports + 1 &&

@@ -123,7 +123,6 @@ static void translate_constraints(struct translation *t, const struct tree *cons
     }
 }
 
-/* In the specification, `over` is the host tag to spread across, and `apart` allows only one replica per host. */
 static void translate_placement(struct translation *t, const struct tree *placement)
 {
     const struct tree *limit = tree_get(placement, "max_replicas_per_node"), *item;

@@ -12,8 +12,7 @@
 #define DURATION_MAX   (7 * 24 * KITH_HOUR)
 #define ANOMALY_PREFIX "odd "
 
-/* A short name such as `cpu` refers to the first series here that ends with it. `figure_unit` is the wire name for a
- * metric's unit. */
+/* A short name such as `cpu` refers to the first series here that ends with it. */
 static const struct {
     const char *series;
     enum metric_unit unit;

@@ -108,7 +108,7 @@ static void read_rules(struct schema_context *c, const struct yaml_node *list,
 
 /* ---- rollouts and experiments ---- */
 
-/* Reads a list of percentages, or a single one. A struct flag_trial describes either a rollout or an experiment. */
+/* Reads a list of percentages, or a single one. A struct flag_rollout describes either a rollout or an experiment. */
 static void read_steps(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field)
 {

@@ -5,7 +5,6 @@
 #include "lib/base/duration.h"
 #include <string.h>
 
-/* `over_ms` is when the alert ended, or 0 while it is active. */
 static json_t *alert_state(const void *item)
 {
     const struct alert_info *a = item;

@@ -95,7 +95,7 @@ static void describe_next_step(struct buf *out, const struct flag_info *f)
     buf_deinit(&regression);
 }
 
-/* A split (struct flag_trial) is the flag's rollout or experiment. */
+/* A split (struct flag_rollout) is the flag's rollout or experiment. */
 static void describe_split(struct buf *out, const struct flag_info *f, bool next)
 {
     const struct flag_rollout *t = &f->spec.rollout;

@@ -7,8 +7,7 @@
 
 #define MAX_DEPTH 12 /* 48 columns of indentation */
 
-/* In an edge_info, `wants` marks an optional dependency, and `held` an edge that is inactive because it would close
- * a cycle. */
+/* A `cyclic` edge is inactive. */
 struct link {
     const struct edge_info *edge;
     struct vertex *from, *to; /* `to` is NULL if the target service does not exist */

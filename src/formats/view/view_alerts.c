@@ -10,7 +10,6 @@
 
 #define TEXT_MAX 10u /* alerts that are listed in a webhook's `text` */
 
-/* `over_ms` is when the alert ended, or 0 while it is firing. */
 static const char *state_label(const struct alert_info *a)
 {
     if (a->resolved_ms)

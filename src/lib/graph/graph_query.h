@@ -1,7 +1,7 @@
 #ifndef KITH_GRAPH_QUERY_H
 #define KITH_GRAPH_QUERY_H
 /*
- * Queries on the active edges of a graph. Edges that are `held` (inactive, because they would close a cycle) are not
+ * Queries on the active edges of a graph. Edges that are `cyclic` (inactive, because they would close a cycle) are not
  * followed.
  *
  * The level of a node is 0 when it depends on nothing, else one more than the highest level it depends on. Levels do

@@ -44,7 +44,8 @@ static void raise_amount(uint64_t *amount, uint64_t estimate, uint64_t step)
         *amount = rounded;
 }
 
-/* In each series, `course` is the usage pattern, and `needs` is the host's estimate plus 1, or 0 if it has none. */
+/* In each series, `recommendation` is the host's estimate plus 1, or 0 if it has
+ * none. */
 void right_sizing_add_host(struct right_sizing *advice, const struct history_values *response)
 {
     for (uint32_t i = 0; i < response->series_n; i++) {

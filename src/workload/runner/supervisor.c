@@ -109,7 +109,6 @@ static int write_state(struct run *r)
     return rc;
 }
 
-/* In the record, `ran_out` means out of memory, and `lapsed` that the lease expired. */
 static int write_exit(const struct run *r)
 {
     struct run_exit e = {
@@ -406,7 +405,7 @@ int supervisor_run(const char *dir)
     fcntl(RUNDIR_FD_LOCK, F_SETFD, FD_CLOEXEC);
     setsid(); /* fails harmlessly when kithd has made the session already */
     int rc = start_instance(&r, why, sizeof why);
-    /* `hears` means that kithd accepts the start report before the file `state` exists. */
+    /* `notify_parent` means that kithd accepts the start report before the file `state` exists. */
     bool reported = rc == 0 && r.intent.notify_parent;
     r.started_ms = clock_wall_us() / KITH_MS;
     if (reported)

@@ -6,7 +6,7 @@
  * (core/control/federation/replication.h). It does not use NATS leaf nodes: with 2.9, a queue that is fed over one
  * loses messages when it is full, and a live link keeps revoked permissions.
  *
- * In the wire types, a `parcel` is a batch, a `letter` is a message, a `shape` is a stream's configuration, and `home`
+ * In the wire types, `home`
  * is the cluster that owns the stream. A note is a small durable record of the replicator's own.
  *
  * The machine decides what is sent, stored, acknowledged, removed and retried. Its events are a plan, a batch and the

@@ -199,8 +199,8 @@ static const char *append_batch(struct replicator *r, struct lane *l,
     return why;
 }
 
-/* Removes the messages that were deleted from the source. batch->gone lists their sequence numbers as pairs of first
- * and last. */
+/* Removes the messages that were deleted from the source. batch->deleted_ranges lists their sequence numbers as pairs
+ * of first and last. */
 static void remove_gone(struct replicator *r, struct lane *l, const struct bridge_batch *batch)
 {
     struct copying *cp = &l->copying;

@@ -3,9 +3,8 @@
 /*
  * The state of the replicator, and what its files share. replicator.h describes the protocol.
  *
- * A lane replicates one stream or queue in one direction, over one bridge (the link to another cluster). In wire types,
- * a `parcel` is a batch, a `letter` is a message, and a `shape` is a stream's configuration. A note is a small durable
- * record of the replicator.
+ * A lane replicates one stream or queue in one direction, over one bridge (the link to another cluster). A note is a
+ * small durable record of the replicator.
  *
  * A function that returns false has found the bus not ready, or has logged the reason. It is called again later.
  */

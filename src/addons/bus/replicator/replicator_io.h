@@ -6,7 +6,7 @@
  * Each function of the bus makes one attempt, and returns within seconds. An attempt without a response may still take
  * effect. Results are allocated in `mem`. No function calls back into the replicator.
  *
- * In wire types, a `parcel` is a batch, a `letter` is a message, and a `shape` is a stream's configuration. A lane
+ * A lane
  * replicates one stream or queue in one direction.
  */
 #include "addons/bus/wire/nats_frame.h"

@@ -1,4 +1,4 @@
-/* The configuration (`shape`, in the wire types) of the replicator's streams. Only subjects and limits are taken
+/* The configuration of the replicator's streams. Only subjects and limits are taken
  * from another cluster. */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "lib/base/subject.h"

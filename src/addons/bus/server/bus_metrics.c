@@ -194,7 +194,7 @@ struct sample {
     struct arena *mem;
 };
 
-/* Adds a metric (a `figure`, in wire types). The history stores the value plus 1, and 0 for unknown. */
+/* Adds a metric. The history stores the value plus 1, and 0 for unknown. */
 static void add_series(struct sample *out, const char *series, enum metric_unit unit,
                        uint64_t value)
 {

@@ -151,8 +151,8 @@ static void forward_message(struct bus_link *b, const struct topic_delivery *d)
     buf_deinit(&headers);
 }
 
-/* Forwards the daemon's messages, and acknowledges their running total with `taken`. Returns false if a connection
- * is lost. */
+/* Forwards the daemon's messages, and acknowledges their running total with `delivery_ack`. Returns false if a
+ * connection is lost. */
 static bool on_daemon_frame(struct connection *conn, struct bus_link *b,
                             const struct conn_result *res, uint64_t *taken)
 {

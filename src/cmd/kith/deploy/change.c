@@ -52,7 +52,7 @@ static int change_service(struct kith *k, struct change request)
     return status;
 }
 
-/* Excludes optional edges (`wants`), and edges that are ignored because of a cycle (`held`). */
+/* Excludes optional edges, and edges that are ignored because of a cycle. */
 static bool has_dependency(const struct service_graph *graph, const char *from, const char *to)
 {
     for (uint32_t i = 0; graph && i < graph->edges_n; i++) {

@@ -1,5 +1,5 @@
-/* `kith flag`: feature flags. A command that changes part of a flag fetches the flag, edits it locally, and writes
- * all of it back. A flag's `trial` is its rollout or experiment. */
+/* `kith flag`: feature flags. A command that changes part of a flag fetches the flag, edits it locally, and writes all
+ * of it back. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "core/flags/flag_check.h"

@@ -216,7 +216,6 @@ int kith_bridge_probe(struct kith *k)
 
     if (!response)
         return status;
-    /* Each of `ways` is the result for one route to the other cluster. */
     for (uint32_t i = 0; i < response->paths_n; i++)
         all_reached = all_reached && response->paths[i].reached;
     view_response(&k->out, WIRE_BRIDGE_PROBED, response, kith_style(k, VIEW_LIST));

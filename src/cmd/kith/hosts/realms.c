@@ -48,7 +48,6 @@ int kith_standby_new(struct kith *k)
     if (!args_split_list(&k->args, FLAG_ROLES, PUT_REALM_ROLES_MAX, PUT_REALM_ROLES_MAX_ITEMS,
                          &request.roles, &request.roles_n, &k->mem))
         return kith_usage(k, "--roles: up to %d names", PUT_REALM_ROLES_MAX_ITEMS);
-    /* `third` is the third cluster that automatic failover needs as a witness. */
     request.arbiter = bytes_str(k->args.text[FLAG_AUTO] ? k->args.text[FLAG_AUTO] : "");
     if (request.arbiter.len > PUT_REALM_ARBITER_MAX)
         return kith_usage(k, "--auto: CLUSTER must be one that `kith bridges` shows");

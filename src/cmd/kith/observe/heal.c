@@ -30,7 +30,6 @@ static int send_workflows(struct kith *k, const struct put_heal_flows *request)
     return cli_request_show(k, WIRE_PUT_HEAL_FLOWS, request, WIRE_DONE, VIEW_ONE);
 }
 
-/* With `only_on`, the request changes only the on/off switch, and keeps the workflows. */
 int kith_heal_on(struct kith *k)
 {
     return send_workflows(

@@ -1,5 +1,4 @@
-/* `kith report`: the SLO attainment of services. A span is a reporting period, such as a day or a month. A service's
- * `promises` field is set if it has an SLO. */
+/* `kith report`: the SLO attainment of services. A span is a reporting period, such as a day or a month. */
 #include "client/admin/history_query.h"
 #include "cmd/kith/cli_request.h"
 #include "lib/os/file.h"

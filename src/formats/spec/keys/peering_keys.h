@@ -11,7 +11,7 @@
 #include "core/wire/wire.h"
 #include "formats/spec/schema.h"
 
-/* schema_key.read callbacks. `field` is the struct abroad_spec, which holds the export and failover settings. */
+/* schema_key.read callbacks. `field` is the struct remote_spec, which holds the export and failover settings. */
 void peering_keys_read_export(struct schema_context *c, const struct schema_key *key,
                               const struct yaml_node *node, void *field);
 void peering_keys_read_failover(struct schema_context *c, const struct schema_key *key,

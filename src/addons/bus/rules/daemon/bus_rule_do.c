@@ -100,7 +100,7 @@ static int count_alert(struct alert_counters *alerts, struct bytes rule)
     return KITH_DONE;
 }
 
-/* Sends each rule's number of alerts to the daemon, in a `give_figures` (submit metrics) request. */
+/* Sends each rule's number of alerts to the daemon. */
 static void report_metrics(struct connection *conn, struct alert_counters *alerts)
 {
     if (clock_now_us() - alerts->reported_us < REPORT_US)
