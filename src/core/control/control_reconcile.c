@@ -12,7 +12,7 @@
  * A round first clears `dirty` and `cluster_dirty`. A write sets them again, which causes a second round. If they are
  * set after that, control_deadline() requests another turn at once. The order matters for these calls:
  *
- * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for the other parts, and its result resets the
+ * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for other parts, and its result resets the
  *   deadline.
  * - scheduler_reconcile() precedes host_reconcile(), which admits the new placements in the same round.
  * - network_reconcile() and host_reconcile() precede reconcile_mesh(), because they set `mesh_check_due`.

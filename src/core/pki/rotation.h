@@ -15,8 +15,8 @@
 #include "core/pki/sealed.h"
 #include "core/wire/gen/rotation.h"
 
-#define ROTATION_LABEL                                                                             \
-    "KITH ROTATIONS"                /* armor label (armor.h) of a rotation_notice without secrets */
+/* armor label (armor.h) of a rotation_notice without secrets */
+#define ROTATION_LABEL            "KITH ROTATIONS"
 #define ROTATION_KEY_PREFIX_BYTES 8 /* length of each key prefix in rotation_notice.revoked */
 
 struct rotations { /* the whole chain, oldest first */
