@@ -102,7 +102,6 @@ struct measure {
     uint64_t verdicts, false_n, false_late_n, false_accepted;
     kith_time applied_us;            /* time of the last apply; 0 if none */
     struct spread *placed, *healthy; /* of slots; NULL before the first apply */
-    struct measure_false_verdict first[MEASURE_FALSE_VERDICTS_MAX];
     uint64_t kind_frames[MEASURE_KINDS];
 };
 

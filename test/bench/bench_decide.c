@@ -7,6 +7,7 @@
  */
 #include "core/control/control_internal.h"
 #include "core/state/journal.h"
+#include "merge_rows.h"
 
 #include <stdio.h>
 #include <stdlib.h>

@@ -7,6 +7,7 @@
  * us, and the number of refusals.
  */
 #include "core/control/placement/device_packing.h"
+#include "device_release.h"
 #include "lib/base/rng.h"
 #include "lib/base/time.h"
 

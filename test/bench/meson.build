@@ -101,7 +101,7 @@ executable(
 executable(
     'bench-place',
     'bench_place.c',
-    include_directories: kith_inc,
+    include_directories: [kith_inc, test_inc],
     implicit_include_directories: false,
     c_args: test_args,
     dependencies: [kith_control_dep, kith_base_dep],
@@ -111,7 +111,7 @@ executable(
 executable(
     'bench-decide',
     'bench_decide.c',
-    include_directories: kith_inc,
+    include_directories: [kith_inc, test_inc],
     implicit_include_directories: false,
     c_args: test_args,
     dependencies: [kith_control_dep, kith_base_dep],

@@ -14,10 +14,14 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     struct frame frame;
     struct bytes in = bytes_of(data, size);
 
-    if (frame_unpack(&frame, in, &any, &err) == 0)
-        frame_check_payload(frame.envelope.kind, frame.payload, &mem, &err);
-    else
+    if (frame_unpack(&frame, in, &any, &err) == 0) {
+        const struct wire_kind_info *info = frame_kind(frame.envelope.kind);
+
+        if (info)
+            wire_decode(arena_alloc(&mem, info->type->size), info->type, frame.payload, &mem, &err);
+    } else {
         assert(err.field != NULL && err.why != NULL);
+    }
     frame_print(&out, in);
     buf_deinit(&out);
     arena_deinit(&mem);

@@ -78,7 +78,6 @@ struct answer_options {
 
 #define ANSWER_EDE_STALE             3 /* codes of RFC 8914 */
 #define ANSWER_EDE_NOT_READY         14
-#define ANSWER_EDE_PROHIBITED        18
 #define ANSWER_EDE_NOT_AUTHORITATIVE 20
 
 /* Writes the response and returns its length. `a` is NULL if there are no records. `out` must hold opts->max_len

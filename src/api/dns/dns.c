@@ -26,7 +26,6 @@ struct dns_listener {
 
 struct dns {
     const struct dns_config *config;
-    struct respond_config respond;
     struct dns_context ctx;
     struct dns_listener listeners[DNS_CONTEXT_ADDRESSES_MAX];
     size_t listeners_n;

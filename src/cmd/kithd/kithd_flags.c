@@ -20,7 +20,6 @@
 #define PORTS_DEFAULT       PORT_TEXT(PORT_SERVICE_FIRST) "-" PORT_TEXT(PORT_SERVICE_LAST)
 #define USER_DEFAULT        "nobody"
 #define BACK_WITHIN_DEFAULT (60 * KITH_SEC)
-#define DEVICES_MAX         16 /* per host */
 #define IMAGE_BYTES_DEFAULT (UINT64_C(10) << 30)
 #define FLAGS_MAX           64 /* more than the number of flags */
 

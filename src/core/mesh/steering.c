@@ -5,6 +5,7 @@
 #include "core/mesh/canaries.h"
 #include "core/mesh/canary_analysis.h"
 #include "core/mesh/mesh_traffic.h"
+#include "lib/base/isqrt.h"
 
 #define EJECT_DIVISOR    3  /* at most 1/N of the endpoints are ejected, or one of two */
 #define SLOW_FACTOR      3u /* above N times the typical latency, the weight is 0 */
@@ -232,15 +233,6 @@ static bool is_significant_change(uint32_t a, uint32_t b)
 
 /* ---- limits ---- */
 
-static uint32_t integer_sqrt(uint32_t value)
-{
-    uint32_t r = 0;
-
-    while ((r + 1) * (r + 1) <= value)
-        r++;
-    return r;
-}
-
 /* Uses the fastest of several responses: queueing delays all requests, whereas inherently slow requests do not
  * affect the minimum. */
 static void update_limit(const struct mesh_service *s, struct mesh_server *server)
@@ -273,7 +265,7 @@ static void update_limit(const struct mesh_service *s, struct mesh_server *serve
     }
     gradient = clamp_to(gradient, MILLI / 2, MILLI);
     server->limit =
-        clamp_to(server->limit * gradient / MILLI + (integer_sqrt(server->limit) + 1) / 2,
+        clamp_to(server->limit * gradient / MILLI + ((uint32_t)isqrt(server->limit) + 1) / 2,
                  STEERING_LIMIT_MIN, STEERING_LIMIT_MAX);
 }
 

@@ -142,9 +142,6 @@ void state_observe_draft(struct state *s, struct bytes record);
 /* Merges a record from another peer. Returns 0 if it won and is now held, else an enum state_result. An immutable
  * row converges on its first version: a later, different value returns STATE_IMMUTABLE and is kept as a conflict. */
 int state_merge(struct state *s, struct bytes record);
-/* Calls state_merge() for each record of a `rows` payload, and returns how many won. state_merge_count() counts the
- * individual results. *ret_ok is false if the payload is malformed. */
-size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok);
 /* Returns how many merges have had this result since startup. STATE_DONE counts the records that won. */
 uint64_t state_merge_count(const struct state *s, enum state_result result);
 

@@ -137,20 +137,6 @@ int owners_merge_trusted(struct state *s, struct bytes record)
     return merge_record(s, record, MERGE_TRUSTED);
 }
 
-size_t state_merge_rows(struct state *s, struct bytes payload, bool *ret_ok)
-{
-    struct rows rows;
-    struct wire_error err;
-    struct arena mem = {0};
-    size_t won = 0;
-
-    *ret_ok = rows_decode(&rows, payload, &mem, &err) == 0;
-    for (uint32_t i = 0; *ret_ok && i < rows.records_n; i++)
-        won += state_merge(s, rows.records[i]) == 0;
-    arena_deinit(&mem);
-    return won;
-}
-
 uint64_t state_merge_count(const struct state *s, enum state_result result)
 {
     return s->merged[result];

@@ -70,14 +70,6 @@ struct effect *effects_add(struct effects *e, const struct effect *effect)
     return copy;
 }
 
-struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup_service *s)
-{
-    struct lookup_service copy;
-
-    wire_copy(mem, &lookup_service_struct, &copy, s);
-    return copy;
-}
-
 struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m)
 {
     struct lookup_member copy;

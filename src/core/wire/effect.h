@@ -47,8 +47,7 @@
 #define LOOKUP_WEIGHT 100u
 #define LOOKUP_FAR    UINT32_MAX
 
-/* Deep copies: everything that they point to is in `mem`. */
-struct lookup_service lookup_service_copy(struct arena *mem, const struct lookup_service *s);
+/* A deep copy: everything that it points to is in `mem`. */
 struct lookup_member lookup_member_copy(struct arena *mem, const struct lookup_member *m);
 
 struct effects { /* valid and empty when zeroed */

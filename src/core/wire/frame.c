@@ -92,16 +92,6 @@ const char *frame_kind_name(uint32_t kind)
     return info != NULL ? info->type->name : "?";
 }
 
-int frame_check_payload(uint32_t kind, struct bytes payload, struct arena *mem,
-                        struct wire_error *err)
-{
-    const struct wire_kind_info *info = frame_kind(kind);
-
-    if (info == NULL)
-        return set_error(err, WIRE_BAD, "envelope.kind", "not known");
-    return wire_decode(arena_alloc(mem, info->type->size), info->type, payload, mem, err);
-}
-
 static void print_payload(struct buf *out, const struct wire_kind_info *info, struct bytes payload)
 {
     struct arena mem = {0};

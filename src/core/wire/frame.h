@@ -61,10 +61,6 @@ const struct wire_kind_info *frame_kind(uint32_t kind);
 /* Returns a name such as "probe", or "?" for an unknown kind. */
 const char *frame_kind_name(uint32_t kind);
 
-/* Validates a payload of this kind. Returns 0, or WIRE_BAD with the reason in *err. Allocates in `mem`. */
-int frame_check_payload(uint32_t kind, struct bytes payload, struct arena *mem,
-                        struct wire_error *err);
-
 /* Prints the kind, envelope and payload, or the decoding error, on one line. Slow; meant for traces. */
 void frame_print(struct buf *out, struct bytes in);
 

@@ -9,34 +9,7 @@ static void append_number(struct buf *out, uint64_t v)
         buf_byte(out, (uint8_t)(v >> shift));
 }
 
-static void append_bytes(struct buf *out, struct bytes b)
-{
-    append_number(out, b.len);
-    buf_append(out, b.data, b.len);
-}
-
 /* ---- events ---- */
-
-void event_encode(struct buf *out, const struct event *event)
-{
-    buf_byte(out, (uint8_t)event->kind);
-    append_number(out, (uint64_t)event->now_us);
-    append_number(out, (uint64_t)event->wall_us);
-    /* `start` stands for the whole union, as `send` does for effects: all members have the same address. */
-    wire_encode_unchecked(out, event_kinds[event->kind].table, &event->start);
-    if (event->kind != EVENT_START)
-        return;
-    append_number(out, event->start.records_n);
-    for (size_t i = 0; i < event->start.records_n; i++)
-        append_bytes(out, event->start.records[i]);
-    for (size_t i = 0; i < event->start.restored_n; i++)
-        append_bytes(out, event->start.restored[i]);
-    append_number(out, event->start.local_rows_n);
-    for (size_t i = 0; i < event->start.local_rows_n; i++) {
-        append_bytes(out, event->start.local_rows[i].name);
-        append_bytes(out, event->start.local_rows[i].value);
-    }
-}
 
 void event_print(struct buf *out, const struct event *event)
 {

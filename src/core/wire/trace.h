@@ -9,7 +9,6 @@ void event_print(struct buf *out, const struct event *event);
 void effect_print(struct buf *out, const struct effect *effect);
 
 /* The input of trace hashes: equal values give equal bytes, and different ones different bytes. */
-void event_encode(struct buf *out, const struct event *event);
 void effect_encode(struct buf *out, const struct effect *effect);
 
 #endif

@@ -366,14 +366,9 @@ static bool is_member(const struct lookup_row_ref *row)
     return lookup_text_equals(row, lookup_row_space(row), LOOKUP_MEMBER, sizeof(LOOKUP_MEMBER) - 1);
 }
 
-static bool is_service(const struct lookup_row_ref *row)
-{
-    return !row->gone;
-}
-
-/* Copies the next row that satisfies `wanted` and is not a tombstone. */
-static int copy_next_row(const struct lookup_map *m, uint64_t *at, struct arena *mem,
-                         struct row_copy *ret, bool (*wanted)(const struct lookup_row_ref *row))
+/* Copies the next member row that is not a tombstone. */
+static int copy_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
+                            struct row_copy *ret)
 {
     for (; *at < m->slots; ++*at) {
         struct lookup_row_ref row;
@@ -382,7 +377,7 @@ static int copy_next_row(const struct lookup_map *m, uint64_t *at, struct arena 
 
         for (int tries = 0; changed && problem == 0 && tries < TRIES_MAX; tries++) {
             problem = lookup_row_at(m, *at, &row);
-            if (problem == 0 && !wanted(&row) && lookup_is_unchanged(&row))
+            if (problem == 0 && !is_member(&row) && lookup_is_unchanged(&row))
                 problem = LOOKUP_NONE;
             if (problem == 0)
                 problem = copy_row(&row, mem, ret, &changed);
@@ -395,31 +390,11 @@ static int copy_next_row(const struct lookup_map *m, uint64_t *at, struct arena 
     return LOOKUP_NONE;
 }
 
-int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct arena *mem,
-                             struct lookup_service *ret)
-{
-    struct bytes space, name;
-    struct row_copy c;
-    int problem = LOOKUP_NONE;
-
-    while (problem == LOOKUP_NONE) {
-        problem = copy_next_row(m, at, mem, &c, is_service);
-        if (problem)
-            return problem;
-        if (!read_ref(&c, lookup_row_space(&c.row), &space) ||
-            !read_ref(&c, lookup_row_name(&c.row), &name))
-            return LOOKUP_TORN;
-        /* LOOKUP_NONE means that the service was deleted meanwhile. */
-        problem = lookup_read_service(m, space, name, mem, ret);
-    }
-    return problem;
-}
-
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                             struct lookup_member *ret)
 {
     struct row_copy c;
-    int problem = copy_next_row(m, at, mem, &c, is_member);
+    int problem = copy_next_member(m, at, mem, &c);
 
     if (problem)
         return problem;

@@ -31,10 +31,8 @@ int lookup_read_member(const struct lookup_map *m, const struct ulid *id, struct
 int lookup_read_named(const struct lookup_map *m, struct bytes name, struct arena *mem,
                       const struct ulid **ret, uint32_t *ret_n);
 
-/* Iterators, in no particular order. Start with *at = 0; they return LOOKUP_NONE after the last item. They scan all
- * slots, which takes about 1 ms to find a member among 17,200 services, so do not use them on every request. */
-int lookup_read_next_service(const struct lookup_map *m, uint64_t *at, struct arena *mem,
-                             struct lookup_service *ret);
+/* An iterator, in no particular order. Start with *at = 0; it returns LOOKUP_NONE after the last item. It scans all
+ * slots, which takes about 1 ms to find a member among 17,200 services, so do not use it on every request. */
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                             struct lookup_member *ret);
 

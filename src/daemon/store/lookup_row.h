@@ -93,10 +93,9 @@ static inline void lookup_copy_id(const struct lookup_endpoint_ref *endpoint,
     }
 }
 
-/* lookup_copy_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least
- * LOOKUP_TEXT_BUFFER_MIN; the bytes after the NUL are arbitrary. Most addresses and names take one or two words, so
+/* lookup_copy_text() copies a string and a NUL. `ret` needs lookup_buffer_size() bytes, and at least 17;
+ * the bytes after the NUL are arbitrary. Most addresses and names take one or two words, so
  * two are always copied, which avoids an unpredictable branch. */
-#define LOOKUP_TEXT_BUFFER_MIN 17
 static inline bool lookup_copy_text(const struct lookup_row_ref *row, struct lookup_text_ref text,
                                     char *ret)
 {

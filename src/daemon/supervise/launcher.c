@@ -61,12 +61,6 @@ int launcher_start_runner(struct launched *ret, const char *kith_run, const char
     return rc;
 }
 
-int launcher_start_check(struct launched *ret, char *const argv[], char *const env[])
-{
-    return launcher_start_with_stdio(ret, argv, env,
-                                     (const int[]){SPAWN_NULL, SPAWN_NULL, SPAWN_NULL});
-}
-
 int launcher_start_with_stdio(struct launched *ret, char *const argv[], char *const env[],
                               const int fds[3])
 {

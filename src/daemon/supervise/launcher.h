@@ -18,9 +18,7 @@ struct launched {
 int launcher_start_runner(struct launched *ret, const char *kith_run, const char *dir, int lock_fd,
                           const struct run_secrets *secrets);
 
-/* Starts kith-run, whose path is argv[0], with /dev/null as its stdio. Returns 0, or 1 with errno set. */
-int launcher_start_check(struct launched *ret, char *const argv[], char *const env[]);
-/* Like launcher_start_check(), with `fds` as stdin, stdout and stderr. */
+/* Starts kith-run, whose path is argv[0], with `fds` as its stdio. Returns 0, or 1 with errno set. */
 int launcher_start_with_stdio(struct launched *ret, char *const argv[], char *const env[],
                               const int fds[3]);
 

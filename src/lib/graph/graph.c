@@ -88,18 +88,6 @@ size_t graph_node_count(const struct graph *g)
     return g->node_count;
 }
 
-struct graph_ids graph_nodes(const struct graph *g, struct arena *mem)
-{
-    struct ulid *ids = arena_array(mem, g->node_count, sizeof(*ids));
-    struct node_tree tree = g->nodes;
-    struct node *node;
-    size_t count = 0;
-
-    TREE_FOREACH (node, node_tree, &tree)
-        ids[count++] = node->id;
-    return (struct graph_ids){.ids = ids, .count = count};
-}
-
 /* ---- settlement ---- */
 
 static void try_activate(struct graph *g, struct edge *edge)
@@ -276,31 +264,18 @@ size_t graph_held_count(const struct graph *g)
     return g->held_count;
 }
 
-static struct graph_edges list_edges(const struct graph *g, struct arena *mem, bool only_held)
+struct graph_edges graph_edges(const struct graph *g, struct arena *mem)
 {
-    size_t capacity = only_held ? g->held_count : g->edge_count;
-    struct graph_edge *list = arena_array(mem, capacity, sizeof(*list));
+    struct graph_edge *list = arena_array(mem, g->edge_count, sizeof(*list));
     struct rank_tree tree = g->edges;
     struct edge *edge;
     size_t count = 0;
 
     TREE_FOREACH (edge, rank_tree, &tree) {
-        if (only_held && !edge->held)
-            continue;
         list[count++] = (struct graph_edge){
             .from = edge->from->id, .to = edge->to->id, .rank = edge->rank, .held = edge->held};
     }
     return (struct graph_edges){.edges = list, .count = count};
-}
-
-struct graph_edges graph_edges(const struct graph *g, struct arena *mem)
-{
-    return list_edges(g, mem, false);
-}
-
-struct graph_edges graph_held_edges(const struct graph *g, struct arena *mem)
-{
-    return list_edges(g, mem, true);
 }
 
 uint64_t graph_changes(const struct graph *g)

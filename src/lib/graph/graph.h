@@ -67,7 +67,6 @@ void graph_remove_node(struct graph *g, const struct ulid *id);
 
 bool graph_has_node(const struct graph *g, const struct ulid *id);
 size_t graph_node_count(const struct graph *g);
-struct graph_ids graph_nodes(const struct graph *g, struct arena *mem); /* by id */
 
 /*
  * Declares that `from` depends on `to`, adding missing nodes. An existing edge with a different rank is replaced.
@@ -91,8 +90,7 @@ int graph_edge_state(const struct graph *g, const struct ulid *from, const struc
 
 size_t graph_edge_count(const struct graph *g); /* active and held */
 size_t graph_held_count(const struct graph *g);
-struct graph_edges graph_edges(const struct graph *g, struct arena *mem);      /* by rank */
-struct graph_edges graph_held_edges(const struct graph *g, struct arena *mem); /* by rank */
+struct graph_edges graph_edges(const struct graph *g, struct arena *mem); /* by rank */
 
 /* Returns a counter that increases whenever a query result may have changed. */
 uint64_t graph_changes(const struct graph *g);

@@ -52,26 +52,6 @@ static struct node **nodes_by_level(const struct graph *g, struct arena *mem)
     return nodes;
 }
 
-struct graph_ids graph_start_order(const struct graph *g, struct arena *mem)
-{
-    struct node **nodes = nodes_by_level(g, mem);
-    struct ulid *ids = arena_array(mem, g->node_count, sizeof(*ids));
-
-    for (size_t i = 0; i < g->node_count; i++)
-        ids[i] = nodes[i]->id;
-    return (struct graph_ids){.ids = ids, .count = g->node_count};
-}
-
-struct graph_ids graph_stop_order(const struct graph *g, struct arena *mem)
-{
-    struct node **nodes = nodes_by_level(g, mem);
-    struct ulid *ids = arena_array(mem, g->node_count, sizeof(*ids));
-
-    for (size_t i = 0; i < g->node_count; i++)
-        ids[i] = nodes[g->node_count - 1 - i]->id;
-    return (struct graph_ids){.ids = ids, .count = g->node_count};
-}
-
 struct graph_layers graph_layers(const struct graph *g, struct arena *mem)
 {
     struct node **nodes = nodes_by_level(g, mem);
@@ -193,49 +173,4 @@ struct graph_ids graph_dependencies(const struct graph *g, const struct ulid *id
 struct graph_ids graph_dependants(const struct graph *g, const struct ulid *id, struct arena *mem)
 {
     return list_neighbours(g, id, DEPENDANTS, mem);
-}
-
-/* ---- roots and leaves ---- */
-
-static bool has_neighbour(struct node *node, enum direction direction)
-{
-    struct edge *edge;
-
-    if (direction == DEPENDENCIES) {
-        TREE_FOREACH (edge, out_tree, &node->out) {
-            if (!edge->held)
-                return true;
-        }
-    } else {
-        TREE_FOREACH (edge, in_tree, &node->in) {
-            if (!edge->held)
-                return true;
-        }
-    }
-    return false;
-}
-
-static struct graph_ids list_without_neighbours(const struct graph *g, enum direction direction,
-                                                struct arena *mem)
-{
-    struct ulid *ids = arena_array(mem, g->node_count, sizeof(*ids));
-    struct node_tree tree = g->nodes;
-    struct node *node;
-    size_t count = 0;
-
-    TREE_FOREACH (node, node_tree, &tree) {
-        if (!has_neighbour(node, direction))
-            ids[count++] = node->id;
-    }
-    return (struct graph_ids){.ids = ids, .count = count};
-}
-
-struct graph_ids graph_roots(const struct graph *g, struct arena *mem)
-{
-    return list_without_neighbours(g, DEPENDANTS, mem);
-}
-
-struct graph_ids graph_leaves(const struct graph *g, struct arena *mem)
-{
-    return list_without_neighbours(g, DEPENDENCIES, mem);
 }

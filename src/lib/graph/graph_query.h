@@ -7,8 +7,8 @@
  * The level of a node is 0 when it depends on nothing, else one more than the highest level it depends on. Levels do
  * not depend on the order of arrival, so the start order, by level and then by id, is equal on every replica.
  *
- * Each call costs a walk over the whole graph and O(n log n) for the sorting, except those for direct neighbours, roots
- * and leaves. An id that is not in the graph gives an empty list.
+ * Each call costs a walk over the whole graph and O(n log n) for the sorting, except those for direct neighbours.
+ * An id that is not in the graph gives an empty list.
  */
 #include "lib/graph/graph.h"
 
@@ -18,10 +18,6 @@ struct graph_layers {
 };
 
 struct graph_layers graph_layers(const struct graph *g, struct arena *mem);
-
-/* The start order lists each node after its dependencies. The stop order is its reverse. */
-struct graph_ids graph_start_order(const struct graph *g, struct arena *mem);
-struct graph_ids graph_stop_order(const struct graph *g, struct arena *mem);
 
 /* Returns the node's transitive dependants, in start order, excluding the node. */
 struct graph_ids graph_all_dependants(const struct graph *g, const struct ulid *id,
@@ -35,9 +31,5 @@ struct graph_ids graph_all_dependencies(const struct graph *g, const struct ulid
 struct graph_ids graph_dependencies(const struct graph *g, const struct ulid *id,
                                     struct arena *mem);
 struct graph_ids graph_dependants(const struct graph *g, const struct ulid *id, struct arena *mem);
-
-/* Roots have no dependants, and leaves have no dependencies. Both lists are sorted by id. */
-struct graph_ids graph_roots(const struct graph *g, struct arena *mem);
-struct graph_ids graph_leaves(const struct graph *g, struct arena *mem);
 
 #endif

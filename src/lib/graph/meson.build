@@ -1,7 +1,7 @@
 # Layer 2: dependency graphs. Sees src/lib/base only.
 kith_graph = static_library(
     'kith_graph',
-    files('cycles.c', 'dot.c', 'graph.c', 'order.c', 'graph_query.c'),
+    files('cycles.c', 'graph.c', 'order.c', 'graph_query.c'),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,

@@ -9,7 +9,5 @@ void bridge_join(struct bridges *b, struct context *c, struct turn *t, const str
 void bridge_finish(struct context *c, struct turn *t, const struct incoming *in);
 /* export_bridge */
 void bridge_export(struct context *c, struct turn *t, const struct incoming *in);
-void handle_get_bridges(const struct endpoint_set *ep, const struct context *c, struct turn *t,
-                        const struct incoming *in); /* get_bridges */
 
 #endif

@@ -166,19 +166,6 @@ uint64_t device_packing_reserve(struct free_resources *host, const struct device
     return device_fragmentation(host, mix);
 }
 
-void device_packing_release(struct free_resources *host, const struct device_demand *want,
-                            uint32_t units)
-{
-    uint32_t each = want->devices < DEVICE_WHOLE ? want->devices : DEVICE_WHOLE;
-
-    host->cpu_millis += want->cpu_millis;
-    host->memory_bytes += want->memory_bytes;
-    for (uint32_t k = 0; k < host->units_n; k++) {
-        if (units >> k & 1)
-            host->units[k] = (uint16_t)(host->units[k] + each);
-    }
-}
-
 int64_t device_packing_cost(uint64_t before, uint64_t after)
 {
     return 100 * ((int64_t)after - (int64_t)before) + (int64_t)after;

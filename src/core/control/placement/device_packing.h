@@ -53,9 +53,6 @@ uint64_t device_fragmentation(const struct free_resources *host, const struct de
  * and returns the new device_fragmentation(). */
 uint64_t device_packing_reserve(struct free_resources *host, const struct device_demand *want,
                                 const struct demand_mix *mix, uint32_t *ret_units);
-/* Undoes device_packing_reserve(). */
-void device_packing_release(struct free_resources *host, const struct device_demand *want,
-                            uint32_t units);
 
 /* The cost of changing a host's fragmentation from `before` to `after`; lower is better. The absolute fragmentation
  * has a small weight too, because growth alone would leave many hosts partly used. */

@@ -466,11 +466,3 @@ uint64_t ranking_tie_breaker(const struct service *s, const struct slot *slot,
         key.b[k] = s->id.b[k] ^ slot->b[k];
     return rendezvous_score(&key, &h->node, 1);
 }
-
-bool ranking_is_better(const struct catalog *c, const struct service *s, const struct slot *slot,
-                       const struct ranked_host *a, const struct ranked_host *b)
-{
-    int order = ranking_compare_hosts(service_spec(c, s), a, b);
-
-    return order ? order < 0 : ranking_tie_breaker(s, slot, a) > ranking_tie_breaker(s, slot, b);
-}

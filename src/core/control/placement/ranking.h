@@ -93,8 +93,5 @@ int ranking_compare_hosts(const struct service_spec *spec, const struct ranked_h
                           const struct ranked_host *b);
 uint64_t ranking_tie_breaker(const struct service *s, const struct slot *slot,
                              const struct ranked_host *h);
-/* Whether a is the better host for this slot. */
-bool ranking_is_better(const struct catalog *c, const struct service *s, const struct slot *slot,
-                       const struct ranked_host *a, const struct ranked_host *b);
 
 #endif

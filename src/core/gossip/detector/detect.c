@@ -131,21 +131,12 @@ static void suspect_member(struct detect *d, struct turn *t, struct probe_state 
     struct ulid_text text;
     ps->suspected = true;
     d->core->counts.suspicions++;
-    d->suspect_count++;
     journal_add(t->journal, t->wall_us / KITH_MS, "member-suspect",
                 gossip_ctx_member_name(d->core, &ps->id, &text), "does not answer this host");
     failure_quorum_report(&d->failure_quorum, t, ps, true);
     probe_via(d, t, ps, ADDR_ROLE_BULK);
     check_all_quorums(d, t);
     set_timer(d, ps, TIMER_QUORUM, t->now_us + QUORUM_RECHECK);
-}
-
-/* Clears the suspicion and the outstanding probe. */
-static void clear_suspicion(struct detect *d, struct probe_state *ps)
-{
-    if (ps->suspected && d->suspect_count > 0)
-        d->suspect_count--;
-    probe_state_clear_suspicion(ps);
 }
 
 /*
@@ -279,7 +270,7 @@ void detect_check_pause(struct detect *d, struct turn *t)
         bool outstanding = ps->unanswered_since_us != 0;
         if (ps->report_sent_us > 0)
             failure_quorum_report(&d->failure_quorum, t, ps, false);
-        clear_suspicion(d, ps);
+        probe_state_clear_suspicion(ps);
         ps->last_contact_us = t->now_us; /* do not count the pause as the member's silence */
         if (outstanding)
             probe_member(d, t, ps);
@@ -302,7 +293,7 @@ void detect_on_sample(struct detect *d, const struct event_sample *sample)
 
 static void stop_tracking(struct detect *d, struct probe_state *ps)
 {
-    clear_suspicion(d, ps);
+    probe_state_clear_suspicion(ps);
     probe_state_drop(&d->probe_states, ps);
 }
 
@@ -329,7 +320,7 @@ void detect_on_member(struct detect *d, struct turn *t, const struct ulid *id)
     /* A new incarnation invalidates all suspicions and reports about the previous one. */
     ps->incarnation = member->incarnation;
     ps->from_previous_run = false;
-    clear_suspicion(d, ps);
+    probe_state_clear_suspicion(ps);
     probe_state_clear_reports(ps);
     if (ps->is_subject)
         probe_member(d, t, ps);
@@ -658,7 +649,7 @@ static void handle_ack(struct detect *d, struct turn *t, const struct incoming *
         d->core->counts.suspicions_ended++;
         failure_quorum_report(&d->failure_quorum, t, ps, false);
     }
-    clear_suspicion(d, ps);
+    probe_state_clear_suspicion(ps);
     drop_obsolete_timers(d);
     compare_digests(d, t, ps, ack.digest);
 }

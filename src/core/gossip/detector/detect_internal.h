@@ -29,7 +29,6 @@ struct detect {
     bool had_subjects;          /* subjects have been assigned at least once */
     unsigned first_ack_count;   /* number of members that have sent a first ack */
     kith_time first_ack_max_us; /* the slowest first ack, including connection setup */
-    size_t suspect_count;
 };
 
 /* Sets the member's probe timer to `due_us`, replacing any earlier timer. */

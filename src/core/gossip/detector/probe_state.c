@@ -104,11 +104,8 @@ void probe_state_record_rtt(struct probe_state *ps, kith_time rtt_us, bool estab
         return;
     if (ps->srtt_us == 0) {
         ps->srtt_us = rtt_us;
-        ps->rttvar_us = rtt_us / 2;
         return;
     }
-    kith_time deviation_us = rtt_us > ps->srtt_us ? rtt_us - ps->srtt_us : ps->srtt_us - rtt_us;
-    ps->rttvar_us += (deviation_us - ps->rttvar_us) / 4;
     ps->srtt_us += (rtt_us - ps->srtt_us) / 8;
 }
 

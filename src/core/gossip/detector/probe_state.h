@@ -46,7 +46,7 @@ struct probe_state {
     kith_time report_received_us; /* last failure report received while it is not a subject, or 0 */
     kith_time report_sent_us;     /* when this peer last sent a failure report, or 0 */
     bool verdict_pending;         /* quorum reached; the verdict timer is running */
-    kith_time srtt_us, rttvar_us; /* 0 if not measured */
+    kith_time srtt_us;            /* 0 if not measured */
     kith_time base_rtt_us;        /* round trip without loss and queueing; 0 if not measured */
     kith_time lag_us;             /* CPU lag in its last ack (local_health.h) */
     uint64_t remote_digest, local_digest;            /* state digests at its last ack */

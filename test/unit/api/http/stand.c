@@ -52,7 +52,7 @@ static void put(struct stand *s, const struct lookup_service *says)
         return;
     struct stand_service *is = mem_alloc(sizeof(*is));
 
-    is->says = lookup_service_copy(&is->mem, says);
+    wire_copy(&is->mem, &lookup_service_struct, &is->says, says);
     is->next = s->services;
     s->services = is;
 }
@@ -64,7 +64,7 @@ static int read_service(void *arg, struct bytes name, struct arena *mem, struct 
 
     if (s->problem || !is)
         return s->problem ? s->problem : LOOKUP_NONE;
-    *ret = lookup_service_copy(mem, &is->says);
+    wire_copy(mem, &lookup_service_struct, ret, &is->says);
     return 0;
 }
 

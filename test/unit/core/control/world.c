@@ -6,6 +6,7 @@
 #include <stdio.h>
 #include <string.h>
 
+#include "merge_rows.h"
 #include "test.h"
 
 static struct bytes keep(struct bytes b)

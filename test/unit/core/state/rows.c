@@ -13,6 +13,7 @@
 #include "core/wire/gen/rotation.h"
 #include "core/wire/gen/secret.h"
 #include "core/wire/gen/snapshot.h"
+#include "merge_rows.h"
 #include "test.h"
 
 #include <string.h>

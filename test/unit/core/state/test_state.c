@@ -1,5 +1,6 @@
 #include "core/state/state.h"
 
+#include "merge_rows.h"
 #include "rows.h"
 #include "test.h"
 

@@ -1,5 +1,6 @@
 #include "core/state/sync.h"
 
+#include "merge_rows.h"
 #include "pipes.h"
 #include "test.h"
 

@@ -47,52 +47,14 @@ static void start_event_prints_counts_but_no_secret(void **state)
     assert_null(strstr(text, "534543524554"));
 }
 
-static void assert_different(const struct event *a, const struct event *b)
-{
-    struct buf x = {0}, y = {0};
-
-    event_encode(&x, a);
-    event_encode(&y, b);
-    assert_false(bytes_equal(buf_bytes(&x), buf_bytes(&y)));
-    buf_deinit(&x);
-    buf_deinit(&y);
-}
-
-static void different_events_hash_differently(void **state)
+static void every_kind_can_be_printed(void **state)
 {
     (void)state;
-    struct event a = {.kind = EVENT_TIME}, b = {.kind = EVENT_TIME, .now_us = 1};
-    assert_different(&a, &b);
-
-    struct bytes r1 = bytes_str("1"), r2 = bytes_str("2");
-    a = (struct event){.kind = EVENT_START, .start = {.records = &r1, .records_n = 1}};
-    b = (struct event){.kind = EVENT_START, .start = {.records = &r2, .records_n = 1}};
-    assert_different(&a, &b);
-
-    struct local_row l1 = {bytes_str("n"), bytes_str("1")}, l2 = {bytes_str("n"), bytes_str("2")};
-    a = (struct event){.kind = EVENT_START, .start = {.local_rows = &l1, .local_rows_n = 1}};
-    b = (struct event){.kind = EVENT_START, .start = {.local_rows = &l2, .local_rows_n = 1}};
-    assert_different(&a, &b);
-
-    struct found_instance f1 = {.pid = 1}, f2 = {.pid = 2};
-    a = (struct event){.kind = EVENT_START, .start = {.found = &f1, .found_n = 1}};
-    b = (struct event){.kind = EVENT_START, .start = {.found = &f2, .found_n = 1}};
-    assert_different(&a, &b);
-}
-
-static void every_kind_can_be_printed_and_hashed(void **state)
-{
-    (void)state;
-    struct buf out = {0};
 
     for (unsigned kind = 0; kind <= EVENT_STOP; kind++) {
         const struct event event = {.kind = (enum event_kind)kind};
-        buf_reset(&out);
-        event_encode(&out, &event);
-        assert_int_equal(out.data[0], kind);
         assert_true(strlen(printed(&event)) > 3);
     }
-    buf_deinit(&out);
 }
 
 int main(void)
@@ -100,8 +62,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(events_print_as_one_line),
         cmocka_unit_test(start_event_prints_counts_but_no_secret),
-        cmocka_unit_test(different_events_hash_differently),
-        cmocka_unit_test(every_kind_can_be_printed_and_hashed),
+        cmocka_unit_test(every_kind_can_be_printed),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -188,10 +188,12 @@ static void a_payload_can_be_checked_by_its_kind(void **state)
     (void)state;
     struct arena mem = {0};
     struct wire_error err;
+    const struct wire_kind_info *info = frame_kind(WIRE_PROBE);
+    void *value = arena_alloc(&mem, info->type->size);
 
-    assert_int_equal(frame_check_payload(WIRE_PROBE, bytes_str("\x81\x01\x09"), &mem, &err), 0);
-    assert_int_equal(frame_check_payload(WIRE_PROBE, bytes_str("\x80"), &mem, &err), WIRE_BAD);
-    assert_int_equal(frame_check_payload(60000, bytes_str("\x80"), &mem, &err), WIRE_BAD);
+    assert_int_equal(wire_decode(value, info->type, bytes_str("\x81\x01\x09"), &mem, &err), 0);
+    assert_int_equal(wire_decode(value, info->type, bytes_str("\x80"), &mem, &err), WIRE_BAD);
+    assert_null(frame_kind(60000));
     arena_deinit(&mem);
 }
 

@@ -7,6 +7,7 @@
 #include "lib/base/rng.h"
 #include "lib/os/clock.h"
 #include "lib/os/procfs.h"
+#include "lib/os/spawn.h"
 #include "rig.h"
 #include "workload/runtime/rundir.h"
 #include <arpa/inet.h>
@@ -306,7 +307,8 @@ static void a_program_ends_with_the_daemon(void **state)
     pid_t daemon = fork();
     if (daemon == 0) {
         struct launched s;
-        if (launcher_start_check(&s, argv, env) == 0)
+        const int fds[] = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL};
+        if (launcher_start_with_stdio(&s, argv, env, fds) == 0)
             pause();
         _exit(1);
     }

@@ -303,8 +303,13 @@ static void all_are_found_also_after_the_file_grew(void **state)
     }
     lookups_remove(file, "s7");
     put_member(9, MEMBER_STATE_UNKNOWN, "");
-    for (uint64_t at = 0; lookup_read_next_service(map(), &at, &mem, &s) == 0; services++)
+    for (uint32_t i = 0; i < 2000; i++) {
+        snprintf(name, sizeof(name), "s%u", i);
+        if (lookup_read_service(map(), space, bytes_str(name), &mem, &s) != 0)
+            continue;
+        services++;
         failing += s.failing_n;
+    }
     for (uint64_t at = 0; lookup_read_next_member(map(), &at, &mem, &m) == 0;)
         members++;
     assert_true(map()->generation > 1);

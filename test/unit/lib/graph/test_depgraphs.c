@@ -4,6 +4,7 @@
 #include "lib/graph/graph_query.h"
 
 #include "data.h"
+#include "graph_lists.h"
 #include "test.h"
 
 #include <jansson.h>
@@ -136,8 +137,9 @@ static void check_acyclic(struct depgraph *d)
     assert_int_equal(graph_held_count(d->graph), 0);
     assert_int_equal(graph_layers(d->graph, &d->mem).count,
                      expected(d, "condensation_depth_levels"));
-    assert_int_equal(graph_roots(d->graph, &d->mem).count, expected(d, "roots"));
-    assert_int_equal(graph_leaves(d->graph, &d->mem).count, expected(d, "leaves"));
+    assert_int_equal(list_without(graph_dependants, d->graph, &d->mem).count, expected(d, "roots"));
+    assert_int_equal(list_without(graph_dependencies, d->graph, &d->mem).count,
+                     expected(d, "leaves"));
 }
 
 static void check(const char *name)

@@ -2,18 +2,27 @@
 
 #include "nodes_by_letter.h"
 
+static void assert_nodes(const struct graph *g, const char *letters)
+{
+    assert_int_equal(graph_node_count(g), strlen(letters));
+    for (; *letters; letters++) {
+        struct ulid id = node(*letters);
+
+        assert_true(graph_has_node(g, &id));
+    }
+}
+
 static void test_nodes_come_and_go(void **state)
 {
     (void)state;
     struct graph *g = graph_new();
-    struct arena mem = {0};
     struct ulid a = node('a'), b = node('b');
 
     assert_int_equal(graph_add_node(g, &b), 0);
     assert_int_equal(graph_add_node(g, &a), 0);
     assert_int_equal(graph_add_node(g, &a), 0);
     assert_true(graph_has_node(g, &a));
-    assert_ids(graph_nodes(g, &mem), "ab");
+    assert_nodes(g, "ab");
 
     graph_remove_node(g, &a);
     graph_remove_node(g, &a);
@@ -21,22 +30,19 @@ static void test_nodes_come_and_go(void **state)
     assert_int_equal(graph_node_count(g), 1);
     graph_free(g);
     graph_free(NULL);
-    arena_deinit(&mem);
 }
 
 static void test_an_edge_adds_its_nodes(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ab");
-    struct arena mem = {0};
 
-    assert_ids(graph_nodes(g, &mem), "ab");
+    assert_nodes(g, "ab");
     assert_int_equal(edge_state(g, "ab"), 0);
     assert_int_equal(edge_state(g, "ba"), GRAPH_ABSENT);
     assert_int_equal(edge_state(g, "xy"), GRAPH_ABSENT);
     assert_int_equal(graph_edge_count(g), 1);
     graph_free(g);
-    arena_deinit(&mem);
 }
 
 static void test_a_removed_node_takes_its_edges_along(void **state)
@@ -73,7 +79,6 @@ static void test_edges_of_a_node_are_replaced_together(void **state)
 {
     (void)state;
     struct graph *g = graph_of("ab ac da");
-    struct arena mem = {0};
     struct ulid a = node('a');
     struct ulid needs[] = {node('c'), node('e')}, itself[] = {node('d'), node('f')};
 
@@ -90,7 +95,6 @@ static void test_edges_of_a_node_are_replaced_together(void **state)
     assert_int_equal(graph_set_edges(g, &a, NULL, 0, version(9)), 0);
     assert_int_equal(graph_edge_count(g), 1);
     graph_free(g);
-    arena_deinit(&mem);
 }
 
 static void test_edges_are_listed_by_rank(void **state)
@@ -110,10 +114,8 @@ static void test_edges_are_listed_by_rank(void **state)
     assert_int_equal(edges.edges[1].from.b[15], 'b');
     assert_true(edges.edges[1].held);
     assert_int_equal(edges.edges[2].rank.minor, 3);
-
-    edges = graph_held_edges(g, &mem);
-    assert_int_equal(edges.count, 1);
-    assert_int_equal(edges.edges[0].to.b[15], 'a');
+    assert_int_equal(graph_held_count(g), 1);
+    assert_int_equal(edges.edges[1].to.b[15], 'a');
     graph_free(g);
     arena_deinit(&mem);
 }

@@ -2,6 +2,7 @@
  */
 #include "lib/graph/graph_query.h"
 
+#include "graph_lists.h"
 #include "nodes_by_letter.h"
 
 #define SHOP "wa ar ad dk"
@@ -22,14 +23,13 @@ static void test_layers(void **state)
     arena_deinit(&mem);
 }
 
-static void test_start_and_stop(void **state)
+static void test_start_order(void **state)
 {
     (void)state;
     struct graph *g = graph_of(SHOP);
     struct arena mem = {0};
 
-    assert_ids(graph_start_order(g, &mem), "krdaw");
-    assert_ids(graph_stop_order(g, &mem), "wadrk");
+    assert_ids(list_start_order(g, &mem), "krdaw");
     graph_free(g);
     arena_deinit(&mem);
 }
@@ -57,8 +57,8 @@ static void test_roots_and_leaves(void **state)
     struct graph *g = graph_of(SHOP);
     struct arena mem = {0};
 
-    assert_ids(graph_roots(g, &mem), "w");
-    assert_ids(graph_leaves(g, &mem), "kr");
+    assert_ids(list_without(graph_dependants, g, &mem), "w");
+    assert_ids(list_without(graph_dependencies, g, &mem), "kr");
     graph_free(g);
     arena_deinit(&mem);
 }
@@ -71,12 +71,12 @@ static void test_inactive_edges_are_not_followed(void **state)
     struct ulid disk = node('k'), web = node('w');
 
     assert_int_equal(edge_state(g, "kw"), GRAPH_HELD);
-    assert_ids(graph_start_order(g, &mem), "krdaw");
+    assert_ids(list_start_order(g, &mem), "krdaw");
     assert_ids(graph_all_dependants(g, &web, &mem), "");
     assert_ids(graph_dependencies(g, &disk, &mem), "");
     assert_ids(graph_dependants(g, &web, &mem), "");
-    assert_ids(graph_roots(g, &mem), "w");
-    assert_ids(graph_leaves(g, &mem), "kr");
+    assert_ids(list_without(graph_dependants, g, &mem), "w");
+    assert_ids(list_without(graph_dependencies, g, &mem), "kr");
     graph_free(g);
     arena_deinit(&mem);
 }
@@ -88,8 +88,8 @@ static void test_empty(void **state)
     struct arena mem = {0};
 
     assert_int_equal(graph_layers(g, &mem).count, 0);
-    assert_ids(graph_start_order(g, &mem), "");
-    assert_ids(graph_roots(g, &mem), "");
+    assert_ids(list_start_order(g, &mem), "");
+    assert_ids(list_without(graph_dependants, g, &mem), "");
     graph_free(g);
     arena_deinit(&mem);
 }
@@ -98,7 +98,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_layers),
-        cmocka_unit_test(test_start_and_stop),
+        cmocka_unit_test(test_start_order),
         cmocka_unit_test(test_impact_and_requirements),
         cmocka_unit_test(test_roots_and_leaves),
         cmocka_unit_test(test_inactive_edges_are_not_followed),

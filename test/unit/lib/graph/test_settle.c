@@ -2,6 +2,7 @@
 #include "lib/graph/graph.h"
 #include "lib/graph/graph_query.h"
 
+#include "graph_lists.h"
 #include "nodes_by_letter.h"
 
 #include "lib/base/rng.h"
@@ -224,7 +225,7 @@ static size_t position(struct graph_ids ids, const struct ulid *id)
 static void assert_replica(const struct graph *g, const struct model *m, struct arena *mem)
 {
     struct graph_edges edges = graph_edges(g, mem);
-    struct graph_ids order = graph_start_order(g, mem);
+    struct graph_ids order = list_start_order(g, mem);
     size_t held = 0;
 
     assert_int_equal(edges.count, m->count);
@@ -258,8 +259,8 @@ static void test_replicas_agree_whatever_the_order_of_arrival(void **state)
 
             assert_replica(g, &m, &mem);
             if (replica == 0)
-                order = graph_start_order(g, &mem);
-            struct graph_ids mine = graph_start_order(g, &mem);
+                order = list_start_order(g, &mem);
+            struct graph_ids mine = list_start_order(g, &mem);
 
             assert_int_equal(mine.count, order.count);
             assert_memory_equal(mine.ids, order.ids, order.count * sizeof(*order.ids));

@@ -2,6 +2,7 @@
 
 #include "lib/base/rng.h"
 
+#include "device_release.h"
 #include "test.h"
 
 static struct free_resources host(uint64_t cpu, uint8_t units)

@@ -324,6 +324,15 @@ static void test_a_newcomer_moves_nothing(void **state)
     world_free(w);
 }
 
+static bool is_better_host(const struct catalog *c, const struct service *s,
+                           const struct slot *slot, const struct ranked_host *a,
+                           const struct ranked_host *b)
+{
+    int order = ranking_compare_hosts(service_spec(c, s), a, b);
+
+    return order ? order < 0 : ranking_tie_breaker(s, slot, a) > ranking_tie_breaker(s, slot, b);
+}
+
 /* A preferred host gets one more than the others, and not all. */
 static void test_preferred_host_does_not_get_every_instance(void **state)
 {
@@ -339,11 +348,11 @@ static void test_preferred_host_does_not_get_every_instance(void **state)
     struct ranked_host liked = {.node = w->nodes[0].id, .preferences = 1};
     struct ranked_host other = {.node = w->nodes[1].id};
 
-    assert_true(ranking_is_better(c, s, &slot, &liked, &other));
+    assert_true(is_better_host(c, s, &slot, &liked, &other));
     liked.service_count = 2;
-    assert_false(ranking_is_better(c, s, &slot, &liked, &other));
+    assert_false(is_better_host(c, s, &slot, &liked, &other));
     other.service_count = 2;
-    assert_true(ranking_is_better(c, s, &slot, &liked, &other));
+    assert_true(is_better_host(c, s, &slot, &liked, &other));
     world_free(w);
 }
 

@@ -3,6 +3,7 @@
 
 #include "core/wire/frame.h"
 
+#include "merge_rows.h"
 #include "test.h"
 
 #define PEERS 3
