@@ -286,7 +286,7 @@ kith_time control_watch_lost_hosts(struct control *c, struct turn *t)
 static void apply_alert_row(struct control *c, struct turn *t, const struct row *row)
 {
     alerts_on_row(&c->alerts, t, row);
-    healing_on_row(c, t, row);
+    healing_on_row(&c->remediation, &c->context, t, row);
 }
 
 void control_on_row(struct control *c, struct turn *t, const struct row *row,
@@ -473,9 +473,15 @@ void control_on_sample(struct control *c, struct turn *t)
     subscriptions_recheck(&c->authorizer.subscriptions);
     /* The mesh reports a request that waits for an instance only once. */
     control_check_demand(c, t);
-    autoscaler_evaluate(c, t);
-    healing_tick(c, t);
-    bus_start_tick(&c->bus_start, c, t);
+    autoscaler_evaluate(&c->autoscaler, c, &c->context, &c->alerts.inputs, t);
+    healing_tick(&c->remediation,
+                 &(struct healing_deps){.control = c,
+                                        .context = &c->context,
+                                        .locals = &c->local_instances,
+                                        .host_backoffs = &c->scheduler.host_backoffs,
+                                        .alert_inputs = &c->alerts.inputs},
+                 t);
+    bus_start_tick(&c->bus_start, c, &c->context, &c->bridges, t);
     if (telemetry_agent_tick(&c->telemetry, &c->context, t))
         metrics_report_push(c, t);
 }

@@ -23,7 +23,7 @@ void control_on_action_done(struct control *c, struct turn *t, const struct even
     else if (e->kind == EVENT_TELEMETRY)
         telemetry_agent_on_status(&c->telemetry, &e->telemetry);
     else if (e->kind == EVENT_REMEDIATED)
-        healing_on_step_done(c, t, &e->remediated);
+        healing_on_step_done(&c->remediation, t, &e->remediated);
     else
         notifier_handle_result(&c->alerts.notifier, &c->alerts.rules, &c->context, t, &e->notified);
 }

@@ -4,7 +4,8 @@
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/commands/command.h"
-#include "core/control/control_internal.h"
+#include "core/control/common/context.h"
+#include "core/control/federation/bridges.h"
 #include "core/control/services/bus.h"
 
 #define AUTHOR       "messages"
@@ -71,27 +72,27 @@ static void apply_service(struct control *c, struct turn *t, const struct servic
     buf_deinit(&payload);
 }
 
-static void start_bridge(struct bus_start *b, struct control *c, struct turn *t)
+static void start_bridge(struct bus_start *b, struct control *c, const struct context *ctx,
+                         struct bridges *bridges, struct turn *t)
 {
     struct service_spec spec;
 
-    if (t->now_us < b->bridge_retry_us ||
-        !replication_needs_service(&c->bridges.replication, &c->context, t))
+    if (t->now_us < b->bridge_retry_us || !replication_needs_service(&bridges->replication, ctx, t))
         return;
     b->bridge_retry_us = t->now_us + BRIDGE_RETRY;
     bus_service_fill_bridge(&spec);
     apply_service(c, t, &spec);
 }
 
-void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t)
+void bus_start_tick(struct bus_start *b, struct control *c, const struct context *ctx,
+                    struct bridges *bridges, struct turn *t)
 {
-    const struct context *ctx = &c->context;
     uint32_t hosts = ctx->leaving || ctx->halting ? 0 : count_hosts(ctx);
 
     unsigned variant = hosts ? wanted_variant(ctx) : 0;
 
-    if (c->bridges.links && !ctx->leaving && !ctx->halting)
-        start_bridge(b, c, t);
+    if (bridges->links && !ctx->leaving && !ctx->halting)
+        start_bridge(b, c, ctx, bridges, t);
     if (hosts != b->eligible_hosts || variant != b->variant) {
         b->eligible_hosts = hosts;
         b->variant = variant;

@@ -13,6 +13,8 @@
 
 #define BUS_STABLE_TIME (10 * KITH_SEC)
 
+struct bridges;
+struct context;
 struct control;
 
 struct bus_start { /* zero-initialize before use */
@@ -23,7 +25,8 @@ struct bus_start { /* zero-initialize before use */
     kith_time bridge_retry_us; /* BUS_BRIDGE is not applied again before this time */
 };
 
-/* Call once a second. */
-void bus_start_tick(struct bus_start *b, struct control *c, struct turn *t);
+/* Call once a second. `c` is only used to submit commands. */
+void bus_start_tick(struct bus_start *b, struct control *c, const struct context *ctx,
+                    struct bridges *bridges, struct turn *t);
 
 #endif

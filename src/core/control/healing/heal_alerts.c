@@ -1,3 +1,4 @@
+#include "core/control/alerts/alert_inputs.h"
 #include "core/control/alerts/alert_rows.h"
 #include "core/control/healing/heal_pass.h"
 
@@ -39,7 +40,7 @@ static struct bytes series_component(struct bytes series, unsigned number)
 /* For a series instance/SERVICE/SLOT/METRIC, sets the row's service and slot, which restart and move steps need. */
 static void resolve_slot(struct heal_pass *pass, struct bytes series, struct heal_row *ret)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
     const struct service *s = catalog_find(c, series_component(series, 1));
     struct bytes name = series_component(series, 2);
     struct placement *p;
@@ -74,7 +75,7 @@ static uint32_t count_usable_hosts(const struct context *c)
 static void check_lost_host(const struct heal_pass *pass, const struct heal *remediation,
                             struct heal_target *target)
 {
-    uint32_t usable = count_usable_hosts(&pass->control->context);
+    uint32_t usable = count_usable_hosts(pass->deps->context);
 
     target->problem.hosts = usable + 1;
     if (remediation && remediation->row.hosts && usable >= remediation->row.hosts)
@@ -116,15 +117,14 @@ static void check_alert(struct heal_pass *pass, const struct alert *alert,
 
 void heal_alerts(struct heal_pass *pass)
 {
-    const struct control *c = pass->control;
     uint32_t n;
     const struct alert *all = alert_rows_load(pass->turn->state, &pass->mem, &n);
 
     for (uint32_t i = 0; i < n; i++) {
-        const struct heal_flow *flow = find_flow_for_rule(&c->remediation.flows, all[i].row.rule);
+        const struct heal_flow *flow = find_flow_for_rule(&pass->healing->flows, all[i].row.rule);
 
-        if (flow && alert_inputs_can_evaluate(&c->alerts.inputs, &c->context, pass->turn,
-                                              all[i].row.series, &all[i].row.node))
+        if (flow && alert_inputs_can_evaluate(pass->deps->alert_inputs, pass->deps->context,
+                                              pass->turn, all[i].row.series, &all[i].row.node))
             check_alert(pass, &all[i], flow);
     }
 }

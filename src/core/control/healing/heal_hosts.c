@@ -1,4 +1,5 @@
 #include "core/control/healing/heal_pass.h"
+#include "core/control/placement/coordinator.h"
 #include "core/wire/text.h"
 
 /*
@@ -21,7 +22,7 @@ static bool was_fixed_by_move(const struct heal_pass *pass, const struct heal_ro
 
 static void evaluate_host(struct heal_pass *pass, const struct member *m)
 {
-    const struct quarantines *quarantine = &pass->control->context.quarantines;
+    const struct quarantines *quarantine = &pass->deps->context->quarantines;
     struct buf names = {0};
     uint32_t count = 0;
 
@@ -35,9 +36,8 @@ static void evaluate_host(struct heal_pass *pass, const struct member *m)
     }
     bool is_bad = count >= HEALING_BAD_HOST_SLOTS;
     struct heal_target target = {
-        .flow = is_bad ? flow_set_find_by_problem(&pass->control->remediation.flows,
-                                                  HEAL_TRIGGER_BAD_HOST)
-                       : NULL,
+        .flow =
+            is_bad ? flow_set_find_by_problem(&pass->healing->flows, HEAL_TRIGGER_BAD_HOST) : NULL,
         .observed = {.health = quarantines_has(quarantine, &m->id, pass->now_ms) ? HEAL_HEALTHY
                                                                                  : HEAL_UNHEALTHY}};
 
@@ -55,7 +55,7 @@ static void evaluate_host(struct heal_pass *pass, const struct member *m)
 
 void heal_hosts(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
 
     if (!pass->rows_n || !coordinator_is_self(c, &zero_id))
         return;

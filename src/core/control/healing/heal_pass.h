@@ -3,11 +3,13 @@
 /* One periodic pass of auto-remediation (healing.h) over the slots (service replicas), hosts and alerts that this
  * host is responsible for. Internal to this directory. */
 #include "core/control/alerts/heal_rows.h"
-#include "core/control/control_internal.h"
+#include "core/control/common/context.h"
 #include "core/control/healing/heal_plan.h"
+#include "core/control/healing/healing.h"
 
 struct heal_pass {
-    struct control *control;
+    struct healing *healing;
+    const struct healing_deps *deps;
     struct turn *turn;
     struct arena mem;
     int64_t now_ms;

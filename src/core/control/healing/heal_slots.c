@@ -1,4 +1,5 @@
 #include "core/control/healing/heal_pass.h"
+#include "core/control/placement/coordinator.h"
 #include "core/control/placement/slot_data.h"
 #include "core/wire/text.h"
 
@@ -74,7 +75,7 @@ static struct slot_sample sample_slot(const struct catalog *c, const struct serv
 static const struct heal_flow *pick_flow(const struct heal_pass *pass, bool is_specific,
                                          enum heal_trigger specific, enum heal_trigger general)
 {
-    const struct flow_set *flows = &pass->control->remediation.flows;
+    const struct flow_set *flows = &pass->healing->flows;
     const struct heal_flow *flow = is_specific ? flow_set_find_by_problem(flows, specific) : NULL;
 
     return flow ? flow : flow_set_find_by_problem(flows, general);
@@ -99,7 +100,7 @@ static const struct heal_flow *choose_slot_flow(const struct heal_pass *pass,
 static struct bytes describe_problem(struct heal_pass *pass, const struct placement *p,
                                      const struct instance_row *row)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
     const struct service *unreachable =
         ulid_is_zero(&row->unreachable_dep) ? NULL : catalog_get(c, &row->unreachable_dep);
     struct buf text = {0};
@@ -118,7 +119,7 @@ static struct heal_target make_target(struct heal_pass *pass, const struct servi
                                       const struct placement *p, const struct slot_monitor *monitor,
                                       const struct instance_row *row)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
     struct heal_target ret = {.flow = choose_slot_flow(pass, spec, monitor, row)};
 
@@ -155,8 +156,8 @@ static bool has_open_remediation(const struct heal_pass *pass, const struct serv
 /* Counts the unexpected exits since the last pass. */
 static void record_exits(struct heal_pass *pass)
 {
-    struct recent_exits *exits = &pass->control->context.recent_exits;
-    const struct catalog *c = &pass->control->context.catalog;
+    struct recent_exits *exits = &pass->deps->context->recent_exits;
+    const struct catalog *c = &pass->deps->context->catalog;
 
     for (uint32_t k = 0; k < exits->count; k++) {
         const struct instance *i = catalog_instance(c, &exits->node[k], &exits->instance[k]);
@@ -169,7 +170,7 @@ static void record_exits(struct heal_pass *pass)
         struct slot_sample sample =
             sample_slot(c, i->service, &slot, i, instance_decode(i, &pass->mem));
 
-        slot_monitor_on_exit(&pass->control->remediation.monitors, &sample, pass->turn->now_us);
+        slot_monitor_on_exit(&pass->healing->monitors, &sample, pass->turn->now_us);
     }
     exits->count = 0;
 }
@@ -182,8 +183,8 @@ struct target_list { /* collected before any step runs, because steps change pla
 static void check_slot(struct heal_pass *pass, const struct service *s, const struct placement *p,
                        struct target_list *ret)
 {
-    const struct catalog *c = &pass->control->context.catalog;
-    struct slot_monitors *monitors = &pass->control->remediation.monitors;
+    const struct catalog *c = &pass->deps->context->catalog;
+    struct slot_monitors *monitors = &pass->healing->monitors;
     const struct instance *i = catalog_placed_instance(c, p);
     bool in_remediation = has_open_remediation(pass, s, &p->slot);
 
@@ -204,7 +205,7 @@ static void check_slot(struct heal_pass *pass, const struct service *s, const st
 
 void heal_slots(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
     struct target_list targets = {
         .items = arena_array(&pass->mem, SLOT_MONITOR_MAX, sizeof(*targets.items))};
     const struct service *s;
@@ -219,7 +220,7 @@ void heal_slots(struct heal_pass *pass)
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         check_slot(pass, s, p, &targets);
     }
-    slot_monitor_sweep(&pass->control->remediation.monitors, pass->turn->now_us);
+    slot_monitor_sweep(&pass->healing->monitors, pass->turn->now_us);
     for (uint32_t k = 0; k < targets.count; k++)
         heal_advance(pass, &targets.items[k]);
 }

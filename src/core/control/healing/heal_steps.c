@@ -4,7 +4,9 @@
 #include "core/control/alerts/heal_rows.h"
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command.h"
-#include "core/control/control_internal.h"
+#include "core/control/common/context.h"
+#include "core/control/healing/healing.h"
+#include "core/control/placement/host_backoff.h"
 #include "core/control/placement/slot_data.h"
 #include "core/wire/text.h"
 #include "lib/base/duration.h"
@@ -19,7 +21,7 @@ static void refuse_step(struct heal_attempt *ret, const char *why)
 }
 
 /* Submits a command as a user would, and copies its verdict to *ret. */
-static void submit_command(struct control *c, struct turn *t, struct change *request,
+static void submit_command(const struct healing_deps *deps, struct turn *t, struct change *request,
                            struct heal_attempt *ret, struct arena *mem)
 {
     struct incoming in = {.who = {.kind = PRINCIPAL_KIND_NODE, .name = bytes_str(COMMAND_AUTHOR)}};
@@ -29,7 +31,7 @@ static void submit_command(struct control *c, struct turn *t, struct change *req
     request->id = turn_ulid(t);
     change_encode(&payload, request);
     in.payload = buf_bytes(&payload);
-    command_change(c, t, &in);
+    command_change(deps->control, t, &in);
     buf_deinit(&payload);
     if (!cmd_txn_find_verdict(t->state, &request->id, mem, &verdict)) {
         refuse_step(ret, "this host accepts no commands now");
@@ -39,11 +41,11 @@ static void submit_command(struct control *c, struct turn *t, struct change *req
     ret->text = wire_text_clip(arena_bytes(mem, verdict.why), HEAL_ATTEMPT_TEXT_MAX);
 }
 
-static void run_slot_step(struct control *c, struct turn *t, enum heal_action action,
+static void run_slot_step(const struct healing_deps *deps, struct turn *t, enum heal_action action,
                           const struct heal_row *problem, struct heal_attempt *ret,
                           struct arena *mem)
 {
-    const struct catalog *catalog = &c->context.catalog;
+    const struct catalog *catalog = &deps->context->catalog;
     const struct service *s = catalog_get(catalog, &problem->service);
     struct slot slot;
     const struct placement *p =
@@ -75,13 +77,14 @@ static void run_slot_step(struct control *c, struct turn *t, enum heal_action ac
     }
     request.empty = action == HEAL_ACTION_RESTART_EMPTY;
     if (action == HEAL_ACTION_MOVE)
-        host_backoff_start(&c->scheduler.host_backoffs, p, HOST_BACKOFF_FAILED, t->now_us);
-    submit_command(c, t, &request, ret, mem);
+        host_backoff_start(deps->host_backoffs, p, HOST_BACKOFF_FAILED, t->now_us);
+    submit_command(deps, t, &request, ret, mem);
 }
 
 /* The host gets no new instances that could run elsewhere. Its current instances stay. */
-static void quarantine_host(struct control *c, struct turn *t, const struct heal_row *problem,
-                            struct heal_attempt *ret, struct arena *mem)
+static void quarantine_host(const struct healing_deps *deps, struct turn *t,
+                            const struct heal_row *problem, struct heal_attempt *ret,
+                            struct arena *mem)
 {
     struct bytes key =
         bytes_str(arena_printf(mem, HEAL_PREFIX_QUARANTINE "%s", ulid_text(&problem->node).s));
@@ -101,7 +104,7 @@ static void quarantine_host(struct control *c, struct turn *t, const struct heal
         refuse_step(ret, "this host cannot store the change now");
         return;
     }
-    quarantines_on_row(&c->context.quarantines, t->state, key);
+    quarantines_on_row(&deps->context->quarantines, t->state, key);
     duration_print(&duration, duration_us);
     ret->text = bytes_str(arena_printf(
         mem, "for %s it gets only new instances that no other host can run", buf_cstr(&duration)));
@@ -118,13 +121,13 @@ static bool is_spare(const struct context *c, const struct member *m)
     return tagged && m->state == MEMBER_STATE_ALIVE && drains_has(&c->drains, &m->id);
 }
 
-static void activate_spare(struct control *c, struct turn *t, struct heal_attempt *ret,
-                           struct arena *mem)
+static void activate_spare(const struct healing_deps *deps, struct turn *t,
+                           struct heal_attempt *ret, struct arena *mem)
 {
-    const struct members *members = c->context.catalog.members;
+    const struct members *members = deps->context->catalog.members;
     const struct member *m = members_first(members);
 
-    while (m && !is_spare(&c->context, m))
+    while (m && !is_spare(deps->context, m))
         m = members_next(members, m);
     if (!m) {
         refuse_step(ret, "there is no spare host: one that is drained and has a tag " SPARE_TAG);
@@ -133,7 +136,7 @@ static void activate_spare(struct control *c, struct turn *t, struct heal_attemp
     struct change request = {.kind = COMMAND_KIND_UNDRAIN,
                              .node = bytes_str(arena_printf(mem, "%s", ulid_text(&m->id).s))};
 
-    submit_command(c, t, &request, ret, mem);
+    submit_command(deps, t, &request, ret, mem);
 }
 
 /* Runs the step in a helper program on this host, which reports its result when it exits. */
@@ -151,7 +154,7 @@ static void start_local_step(struct turn *t, const struct heal_step *step,
                                                        .timeout_ms = step->timeout_ms}});
 }
 
-void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
+void heal_step_run(const struct healing_deps *deps, struct turn *t, const struct heal_step *step,
                    const struct heal_row *problem, struct heal_attempt *ret, uint64_t *ret_step_id,
                    struct arena *mem)
 {
@@ -161,13 +164,13 @@ void heal_step_run(struct control *c, struct turn *t, const struct heal_step *st
     case HEAL_ACTION_RESTART:
     case HEAL_ACTION_MOVE:
     case HEAL_ACTION_RESTART_EMPTY:
-        run_slot_step(c, t, step->action, problem, ret, mem);
+        run_slot_step(deps, t, step->action, problem, ret, mem);
         return;
     case HEAL_ACTION_QUARANTINE:
-        quarantine_host(c, t, problem, ret, mem);
+        quarantine_host(deps, t, problem, ret, mem);
         return;
     case HEAL_ACTION_USE_SPARE:
-        activate_spare(c, t, ret, mem);
+        activate_spare(deps, t, ret, mem);
         return;
     case HEAL_ACTION_CLEAN:
     case HEAL_ACTION_HOOK:

@@ -7,7 +7,7 @@
  */
 #include "core/wire/gen/heal.h"
 
-struct control;
+struct healing_deps;
 struct turn;
 
 #define HEAL_QUARANTINE_MS (60 * 60 * 1000) /* a host's first quarantine; each repeat doubles it */
@@ -15,7 +15,7 @@ struct turn;
 
 /* Runs a step and describes the result in *ret, with its text in mem. A local step (clean or hook) completes
  * asynchronously, and healing_on_step_done() then receives the id in *ret_step_id. For other steps that id is 0. */
-void heal_step_run(struct control *c, struct turn *t, const struct heal_step *step,
+void heal_step_run(const struct healing_deps *deps, struct turn *t, const struct heal_step *step,
                    const struct heal_row *problem, struct heal_attempt *ret, uint64_t *ret_step_id,
                    struct arena *mem);
 

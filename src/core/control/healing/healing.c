@@ -3,6 +3,7 @@
 #include "core/control/alerts/alert_rows.h"
 #include "core/control/healing/heal_pass.h"
 #include "core/control/healing/heal_steps.h"
+#include "core/control/placement/coordinator.h"
 #include "core/state/journal.h"
 
 #include <string.h>
@@ -36,9 +37,9 @@ static void track_local_step(struct healing *h, uint64_t step_id, uint64_t row_i
     h->local_steps[0] = (struct local_step){step_id, row_id};
 }
 
-void healing_on_step_done(struct control *c, struct turn *t, const struct event_remediated *e)
+void healing_on_step_done(struct healing *h, struct turn *t, const struct event_remediated *e)
 {
-    struct local_step *steps = c->remediation.local_steps;
+    struct local_step *steps = h->local_steps;
     struct arena mem = {0};
     uint32_t n, k = 0;
 
@@ -75,10 +76,10 @@ static void run_steps(struct heal_pass *pass, struct heal *entry, const struct h
         struct heal_attempt *storage =
             arena_array(&pass->mem, HEAL_ROW_ATTEMPTS_MAX_ITEMS, sizeof(*storage));
 
-        heal_step_run(pass->control, pass->turn, &flow->steps[entry->row.step], &entry->row,
-                      &attempt, &step_id, &pass->mem);
+        heal_step_run(pass->deps, pass->turn, &flow->steps[entry->row.step], &entry->row, &attempt,
+                      &step_id, &pass->mem);
         heal_record_step(&entry->row, &attempt, storage);
-        track_local_step(&pass->control->remediation, step_id, entry->id);
+        track_local_step(pass->healing, step_id, entry->id);
         changed = true;
     }
     if (changed || next == HEAL_ROW_CHANGED)
@@ -92,7 +93,7 @@ void heal_advance(struct heal_pass *pass, const struct heal_target *target)
     struct heal *entry = existing ? existing : &created;
     const struct heal_flow *flow =
         existing && !existing->row.resolved_ms
-            ? flow_set_find_by_name(&pass->control->remediation.flows, existing->row.flow)
+            ? flow_set_find_by_name(&pass->healing->flows, existing->row.flow)
             : target->flow;
     bool is_new_problem = target->flow && target->observed.health == HEAL_UNHEALTHY &&
                           (!existing || existing->row.resolved_ms);
@@ -122,8 +123,7 @@ void heal_advance(struct heal_pass *pass, const struct heal_target *target)
 static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
                         const struct alert *alerts, uint32_t alerts_n)
 {
-    const struct heal_flow *flow =
-        flow_set_find_by_name(&pass->control->remediation.flows, entry->row.flow);
+    const struct heal_flow *flow = flow_set_find_by_name(&pass->healing->flows, entry->row.flow);
     uint32_t i = 0;
 
     if (!flow || flow->disabled || flow->trigger != HEAL_TRIGGER_ALERT)
@@ -136,7 +136,7 @@ static bool is_obsolete(const struct heal_pass *pass, const struct heal *entry,
 /* Closes the remediations that are obsolete, or whose service or slot is no longer wanted. */
 static void close_unwanted(struct heal_pass *pass)
 {
-    const struct catalog *c = &pass->control->context.catalog;
+    const struct catalog *c = &pass->deps->context->catalog;
     static const struct ulid zero_id;
     uint32_t alerts_n = 0;
     const struct alert *alerts =
@@ -163,10 +163,9 @@ static void close_unwanted(struct heal_pass *pass)
 
 /* ---- periodic pass ---- */
 
-void healing_tick(struct control *c, struct turn *t)
+void healing_tick(struct healing *h, const struct healing_deps *deps, struct turn *t)
 {
-    struct healing *h = &c->remediation;
-    const struct context *ctx = &c->context;
+    struct context *ctx = deps->context;
 
     if (t->now_us < h->next_pass_us || ctx->leaving || ctx->halting ||
         members_feature_level(ctx->catalog.members) < FEATURE_ALERTS)
@@ -175,13 +174,13 @@ void healing_tick(struct control *c, struct turn *t)
     if (!h->flows_loaded)
         flow_set_load(&h->flows, t->state);
     h->flows_loaded = true;
-    c->context.recent_exits.enabled = h->flows.enabled;
+    ctx->recent_exits.enabled = h->flows.enabled;
     if (!h->flows.enabled)
         return;
-    struct heal_pass pass = {.control = c, .turn = t, .now_ms = t->wall_us / KITH_MS};
+    struct heal_pass pass = {.healing = h, .deps = deps, .turn = t, .now_ms = t->wall_us / KITH_MS};
 
     pass.rows = heal_rows_load(t->state, &pass.mem, &pass.rows_n);
-    reachability_tick(&h->reachability, &c->local_instances, &c->context, t);
+    reachability_tick(&h->reachability, deps->locals, ctx, t);
     heal_slots(&pass);
     heal_hosts(&pass);
     heal_alerts(&pass);
@@ -219,12 +218,12 @@ static void journal_heal(struct turn *t, const struct row *row)
     arena_deinit(&mem);
 }
 
-void healing_on_row(struct control *c, struct turn *t, const struct row *row)
+void healing_on_row(struct healing *h, struct context *c, struct turn *t, const struct row *row)
 {
     if (bytes_equal_str(row->key, HEAL_KEY_FLOWS))
-        c->remediation.flows_loaded = false;
+        h->flows_loaded = false;
     else if (bytes_starts(row->key, bytes_str(HEAL_PREFIX)) && !(row->flags & ROW_TOMBSTONE))
         journal_heal(t, row);
     else
-        quarantines_on_row(&c->context.quarantines, t->state, row->key);
+        quarantines_on_row(&c->quarantines, t->state, row->key);
 }

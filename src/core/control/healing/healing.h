@@ -21,7 +21,14 @@
 #define HEALING_BAD_HOST_SLOTS  3u
 #define HEALING_BAD_HOST_WINDOW (1 * KITH_HOUR)
 
-struct control;
+/* The state of other modules that remediation uses. */
+struct healing_deps {
+    struct control *control; /* only to submit commands */
+    struct context *context;
+    struct local_instances *locals;
+    struct host_backoffs *host_backoffs;
+    const struct alert_inputs *alert_inputs;
+};
 
 /* A local step in progress (heal_steps.h). */
 struct local_step {
@@ -41,9 +48,9 @@ struct healing { /* valid and empty when zeroed */
 
 void healing_deinit(struct healing *h);
 /* A row of the table of alerts changed. */
-void healing_on_row(struct control *c, struct turn *t, const struct row *row);
-void healing_on_step_done(struct control *c, struct turn *t, const struct event_remediated *e);
+void healing_on_row(struct healing *h, struct context *c, struct turn *t, const struct row *row);
+void healing_on_step_done(struct healing *h, struct turn *t, const struct event_remediated *e);
 /* Call about once a second. */
-void healing_tick(struct control *c, struct turn *t);
+void healing_tick(struct healing *h, const struct healing_deps *deps, struct turn *t);
 
 #endif

@@ -1,8 +1,10 @@
 #include "core/control/scaling/autoscaler.h"
 
+#include "core/control/alerts/alert_inputs.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command.h"
-#include "core/control/control_internal.h"
+#include "core/control/common/context.h"
+#include "core/control/placement/coordinator.h"
 #include "lib/base/duration.h"
 #include "lib/base/mem.h"
 
@@ -197,15 +199,15 @@ static void submit_scale(struct control *c, struct turn *t, const struct service
 }
 
 /* Resizes no sooner than a day after the last version was applied. A refused resize is retried after an hour. */
-static void maybe_resize(struct control *c, struct turn *t, const struct service *s,
-                         struct scaled_service *tracked)
+static void maybe_resize(struct autoscaler *scaling, struct control *c, const struct context *ctx,
+                         struct turn *t, const struct service *s, struct scaled_service *tracked)
 {
-    const struct service_spec *spec = service_spec(&c->context.catalog, s);
+    const struct service_spec *spec = service_spec(&ctx->catalog, s);
     struct instance_size to;
 
     if (!vertical_scale_is_enabled(&spec->scale))
         return;
-    tracked->needs = demand_max_needs(&c->autoscaler.demand, &s->id);
+    tracked->needs = demand_max_needs(&scaling->demand, &s->id);
     if (t->wall_us / KITH_MS - ulid_ms(&s->row.spec) < VERTICAL_SCALE_INTERVAL_MS ||
         (tracked->resized_us && t->now_us - tracked->resized_us < KITH_HOUR) ||
         !vertical_scale_recommend(spec, &tracked->needs, &to))
@@ -221,10 +223,10 @@ static void maybe_resize(struct control *c, struct turn *t, const struct service
                          .why = bytes_str("based on what its instances used in the last 7 days")});
 }
 
-static void evaluate_service(struct control *c, struct turn *t, const struct service *s,
-                             const struct scale_spec *spec)
+static void evaluate_service(struct autoscaler *scaling, struct control *c,
+                             const struct context *ctx, const struct alert_inputs *inputs,
+                             struct turn *t, const struct service *s, const struct scale_spec *spec)
 {
-    struct autoscaler *scaling = &c->autoscaler;
     uint64_t load;
     bool slow;
     uint32_t current = s->has_count ? s->count.count : 0;
@@ -239,13 +241,13 @@ static void evaluate_service(struct control *c, struct turn *t, const struct ser
     if (!has_load)
         return;
     tracked->load = (struct scale_load){
-        .now = load, .expected = read_forecast(&c->alerts.inputs, s->row.name), .misses_slo = slow};
+        .now = load, .expected = read_forecast(inputs, s->row.name), .misses_slo = slow};
     scale_backdate_idle(&tracked->history,
-                        demand_idle_since(&scaling->demand, &s->id, &c->context.self, t->now_us));
+                        demand_idle_since(&scaling->demand, &s->id, &ctx->self, t->now_us));
     tracked->decision = scale_decide(&tracked->history, spec, &tracked->load, current, t->now_us);
     if (tracked->decision.count != current)
         submit_scale(c, t, s, tracked, spec);
-    maybe_resize(c, t, s, tracked);
+    maybe_resize(scaling, c, ctx, t, s, tracked);
 }
 
 static void drop_unvisited(struct autoscaler *s)
@@ -261,19 +263,20 @@ static void drop_unvisited(struct autoscaler *s)
         s->items[i].visited = false;
 }
 
-void autoscaler_evaluate(struct control *c, struct turn *t)
+void autoscaler_evaluate(struct autoscaler *scaling, struct control *c, const struct context *ctx,
+                         const struct alert_inputs *inputs, struct turn *t)
 {
-    const struct catalog *catalog = &c->context.catalog;
+    const struct catalog *catalog = &ctx->catalog;
     const struct service *s;
 
-    if (!c->autoscaler.demand.count && !c->autoscaler.count)
+    if (!scaling->demand.count && !scaling->count)
         return;
     SERVICES_FOREACH(s, catalog)
     {
         const struct scale_spec *spec = demand_scale_spec(catalog, s);
 
         if (spec && coordinator_is_self(catalog, &s->id))
-            evaluate_service(c, t, s, spec);
+            evaluate_service(scaling, c, ctx, inputs, t, s, spec);
     }
-    drop_unvisited(&c->autoscaler);
+    drop_unvisited(scaling);
 }

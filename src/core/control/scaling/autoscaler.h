@@ -15,6 +15,7 @@
 
 #define AUTOSCALER_SERVICES_MAX 64u /* autoscaled services per coordinator */
 
+struct alert_inputs;
 struct control;
 
 struct scaled_service {
@@ -36,8 +37,9 @@ struct autoscaler { /* valid when zeroed */
 
 void autoscaler_deinit(struct autoscaler *s);
 
-/* Makes the scaling decisions. Call once a second. */
-void autoscaler_evaluate(struct control *c, struct turn *t);
+/* Makes the scaling decisions. Call once a second. `c` is only used to submit commands. */
+void autoscaler_evaluate(struct autoscaler *scaling, struct control *c, const struct context *ctx,
+                         const struct alert_inputs *inputs, struct turn *t);
 
 /* Writes service/NAME/demand to `ret` for up to AUTOSCALER_SERVICES_MAX services with known load. Allocates names in `mem`.
  * Returns the count. */
