@@ -21,6 +21,8 @@
 #include "core/control/host/volume_mounts.h"
 #include "lib/base/plant.h"
 
+#include <assert.h>
+
 #define SIGNAL_KILL             9
 #define EXIT_STATUS_NOT_STARTED 127 /* as in shells, for a command that is not found */
 
@@ -218,6 +220,7 @@ static void handle_start_failure(struct local_instances *locals, struct context 
 static void report_fetching(struct context *c, struct turn *t, struct local_instance *i,
                             const struct event_started *e)
 {
+    assert(i->phase == PHASE_STARTING);
     if (i->fetching == FETCHING_NONE)
         i->fetching = FETCHING;
     local_instance_set_reason(i, BYTES_FMT, BYTES_ARG(e->why));
@@ -303,6 +306,7 @@ static void send_stop_signal(struct turn *t, struct local_instance *i)
 {
     struct stop_policy stop = graceful_stop_policy(i->spec);
 
+    assert(i->phase == PHASE_ENDING);
     i->signal_us = 0;
     i->kill_us = t->now_us + (stop.grace_ms + stop_hook_timeout_ms(i)) * KITH_MS;
     lifecycle_signal(t, &i->id, stop.signal);
@@ -312,6 +316,7 @@ static void send_stop_signal(struct turn *t, struct local_instance *i)
 static void resume_running(struct context *c, struct turn *t, struct local_instance *i,
                            const char *why)
 {
+    assert(i->phase == PHASE_ENDING && i->signal_us);
     i->phase = PHASE_UP;
     i->state = INSTANCE_STATE_RUNNING; /* only a running instance has its signal delayed */
     i->will_restart = i->unwanted = false;
@@ -395,6 +400,7 @@ static void kill_process(struct context *c, struct turn *t, struct local_instanc
 {
     struct stop_policy stop = graceful_stop_policy(i->spec);
 
+    assert(i->phase == PHASE_ENDING);
     lifecycle_signal(t, &i->id, SIGNAL_KILL);
     i->kill_us = t->now_us + LIFECYCLE_KILL_INTERVAL;
     if (i->killed)

@@ -4,8 +4,11 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/wire/gen/backup.h"
 
+#include <assert.h>
+
 static void emit_order(struct volume_ctx *w, struct task *task, const struct effect_data_backup *e)
 {
+    assert(e->number != 0);
     effects_add(w->turn->out, &(struct effect){.kind = EFFECT_DATA_BACKUP,
                                                .wait = state_unstored_token(w->turn->state),
                                                .data_backup = *e});
@@ -95,6 +98,7 @@ static void resume_writers(struct volume_ctx *w, struct local_instances *locals)
 {
     struct local_instance *i;
 
+    assert(w->context->data_lock.mode == DATA_LOCK_CAPTURE);
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
         if (i->paused)
@@ -131,6 +135,8 @@ static void begin_pause(struct volume_ctx *w, struct local_instances *locals, st
                                                                         : order.snapshots.set};
     struct buf encoded = {0};
 
+    assert(w->context->data_lock.mode == DATA_LOCK_NONE);
+    assert(is_in_pause_state(task, TASK_PAUSE_WANTED));
     if (!list_writers(w, locals, &lock, &order))
         return;
     for (uint32_t k = 0; k < order.instances_n; k++)

@@ -6,6 +6,7 @@
 #include "core/control/kv/paxos/proposer_poll.h"
 #include "lib/base/mem.h"
 
+#include <assert.h>
 #include <string.h>
 
 /* ---- requests ---- */
@@ -63,6 +64,7 @@ void proposer_submit(struct key_store *store, struct context *c, struct turn *t,
 /* Moves the batch back to the front of the queue. */
 static void requeue_batch(struct proposer *p)
 {
+    assert(p->queue_n + p->batch_n <= PROPOSER_REQUESTS_MAX);
     if (!p->batch_n)
         return;
     memmove(p->queue + p->batch_n, p->queue, p->queue_n * sizeof(*p->queue));
@@ -90,6 +92,7 @@ static void apply_response(struct key_store *store, struct context *c, struct tu
 
 static void become_idle(struct proposer *p)
 {
+    assert(p->batch_n == 0);
     p->phase = PROPOSER_IDLE;
     p->records = NULL;
     p->records_n = 0;
@@ -102,6 +105,7 @@ static void fail_unconfirmed(struct key_store *store, struct turn *t)
 {
     struct proposer *p = &store->proposer;
 
+    assert(p->phase != PROPOSER_IDLE);
     p->failed_requests += p->batch_n;
     fail_all(
         t, p->batch, &p->batch_n, FAIL_CODE_UNCONFIRMED,
@@ -115,6 +119,7 @@ static void back_off(struct key_store *store, struct turn *t)
 {
     struct proposer *p = &store->proposer;
 
+    assert(p->phase == PROPOSER_PREPARE || p->phase == PROPOSER_ACCEPT);
     requeue_batch(p);
     p->ballot_valid = false;
     p->backoff_until_us =
@@ -162,6 +167,7 @@ static void send_value(struct key_store *store, struct context *c, struct turn *
                                     .records = p->records,
                                     .records_n = p->records_n};
 
+    assert(p->phase == (phase == PROPOSER_ACCEPT ? PROPOSER_PREPARE : PROPOSER_ACCEPT));
     start_round(store, c, t, &request, phase);
 }
 
@@ -172,6 +178,8 @@ static void begin_prepare(struct key_store *store, struct context *c, struct tur
     struct proposer *p = &store->proposer;
     struct paxos_request request = {.phase = KEYS_PHASE_PREPARE};
 
+    assert(p->phase == PROPOSER_IDLE);
+    assert(p->queue && p->batch_n == 0);
     if (!p->ballot_valid) {
         if (store->acceptor.promised.round > p->round)
             p->round = store->acceptor.promised.round;
@@ -209,6 +217,7 @@ static bool choose_value(struct key_store *store, struct context *c, struct turn
 {
     struct proposer *p = &store->proposer;
 
+    assert(p->changes_voters ? p->batch_n == 0 : p->eval != NULL);
     p->records_n = 0;
     if (!p->changes_voters)
         return proposer_evaluate_batch(store, c, t);
@@ -274,6 +283,7 @@ static void finish_accept(struct key_store *store, struct context *c, struct tur
 
 static void finish_commit(struct proposer *p)
 {
+    assert(p->phase == PROPOSER_COMMIT);
     p->committed_set = p->voter_set;
     p->committed = p->ballot;
     p->committed_seq = p->sequence;
@@ -309,6 +319,7 @@ static void copy_accepted(struct proposer *p, const struct paxos_response *respo
 
 static void apply_promise(struct proposer *p, struct turn *t, const struct paxos_response *response)
 {
+    assert(p->phase == PROPOSER_PREPARE);
     int order = ballot_compare(&response->accepted, &p->accepted);
 
     if (order == 0)
@@ -396,6 +407,7 @@ static void handle_timeout(struct key_store *store, struct context *c, struct tu
     struct proposer *p = &store->proposer;
     struct arena mem = {0};
 
+    assert(p->phase != PROPOSER_IDLE);
     switch (p->phase) {
     case PROPOSER_PREPARE:
         p->failed_requests += p->batch_n;
