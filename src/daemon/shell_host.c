@@ -1,5 +1,5 @@
 #include "daemon/shell_host.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "workload/runtime/cgroup.h"
 #include <arpa/inet.h>
 #include <fcntl.h>

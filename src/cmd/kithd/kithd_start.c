@@ -6,7 +6,7 @@
 #include "daemon/store/store_backup.h"
 #include "lib/base/version.h"
 #include "lib/os/clock.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/log.h"
 #include "workload/runtime/architecture.h"
 

@@ -1,7 +1,7 @@
 #include "daemon/transfer/layer_uploads.h"
 
 #include "core/wire/gen/push.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "workload/runtime/images.h"
 

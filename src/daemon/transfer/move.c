@@ -7,7 +7,7 @@
 #include "daemon/transfer/staging_dir.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "lib/os/log.h"
 #include "workload/runtime/storage_layout.h"

@@ -5,7 +5,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
 

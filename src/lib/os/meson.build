@@ -2,7 +2,7 @@
 kith_os_sources = files(
     'clock.c',
     'curl_calls.c',
-    'disk.c',
+    'disk_usage.c',
     'file.c',
     'http_client.c',
     'http_get.c',

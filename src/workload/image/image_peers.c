@@ -2,7 +2,7 @@
 
 #include "core/wire/image_reference.h"
 #include "lib/os/clock.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "workload/image/image_blobs.h"
 #include "workload/image/image_json.h"

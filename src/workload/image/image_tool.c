@@ -3,7 +3,7 @@
 #include "core/wire/registry_login.h"
 #include "lib/base/base64.h"
 #include "lib/os/clock.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/spawn.h"
 
 #include <errno.h>

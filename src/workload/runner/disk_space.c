@@ -1,6 +1,6 @@
 #include "workload/runner/disk_space.h"
 
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "workload/runner/fetch.h"
 #include "workload/runtime/outlog.h"
 #include "workload/runtime/rundir.h"

@@ -1,7 +1,7 @@
 #include "workload/storage/backup_job.h"
 
 #include "lib/base/volume_names.h"
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/subprocess.h"

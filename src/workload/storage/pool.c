@@ -1,6 +1,6 @@
 #include "workload/storage/pool.h"
 
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_plain.h"

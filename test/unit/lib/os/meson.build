@@ -1,5 +1,5 @@
 unit_modules = [
-    'disk',
+    'disk_usage',
     'file',
     'http_client',
     'listen',

@@ -1,4 +1,4 @@
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 
 #include <errno.h>
 #include <ftw.h>

@@ -1,4 +1,4 @@
-#include "lib/os/disk.h"
+#include "lib/os/disk_usage.h"
 
 #include "../../daemon/store/temp_dir.h"
 #include "test.h"

@@ -1,5 +1,5 @@
-#ifndef KITH_OS_DISK_H
-#define KITH_OS_DISK_H
+#ifndef KITH_OS_DISK_USAGE_H
+#define KITH_OS_DISK_USAGE_H
 /*
  * Measures file systems and directories. Pulls, uploads, moves and backups leave a reserve free, because the cluster
  * state and the running services need a writable disk.
