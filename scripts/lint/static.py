@@ -28,6 +28,7 @@ CPPCHECK = ["cppcheck", "--quiet", "--enable=warning,performance,portability", "
             "--suppress=unknownMacro",         # the tree generators of <bsd/sys/tree.h>
             "--suppress=normalCheckLevelMaxBranches",
             "--suppress=uninitvar",            # it does not see TREE_FOREACH and the like set theirs; the compilers do
+            "--suppress=ctuuninitvar",         # the same check across files
             "--suppress=nullPointerRedundantCheck:*/uthash.h"]
 
 

@@ -272,10 +272,11 @@ static void add_stream(struct streams *s, int fd)
 {
     struct stream *c = mem_alloc(sizeof(*c));
     struct epoll_event event = {.events = EPOLLIN, .data.ptr = c};
+    socklen_t from_len = sizeof(c->from);
 
     *c = (struct stream){
         .kind = STREAM, .fd = fd, .id = ++s->last_id, .idle_since_us = s->ctx->now_us};
-    (void)getpeername(fd, (struct sockaddr *)&c->from, &(socklen_t){sizeof(c->from)});
+    (void)getpeername(fd, (struct sockaddr *)&c->from, &from_len);
     TAILQ_INSERT_TAIL(&s->open, c, link);
     s->ctx->counts.streams++;
     if (epoll_ctl(s->epoll_fd, EPOLL_CTL_ADD, fd, &event) != 0)
