@@ -460,8 +460,10 @@ kith_time execs_deadline(const struct execs *ex)
 {
     kith_time at_us = KITH_NEVER;
     for (const struct session *ses = ex->first; ses != NULL; ses = ses->next) {
-        at_us = kith_time_min(at_us, ses->pending_request != 0 ? ses->respond_by_us
-                                                               : ses->last_poll_us + EXECS_IDLE_US);
+        if (ses->pending_request != 0)
+            at_us = kith_time_min(at_us, ses->respond_by_us);
+        else if (ses->has_exited || !ses->kill_sent) /* a killed program must be reaped first */
+            at_us = kith_time_min(at_us, ses->last_poll_us + EXECS_IDLE_US);
         if (!ses->has_exited)
             at_us = kith_time_min(at_us, clock_now_us() + EXIT_POLL_US);
     }

@@ -1,7 +1,9 @@
 /* The files that a service defines for its processes, and how real processes are notified of changes. */
 #include "test.h"
 
+#include "daemon/supervise/execs.h"
 #include "hosting.h"
+#include "lib/os/clock.h"
 #include "rig.h"
 #include <stdio.h>
 #include <string.h>
@@ -129,6 +131,50 @@ static void symlinks_cannot_escape_the_directory(void **state)
     host_deinit(&h);
 }
 
+static void killed_exec_session_has_no_deadline_in_the_past(void **state)
+{
+    (void)state;
+    struct host h;
+    struct pollset set;
+    struct buf payload = {0};
+    struct bytes argv[] = {bytes_str("/bin/sleep"), bytes_str("20")};
+    zsock_t *responses;
+    bool end = false;
+    host_init(&h);
+    start_script(&h, 1, "exec sleep 1000");
+    pollset_init(&set);
+    zsock_t *sender = zsys_create_pipe(&responses);
+    struct execs *ex = execs_new(
+        &(struct execs_config){.set = &set, .pipe = sender, .data = h.data, .kith_run = KITH_RUN});
+    exec_encode(&payload, &(struct exec){.instance = bytes_str("api"),
+                                         .session = {{1}},
+                                         .argv = argv,
+                                         .argv_n = 2,
+                                         .cancel = true});
+    execs_handle_request(ex, &(struct effect_exec){.request = 1,
+                                                   .instance = hosted_id(1),
+                                                   .payload = buf_bytes(&payload)});
+    kith_time now_us = clock_now_us();
+    execs_tick(ex, now_us);
+    kith_time deadline_us = execs_deadline(ex);
+    while (execs_deadline(ex) != KITH_NEVER && clock_now_us() < now_us + RIG_DEADLINE_US) {
+        usleep(1000);
+        execs_tick(ex, clock_now_us());
+    }
+    execs_free(ex);
+    zmq_pollitem_t item = {.socket = zsock_resolve(responses), .events = ZMQ_POLLIN};
+    assert_int_equal(zmq_poll(&item, 1, RIG_DEADLINE_US / KITH_MS), 1);
+    report_free(actor_msg_receive(responses, &end));
+    zsock_destroy(&sender);
+    zsock_destroy(&responses);
+    pollset_deinit(&set);
+    buf_deinit(&payload);
+    send_signal(&h, 1, 15);
+    assert_int_equal(await_exit(&h, 1), -15);
+    host_deinit(&h);
+    assert_true(deadline_us > now_us && deadline_us != KITH_NEVER);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -136,6 +182,7 @@ int main(void)
         cmocka_unit_test(file_change_triggers_its_signal_or_command),
         cmocka_unit_test(reload_command_has_a_timeout),
         cmocka_unit_test(symlinks_cannot_escape_the_directory),
+        cmocka_unit_test(killed_exec_session_has_no_deadline_in_the_past),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
