@@ -2,6 +2,7 @@
 
 #include <string.h>
 #include <sys/socket.h>
+#include <unistd.h>
 
 size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2])
 {
@@ -16,10 +17,20 @@ size_t rsh_call_receive(int from, char argv[RSH_CALL_MAX + 1], int ret_fds[2])
                          .msg_controllen = sizeof(control)};
     ssize_t len = recvmsg(from, &msg, MSG_DONTWAIT | MSG_CMSG_CLOEXEC);
 
-    if (len <= 0 || msg.msg_controllen < sizeof(control.buffer))
+    if (len < 0 || !CMSG_FIRSTHDR(&msg) || control.head.cmsg_type != SCM_RIGHTS)
         return 0;
+    /* Because of padding, msg_controllen is the same for one descriptor and for two. */
+    size_t fds_n = (control.head.cmsg_len - CMSG_LEN(0)) / sizeof(int);
+    int fds[2];
+
+    memcpy(fds, CMSG_DATA(&control.head), sizeof(fds));
+    if (len == 0 || fds_n != 2) {
+        for (size_t i = 0; i < fds_n && i < 2; i++)
+            close(fds[i]);
+        return 0;
+    }
     argv[len] = '\0';
-    memcpy(ret_fds, CMSG_DATA(&control.head), 2 * sizeof(int));
+    memcpy(ret_fds, fds, sizeof(fds));
     return (size_t)len;
 }
 

@@ -1,5 +1,6 @@
 #include "daemon/transfer/program.h"
 
+#include "daemon/transfer/rsh_call.h"
 #include "lib/os/clock.h"
 #include "rig.h"
 #include "test.h"
@@ -7,6 +8,7 @@
 #include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/socket.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -142,6 +144,35 @@ static void missing_program_is_reported(void **state)
     buf_deinit(&why);
 }
 
+static void rsh_call_with_one_descriptor_is_dropped(void **state)
+{
+    (void)state;
+    union {
+        struct cmsghdr head;
+        char buffer[CMSG_SPACE(sizeof(int))];
+    } control = {.buffer = {0}};
+    char argv[RSH_CALL_MAX + 1] = "x";
+    struct iovec text = {argv, 2};
+    struct msghdr msg = {.msg_iov = &text,
+                         .msg_iovlen = 1,
+                         .msg_control = &control,
+                         .msg_controllen = sizeof(control)};
+    int pair[2], fds[2];
+
+    assert_int_equal(socketpair(AF_UNIX, SOCK_DGRAM, 0, pair), 0);
+    int before = rig_descriptors();
+
+    control.head.cmsg_len = CMSG_LEN(sizeof(int));
+    control.head.cmsg_level = SOL_SOCKET;
+    control.head.cmsg_type = SCM_RIGHTS;
+    memcpy(CMSG_DATA(&control.head), &pair[0], sizeof(int));
+    assert_int_equal(sendmsg(pair[0], &msg, 0), 2);
+    assert_int_equal(rsh_call_receive(pair[1], argv, fds), 0);
+    assert_int_equal(rig_descriptors(), before);
+    close(pair[0]);
+    close(pair[1]);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -151,6 +182,7 @@ int main(void)
         cmocka_unit_test(program_is_killed_with_its_descendants),
         cmocka_unit_test(root_runs_the_program_as_the_requested_user),
         cmocka_unit_test(missing_program_is_reported),
+        cmocka_unit_test(rsh_call_with_one_descriptor_is_dropped),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
