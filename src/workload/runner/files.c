@@ -104,7 +104,8 @@ int files_install_in_container(struct files *f, const char *root, uid_t uid, gid
 
 static bool is_unchanged(const struct files *f, uint32_t i, const struct file_spec *file)
 {
-    return i < f->all.files_n && bytes_equal(f->all.files[i].path, file->path) &&
+    return i < f->all.files_n && !(f->failed & 1u << i) &&
+           bytes_equal(f->all.files[i].path, file->path) &&
            bytes_equal(f->all.files[i].text, file->text);
 }
 
@@ -112,15 +113,20 @@ uint32_t files_update(struct files *f, char *why, size_t why_size)
 {
     struct arena mem = {0};
     struct run_files all;
-    uint32_t changed = 0;
+    uint32_t changed = 0, failed = 0;
     if (!runfiles_get(f->dir, &all, &mem)) {
         arena_deinit(&mem);
         return 0;
     }
-    for (uint32_t i = 0; i < all.files_n; i++)
-        if (!is_unchanged(f, i, &all.files[i]) &&
-            install_file(f, &all.files[i], why, why_size) == 0)
+    for (uint32_t i = 0; i < all.files_n; i++) {
+        if (is_unchanged(f, i, &all.files[i]))
+            continue;
+        if (install_file(f, &all.files[i], why, why_size) == 0)
             changed |= 1u << i;
+        else
+            failed |= 1u << i;
+    }
+    f->failed = failed;
     arena_deinit(&f->mem);
     f->mem = mem;
     f->all = all;

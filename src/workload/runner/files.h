@@ -19,6 +19,7 @@ struct files {               /* a zeroed struct has no files */
     bool in_container;       /* `base` is the root of a container */
     struct child_user owner; /* owner of the files */
     struct run_files all;    /* as last read from the run directory; in mem */
+    uint32_t failed;         /* bitmask of the files in `all` that could not be written */
     struct arena mem;
 };
 
@@ -29,7 +30,7 @@ int files_install_in_container(struct files *f, const char *root, uid_t uid, gid
                                size_t why_size);
 
 /* Rewrites the files that have changed. Returns a bitmask of them, by index in f->all. A file that cannot be written
- * keeps its previous contents, and `why` has the last error. */
+ * keeps its previous contents until the next call retries it, and `why` has the last error. */
 uint32_t files_update(struct files *f, char *why, size_t why_size);
 
 void files_deinit(struct files *f);

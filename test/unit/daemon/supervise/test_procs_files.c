@@ -175,6 +175,35 @@ static void killed_exec_session_has_no_deadline_in_the_past(void **state)
     assert_true(deadline_us > now_us && deadline_us != KITH_NEVER);
 }
 
+static void failed_write_is_retried_at_the_next_update(void **state)
+{
+    (void)state;
+    struct file_spec files[] = {file("a", "1"), file("b", "1")};
+    char path[512];
+    struct host h;
+    files[1].signal = 1;
+    host_init(&h);
+    h.files = files;
+    h.files_n = 2;
+    start_script(&h, 1,
+                 "rm a; mkdir a; trap 'echo reloaded' HUP; echo blocked; "
+                 "while :; do sleep 0.02; done");
+    await_output(&h, 1, "blocked");
+    files[0].text = bytes_str("2");
+    renew(&h, 1, files, 2);
+    await_output(&h, 1, "cannot write its file a");
+    snprintf(path, sizeof path, "%s/data/api/0/a", h.data);
+    assert_int_equal(rmdir(path), 0);
+    files[1].text = bytes_str("3");
+    renew(&h, 1, files, 2);
+    await_output(&h, 1, "reloaded");
+    bool retried = access(path, F_OK) == 0;
+    send_signal(&h, 1, 15);
+    (void)await_exit(&h, 1);
+    host_deinit(&h);
+    assert_true(retried);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +212,7 @@ int main(void)
         cmocka_unit_test(reload_command_has_a_timeout),
         cmocka_unit_test(symlinks_cannot_escape_the_directory),
         cmocka_unit_test(killed_exec_session_has_no_deadline_in_the_past),
+        cmocka_unit_test(failed_write_is_retried_at_the_next_update),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
