@@ -181,7 +181,7 @@ uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
                                                    WIRE_DATA_LIST, QUERY_TIMEOUT_MS);
 
     if (!all)
-        return 0; /* a daemon of an earlier release */
+        return waiting; /* a daemon of an earlier release */
     for (uint32_t i = 0; i < all->data_n; i++) {
         const struct data_info *d = &all->data[i];
         struct ulid id;

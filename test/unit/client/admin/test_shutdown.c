@@ -43,11 +43,36 @@ static void a_timeout_names_what_is_left(void **state)
     assert_non_null(strstr(fake_daemon_stop(), "stopped in time: 3 instances left: db, web;"));
 }
 
+static enum kith_client_result list_only_volumes(enum wire_kind kind, const void *request)
+{
+    struct volume_info db = {.id = {{2}},
+                             .name = bytes_str("db"),
+                             .host = bytes_str("a"),
+                             .home = {{1}},
+                             .state = VOLUME_STATE_READY};
+
+    (void)request;
+    if (kind != WIRE_GET_VOLUMES)
+        return fake_daemon_refuse(FAIL_CODE_BAD_REQUEST, "unknown request");
+    return fake_daemon_reply(WIRE_VOLUME_LIST,
+                             &(struct volume_list){.volumes = &db, .volumes_n = 1});
+}
+
+static void volumes_count_although_the_data_query_fails(void **state)
+{
+    (void)state;
+    uint32_t waiting = shutdown_warn_of_data(fake_daemon_start(list_only_volumes), "a");
+
+    assert_non_null(strstr(fake_daemon_stop(), "the volume db"));
+    assert_int_equal(waiting, 1);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(each_change_is_reported_once),
         cmocka_unit_test(a_timeout_names_what_is_left),
+        cmocka_unit_test(volumes_count_although_the_data_query_fails),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
