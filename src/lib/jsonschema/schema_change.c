@@ -21,6 +21,7 @@ struct proof {
     /* comparisons in progress; one that recurs is assumed to hold */
     struct pair stack[NESTING_MAX];
     size_t depth, steps;
+    json_t *unchanged_refs; /* a set; includes the references that are being compared */
     /* the first node with a rule that could not be proved */
     const struct schema_node *unproved_node;
     const char *unproved_rule;
@@ -209,6 +210,56 @@ static bool prove_items(struct proof *p, const struct schema_premises *given,
     return true;
 }
 
+/* ---- references ---- */
+
+/* Returns NULL if the reference is unused, or has several targets because of $id. */
+static const json_t *find_target(const struct json_schema *s, const json_t *ref)
+{
+    const json_t *ret = NULL;
+
+    for (const struct schema_node *n = s->first; n; n = n->next) {
+        for (size_t i = 0; i < n->rules_n; i++) {
+            const struct schema_rule *r = &n->rules[i];
+
+            if (!r->target || !json_equal(r->value, ref))
+                continue;
+            if (ret && ret != r->target)
+                return NULL;
+            ret = r->target;
+        }
+    }
+    return ret;
+}
+
+/* Returns whether all references that are reachable from `value` have equal targets in both schemas. */
+static bool has_same_targets(struct proof *p, const json_t *value)
+{
+    const json_t *ref = json_object_get(value, "$ref");
+    const char *key;
+    json_t *member;
+
+    for (size_t i = 0; i < json_array_size(value); i++) {
+        if (!has_same_targets(p, json_array_get(value, i)))
+            return false;
+    }
+    json_object_foreach((json_t *)(uintptr_t)value, key, member)
+    {
+        if (!has_same_targets(p, member))
+            return false;
+    }
+    if (!json_is_string(ref) || json_object_get(p->unchanged_refs, json_string_value(ref)))
+        return true;
+    if (++p->steps > PROOF_STEPS_MAX)
+        return false;
+    const json_t *target = find_target(p->next, ref);
+
+    json_object_set_new(p->unchanged_refs, json_string_value(ref), json_true());
+    if (json_equal(find_target(p->old, ref), target) && has_same_targets(p, target))
+        return true;
+    json_object_clear(p->unchanged_refs); /* other entries may have relied on this one */
+    return false;
+}
+
 /* ---- all rules ---- */
 
 static bool prove_schema(struct proof *p, const struct schema_premises *given, const json_t *next);
@@ -237,11 +288,13 @@ static bool prove_rule(struct proof *p, const struct schema_premises *given,
                        const struct schema_node *node, const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
+    bool implied = schema_premises_imply(given, node, r);
 
-    if (schema_premises_imply(given, node, r))
-        return true;
+    /* The premises compare only the text of a reference. */
     if (strcmp(name, "$ref") == 0)
-        return prove_schema(p, given, r->target);
+        return (implied && has_same_targets(p, node->json)) || prove_schema(p, given, r->target);
+    if (implied)
+        return true;
     if (strcmp(name, "allOf") == 0)
         return prove_all_of(p, given, r->value);
     if (strcmp(name, "anyOf") == 0)
@@ -381,11 +434,13 @@ static bool is_static(const struct json_schema *s)
 enum schema_change schema_change(const struct json_schema *old, const struct json_schema *next,
                                  struct buf *why)
 {
-    struct proof p = {.old = old, .next = next};
+    struct proof p = {.old = old, .next = next, .unchanged_refs = json_object()};
+    bool proved = old->draft == next->draft &&
+                  (json_equal(old->root, next->root) ||
+                   (is_static(next) && prove_implies(&p, old->root, next->root)));
 
-    if (old->draft == next->draft &&
-        (json_equal(old->root, next->root) ||
-         (is_static(next) && prove_implies(&p, old->root, next->root))))
+    json_decref(p.unchanged_refs);
+    if (proved)
         return SCHEMA_COMPATIBLE;
     if (find_counterexample(old, next, why))
         return SCHEMA_INCOMPATIBLE;

@@ -72,6 +72,13 @@ static const struct {
      SCHEMA_UNDECIDED},
     {"{'not': {'type': 'string'}}", "{'not': {'type': 'string'}, 'description': 'x'}",
      SCHEMA_COMPATIBLE},
+    {"{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'string'}}}",
+     "{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'integer'}}}", SCHEMA_INCOMPATIBLE},
+    {"{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'integer'}}}",
+     "{'$ref': '#/$defs/a', '$defs': {'a': {'type': 'number'}}}", SCHEMA_COMPATIBLE},
+    {"{'$ref': '#/$defs/a', '$defs': {'a': {'not': {'$ref': '#/$defs/b'}}, 'b': {'type': 'null'}}}",
+     "{'$ref': '#/$defs/a', '$defs': {'a': {'not': {'$ref': '#/$defs/b'}}, 'b': {'type': 'null'}}, 'title': 'x'}",
+     SCHEMA_COMPATIBLE},
     {"{}", "false", SCHEMA_INCOMPATIBLE},
     {"false", "{'type': 'string'}", SCHEMA_COMPATIBLE},
 };
