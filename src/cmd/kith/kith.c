@@ -120,9 +120,11 @@ static int run_command_line(struct kith *k, int argc, char **argv, struct buf *w
         return print_help(k);
     if (help_check_usage(k->verb, &k->args, words, why))
         return kith_usage(k, "%s", buf_cstr(why));
-    if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_earn)
+    if (k->args.format == VIEW_CSV && k->verb->run != kith_plot && k->verb->run != kith_report &&
+        k->verb->run != kith_earn)
         return kith_usage(
-            k, "-o csv is for `kith plot` and `kith earn`: write table, wide, json or yaml");
+            k,
+            "-o csv is for `kith plot`, `kith report` and `kith earn`: write table, wide, json or yaml");
     drop_command_name(&k->args, words);
     struct arena names = {0};
     int status = cli_configure(k);

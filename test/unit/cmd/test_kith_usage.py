@@ -110,6 +110,9 @@ def parses(what, line):
     """Nothing runs: the last -o counts, and csv is refused right after the flags and arguments have been checked."""
     words = shlex.split(re.split(r" (?:[<>|#]|&&|2>)|;", line)[0])
     at = words.index("--") if "--" in words else len(words)
+    if words[:1] == ["report"]:  # It accepts csv, and goes on to look for the daemon.
+        expect(what, 1, "/nonexistent/kithd.sock", kith(*words, "-o", "csv"))
+        return
     expect(what, 2, "-o csv is for", kith(*words[:at], "-o", "csv", *words[at:]))
 
 
@@ -139,7 +142,7 @@ def commands_in_prose():
     pages = [ROOT / "README.md", *(page for page in (ROOT / "docs").rglob("*.md") if page.name not in ("commands.md", "protocol.md"))]
     for span in sorted({span for page in pages for span in re.findall(r"`kith ([a-z-][^`]*)`", " ".join(page.read_text().split()))}):
         words = shlex.split(re.split(r" (?:[<>|#]|\\\||&&|2>|-- |\.\.\.)|;", span)[0].replace("[", "").replace("]", ""))
-        if not {"plot", "earn", "help", "--help", "--version", "-h"} & set(words):
+        if not {"plot", "report", "earn", "help", "--help", "--version", "-h"} & set(words):
             error = kith(*words, "-o", "csv")[2]
             if not re.search("-o csv is for| needs |a command is missing", error):
                 FAILURES.append(f"kith {span}: {error}")
