@@ -256,8 +256,9 @@ static const struct cgroup_mount *find_mount(const char *root, const struct cgro
             return m;
         snprintf(top, sizeof top, "%s%s", root, m->point);
         read_control(list, sizeof list, top, "cgroup.controllers");
-        if (strstr(list, controllers[kind]) != NULL)
-            return m;
+        for (char *rest = list, *name; (name = strsep(&rest, " \n")) != NULL;)
+            if (strcmp(name, controllers[kind]) == 0)
+                return m;
     }
     return NULL;
 }

@@ -272,6 +272,20 @@ static void a_sweep_ends_what_is_left_in_a_group(void **state)
     assert_int_equal(waitpid(pid, &status, 0), -1);
 }
 
+static void cpuset_is_not_the_cpu_controller(void **state)
+{
+    (void)state;
+    char *root = rig_temp_dir(), why[256];
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/self/cgroup", "0::/\n");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "cpuset memory pids\n");
+    assert_int_equal(confine_make(&c, root, &all, "a", why, sizeof why), 1);
+    assert_non_null(strstr(why, "controller is not available"));
+    rig_remove(root);
+    free(root);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -283,6 +297,7 @@ int main(void)
         cmocka_unit_test(unsupported_limits_are_reported),
         cmocka_unit_test(oom_kill_is_detected),
         cmocka_unit_test(a_sweep_ends_what_is_left_in_a_group),
+        cmocka_unit_test(cpuset_is_not_the_cpu_controller),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
