@@ -179,6 +179,11 @@ static bool add_endpoint(struct zone_query *zq, const struct lookup_row_ref *row
     return true;
 }
 
+static bool is_service_type(uint16_t type)
+{
+    return type == DNS_A || type == DNS_AAAA || type == DNS_SRV || type == DNS_TXT;
+}
+
 /* Returns 0 or LOOKUP_TORN. */
 static int add_endpoints(struct zone_query *zq, const struct lookup_row_ref *row, uint32_t rotation)
 {
@@ -194,15 +199,11 @@ static int add_endpoints(struct zone_query *zq, const struct lookup_row_ref *row
         if (!matches_tag(zq->qname, row, &e))
             continue;
         zq->matched = true;
-        if (!add_endpoint(zq, row, &e))
+        /* For other types, a match only decides between NODATA and NXDOMAIN. */
+        if (is_service_type(zq->type) && !add_endpoint(zq, row, &e))
             return LOOKUP_TORN;
     }
     return 0;
-}
-
-static bool is_service_type(uint16_t type)
-{
-    return type == DNS_A || type == DNS_AAAA || type == DNS_SRV || type == DNS_TXT;
 }
 
 /* Adds a CNAME if the service has a host name but no IP address. Its TTL is 0 because a CNAME applies to all types:

@@ -166,6 +166,8 @@ static void tags_and_ports_filter_endpoints(void **state)
     expect("_web._tcp.service.kith.", DNS_SRV, 0, 3, "SRV 1 100 8002 0a000003.addr.kith.");
     expect("v3.web.service.kith.", DNS_SRV, DNS_NXDOMAIN, 0, NULL);
     expect("v2.web.service.kith.", DNS_AAAA, 0, 0, NULL);
+    expect("v2.web.service.kith.", 15 /* MX */, 0, 0, NULL);
+    expect("v3.web.service.kith.", 15 /* MX */, DNS_NXDOMAIN, 0, NULL);
 }
 
 static void nodata_is_distinguished_from_nxdomain(void **state)
