@@ -338,6 +338,8 @@ static void start_waiting(struct checks *s)
         s->waiting_head = (s->waiting_head + 1) % CHECKS_QUEUE_MAX;
         s->waiting_n--;
         start_check(s, j);
+        /* A check that finishes immediately causes no event that would free its slot. */
+        remove_finished(s);
     }
 }
 

@@ -384,6 +384,26 @@ static void no_check_is_overlooked_while_sockets_are_counted(void **state)
     lab_deinit(&lab);
 }
 
+static void checks_that_finish_immediately_do_not_stall_the_queue(void **state)
+{
+    (void)state;
+    struct lab lab;
+    struct server s;
+    lab_init(&lab);
+    server_open(&s, 20219, NULL);
+    /* These occupy all slots until they time out, so that the others are queued. */
+    struct effect_check slow = http_check(20219);
+    slow.timeout_ms = 300;
+    for (int i = 0; i < CHECKS_MAX; i++)
+        ask(&lab, &slow);
+    for (int i = 0; i < 12 * CHECKS_MAX; i++)
+        ask(&lab, &(struct effect_check){.kind = CHECK_KIND_EXEC});
+    for (int i = 0; i < 13 * CHECKS_MAX; i++)
+        report_free(await(&lab));
+    server_close(&s);
+    lab_deinit(&lab);
+}
+
 int main(void)
 {
     signal(SIGPIPE, SIG_IGN);
@@ -400,6 +420,7 @@ int main(void)
         cmocka_unit_test(check_inherits_nothing_private_to_the_daemon),
         cmocka_unit_test(concurrent_checks_take_turns),
         cmocka_unit_test(no_check_is_overlooked_while_sockets_are_counted),
+        cmocka_unit_test(checks_that_finish_immediately_do_not_stall_the_queue),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
