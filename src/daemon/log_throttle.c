@@ -47,11 +47,12 @@ void log_throttle_free(struct log_throttle *t)
     mem_free(t);
 }
 
+/* An unreported count is kept for only one more period, because its address may never return. */
 static void remove_expired(struct log_throttle *t, kith_time now_us)
 {
     struct entry *e, *next;
     TREE_FOREACH_SAFE(e, entry_tree, &t->entries, next)
-    if (now_us - e->logged_us >= LOG_THROTTLE_PERIOD_US && e->suppressed == 0)
+    if (now_us - e->logged_us >= (e->suppressed ? 2 : 1) * LOG_THROTTLE_PERIOD_US)
         remove_entry(t, e);
 }
 
