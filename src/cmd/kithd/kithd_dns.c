@@ -10,12 +10,14 @@
 #define DNS_PORT "53" /* default port of --dns-forward */
 
 const struct flag kithd_dns_flags[] = {
-    {"--dns", "ADDR:PORT", "DNS listen address, or none (default: --bind, at --port-base + 3)"},
+    {"--dns", "ADDR:PORT",
+     "DNS listen address, or none; may be repeated (default: --bind, at --port-base + 3)"},
     {"--dns-domain", "NAME", "DNS domain of services (default " DNS_DOMAIN ")"},
     {"--dns-consul", NULL, "also serve the domain " DNS_DOMAIN_OF_CONSUL},
     {"--dns-ttl", "TIME", "TTL of DNS answers, in whole seconds (default 1s)"},
     {"--dns-order", "rotate|near", "order of endpoints in an answer (default rotate)"},
-    {"--dns-forward", "ADDR", "forward other names to this server (default: refuse); up to three"},
+    {"--dns-forward", "ADDR",
+     "forward other names here (default: refuse); may be repeated, up to three"},
     {"--dns-rate", "N", "answers per second per remote network (default 5000); 0: no limit"},
 };
 const size_t kithd_dns_flags_n = sizeof kithd_dns_flags / sizeof *kithd_dns_flags;

@@ -106,6 +106,11 @@ static void duplicate_flags_are_reported(void **state)
     assert_int_equal(l.rc, 0);
     assert_null(l.flags.repeated);
     done(&l);
+    READ(&l, "--dns-forward", "10.0.0.1", "--dns-forward", "10.0.0.2", "--dns", "127.0.0.1:5301",
+         "--dns", "127.0.0.1:5302");
+    assert_int_equal(l.rc, 0);
+    assert_null(l.flags.repeated);
+    done(&l);
     READ(&l, "--data", "/a", "--name", "x", "--data=/b");
     assert_int_equal(l.rc, 0);
     assert_string_equal(l.flags.repeated, "--data");
