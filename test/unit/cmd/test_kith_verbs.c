@@ -119,6 +119,8 @@ static void change_requests_carry_the_operation_and_service(void **state)
     assert_true(changes(&s, "stop api --cascade", COMMAND_KIND_STOP).cascade);
     assert_false(changes(&s, "start api", COMMAND_KIND_START).cascade);
     changes(&s, "restart api", COMMAND_KIND_RESTART);
+    assert_int_equal(stage_kith(&s, "restart api/0 web --empty"), 0);
+    stage_expect(&s, "web keeps its data");
     changes(&s, "rollback api", COMMAND_KIND_ROLLBACK);
     changes(&s, "rm api", COMMAND_KIND_RM);
     stage_deinit(&s);

@@ -171,6 +171,11 @@ int kith_restart(struct kith *k)
 
     if (empty && !strchr(kith_word(k, 0), '/'))
         return kith_usage(k, "--empty requires a single slot, such as %s/0", kith_word(k, 0));
+    /* Only a warning, because earlier releases accept such a command. */
+    for (int i = 1; empty && kith_word(k, i); i++) {
+        if (!strchr(kith_word(k, i), '/'))
+            kith_progress("--empty applies only to slots: %s keeps its data", kith_word(k, i));
+    }
     return change_services(k, (struct change){.kind = COMMAND_KIND_RESTART, .empty = empty});
 }
 
