@@ -2,6 +2,7 @@
 
 #include "formats/view/rfc3339.h"
 #include "formats/view/term_escape.h"
+#include "formats/view/view_history.h"
 #include "formats/view/view_yaml.h"
 
 #include <inttypes.h>
@@ -185,19 +186,6 @@ void sla_report_write_json(struct buf *out, const struct sla_report *r)
     json_decref(services);
 }
 
-static void put_csv(struct buf *out, struct bytes text)
-{
-    buf_byte(out, '"');
-    if (text.len && strchr("=+-@\t\r", text.data[0]))
-        buf_byte(out, '\'');
-    for (size_t i = 0; i < text.len; i++) {
-        if (text.data[i] == '"')
-            buf_byte(out, '"');
-        buf_byte(out, text.data[i]);
-    }
-    buf_byte(out, '"');
-}
-
 void sla_report_write_csv(struct buf *out, const struct sla_report *r)
 {
     buf_str(out, "service,what,promised,span,kept_percent,left_seconds,cost_a_month\r\n");
@@ -208,7 +196,7 @@ void sla_report_write_csv(struct buf *out, const struct sla_report *r)
             for (uint32_t span = first_span(r); span < SLA_SPANS; span++) {
                 const struct sla_attainment *att = &slos[j].attainment[span];
 
-                put_csv(out, r->services[i].name);
+                view_write_csv_cell(out, r->services[i].name, /* quoted= */ true);
                 buf_printf(out, ",%s,%s,%s,", slos[j].name, slos[j].target, sla_spans[span].name);
                 if (att->attained_ppm != SLA_UNKNOWN)
                     buf_printf(out, "%" PRIu32 ".%04" PRIu32 ",%" PRId64 ",",

@@ -94,17 +94,19 @@ void view_history_write_json(struct buf *out, const struct history_values *h)
 /* ---- CSV ---- */
 
 /* RFC 4180: quotes are doubled. */
-static void write_csv_cell(struct buf *out, struct bytes value)
+void view_write_csv_cell(struct buf *out, struct bytes value, bool quoted)
 {
-    bool quoted = false;
+    bool formula = value.len && strchr("=+-@\t\r", value.data[0]);
 
     for (size_t i = 0; i < value.len; i++)
         quoted = quoted || strchr(",\"\r\n", value.data[i]) != NULL;
-    if (!quoted) {
+    if (!quoted && !formula) {
         buf_append(out, value.data, value.len);
         return;
     }
     buf_byte(out, '"');
+    if (formula)
+        buf_byte(out, '\'');
     for (size_t i = 0; i < value.len; i++) {
         if (value.data[i] == '"')
             buf_byte(out, '"');
@@ -128,7 +130,7 @@ static void write_series_names_csv(struct buf *out, const struct history_values 
 {
     buf_str(out, "series,unit\r\n");
     for (uint32_t i = 0; i < h->series_n; i++) {
-        write_csv_cell(out, h->series[i].series);
+        view_write_csv_cell(out, h->series[i].series, /* quoted= */ false);
         buf_printf(out, ",%s\r\n", metric_unit_name(h->series[i].unit));
     }
 }
@@ -142,7 +144,7 @@ void view_history_write_csv(struct buf *out, const struct history_values *h)
     buf_str(out, "time");
     for (uint32_t i = 0; i < h->series_n; i++) {
         buf_byte(out, ',');
-        write_csv_cell(out, h->series[i].series);
+        view_write_csv_cell(out, h->series[i].series, /* quoted= */ false);
     }
     for (uint32_t step = 0; step < h->steps; step++) {
         buf_str(out, "\r\n");

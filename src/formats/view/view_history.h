@@ -9,6 +9,10 @@
 void view_history_write_json(struct buf *out, const struct history_values *h);
 void view_history_write_csv(struct buf *out, const struct history_values *h);
 
+/* Writes a text cell, in quotes if it needs them or `quoted` is set. Prefixes an apostrophe to text that a
+ * spreadsheet could interpret as a formula. */
+void view_write_csv_cell(struct buf *out, struct bytes value, bool quoted);
+
 /* Prints a value without a unit suffix, with up to three decimals: 12.5. `value` is in thousandths, except for byte
  * units. */
 void view_print_metric(struct buf *out, enum metric_unit unit, uint64_t value);

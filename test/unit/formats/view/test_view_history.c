@@ -41,11 +41,25 @@ static void gaps_are_null_or_nothing(void **unused)
     buf_deinit(&out);
 }
 
+static void series_name_is_not_a_spreadsheet_formula(void **state)
+{
+    (void)state;
+    struct history_values_series formula = series[0];
+    struct history_values h = values;
+    struct buf out = {0};
+    formula.series = bytes_str("=1+1");
+    h.series = &formula;
+    view_history_write_csv(&out, &h);
+    assert_non_null(strstr(buf_cstr(&out), "time,\"'=1+1\"\r\n"));
+    buf_deinit(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(trailing_zeros_are_omitted),
         cmocka_unit_test(gaps_are_null_or_nothing),
+        cmocka_unit_test(series_name_is_not_a_spreadsheet_formula),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
