@@ -406,7 +406,8 @@ void sessions_renew(struct key_store *store, struct context *c, struct turn *t,
     struct wire_error err;
 
     if (renew_session_decode(&request, in->payload, &mem, &err)) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        fail_request(t, in, forwarded, FAIL_CODE_BAD_REQUEST,
+                     arena_printf(&mem, "%s: %s", err.field, err.why));
     } else if (!find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         ; /* already forwarded or refused */
     } else if (kv_is_minority_side(c)) {
@@ -432,7 +433,8 @@ void sessions_end(struct key_store *store, struct context *c, struct turn *t,
     struct wire_error err;
 
     if (end_session_decode(&request, in->payload, &mem, &err)) {
-        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        fail_request(t, in, forwarded, FAIL_CODE_BAD_REQUEST,
+                     arena_printf(&mem, "%s: %s", err.field, err.why));
     } else if (find_or_forward(store, c, t, in, forwarded, &request.id, &row, &mem)) {
         end_own_session(store, c, t, &request.id);
         sessions_reply(store, c, t, in, forwarded, &request.id, &row);

@@ -640,6 +640,25 @@ static void half_of_a_new_voter_set_confirms_nothing(void **state)
     world_free(w);
 }
 
+static void decode_error_of_a_forwarded_request_is_wrapped(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    for (int i = 0; i < 2; i++) {
+        struct forward request = {.kind = i ? WIRE_END_SESSION : WIRE_RENEW_SESSION,
+                                  .payload = bytes_str("x"),
+                                  .principal_kind = PRINCIPAL_KIND_OPERATOR};
+        struct buf payload = {0};
+
+        forward_encode(&payload, &request);
+        world_request_as(w, 0, PRINCIPAL_KIND_NODE, WIRE_FORWARD, buf_bytes(&payload));
+        buf_deinit(&payload);
+        assert_int_equal(w->reply_kind, WIRE_FORWARDED);
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     static const struct CMUnitTest tests[] = {
@@ -666,6 +685,7 @@ int main(void)
         cmocka_unit_test(a_host_that_missed_the_end_cannot_revive_a_session),
         cmocka_unit_test(a_host_that_missed_a_forget_cannot_revive_a_session),
         cmocka_unit_test(half_of_a_new_voter_set_confirms_nothing),
+        cmocka_unit_test(decode_error_of_a_forwarded_request_is_wrapped),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
