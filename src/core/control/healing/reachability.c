@@ -4,6 +4,9 @@
 #include "core/control/common/context.h"
 
 #define FAILURE_THRESHOLD 2u /* consecutive failures */
+/* Check results are matched to their module by number. This range lies between those of outage_check.c and
+ * gateway_probe.c. */
+#define CHECK_NUMBER_BASE (UINT64_C(2) << 62)
 
 static bool is_unhealthy(const struct local_instance *i)
 {
@@ -76,7 +79,7 @@ static void send_probe(struct dependency_probe *probe, const struct context *c, 
     const struct instance_row *row = instance_decode(pick_instance(&c->catalog, s), &mem);
 
     probe->target = s->id;
-    probe->check_number = rng_u64(t->rng) | 1;
+    probe->check_number = CHECK_NUMBER_BASE | rng_u64(t->rng) >> 2;
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.number = probe->check_number,
                                                    .kind = CHECK_KIND_TCP,

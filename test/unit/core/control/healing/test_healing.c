@@ -422,6 +422,31 @@ static void one_slot_can_be_restarted_by_hand(void **state)
     world_free(w);
 }
 
+static void dependency_probes_are_not_taken_for_gateway_probes(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec specs[] = {world_spec("redis", 1, NULL), world_spec("api", 1, "redis")};
+    struct control *c = w->nodes[0].control;
+
+    world_apply(w, 0, specs, 2);
+    world_until(w, world_healthy(w, 0, "api") == 1, 20 * KITH_SEC);
+    w->nodes[0].ails = "api";
+    world_until(w, world_healthy(w, 0, "api") == 0, 60 * KITH_SEC);
+    for (int i = 0; i < 64; i++) {
+        struct reachability r = {0};
+        struct turn t = world_begin(&w->nodes[0]);
+
+        reachability_tick(&r, &c->local_instances, &c->context, &t);
+        world_finish(&w->nodes[0], &t);
+        struct event_checked result = {.number = r.items[0].check_number};
+
+        assert_int_not_equal(result.number, 0);
+        assert_false(bridges_on_check_result(&c->bridges, &result));
+    }
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -438,6 +463,7 @@ int main(void)
         cmocka_unit_test(remediation_continues_after_coordinator_loss),
         cmocka_unit_test(a_bad_host_gets_no_new_work),
         cmocka_unit_test(one_slot_can_be_restarted_by_hand),
+        cmocka_unit_test(dependency_probes_are_not_taken_for_gateway_probes),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
