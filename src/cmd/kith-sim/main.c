@@ -84,7 +84,7 @@ static const char usage[] =
     "founder-alone,\n"
     "                    local-renewal, no-name-lease, unstarted-run-over, "
     "delete-skipped,\n"
-    "                    unordered-iteration\n"
+    "                    unordered-iteration, minority-forgets, handover-undone\n"
 #endif
     "  -h, --help        this text\n";
 
