@@ -17,6 +17,7 @@ from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, expect, on, story, wait  # noqa: E402
 from crowd import WAYS, Crowd  # noqa: E402
 from web import PORT, get, metric, put, url  # noqa: E402
+from websocket import CLOSE, PING, TEXT, WebSocket  # noqa: E402
 
 NET = loopback_net()
 ATTEMPTS = 100000
@@ -139,6 +140,19 @@ def thousands_of_sockets_wait(cluster):
     thousands_wait_and_a_change_wakes_its_own(cluster.peers[0], "sockets")
 
 
+def unanswered_ping_closes_a_websocket(cluster):
+    """An idle WebSocket whose client ignores a ping is closed instead of being pinged again."""
+    peer = cluster.peers[0]
+    register(peer, "quiet", 99)
+    client = WebSocket(socket.create_connection((peer.addr, PORT), 60), "/api/v1/changes?service=quiet")
+    expect("status", client.status, 101)
+    client.control(PING)
+    while (opcode := client.frame()[0]) == TEXT:
+        client.control(PING)
+    client.close()
+    expect("the frame after the ping", opcode, CLOSE)
+
+
 def refused(client, words):
     """Such a request is answered with an error, or its connection is closed: at once, or when nothing more comes."""
     client.settimeout(IDLE_S + 10)
@@ -244,7 +258,7 @@ def main():
         cluster.wait_alive(60)
         wait("HTTP", lambda: get(cluster.peers[0], HEALTH), 20)
         return story(*on(cluster, what_is_no_http_is_refused, large_bodies_are_cut_off, who_closes_his_side_has_his_answers,
-                         thousands_of_queries_wait, thousands_of_streams_wait,
+                         thousands_of_queries_wait, thousands_of_streams_wait, unanswered_ping_closes_a_websocket,
                          thousands_of_sockets_wait, connections_that_say_nothing_keep_nobody_out, who_takes_no_answer_holds_up_nobody))
 
 

@@ -428,10 +428,10 @@ static void check_liveness(struct websockets *all, struct websocket *ws, kith_ti
         close_socket(all, ws);
         return;
     }
-    ws->progressed = false;
     ws->ping_pending = true;
     wslay_event_queue_msg(ws->context, &(struct wslay_event_msg){WSLAY_PING, NULL, 0});
     pump_socket(all, ws, /* read= */ false);
+    ws->progressed = false; /* last, because sending the ping is no sign of a live client */
 }
 
 kith_time websockets_deadline(const struct websockets *all)
