@@ -90,6 +90,29 @@ static void explain_capacity(struct text_reply *l, const struct service_spec *sp
         (unsigned long long)(h->allocatable.memory_bytes >> 20));
 }
 
+static void explain_binding(struct text_reply *l, const struct context *c,
+                            const struct slot_eval *eval, struct bytes host)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, eval->service);
+
+    if (volumes_find_pinning(&c->catalog, spec)) {
+        text_reply_add(l,
+                       "it mounts a volume that is on " BYTES_FMT "; `kith volume move` moves both",
+                       BYTES_ARG(host));
+        return;
+    }
+    if (spec->data != DATA_KIND_PERSISTENT) {
+        text_reply_add(l,
+                       "slot %s waits for " BYTES_FMT
+                       ", which may still run it: with `partition: owner` no other host starts it",
+                       text_reply_format_slot(l, &eval->slot), BYTES_ARG(host));
+        return;
+    }
+    text_reply_add(l, "slot %s is bound to " BYTES_FMT ", which has its data%s",
+                   text_reply_format_slot(l, &eval->slot), BYTES_ARG(host),
+                   eval->service->is_job ? "" : "; `kith move` moves the data too");
+}
+
 static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
                            const struct context *c, const struct turn *t,
                            const struct slot_eval *eval, struct ranking *ranking,
@@ -123,25 +146,7 @@ static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
             BYTES_ARG(node_name(&c->catalog, &h->node)));
         break;
     case EXCLUDED_DATA_ELSEWHERE:
-        if (volumes_find_pinning(&c->catalog, spec)) {
-            text_reply_add(
-                l, "it mounts a volume that is on " BYTES_FMT "; `kith volume move` moves both",
-                BYTES_ARG(node_name(&c->catalog, &data_host)));
-            break;
-        }
-        if (spec->data != DATA_KIND_PERSISTENT) {
-            text_reply_add(
-                l,
-                "slot %s waits for " BYTES_FMT
-                ", which may still run it: with `partition: owner` no other host starts it",
-                text_reply_format_slot(l, &eval->slot),
-                BYTES_ARG(node_name(&c->catalog, &data_host)));
-            break;
-        }
-        text_reply_add(l, "slot %s is bound to " BYTES_FMT ", which has its data%s",
-                       text_reply_format_slot(l, &eval->slot),
-                       BYTES_ARG(node_name(&c->catalog, &data_host)),
-                       eval->service->is_job ? "" : "; `kith move` moves the data too");
+        explain_binding(l, c, eval, node_name(&c->catalog, &data_host));
         break;
     case EXCLUDED_TAGS:
         explain_tags(l, spec, members_get(c->catalog.members, &h->node));

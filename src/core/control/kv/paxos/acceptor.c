@@ -327,13 +327,12 @@ bool acceptor_handle(struct key_store *store, struct context *c, struct turn *t,
         ret->promised = acc->promised;
         return true;
     }
-    /* The phases READ, HOLD and SHOW are Paxos prepare, accept and commit. */
     switch (request->phase) {
     case KEYS_PHASE_PREPARE:
         handle_prepare(acc, t, request, ret, mem);
         if (!ret->refused)
             renewals_check_release(store, c, t, request, ret, mem);
-        /* `want_digests` requests digests, which the proposer compares before changing the voter set. */
+        /* The proposer compares the digests before it changes the voter set. */
         if (request->want_digests && !ret->refused)
             add_digests(c, t, ret, mem);
         break;
