@@ -70,6 +70,7 @@ void control_check_demand(struct control *c, struct turn *t)
 void control_on_mesh_status(struct control *c, struct turn *t, struct bytes status)
 {
     mesh_report_update(&c->mesh_report, status, t);
+    c->context.mesh_stale_reload = c->mesh_report.status.stale_reload;
     c->alerts.inputs.mesh_down = mesh_report_state(&c->mesh_report) == MESH_TRUST_FAILS;
     c->alerts.inputs.ingress_cert_bad = c->mesh_report.status.cert_problem.len > 0;
     mesh_trust_sync(&c->mesh_trust, &c->context, t, c->endpoints.discovery.mesh_used,

@@ -122,6 +122,7 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
         .ingress_problem =
             wire_text_sanitize(&mem, problems->ingress, MESH_STATUS_INGRESS_PROBLEM_MAX),
         .starting = problems->starting,
+        .stale_reload = problems->stale_reload,
     };
     struct mesh_service *s;
 

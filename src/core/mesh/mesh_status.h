@@ -14,6 +14,7 @@ struct mesh_problems {
     bool https;                /* HAProxy still serves the previous certificates */
     struct bytes ingress;      /* the error about an ingress port that cannot be opened, or empty */
     bool starting;             /* HAProxy does not run with the current configuration yet */
+    bool stale_reload;         /* endpoints have changed during the current reload */
 };
 
 /* Appends an encoded mesh_status. */

@@ -106,6 +106,8 @@ static void send_commands(struct mesh_actor *a, struct bytes commands)
     if (commands.len == 0)
         return;
     bool loading = a->state == PROXY_LOADING;
+    if (loading && a->replay.len == 0)
+        a->periodic_us = 0; /* report `stale_reload` now */
     if (loading)
         buf_append(&a->replay, commands.data, commands.len);
     /* During a reload, errors are no reason to reload again: the old worker does not know all services. */
@@ -482,6 +484,7 @@ static void report_status(struct mesh_actor *a, kith_time now_us)
     struct mesh_problems trouble = {.problem = proxy_problem(a->proxy),
                                     .still_running = a->state != PROXY_OFF,
                                     .starting = a->state != PROXY_UP,
+                                    .stale_reload = a->state == PROXY_LOADING && a->replay.len > 0,
                                     .certificates = buf_bytes(&a->certs.error),
                                     .https = a->https && a->state != PROXY_OFF,
                                     .ingress = a->ports.problem.len > 0

@@ -254,6 +254,28 @@ def steered_during_a_slow_reload(lab):
     wait("the reload ends", lambda: get(answers(lab, "reloading"))[0] == 200, 15)
 
 
+def instances_outlast_a_slow_reload(lab):
+    """A worker that starts with outdated endpoints still reaches them"""
+    at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
+    config = pathlib.Path(peer.data, "mesh", "haproxy.cfg")
+    peer.kith("scale", "web", "6")
+    wait("all six answer", lambda: len(who(at)) == 6, 30)
+    with Load(at) as load:
+        os.kill(master, signal.SIGSTOP)
+        try:
+            lab.apply(web(lab, "outdated", ""))
+            wait("its configuration", lambda: "frontend outdated:" in config.read_text(), 60)
+            peer.kith("scale", "web", "1")
+            time.sleep(3)  # beyond `stop.after`
+            running = len(peer.ask("instances", "web"))
+        finally:
+            os.kill(master, signal.SIGCONT)
+        wait("the reload ends", lambda: get(answers(lab, "outdated"))[0] == 200, 60)
+        wait("five end", lambda: len(peer.ask("instances", "web")) == 1, 30)
+    load.expect_no_error()
+    expect("instances during the reload", running, 6)
+
+
 def steered_before_the_first_reload(lab):
     """A daemon is killed during a reload. The next one delays its own reload for an unknown service, but takes instances out"""
     at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
@@ -715,7 +737,7 @@ def main():
     with Lab() as lab:
         return story(*on(lab, nothing_runs_for_nobody, what_is_missing_is_said, reached_at_its_own_address, who_speaks_first,
                          requests_have_ids, one_ends_under_load, who_fails_is_left_out, who_cannot_be_reached_is_left_out,
-                         outlives_the_daemon, steered_during_a_slow_reload, steered_before_the_first_reload,
+                         outlives_the_daemon, instances_outlast_a_slow_reload, steered_during_a_slow_reload, steered_before_the_first_reload,
                          finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
                          kept_connections_find_who_came_later, connections_are_reused, quiet_connections_begin,
                          the_first_call_waits, somebody_answers_for_it,

@@ -41,6 +41,7 @@ struct context {
     /* The key of the message bus: bus_keys_derive() of the key ring's secret. Zero until known. */
     struct key32 bus_key;
     bool mesh_check_due;              /* Check now whether the mesh is in use, and check its CAs. */
+    bool mesh_stale_reload;           /* As in mesh_status. */
     struct rolebook rolebook;         /* Roles and their permissions. */
     struct bearer_origin token_scope; /* Identifies this cluster in tokens. */
     struct key32 token_scope_ring;    /* The ring secret that `token_scope` was derived from. */

@@ -107,6 +107,9 @@ bool request_drain_on_count(struct context *c, struct turn *t, struct local_inst
         return false;
     if (i->phase != PHASE_ENDING || !i->signal_us)
         return true;
+    /* HAProxy's next worker will send requests to this instance until it has received the changes that it missed. */
+    if (e->ok && c->mesh_stale_reload && i->spec->mesh.kind != MESH_KIND_NONE)
+        return true;
     if (e->ok) {
         i->drain_until_us = 0;
         i->signal_us = t->now_us;
