@@ -137,11 +137,11 @@ def is_named(test, name):
 
 
 def select(words, suites, build):
-    """Without words, the quick tier. A suite, area or test that is named without a tier is taken from both."""
+    """Without words, the quick tier. A suite, area or test that is named without a tier is taken from all."""
     tests = testplan.tests(suites, build)
     stale = testplan.stale_entries(suites, tests)
     if stale:
-        raise UsageError(f"{testplan.LONG_TESTS} lists tests that do not exist: {' '.join(stale)}")
+        raise UsageError(f"{' or '.join(testplan.TIER_LISTS.values())} lists tests that do not exist: {' '.join(stale)}")
     names = [word for word in words if word not in TIERS]
     for name in names:
         if name not in SUITES and not any(is_named(test, name) for test in tests):
@@ -162,7 +162,7 @@ def main(arguments):
     if "--list" in arguments:
         print("\n".join(test.name for test in tests))
         return 0
-    if testplan.in_tiers(tests, ["long"]):
+    if testplan.in_tiers(tests, ["long", "slow"]):
         subprocess.run(["scripts/setup", "long"], cwd=ROOT, check=True)
     if coverage:
         import coverage as rows  # scripts/lib/coverage.py

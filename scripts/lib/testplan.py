@@ -1,8 +1,8 @@
 """Lists the tests of scripts/test as jobs, with their tier and their expected duration.
 
-A test is named SUITE/NAME or SUITE/AREA/NAME. It belongs to the tier `long` if NAME starts with `long_` or
-test/long.txt lists it, and otherwise to the tier `quick`. test/durations.txt has the measured durations, which decide
-only the order and the number of tests that run at the same time.
+A test is named SUITE/NAME or SUITE/AREA/NAME. It belongs to the tier `slow` if test/slow.txt lists it, to `long` if
+NAME starts with `long_` or test/long.txt lists it, and otherwise to `quick`. test/durations.txt has the measured
+durations, which decide only the order and the number of tests that run at the same time.
 """
 import glob
 import json
@@ -13,11 +13,11 @@ import layers
 from layers import ROOT
 from scheduler import Job, Result
 
-TIERS = ["quick", "long"]
+TIERS = ["quick", "long", "slow"]
 SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
 # In test/sim and test/cluster. The pattern for areas skips __pycache__.
 PROGRAM_NAMES = ["test_*", "long_*", "[!_]*/test_*", "[!_]*/long_*"]
-LONG_TESTS = "test/long.txt"
+TIER_LISTS = {"long": "test/long.txt", "slow": "test/slow.txt"}
 RELEASES = "test/compat/released"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
@@ -36,8 +36,9 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
                       "cluster/long_autoscaling.py", "cluster/test_api.py"}
 
 BUILDS = {
-    "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn", "replays",
+    "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
                       "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds", "test/test-control-volumes"],
+    "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
@@ -48,6 +49,7 @@ BUILDS = {
 }
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages"}  # the packages reuse the release's objects
 FURTHER_BUILDS = {
+    "cluster/long_cost.py": ("build/replays",),
     "cluster/long_installation.py": ("build/packages", "build/hosts"),
     "cluster/long_operator.py": ("build/images",),
     "cluster/long_packages.py": ("build/packages",),
@@ -122,7 +124,7 @@ def test_programs(suite: str, build: str) -> list[Job]:
     jobs = [job(os.path.relpath(path, top), [path], suite == "cluster") for path in paths if os.path.isfile(path)]
     for found in jobs:
         found.environment = {"KITH_BUILD": os.path.join(ROOT, build), "KITH_RELEASE": os.path.join(ROOT, "build")}
-    for found in in_tiers(jobs, ["long"]) if suite == "cluster" else []:
+    for found in in_tiers(jobs, ["long", "slow"]) if suite == "cluster" else []:
         found.after = ("build/release", *FURTHER_BUILDS.get(found.name, ()))
         found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
         if found.name in TEST_UPGRADES:
@@ -166,18 +168,18 @@ def rows(path: str) -> list[list[str]]:
     return [line for line in lines if line]
 
 
-def listed_as_long() -> set[str]:
-    return {row[0] for row in rows(LONG_TESTS)}
+def listed_tiers() -> dict[str, str]:
+    return {row[0]: tier for tier, path in TIER_LISTS.items() for row in rows(path)}
 
 
 def in_tiers(jobs: list[Job], tiers: list[str]) -> list[Job]:
-    listed = listed_as_long()
-    return [found for found in jobs if ("long" if found.name in listed or "/long_" in found.name else "quick") in tiers]
+    listed = listed_tiers()
+    return [found for found in jobs if listed.get(found.name, "long" if "/long_" in found.name else "quick") in tiers]
 
 
 def stale_entries(suites: list[str], jobs: list[Job]) -> list[str]:
-    """Names in test/long.txt without a test. After a rename, the test would silently join the quick tier."""
-    return sorted(name for name in listed_as_long() - {found.name for found in jobs} if suite_of(name) in suites)
+    """Listed names without a test. After a rename, the test would silently change its tier."""
+    return sorted(name for name in listed_tiers().keys() - {found.name for found in jobs} if suite_of(name) in suites)
 
 
 def durations() -> dict[str, tuple[float, float]]:

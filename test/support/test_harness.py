@@ -124,8 +124,8 @@ class Selection(unittest.TestCase):
 
     def test_each_test_is_in_exactly_one_tier(self):
         self.assertEqual(self.names(), self.names("quick"))
-        self.assertEqual(self.names("quick") & self.names("long"), set())
-        self.assertEqual(self.names("quick") | self.names("long"), {test.name for test in testplan.tests(self.SUITES, "build-test")})
+        self.assertCountEqual([name for tier in testplan.TIERS for name in self.names(tier)],
+                              [test.name for test in testplan.tests(self.SUITES, "build-test")])
 
     def test_a_suite_has_both_tiers_unless_one_is_named(self):
         self.assertEqual(self.names("sim"), self.names("quick", "sim") | self.names("sim", "long"))
@@ -159,7 +159,7 @@ class Selection(unittest.TestCase):
             self.assertRaises(suites.UsageError, self.names, word)
 
     def test_a_stale_entry_of_the_long_list_is_refused(self):
-        with mock.patch("testplan.listed_as_long", return_value={"cluster/test_renamed.py"}):
+        with mock.patch("testplan.listed_tiers", return_value={"cluster/test_renamed.py": "long"}):
             self.assertRaisesRegex(suites.UsageError, "test_renamed", self.names)
 
     def test_the_plan_names_only_tests_that_exist(self):
