@@ -6,8 +6,7 @@
  * (core/control/federation/replication.h). It does not use NATS leaf nodes: with 2.9, a queue that is fed over one
  * loses messages when it is full, and a live link keeps revoked permissions.
  *
- * In the wire types, `home`
- * is the cluster that owns the stream. A note is a small durable record of the replicator's own.
+ * In the wire types, `home` is the cluster that owns the stream.
  *
  * The machine decides what is sent, stored, acknowledged, removed and retried. Its events are a plan, a batch and the
  * deadline. It reaches the clock, the daemon and the bus only through struct replicator_io, and waits for each result,
@@ -19,11 +18,11 @@
  *
  *   stream    NAME -> NAME@HOME, a copy. Each message carries its position in the original, and is stored only if the
  *             copy still ends where it was last seen to end. So all messages arrive once, and in order
- *   queue     NAME@HOME -> NAME. Messages stay in the source until they are in the target. A note records which have
- *             arrived; ids cover the moment between storing them and writing the note
+ *   queue     NAME@HOME -> NAME. Messages stay in the source until they are in the target. A checkpoint lists which
+ *             arrived; ids cover the moment between storing them and writing the checkpoint
  *   standby   NAME -> NAME@HOME_standby, a copy from which the messages that workers have completed are removed
  *   handover  NAME, closed -> NAME in the cluster that has taken over. If the source is silent, the copy replaces it,
- *             under the same note, so what the source sends later is not delivered again
+ *             under the same checkpoint, so what the source sends later is not delivered again
  */
 #include "addons/bus/replicator/replicator_io.h"
 

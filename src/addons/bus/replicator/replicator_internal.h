@@ -3,8 +3,8 @@
 /*
  * The state of the replicator, and what its files share. replicator.h describes the protocol.
  *
- * A lane replicates one stream or queue in one direction, over one bridge (the link to another cluster). A note is a
- * small durable record of the replicator.
+ * A lane replicates one stream or queue in one direction, over one bridge (the link to another cluster). A metadata
+ * entry is a small durable record of the replicator.
  *
  * A function that returns false has found the bus not ready, or has logged the reason. It is called again later.
  */
@@ -44,7 +44,7 @@ struct copying {
 
 /* The end that fills a queue. */
 struct delivering {
-    bool loaded, dirty; /* The note was read; it has unwritten changes. */
+    bool loaded, dirty; /* The checkpoint was read; it has unwritten changes. */
     /* All messages up to `seq` have arrived, and those in `also`. */
     uint64_t seq, also[REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS];
     uint32_t also_n;
@@ -59,7 +59,7 @@ struct lane {
     bool home;     /* this cluster is the home of the stream or queue */
     bool planned;  /* In the daemon's plan. Other lanes result from another cluster's offer. */
     bool finished; /* The lane is to be freed. */
-    bool in_realm; /* of a realm's queue: a note records that it belongs to the realm */
+    bool in_realm; /* of a realm's queue: the metadata records that it belongs to the realm */
     char bridge[LANE_NAME_SIZE], name[LANE_NAME_SIZE], realm[LANE_NAME_SIZE];
     char stream[LANE_NAME_SIZE]; /* The local stream. */
     char origin[LANE_NAME_SIZE]; /* Identifies the source stream, which all positions refer to. */
@@ -128,7 +128,7 @@ void replicator_log(struct replicator *r, const char *format, ...)
 /* Logs an error, unless it is the lane's last one. NULL: the lane has recovered. */
 void replicator_set_error(struct replicator *r, struct lane *l, const char *why);
 
-/* ---- messages and notes: replicator_store.c ---- */
+/* ---- messages and metadata: replicator_store.c ---- */
 
 /* Reads the messages after `seq`, skipping none: at most `max`, and about one batch in size. More may remain. */
 uint32_t replicator_read(struct replicator *r, const char *stream, uint64_t seq, uint32_t max,
@@ -141,9 +141,9 @@ const char *replicator_store(struct replicator *r, const struct nats_message *m,
 /* Whether a server accepts a message of this size. `limit` is the stream's own, if it is over 0. */
 bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t limit);
 
-/* Notes are small values by key, in a stream of their own. An absent note reads as empty. */
-bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret);
-bool replicator_note_write(struct replicator *r, const char *key, struct bytes value);
+/* Metadata entries are small values by key, in a stream of their own. An absent entry reads as empty. */
+bool replicator_metadata_read(struct replicator *r, const char *key, struct bytes *ret);
+bool replicator_metadata_write(struct replicator *r, const char *key, struct bytes value);
 
 /* ---- the configuration of streams: replicator_shape.c ---- */
 
@@ -151,10 +151,10 @@ bool replicator_note_write(struct replicator *r, const char *key, struct bytes v
 int replicator_get_info(struct replicator *r, const char *stream, struct stream_info *ret);
 /* Creates the lane's own stream, or updates it to this configuration. `info` is NULL if it does not exist yet. */
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
-                          const struct replication_config *shape, const char *origin);
+                          const struct replication_config *config, const char *origin);
 /* Creates a realm's queue and its consumers, where missing. */
 bool replicator_make_queue(struct replicator *r, struct lane *l,
-                           const struct replication_config *shape);
+                           const struct replication_config *config);
 /* A closed queue refuses publishers. */
 bool replicator_set_closed(struct replicator *r, struct lane *l, const char *stream, bool closed);
 bool replicator_delete_stream(struct replicator *r, struct lane *l, const char *stream);
@@ -176,7 +176,7 @@ bool replicator_unwrap(struct replication_message *message, const char *stream);
 
 void replicator_send_offer(struct replicator *r, struct lane *l); /* Call when the lane is due. */
 void replicator_on_offer(struct replicator *r, struct lane *l,
-                         const struct replication_config *shape);
+                         const struct replication_config *config);
 void replicator_on_queue_batch(struct replicator *r, struct lane *l,
                                const struct bridge_batch *batch);
 /* Stores the messages that the queue has not received yet, and advances l->delivering.seq. Returns NULL if all are
@@ -188,7 +188,7 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
 
 const char *replicator_standby_name(struct replicator *r, const struct lane *l);
 bool replicator_save_config(struct replicator *r, const struct lane *l,
-                            const struct replication_config *shape);
+                            const struct replication_config *config);
 /* Call in the active cluster when the lane is due: creates and opens the queue, and fills it from the copy if
  * necessary. */
 void replicator_take_over(struct replicator *r, struct lane *l);

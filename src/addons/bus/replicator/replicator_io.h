@@ -30,7 +30,7 @@ struct stream_owner {
 
 struct stream_info {
     /* The configuration, with the subjects of the open stream and without consumers. */
-    struct replication_config shape;
+    struct replication_config config;
     bool queue;
     bool closed; /* it refuses publishers */
     bool parked; /* it is being saved while the bus grows */
@@ -45,10 +45,10 @@ struct stream_info {
 };
 
 enum stream_change_kind {
-    STREAM_CREATE,       /* with `queue`, `shape` and `owner` */
-    STREAM_UPDATE,       /* likewise */
-    STREAM_CREATE_NOTES, /* keeps the last message of each subject that matches shape->subjects[0] */
-    STREAM_ADD_WORKERS,  /* with `workers` */
+    STREAM_CREATE,          /* with `queue`, `config` and `owner` */
+    STREAM_UPDATE,          /* likewise */
+    STREAM_CREATE_METADATA, /* keeps the last message of each subject that matches config->subjects[0] */
+    STREAM_ADD_WORKERS, /* with `workers` */
     STREAM_CLOSE,
     STREAM_OPEN,
     STREAM_DELETE,
@@ -58,7 +58,7 @@ struct stream_change {
     enum stream_change_kind kind;
     const char *stream;
     bool queue;
-    const struct replication_config *shape;
+    const struct replication_config *config;
     const struct stream_owner *owner; /* NULL: none */
     const struct replication_consumer *workers;
 };
@@ -90,8 +90,8 @@ struct replicator_io {
     /* The sequence numbers of deleted messages after the first message, ascending. None without a response. */
     size_t (*list_deleted)(void *context, const char *stream, const uint64_t **ret,
                            struct arena *mem);
-    /* Sets shape->workers. False: the list is incomplete. */
-    bool (*list_workers)(void *context, const char *queue, struct replication_config *shape,
+    /* Sets config->consumers. False: the list is incomplete. */
+    bool (*list_workers)(void *context, const char *queue, struct replication_config *config,
                          struct arena *mem);
     /* On failure, returns false and sets *ret_refusal to a log message, or leaves it unchanged if there was no
      * response. */

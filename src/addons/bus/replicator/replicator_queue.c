@@ -30,12 +30,12 @@ static uint64_t source_hash(const struct lane *l)
     return hash64_pair(bytes_str(l->origin), bytes_str(l->name));
 }
 
-static const char *note_key(struct replicator *r, const struct lane *l)
+static const char *checkpoint_key(struct replicator *r, const struct lane *l)
 {
     return arena_printf(&r->mem, "got.%s.%016llx", l->bridge, (unsigned long long)source_hash(l));
 }
 
-static void write_note(struct replicator *r, struct lane *l)
+static void write_checkpoint(struct replicator *r, struct lane *l)
 {
     struct delivering *d = &l->delivering;
     struct buf out = {0};
@@ -45,30 +45,30 @@ static void write_note(struct replicator *r, struct lane *l)
                                                .extra_seqs = d->also,
                                                .extra_seqs_n = d->also_n,
                                                .latest_time = bytes_str(d->latest.s)});
-    d->dirty = d->dirty && !replicator_note_write(r, note_key(r, l), buf_bytes(&out));
+    d->dirty = d->dirty && !replicator_metadata_write(r, checkpoint_key(r, l), buf_bytes(&out));
     buf_deinit(&out);
 }
 
-static bool read_note(struct replicator *r, struct lane *l, struct bytes origin)
+static bool read_checkpoint(struct replicator *r, struct lane *l, struct bytes origin)
 {
     struct delivering *d = &l->delivering;
-    struct replication_checkpoint note = {0};
+    struct replication_checkpoint checkpoint = {0};
     struct wire_error err;
     struct bytes value;
 
     if (d->loaded && bytes_equal_str(origin, l->origin))
         return true;
-    write_note(r, l);
+    write_checkpoint(r, l);
     lane_set_name(l->origin, origin);
     *d = (struct delivering){0};
-    if (!replicator_note_read(r, note_key(r, l), &value) ||
-        (value.len && replication_checkpoint_decode(&note, value, &r->mem, &err)))
+    if (!replicator_metadata_read(r, checkpoint_key(r, l), &value) ||
+        (value.len && replication_checkpoint_decode(&checkpoint, value, &r->mem, &err)))
         return false;
     d->loaded = true;
-    d->seq = note.seq;
-    d->latest = pad_timestamp(note.latest_time);
-    for (; d->also_n < note.extra_seqs_n; d->also_n++)
-        d->also[d->also_n] = note.extra_seqs[d->also_n];
+    d->seq = checkpoint.seq;
+    d->latest = pad_timestamp(checkpoint.latest_time);
+    for (; d->also_n < checkpoint.extra_seqs_n; d->also_n++)
+        d->also[d->also_n] = checkpoint.extra_seqs[d->also_n];
     return true;
 }
 
@@ -225,7 +225,7 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
     const char *why = NULL;
     size_t count = 0;
 
-    if (!read_note(r, l, origin))
+    if (!read_checkpoint(r, l, origin))
         return BUS_NO_RESPONSE;
     forget_reused(d, incoming, n);
     if (replicator_get_info(r, l->name, &info) || info.parked)
@@ -235,9 +235,9 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
     for (uint32_t i = 0; i < n && !why; i++) {
         if (has_received(d, incoming[i].seq))
             continue;
-        messages[count] = build_message(r, l, &info.shape, &incoming[i]);
-        if ((info.shape.messages_max > 0 &&
-             info.messages + count >= (uint64_t)info.shape.messages_max) ||
+        messages[count] = build_message(r, l, &info.config, &incoming[i]);
+        if ((info.config.messages_max > 0 &&
+             info.messages + count >= (uint64_t)info.config.messages_max) ||
             (count && d->also_n + count >= REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS - 1) ||
             d->also_n == REPLICATION_CHECKPOINT_EXTRA_SEQS_MAX_ITEMS)
             why = "the queue is full";
@@ -249,7 +249,7 @@ const char *replicator_deliver(struct replicator *r, struct lane *l, struct byte
     const char *refused = store_with_retries(r, d, messages, sources, count);
 
     advance_position(d, incoming, n);
-    write_note(r, l);
+    write_checkpoint(r, l);
     return refused ? refused : why;
 }
 
@@ -277,24 +277,24 @@ void replicator_send_offer(struct replicator *r, struct lane *l)
     l->due_us = replicator_now(r) +
                 (replicator_now(r) < l->received_us + 2 * HEARTBEAT_US ? HEARTBEAT_US : RETRY_US);
     if (replicator_get_info(r, l->name, &info) == 0 && info.queue && !info.parked &&
-        info.shape.subjects_n)
-        replicator_post(r, l, (struct bridge_batch){.config = &info.shape});
+        info.config.subjects_n)
+        replicator_post(r, l, (struct bridge_batch){.config = &info.config});
 }
 
 void replicator_on_offer(struct replicator *r, struct lane *l,
-                         const struct replication_config *shape)
+                         const struct replication_config *config)
 {
     struct ulid fresh = r->io.fresh_id(r->io.context);
     struct stream_info info;
     int status = replicator_get_info(r, l->stream, &info);
 
     if (status == LOOKUP_ABSENT)
-        (void)replicator_configure(r, l, /* info= */ NULL, shape, ulid_text(&fresh).s);
+        (void)replicator_configure(r, l, /* info= */ NULL, config, ulid_text(&fresh).s);
     else if (status == 0 &&
              (!info.ours || info.kind != l->kind || !ulid_equal(&info.cluster, &l->cluster)))
         replicator_set_error(
             r, l,
             "this name is in use, perhaps by messages for a previous bridge: remove that queue");
     else if (status == 0 && !info.parked)
-        (void)replicator_configure(r, l, &info, shape, info.origin);
+        (void)replicator_configure(r, l, &info, config, info.origin);
 }

@@ -12,28 +12,28 @@ const char *replicator_standby_name(struct replicator *r, const struct lane *l)
     return arena_printf(&r->mem, "%s@%s" BUS_STANDBY, l->name, l->bridge);
 }
 
-/* ---- notes ---- */
+/* ---- metadata ---- */
 
-static const char *make_note_key(struct replicator *r, const char *what, const char *queue)
+static const char *metadata_key(struct replicator *r, const char *what, const char *queue)
 {
     return arena_printf(&r->mem, "%s.%016llx", what, (unsigned long long)hash64(bytes_str(queue)));
 }
 
-static bool set_note(struct replicator *r, const char *key, struct bytes value)
+static bool set_metadata(struct replicator *r, const char *key, struct bytes value)
 {
     struct bytes current;
 
-    return replicator_note_read(r, key, &current) &&
-           (bytes_equal(current, value) || replicator_note_write(r, key, value));
+    return replicator_metadata_read(r, key, &current) &&
+           (bytes_equal(current, value) || replicator_metadata_write(r, key, value));
 }
 
 bool replicator_save_config(struct replicator *r, const struct lane *l,
-                            const struct replication_config *shape)
+                            const struct replication_config *config)
 {
     struct buf out = {0};
 
-    replication_config_encode(&out, shape);
-    bool done = set_note(r, make_note_key(r, "shape", l->name), buf_bytes(&out));
+    replication_config_encode(&out, config);
+    bool done = set_metadata(r, metadata_key(r, "shape", l->name), buf_bytes(&out));
 
     buf_deinit(&out);
     return done;
@@ -41,14 +41,14 @@ bool replicator_save_config(struct replicator *r, const struct lane *l,
 
 bool replicator_set_in_realm(struct replicator *r, const char *queue, bool on)
 {
-    return set_note(r, make_note_key(r, "realm", queue), bytes_str(on ? "yes" : ""));
+    return set_metadata(r, metadata_key(r, "realm", queue), bytes_str(on ? "yes" : ""));
 }
 
 bool replicator_is_in_realm(struct replicator *r, struct lane *l)
 {
     struct bytes mark;
 
-    if (l->in_realm || !replicator_note_read(r, make_note_key(r, "realm", l->name), &mark))
+    if (l->in_realm || !replicator_metadata_read(r, metadata_key(r, "realm", l->name), &mark))
         return l->in_realm;
     l->in_realm = mark.len > 0;
     replicator_set_error(
@@ -63,13 +63,13 @@ bool replicator_is_in_realm(struct replicator *r, struct lane *l)
 /* Creates the queue with the configuration that it had in the active cluster. */
 static bool make_queue(struct replicator *r, struct lane *l)
 {
-    struct replication_config shape;
+    struct replication_config config;
     struct wire_error err;
     struct bytes value;
 
-    return replicator_note_read(r, make_note_key(r, "shape", l->name), &value) &&
-           !replication_config_decode(&shape, value, &r->mem, &err) &&
-           replicator_make_queue(r, l, &shape);
+    return replicator_metadata_read(r, metadata_key(r, "shape", l->name), &value) &&
+           !replication_config_decode(&config, value, &r->mem, &err) &&
+           replicator_make_queue(r, l, &config);
 }
 
 bool replicator_promote(struct replicator *r, struct lane *l)

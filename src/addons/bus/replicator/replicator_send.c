@@ -65,11 +65,11 @@ static void list_removed_ranges(struct replicator *r, const struct lane *l,
 static void query_position(struct replicator *r, struct lane *l, struct stream_info *info,
                            bool drained)
 {
-    struct bridge_batch batch = {.config = l->kind == REPLICATION_LANE_QUEUE ? NULL : &info->shape,
+    struct bridge_batch batch = {.config = l->kind == REPLICATION_LANE_QUEUE ? NULL : &info->config,
                                  .seq = info->last_seq,
                                  .drained = drained};
 
-    if (l->realm[0] && !r->io.list_workers(r->io.context, l->stream, &info->shape, &r->mem))
+    if (l->realm[0] && !r->io.list_workers(r->io.context, l->stream, &info->config, &r->mem))
         return;
     if (l->kind == REPLICATION_LANE_STANDBY)
         list_removed_ranges(r, l, info, &batch);

@@ -40,13 +40,13 @@ static struct bytes outbound_subject(struct replicator *r, const struct lane *l,
 /* The outbound queue gets the limits of the home queue, so that it refuses the same messages. Overlapping subjects
  * are merged, because they would store a message twice. */
 static void make_outbound_config(struct replicator *r, const struct lane *l,
-                                 struct replication_config *shape)
+                                 struct replication_config *config)
 {
-    struct bytes *list = arena_array(&r->mem, shape->subjects_n, sizeof(*list));
+    struct bytes *list = arena_array(&r->mem, config->subjects_n, sizeof(*list));
     uint32_t n = 0;
 
-    for (uint32_t i = 0; i < shape->subjects_n; i++) {
-        struct bytes subject = outbound_subject(r, l, shape->subjects[i]);
+    for (uint32_t i = 0; i < config->subjects_n; i++) {
+        struct bytes subject = outbound_subject(r, l, config->subjects[i]);
         uint32_t k = 0;
 
         while (k < n && !subject_matches(list[k], subject) && !subject_matches(subject, list[k]))
@@ -56,11 +56,11 @@ static void make_outbound_config(struct replicator *r, const struct lane *l,
         else if (!subject_matches(list[k], subject))
             list[k] = subject;
     }
-    shape->subjects = list;
-    shape->subjects_n = n;
-    shape->per_subject_max = 0;
-    if (shape->message_bytes_max <= 0 || shape->message_bytes_max > REPLICATOR_MESSAGE_MAX)
-        shape->message_bytes_max = REPLICATOR_MESSAGE_MAX;
+    config->subjects = list;
+    config->subjects_n = n;
+    config->per_subject_max = 0;
+    if (config->message_bytes_max <= 0 || config->message_bytes_max > REPLICATOR_MESSAGE_MAX)
+        config->message_bytes_max = REPLICATOR_MESSAGE_MAX;
 }
 
 static bool is_same_config(const struct replication_config *current,
@@ -81,10 +81,10 @@ static bool is_same_config(const struct replication_config *current,
 }
 
 bool replicator_configure(struct replicator *r, struct lane *l, const struct stream_info *info,
-                          const struct replication_config *shape, const char *origin)
+                          const struct replication_config *config, const char *origin)
 {
     struct bytes all = bytes_str(arena_printf(&r->mem, "%s.>", l->stream));
-    struct replication_config wanted = *shape;
+    struct replication_config wanted = *config;
 
     /* No limits: messages are removed only with their originals. */
     if (l->kind == REPLICATION_LANE_STANDBY)
@@ -96,7 +96,7 @@ bool replicator_configure(struct replicator *r, struct lane *l, const struct str
         wanted.subjects_n = 1;
         wanted.message_bytes_max = 0; /* Copied messages have additional headers. */
     }
-    if (info && !info->closed && is_same_config(&info->shape, &wanted))
+    if (info && !info->closed && is_same_config(&info->config, &wanted))
         return true;
     struct stream_owner owner = {
         .kind = l->kind, .cluster = l->cluster, .origin = origin, .realm = l->realm};
@@ -105,29 +105,29 @@ bool replicator_configure(struct replicator *r, struct lane *l, const struct str
                          (struct stream_change){.kind = info ? STREAM_UPDATE : STREAM_CREATE,
                                                 .stream = l->stream,
                                                 .queue = l->kind != REPLICATION_LANE_STREAM,
-                                                .shape = &wanted,
+                                                .config = &wanted,
                                                 .owner = &owner});
 }
 
 bool replicator_make_queue(struct replicator *r, struct lane *l,
-                           const struct replication_config *shape)
+                           const struct replication_config *config)
 {
     struct stream_change create = {
-        .kind = STREAM_CREATE, .stream = l->name, .queue = true, .shape = shape};
+        .kind = STREAM_CREATE, .stream = l->name, .queue = true, .config = config};
     struct stream_info info;
     int status = replicator_get_info(r, l->name, &info);
 
     if (status == LOOKUP_UNKNOWN ||
-        (status == 0 && (!info.queue || info.consumers >= shape->consumers_n)))
+        (status == 0 && (!info.queue || info.consumers >= config->consumers_n)))
         return status == 0;
     if (status == LOOKUP_ABSENT && !change_stream(r, l, create))
         return false;
     /* The workers come last, because their presence shows that the queue is complete. */
     if (!r->io.prepare_dead_letters(r->io.context, /* with_service= */ true))
         return false;
-    for (uint32_t i = 0; i < shape->consumers_n; i++) {
+    for (uint32_t i = 0; i < config->consumers_n; i++) {
         struct stream_change add = {
-            .kind = STREAM_ADD_WORKERS, .stream = l->name, .workers = &shape->consumers[i]};
+            .kind = STREAM_ADD_WORKERS, .stream = l->name, .workers = &config->consumers[i]};
 
         if (subject_is_stream(add.workers->name) && !change_stream(r, l, add))
             return false;

@@ -1,13 +1,14 @@
-/* How the replicator reads, removes and stores messages, in batches, and its notes (replicator.h). */
+/* How the replicator reads, removes and stores messages, in batches, and its own metadata: checkpoints, and the
+ * configuration and realm membership of queues. A bridge is the link to another cluster. */
 #include "addons/bus/replicator/replicator_internal.h"
 #include "core/wire/text.h"
 
 #include <string.h>
 
 /* Kept small, because the bridge's heartbeats queue behind a batch. A larger message is sent alone. */
-#define BATCH_BYTES  (256u << 10)
-#define NOTES_STREAM "KITH-BRIDGE"
-#define NOTE_PREFIX  "_BRIDGE."
+#define BATCH_BYTES     (256u << 10)
+#define METADATA_STREAM "KITH-BRIDGE"
+#define METADATA_PREFIX "_BRIDGE."
 
 /* ---- reading ---- */
 
@@ -107,40 +108,40 @@ bool replicator_fits(const struct replicator *r, struct nats_message m, int64_t 
     return size <= r->io.payload_max(r->io.context) && (limit <= 0 || size <= (uint64_t)limit);
 }
 
-/* ---- notes ---- */
+/* ---- metadata ---- */
 
-bool replicator_note_read(struct replicator *r, const char *key, struct bytes *ret)
+bool replicator_metadata_read(struct replicator *r, const char *key, struct bytes *ret)
 {
-    struct stream_info notes;
-    int status = replicator_get_info(r, NOTES_STREAM, &notes);
+    struct stream_info info;
+    int status = replicator_get_info(r, METADATA_STREAM, &info);
 
     *ret = (struct bytes){0};
     if (status == 0)
-        status = r->io.get_last(r->io.context, NOTES_STREAM,
-                                arena_printf(&r->mem, NOTE_PREFIX "%s", key), ret, &r->mem);
+        status = r->io.get_last(r->io.context, METADATA_STREAM,
+                                arena_printf(&r->mem, METADATA_PREFIX "%s", key), ret, &r->mem);
     return status != LOOKUP_UNKNOWN;
 }
 
-/* A failure shows when the note is stored. */
-static void create_notes(struct replicator *r)
+/* A failure shows when the first value is stored. */
+static void create_metadata_stream(struct replicator *r)
 {
-    struct bytes subjects = bytes_str(NOTE_PREFIX ">");
-    struct replication_config shape = {.subjects = &subjects, .subjects_n = 1};
+    struct bytes subjects = bytes_str(METADATA_PREFIX ">");
+    struct replication_config config = {.subjects = &subjects, .subjects_n = 1};
     struct stream_change change = {
-        .kind = STREAM_CREATE_NOTES, .stream = NOTES_STREAM, .shape = &shape};
+        .kind = STREAM_CREATE_METADATA, .stream = METADATA_STREAM, .config = &config};
     const char *refusal = NULL;
 
     (void)r->io.change_stream(r->io.context, &change, &refusal, &r->mem);
 }
 
-bool replicator_note_write(struct replicator *r, const char *key, struct bytes value)
+bool replicator_metadata_write(struct replicator *r, const char *key, struct bytes value)
 {
-    struct nats_message m = {.subject = bytes_str(arena_printf(&r->mem, NOTE_PREFIX "%s", key)),
+    struct nats_message m = {.subject = bytes_str(arena_printf(&r->mem, METADATA_PREFIX "%s", key)),
                              .payload = value};
-    struct stream_info notes;
+    struct stream_info info;
     enum publish_outcome outcome;
 
-    if (replicator_get_info(r, NOTES_STREAM, &notes) == LOOKUP_ABSENT)
-        create_notes(r);
+    if (replicator_get_info(r, METADATA_STREAM, &info) == LOOKUP_ABSENT)
+        create_metadata_stream(r);
     return !replicator_store(r, &m, 1, &outcome);
 }

@@ -96,7 +96,7 @@ static uint64_t payload_max(void *context)
     return d->link.nats ? nats_server(d->link.nats)->payload_max : REPLICATOR_MESSAGE_MAX;
 }
 
-/* ---- reading the configuration (`shape`) of streams ---- */
+/* ---- reading the configuration of streams ---- */
 
 static json_int_t integer_at(const json_t *object, const char *name)
 {
@@ -120,7 +120,7 @@ static void read_subjects(struct stream_info *ret, const json_t *subjects, struc
     size_t skip = strlen(BUS_CLOSED), i;
     const json_t *subject;
 
-    ret->shape.subjects = list;
+    ret->config.subjects = list;
     json_array_foreach(subjects, i, subject)
     {
         struct bytes text = text_of(subject, REPLICATION_CONFIG_SUBJECTS_MAX, mem);
@@ -128,7 +128,7 @@ static void read_subjects(struct stream_info *ret, const json_t *subjects, struc
         ret->closed = bytes_starts(text, bytes_str(BUS_CLOSED));
         ret->parked = bytes_starts(text, bytes_str(BUS_PARKED "."));
         if (i < REPLICATION_CONFIG_SUBJECTS_MAX_ITEMS)
-            list[ret->shape.subjects_n++] =
+            list[ret->config.subjects_n++] =
                 ret->closed ? bytes_of(text.data + skip, text.len - skip) : text;
     }
 }
@@ -158,11 +158,11 @@ static int get_stream(void *context, const char *stream, struct stream_info *ret
     const json_t *config = json_object_get(info, "config"), *state = json_object_get(info, "state");
 
     *ret = (struct stream_info){
-        .shape = {.messages_max = integer_at(config, "max_msgs"),
-                  .bytes_max = integer_at(config, "max_bytes"),
-                  .age_ns = integer_at(config, "max_age"),
-                  .per_subject_max = integer_at(config, "max_msgs_per_subject"),
-                  .message_bytes_max = integer_at(config, "max_msg_size")},
+        .config = {.messages_max = integer_at(config, "max_msgs"),
+                   .bytes_max = integer_at(config, "max_bytes"),
+                   .age_ns = integer_at(config, "max_age"),
+                   .per_subject_max = integer_at(config, "max_msgs_per_subject"),
+                   .message_bytes_max = integer_at(config, "max_msg_size")},
         .queue = bus_is_queue(info),
         .first_seq = (uint64_t)integer_at(state, "first_seq"),
         .last_seq = (uint64_t)integer_at(state, "last_seq"),
@@ -250,7 +250,7 @@ static struct replication_consumer parse_consumer(const json_t *config, struct a
     return ret;
 }
 
-static bool list_workers(void *context, const char *queue, struct replication_config *shape,
+static bool list_workers(void *context, const char *queue, struct replication_config *config,
                          struct arena *mem)
 {
     struct replication_consumer *list =
@@ -261,15 +261,15 @@ static bool list_workers(void *context, const char *queue, struct replication_co
     const json_t *consumer;
     size_t i;
 
-    shape->consumers = list;
-    shape->consumers_n = 0;
+    config->consumers = list;
+    config->consumers_n = 0;
     json_array_foreach(json_object_get(all, "consumers"), i, consumer)
     {
         struct replication_consumer workers =
             parse_consumer(json_object_get(consumer, "config"), mem);
 
-        if (workers.name.len && shape->consumers_n < REPLICATION_CONFIG_CONSUMERS_MAX_ITEMS)
-            list[shape->consumers_n++] = workers;
+        if (workers.name.len && config->consumers_n < REPLICATION_CONFIG_CONSUMERS_MAX_ITEMS)
+            list[config->consumers_n++] = workers;
     }
     json_decref(all);
     return complete;
@@ -307,31 +307,32 @@ static void write_owner(json_t *config, const struct stream_owner *owner)
 
 static json_t *build_stream_config(const struct replicator_driver *d, const struct stream_change *c)
 {
-    const struct replication_config *shape = c->shape;
+    const struct replication_config *wanted = c->config;
     json_t *subjects = json_array();
 
-    for (uint32_t i = 0; i < shape->subjects_n; i++)
-        json_array_append_new(subjects, string_of(shape->subjects[i]));
+    for (uint32_t i = 0; i < wanted->subjects_n; i++)
+        json_array_append_new(subjects, string_of(wanted->subjects[i]));
     json_t *config =
         json_pack("{s:s, s:o, s:s, s:s, s:s, s:i, s:b, s:I, s:I, s:I, s:I, s:I}", "name", c->stream,
                   "subjects", subjects, "retention", c->queue ? "workqueue" : "limits", "discard",
                   c->queue ? "new" : "old", "storage", "file", "num_replicas", replicas_of(d),
-                  "allow_direct", 1, "max_msgs", normalize_limit(shape->messages_max), "max_bytes",
-                  normalize_limit(shape->bytes_max), "max_age",
-                  (json_int_t)(shape->age_ns > 0 ? shape->age_ns : 0), "max_msgs_per_subject",
-                  normalize_limit(shape->per_subject_max), "max_msg_size",
-                  normalize_limit(shape->message_bytes_max));
+                  "allow_direct", 1, "max_msgs", normalize_limit(wanted->messages_max), "max_bytes",
+                  normalize_limit(wanted->bytes_max), "max_age",
+                  (json_int_t)(wanted->age_ns > 0 ? wanted->age_ns : 0), "max_msgs_per_subject",
+                  normalize_limit(wanted->per_subject_max), "max_msg_size",
+                  normalize_limit(wanted->message_bytes_max));
 
     if (c->owner)
         write_owner(config, c->owner);
     return config;
 }
 
-static json_t *build_notes_config(const struct replicator_driver *d, const struct stream_change *c)
+static json_t *build_metadata_config(const struct replicator_driver *d,
+                                     const struct stream_change *c)
 {
     return json_pack("{s:s, s:[o], s:s, s:i, s:i}", "name", c->stream, "subjects",
-                     string_of(c->shape->subjects[0]), "storage", "file", "max_msgs_per_subject", 1,
-                     "num_replicas", replicas_of(d));
+                     string_of(c->config->subjects[0]), "storage", "file", "max_msgs_per_subject",
+                     1, "num_replicas", replicas_of(d));
 }
 
 static json_t *build_consumer_config(const char *queue, const struct replication_consumer *w)
@@ -385,9 +386,9 @@ static bool change_stream(void *context, const struct stream_change *c, const ch
     case STREAM_UPDATE:
         body = build_stream_config(d, c);
         break;
-    case STREAM_CREATE_NOTES:
+    case STREAM_CREATE_METADATA:
         what = "STREAM.CREATE";
-        body = build_notes_config(d, c);
+        body = build_metadata_config(d, c);
         break;
     case STREAM_ADD_WORKERS:
         what = "CONSUMER.DURABLE.CREATE";

@@ -42,14 +42,14 @@ static char *next_time(struct model_bus *b)
 
 static void configure(struct model_bus *b, struct model_stream *s, const struct stream_change *c)
 {
-    struct bytes *subjects = arena_array(&b->mem, c->shape->subjects_n, sizeof(*subjects));
+    struct bytes *subjects = arena_array(&b->mem, c->config->subjects_n, sizeof(*subjects));
 
-    for (uint32_t i = 0; i < c->shape->subjects_n; i++)
-        subjects[i] = arena_bytes(&b->mem, c->shape->subjects[i]);
-    s->info.shape = *c->shape;
-    s->info.shape.subjects = subjects;
-    s->info.shape.consumers = NULL;
-    s->info.shape.consumers_n = 0;
+    for (uint32_t i = 0; i < c->config->subjects_n; i++)
+        subjects[i] = arena_bytes(&b->mem, c->config->subjects[i]);
+    s->info.config = *c->config;
+    s->info.config.subjects = subjects;
+    s->info.config.consumers = NULL;
+    s->info.config.consumers_n = 0;
     s->info.queue = c->queue;
     s->info.closed = false;
     s->info.ours = c->owner != NULL;
@@ -67,7 +67,7 @@ static void create_stream(struct model_bus *b, const struct stream_change *c)
 
     s->name = arena_str(&b->mem, bytes_str(c->stream));
     s->info.origin = next_time(b);
-    s->last_per_subject = c->kind == STREAM_CREATE_NOTES;
+    s->last_per_subject = c->kind == STREAM_CREATE_METADATA;
     configure(b, s, c);
     s->next = b->streams;
     b->streams = s;
@@ -97,7 +97,7 @@ static void add_workers(struct model_bus *b, struct model_stream *s,
 const char *model_bus_change(struct model_bus *b, const struct stream_change *c)
 {
     struct model_stream *s = model_bus_stream(b, c->stream);
-    bool creates = c->kind == STREAM_CREATE || c->kind == STREAM_CREATE_NOTES;
+    bool creates = c->kind == STREAM_CREATE || c->kind == STREAM_CREATE_METADATA;
 
     if (creates != !s)
         return s ? "stream name already in use" : "stream not found";
@@ -153,8 +153,8 @@ void model_bus_delete(struct model_bus *b, struct model_stream *s, uint64_t seq)
 static struct model_stream *stream_for(const struct model_bus *b, struct bytes subject)
 {
     for (struct model_stream *s = b->streams; s; s = s->next) {
-        for (uint32_t i = 0; !s->info.closed && i < s->info.shape.subjects_n; i++) {
-            if (subject_matches(s->info.shape.subjects[i], subject))
+        for (uint32_t i = 0; !s->info.closed && i < s->info.config.subjects_n; i++) {
+            if (subject_matches(s->info.config.subjects[i], subject))
                 return s;
         }
     }
@@ -201,8 +201,8 @@ enum publish_outcome model_bus_publish(struct model_bus *b, struct nats_message 
     if (nats_number_read(&expected, nats_frame_header(m.headers, "Nats-Expected-Last-Sequence")) &&
         expected != s->info.last_seq)
         return PUBLISH_REFUSED;
-    if (s->info.queue && s->info.shape.messages_max > 0 &&
-        s->messages_n >= (size_t)s->info.shape.messages_max)
+    if (s->info.queue && s->info.config.messages_max > 0 &&
+        s->messages_n >= (size_t)s->info.config.messages_max)
         return PUBLISH_REFUSED;
     if (id.len && !b->forgets_ids) {
         s->ids = mem_grow(s->ids, s->ids_n + 1, sizeof(*s->ids));

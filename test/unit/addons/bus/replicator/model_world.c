@@ -266,7 +266,7 @@ static size_t list_deleted(void *context, const char *name, const uint64_t **ret
     return n;
 }
 
-static bool list_workers(void *context, const char *name, struct replication_config *shape,
+static bool list_workers(void *context, const char *name, struct replication_config *config,
                          struct arena *mem)
 {
     struct site *s = context;
@@ -275,8 +275,8 @@ static bool list_workers(void *context, const char *name, struct replication_con
     (void)mem;
     if (!start_reads(s, 1) || !stream)
         return false;
-    shape->consumers = stream->workers;
-    shape->consumers_n = (uint32_t)stream->info.consumers;
+    config->consumers = stream->workers;
+    config->consumers_n = (uint32_t)stream->info.consumers;
     return true;
 }
 
@@ -297,13 +297,14 @@ static bool prepare_dead_letters(void *context, bool with_service)
 {
     struct site *s = context;
     struct bytes subjects = bytes_str("dead.>");
-    struct replication_config shape = {.subjects = &subjects, .subjects_n = 1};
+    struct replication_config config = {.subjects = &subjects, .subjects_n = 1};
 
     (void)with_service;
     if (!start_reads(s, 1))
         return false;
     (void)model_bus_change(
-        &s->bus, &(struct stream_change){.kind = STREAM_CREATE, .stream = "DEAD", .shape = &shape});
+        &s->bus,
+        &(struct stream_change){.kind = STREAM_CREATE, .stream = "DEAD", .config = &config});
     return true;
 }
 

@@ -83,13 +83,13 @@ static void configure(struct site *s, enum stream_change_kind kind, const char *
                       const char *subject, bool queue, int64_t messages_max)
 {
     struct bytes subjects = bytes_str(subject);
-    struct replication_config shape = {
+    struct replication_config config = {
         .subjects = &subjects, .subjects_n = 1, .messages_max = messages_max};
     struct replication_consumer workers = {.name = bytes_str("workers"), .max_deliveries = 7};
 
     assert_null(model_bus_change(
         &s->bus,
-        &(struct stream_change){.kind = kind, .stream = name, .queue = queue, .shape = &shape}));
+        &(struct stream_change){.kind = kind, .stream = name, .queue = queue, .config = &config}));
     if (queue)
         assert_null(model_bus_change(&s->bus, &(struct stream_change){.kind = STREAM_ADD_WORKERS,
                                                                       .stream = name,
