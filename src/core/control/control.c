@@ -184,7 +184,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     authorizer_start(c, t);
     audit_start(ctx->audit, t, start);
     app_token_init_key(ctx, start);
-    context_update_token_scope(ctx, t);
+    context_update_token_origin(ctx, t);
     load_rows(c, t);
     ingress_start(&c->ingress, ctx, start->ingress);
     network_start(&c->network, ctx, t, start);

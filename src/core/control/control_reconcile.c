@@ -64,7 +64,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
     catalog_trim_cache(&ctx->catalog);
     if (t->ring && key32_is_zero(&ctx->bus_key) && !key32_is_zero(&t->ring->secret))
         bus_keys_derive(&ctx->bus_key, &t->ring->secret);
-    context_update_token_scope(ctx, t);
+    context_update_token_origin(ctx, t);
     voter_reconfig_poll_stage(&c->kv, ctx);
     bool overdue = t->now_us >= ctx->deadline_us;
 

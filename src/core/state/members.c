@@ -1,6 +1,7 @@
 /*
  * Each node has one struct, derived from its member row and its verdict. The node holds a reference to the row's
- * content. The decoded row is cached in the content, so states that share the content share the decoded row too.
+ * content. The decoded row is cached in the content, which is reference-counted, so simulated hosts that hold the same
+ * row decode it only once.
  */
 #include "core/state/members.h"
 
@@ -34,7 +35,7 @@ struct node {
 _Static_assert(sizeof(struct node) <= 56, "what a peer keeps of its own for each member is small");
 
 /* The decoded verdict about a member. Most members have none. */
-struct accusation {
+struct verdict_entry {
     struct ulid id; /* must be first, for the ulid_index */
     uint64_t incarnation, stamp;
     kith_time grace_until_us; /* a stale verdict is ignored until this wall-clock time; else 0 */
@@ -48,7 +49,7 @@ struct members {
     uint32_t *alive; /* numbers of the live nodes, unordered, for random picks */
     size_t capacity; /* of `by_id` and `alive` */
     size_t count, alive_n, dead_n;
-    struct ulid_index nodes, accusations;
+    struct ulid_index nodes, verdicts;
     kith_time due_us;         /* members_expire() has no work before this wall-clock time */
     kith_time grace_start_us; /* wall-clock start of MEMBERS_START_GRACE */
     struct content *previous; /* keeps the row of the last `ret_before` valid */
@@ -81,9 +82,9 @@ static size_t rank_of(const struct members *m, const struct ulid *id)
     return low;
 }
 
-static struct accusation *find_accusation(const struct members *m, const struct node *n)
+static struct verdict_entry *find_verdict(const struct members *m, const struct node *n)
 {
-    return (struct accusation *)(uintptr_t)ulid_index_find(&m->accusations, &n->member.id);
+    return (struct verdict_entry *)(uintptr_t)ulid_index_find(&m->verdicts, &n->member.id);
 }
 
 /* Returns the content that the node references for its member row, or NULL if it has no row. */
@@ -105,10 +106,10 @@ void members_free(struct members *m)
     if (!m)
         return;
     for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
-        struct accusation *a = find_accusation(m, n);
+        struct verdict_entry *a = find_verdict(m, n);
 
         if (a)
-            ulid_index_remove(&m->accusations, &a->id);
+            ulid_index_remove(&m->verdicts, &a->id);
         mem_free(a);
         content_release(node_content(n));
     }
@@ -118,7 +119,7 @@ void members_free(struct members *m)
     mem_free(m->by_id);
     mem_free(m->alive);
     ulid_index_deinit(&m->nodes);
-    ulid_index_deinit(&m->accusations);
+    ulid_index_deinit(&m->verdicts);
     content_release(m->previous);
     arena_deinit(&m->scratch);
     mem_free(m);
@@ -214,7 +215,7 @@ static bool was_unreachable(const struct members *m, const struct ulid *id, kith
     return member && (member->state != MEMBER_STATE_ALIVE || member->changed_wall_us >= since_us);
 }
 
-/* Whether the verdict is old, its author has been unreachable since writing it, and the accused was alive here the
+/* Whether the verdict is old, its author has been unreachable since writing it, and its subject was alive here the
  * whole time. */
 static bool is_stale_verdict(const struct members *m, const struct node *n, const struct row *row,
                              const struct verdict_row *v, kith_time wall_us)
@@ -229,14 +230,14 @@ static bool is_stale_verdict(const struct members *m, const struct node *n, cons
 static void apply_verdict(struct members *m, struct node *n, const struct row *row,
                           kith_time wall_us)
 {
-    struct accusation *a = find_accusation(m, n);
+    struct verdict_entry *a = find_verdict(m, n);
     struct verdict_row v = {0};
     struct wire_error err;
 
     if (!a) {
         a = mem_alloc(sizeof(*a));
         a->id = n->member.id;
-        ulid_index_add(&m->accusations, &a->id);
+        ulid_index_add(&m->verdicts, &a->id);
     }
     a->active = (row->flags & ROW_TOMBSTONE) == 0;
     if (a->active) {
@@ -256,12 +257,12 @@ static void apply_verdict(struct members *m, struct node *n, const struct row *r
 
 /* A member stays forgotten, regardless of its incarnation, until it starts over with empty state (`reset_stamp` is the
  * timestamp of that). `a` may be NULL, here and below. */
-static bool is_forgotten(const struct member *m, const struct accusation *a)
+static bool is_forgotten(const struct member *m, const struct verdict_entry *a)
 {
     return a && a->active && a->forgets && (!m->row || m->row->reset_stamp < a->stamp);
 }
 
-static bool verdict_applies(const struct member *m, const struct accusation *a,
+static bool verdict_applies(const struct member *m, const struct verdict_entry *a,
                             uint64_t incarnation)
 {
     return is_forgotten(m, a) ||
@@ -269,7 +270,7 @@ static bool verdict_applies(const struct member *m, const struct accusation *a,
 }
 
 /* row->return_within_ms is the downtime that a member announced when it stopped. */
-static enum member_state derive_state(const struct member *m, const struct accusation *a)
+static enum member_state derive_state(const struct member *m, const struct verdict_entry *a)
 {
     if (!m->row)
         return a && a->active ? MEMBER_STATE_DEAD : MEMBER_STATE_UNKNOWN;
@@ -375,7 +376,7 @@ static void update_member_state(struct members *m, struct node *n, bool was_dead
 {
     struct member *member = &n->member;
     enum member_state before = member->state;
-    const struct accusation *a = find_accusation(m, n);
+    const struct verdict_entry *a = find_verdict(m, n);
 
     member->state = derive_state(member, a);
     member->forgotten = is_forgotten(member, a);
@@ -392,7 +393,7 @@ bool members_expire(struct members *m, kith_time wall_us, struct member *ret_bef
         return false;
     m->due_us = KITH_NEVER;
     for (struct node *n = first_node(m); n; n = node_at(m, n->next)) {
-        struct accusation *a = find_accusation(m, n);
+        struct verdict_entry *a = find_verdict(m, n);
         kith_time grace_until_us = a ? a->grace_until_us : 0;
 
         if (!n->member.restarting && !grace_until_us)

@@ -13,8 +13,8 @@
  * frame from a member that has kept running, since that member has the announcements.
  *
  * An isolated host considers all others dead, and spreads these verdicts when it returns. Such a verdict is usually
- * false if it is older than MEMBERS_STALE_VERDICT and concerns a member that was alive here the whole time. So the
- * accused has MEMBERS_REFUTE_GRACE to refute it before it becomes visible to other modules.
+ * false if it is older than MEMBERS_STALE_VERDICT and concerns a member that was alive here the whole time. So that
+ * member has MEMBERS_REFUTE_GRACE to refute it before it becomes visible to other modules.
  *
  * A member that has left stays LEFT when others later declare it dead. The module holds a reference to the data that it
  * returns, so that data stays valid when the state releases it.
@@ -34,16 +34,16 @@ struct members;
  *
  *   1  release 0.1
  *   2  stores and forwards rows that it cannot decode (core/state/merge.h)
- *   3  commit 436b2a3
+ *   3  secrets, roles, the audit log, the message bus, feature flags, key rotation, standby clusters
  *   4  stacks, private networks, volumes, and everything else added before the next release
  *
  * The fields of a service specification declare their levels in proto/service.toml.
  */
 #define FEATURE_LEVEL      4
-#define FEATURE_VERSIONS   2 /* table version */
+#define FEATURE_VERSIONS   2 /* version history of services */
 #define FEATURE_HOST_QUERY 2 /* a slot moves only after its previous host was queried */
 #define FEATURE_DOLLAR     2 /* the escape ${$} in service variables */
-#define FEATURE_HISTORY    2 /* message get_history */
+#define FEATURE_HISTORY    2 /* queries of the metrics history */
 #define FEATURE_ALERTS     2 /* table alert */
 #define FEATURE_VALUES     2 /* KV values larger than KEYS_VALUE_MAX_LEGACY */
 #define FEATURE_LEASES     2 /* partition: quorum and owner, table lease */
@@ -59,21 +59,21 @@ struct members;
 #define FEATURE_AUDIT         3 /* tables audit and audit_head, message get_audit */
 #define FEATURE_HEALTH        3 /* startup, liveness, on_loss, message get_health, table past_edges */
 #define FEATURE_ROTATION      3 /* new keys of ring and issuer, tables rotation and rotated */
-#define FEATURE_REALMS        3 /* table realm */
+#define FEATURE_REALMS        3 /* failover to a standby cluster */
 #define FEATURE_BATCHES       3 /* tables batch and decision, the commands rename and collect */
 #define FEATURE_STACKS        4 /* table stack, rules on stacks */
-#define FEATURE_REMOTE_TOPICS 3 /* topic_message.abroad */
-#define FEATURE_RENEWALS      4 /* message confirm_renewal, paxos_request.ending */
-#define FEATURE_RECEIVERS     4 /* alert_receiver.alertmanager */
+#define FEATURE_REMOTE_TOPICS 3 /* topic messages from other clusters */
+#define FEATURE_RENEWALS      4 /* a quorum confirms session renewals */
+#define FEATURE_RECEIVERS     4 /* Alertmanager as an alert receiver */
 #define FEATURE_HTTPS         4 /* table certificate, the row `https` */
 #define FEATURE_INGRESS       4 /* the row `ingress`, more characters in ingress paths */
-#define FEATURE_NAME_LEASES   4 /* claim_lease.name_key */
+#define FEATURE_NAME_LEASES   4 /* slot leases also cover the service name */
 #define FEATURE_NETWORKS      4 /* tables network and service_address */
 #define FEATURE_STORAGE       4 /* volumes, table stored, moves of job data and by numeric ids */
 #define FEATURE_IMAGES        4 /* table image, streams for images, container_spec.digest */
-#define FEATURE_LOG_LISTS     4 /* message list_logs */
+#define FEATURE_LOG_LISTS     4 /* listing a host's logs */
 #define FEATURE_BACKUPS       4 /* table backup */
-#define FEATURE_CASTS         4 /* message casts */
+#define FEATURE_CASTS         4 /* several broadcasts in one frame */
 #define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

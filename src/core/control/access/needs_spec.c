@@ -3,7 +3,8 @@
  * not get access that the caller who applies it lacks. proto/service.toml declares which kind of permission each
  * field needs (WIRE_NEEDS_*), and require_for_value() implements each kind.
  *
- * A stack is a group of services that are deployed together.
+ * Here `needs` means required permissions, not the dependencies of a service. A stack is a group of services that are
+ * deployed together.
  */
 #include "core/control/access/required_permissions.h"
 
@@ -47,8 +48,8 @@ void needs_add_prefix_stacks(struct needs *n, struct bytes stack, struct bytes n
     }
 }
 
-/* A caller may use a volume if it may run the volume's owner. A stack creates only volumes with its own prefix, so
- * that it cannot squat on the name of another stack's volume. */
+/* A caller may use a volume if it has the `run` permission on the stack or service that owns it. A stack creates only
+ * volumes with its own prefix, so that it cannot squat on the name of another stack's volume. */
 void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack)
 {
     const struct volume *v = volumes_find(&n->control->context.catalog.volumes, name);
@@ -112,7 +113,7 @@ static bool gives_host_access(const struct service_spec *spec, const struct spec
     case WIRE_NEEDS_HOST_CAPABILITY:
         return (capabilities_parse(text) &
                 ~capabilities_safe_set(spec->network.mode != NETWORK_MODE_HOST)) != 0;
-    case WIRE_NEEDS_HOST_SCORE:
+    case WIRE_NEEDS_HOST_SCORE: /* A negative OOM score makes the kernel kill others first. */
         return spec->container.oom_score_adj < 0;
     case WIRE_NEEDS_HOST_LIMIT:
         return (bytes_equal_str(text, "rtprio") || bytes_equal_str(text, "nice")) &&
@@ -213,7 +214,7 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
     case WIRE_NEEDS_SEE:
         require_for_reference(check, ACCESS_PERMISSION_SEE, text);
         break;
-    /* A name that is not a service is a tag, and remains one (commands/spec_ownership.h). */
+    /* A name that matches no service is a plain tag and needs no permission (commands/spec_ownership.h). */
     case WIRE_NEEDS_SHARE:
         if (catalog_find(&n->control->context.catalog, text))
             require_for_reference(check, ACCESS_PERMISSION_RUN, text);

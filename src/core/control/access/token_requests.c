@@ -28,8 +28,8 @@ static void encode_list(struct access_call *a, const struct token_row *tokens, u
 {
     struct token_list response = {.tokens = tokens,
                                   .tokens_n = n,
-                                  .cluster = a->context->token_scope.cluster,
-                                  .ring_public = a->context->token_scope.ring_public};
+                                  .cluster = a->context->token_origin.cluster,
+                                  .ring_public = a->context->token_origin.ring_public};
 
     token_list_encode(out, &response);
 }

@@ -55,7 +55,8 @@ static void record_exit(struct recent_exits *e, const struct catalog *c)
     e->instance[e->count++] = *instance_id(i);
 }
 
-/* A realm row can change which services are on standby (catalog/realm_rows.h), so all services are reloaded. */
+/* A realm is a group of services and data that fails over between clusters. Its row can change which services are on
+ * standby (catalog/realm_rows.h), so all services are reloaded. */
 static void on_realm_row(struct context *c, struct turn *t)
 {
     struct service *s;
@@ -93,26 +94,26 @@ void context_on_row(struct context *c, struct turn *t, const struct row *row)
         record_exit(&c->recent_exits, &c->catalog);
     if (c->catalog.last_row_irrelevant)
         return;
-    remote_only = c->instances_steady && !c->catalog.last_row_local &&
+    remote_only = c->local_instances_stable && !c->catalog.last_row_local &&
                   (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
     c->dirty = c->dirty || !remote_only;
     c->cluster_dirty = true;
 }
 
-void context_update_token_scope(struct context *c, const struct turn *t)
+void context_update_token_origin(struct context *c, const struct turn *t)
 {
     struct curve_pair ring;
 
-    c->token_scope.cluster = t->post->cluster;
+    c->token_origin.cluster = t->post->cluster;
     if (t->ring && !key32_is_zero(&t->ring->latest)) {
-        c->token_scope.ring_public = t->ring->latest;
+        c->token_origin.ring_public = t->ring->latest;
         return;
     }
-    if (!t->ring || key32_compare(&c->token_scope_ring, &t->ring->secret) == 0)
+    if (!t->ring || key32_compare(&c->token_origin_ring, &t->ring->secret) == 0)
         return;
-    c->token_scope_ring = t->ring->secret;
-    keys_curve_pair_from_secret(&ring, &c->token_scope_ring);
-    c->token_scope.ring_public = ring.public_key;
+    c->token_origin_ring = t->ring->secret;
+    keys_curve_pair_from_secret(&ring, &c->token_origin_ring);
+    c->token_origin.ring_public = ring.public_key;
     keys_wipe(&ring, sizeof(ring));
 }
 

@@ -40,12 +40,12 @@ struct context {
     struct network *network; /* this host's part in the private networks (network/network.h) */
     /* The key of the message bus: bus_keys_derive() of the key ring's secret. Zero until known. */
     struct key32 bus_key;
-    bool mesh_check_due;              /* Check now whether the mesh is in use, and check its CAs. */
-    bool mesh_stale_reload;           /* As in mesh_status. */
-    struct rolebook rolebook;         /* Roles and their permissions. */
-    struct bearer_origin token_scope; /* Identifies this cluster in tokens. */
-    struct key32 token_scope_ring;    /* The ring secret that `token_scope` was derived from. */
-    struct key32 token_key;           /* This host's key for deriving its instances' tokens. */
+    bool mesh_check_due;      /* Check now whether the mesh is in use, and check its CAs. */
+    bool mesh_stale_reload;   /* As in mesh_status. */
+    struct rolebook rolebook; /* Roles and their permissions. */
+    struct bearer_origin token_origin; /* Identifies this cluster in tokens. */
+    struct key32 token_origin_ring;    /* The ring secret that `token_origin` was derived from. */
+    struct key32 token_key;            /* This host's key for deriving its instances' tokens. */
     struct ulid self;
     struct curve_pair host_key_pair; /* Secrets for this host are sealed to this key. */
     struct hostaddr host;
@@ -63,12 +63,13 @@ struct context {
     /* Like `dirty`, but also for changes that do not affect this host: see context_on_row(). */
     bool cluster_dirty;
     bool kv_dirty; /* Only the consensus on KV keys needs to be reconciled. */
-    /* The local instances depend only on their own slots and services (host.h). */
-    bool instances_steady;
+    /* This host is not leaving or draining, and every local instance is `stable`: only rows about its own slot or
+     * service can affect it. */
+    bool local_instances_stable;
     kith_time deadline_us;    /* Next deadline of all modules except the KV store's consensus. */
     kith_time kv_deadline_us; /* Next deadline of the KV store's consensus. */
     kith_time wall_offset_us, boot_offset_us; /* Offsets from the monotonic clock. */
-    uint64_t last_transfer_id; /* The last id of an effect that completes with EVENT_DATA_MOVED. */
+    uint64_t last_transfer_id; /* Counter for ids that match EVENT_DATA_MOVED to its request. */
     struct drains drains;      /* Hosts that are excluded from placement. */
     struct data_lock data_lock;
     struct pool_access pool_access;
@@ -82,8 +83,8 @@ struct context {
 
 void context_deinit(struct context *c);
 
-/* Updates `token_scope`. Call it when the cluster id or the key ring may have changed. */
-void context_update_token_scope(struct context *c, const struct turn *t);
+/* Updates `token_origin`. Call it when the cluster id or the key ring may have changed. */
+void context_update_token_origin(struct context *c, const struct turn *t);
 
 /* Writes a row and updates the catalog. An unchanged value is not written again. `major`, the most significant part
  * of the row's version, and the result are as for state_put(). */
@@ -96,7 +97,7 @@ int context_replace(struct context *c, struct turn *t, enum table_id table, stru
 int context_delete(struct context *c, struct turn *t, enum table_id table, struct bytes key,
                    uint64_t major);
 /* Applies a changed row, local or replicated, to the catalog. Most rows of a large service concern other hosts.
- * While `instances_steady` is set, such rows set only `cluster_dirty`. */
+ * While `local_instances_stable` is set, such rows set only `cluster_dirty`. */
 void context_on_row(struct context *c, struct turn *t, const struct row *row);
 /* Whether the wall clock was stepped or the host was suspended since this last returned true. Deadlines based on
  * those clocks must then be recomputed. */

@@ -538,7 +538,7 @@ void host_reconcile(struct scheduler *scheduler, struct local_instances *locals,
     bool all_stable = !leaving && !drains_has(&c->drains, &c->self);
     struct local_instance *i, *next;
 
-    c->instances_steady = false;
+    c->local_instances_stable = false;
     if (all) {
         admit_placements(locals, c, t);
         slot_handover_plan_jobs(scheduler, c, t);
@@ -551,7 +551,7 @@ void host_reconcile(struct scheduler *scheduler, struct local_instances *locals,
         at_us = kith_time_min(at_us, i->deadline_us);
         all_stable = all_stable && i->stable;
     }
-    c->instances_steady = all_stable;
+    c->local_instances_stable = all_stable;
     locals->deadline_us = at_us;
 }
 

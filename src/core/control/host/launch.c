@@ -66,7 +66,7 @@ struct spec_vars launch_get_values(const struct context *c, const struct local_i
         .mesh = c->mesh_addrs,
         .mesh_ipv4 = i->network.address ? range_mesh(c->network->range) : 0,
         .bus_key = &c->bus_key,
-        .token_origin = &c->token_scope,
+        .token_origin = &c->token_origin,
         .token_key = &c->token_key,
         .token_ms = i->token_created_ms,
         .service = i->spec ? i->spec->name : (struct bytes){0},

@@ -1,3 +1,12 @@
+/*
+ * Terms of the plan (proto/network.toml):
+ *
+ *   link group    containers with the same stack and networks, which share firewall rules and DNS names
+ *   plan_member   an allow-list entry: a link group or socket mark, and an address that it may reach
+ *   mesh number   the offset from MESH_BASE of the loopback address at which the mesh proxies a service
+ *   guarded       those loopback addresses that lead to services on private networks
+ *   confined      the allow list of isolated instances, which the firewall recognizes by their socket mark
+ */
 #include "core/control/network/network_planner.h"
 
 #include "core/control/catalog/service_status.h"

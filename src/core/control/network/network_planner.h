@@ -8,7 +8,7 @@
  * of a group need each other to become healthy), stopping, and last those whose kithd is down while their host still
  * responds. A published port prefers local backends, which see the client's address.
  *
- * A container is included only while its address is in the block that its host holds.
+ * A container is included only while its address is in its host's subnet.
  */
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/endpoints/endpoint_set.h"
@@ -30,7 +30,8 @@ struct network_planner {
     bool uses_mesh; /* output: a local container shares a network with a service in the mesh */
 };
 
-/* Fills the lists of *plan, whose range and block are set. They borrow from mem and the catalog. */
+/* Fills the lists of *plan, whose `range` (the cluster CIDR) and `block` (this host's subnet) must be set. The lists
+ * borrow from mem and the catalog. */
 void network_planner_fill(struct network_planner *p, struct network_plan *plan);
 
 #endif

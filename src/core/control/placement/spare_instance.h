@@ -8,7 +8,7 @@
 #include "core/control/catalog/service_status.h"
 
 /* Returns a healthy instance of slot `from` or, if `from` is NULL, of any slot that has a second healthy one.
- * Returns NULL if there is none. */
+ * Returns NULL if there is none, or if the service is stateful, uses ${slot} or is not PARTITION_AVAILABLE. */
 const struct instance *spare_instance_find(const struct catalog *c, const struct service *s,
                                            const struct slot *from);
 /* Finds the lowest wanted slot that has not completed and has no healthy instance. Returns false if there is none. */
