@@ -35,7 +35,7 @@ static int begin_full_update(struct lookups *l)
                             "replaced, and its readers need this version's libkith");
         break;
     case LOOKUP_TORN:
-    case LOOKUP_FOREIGN:
+    case LOOKUP_WRONG_FORMAT:
         log_line(LOG_WARN_, "the lookup file is damaged: it will be replaced");
         break;
     default:

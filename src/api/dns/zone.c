@@ -251,7 +251,7 @@ static int read_row_consistent(struct zone_answer *ret, struct zone_query *zq,
         ret->answers = NULL;
         problem = lookup_find(map, name, &row);
         if (problem)
-            return problem == LOOKUP_NONE ? ZONE_ABSENT : ZONE_UNREADABLE;
+            return problem == LOOKUP_NO_ROW ? ZONE_ABSENT : ZONE_UNREADABLE;
         if (!row.gone)
             problem = read_row(ret, zq, &row, rotation);
     } while (!lookup_is_unchanged(&row));

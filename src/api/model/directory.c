@@ -601,7 +601,7 @@ static const struct dir_service *read_service(struct directory *d, struct dir_na
     arena_reset(&v->mem);
     int problem = d->host.read(d->host.arg, n->name, &v->mem, &info);
 
-    d->read_failed = d->read_failed || (problem && problem != LOOKUP_NONE);
+    d->read_failed = d->read_failed || (problem && problem != LOOKUP_NO_ROW);
     if (problem)
         return NULL;
     v->service = (struct dir_service){.name = n->name,

@@ -57,7 +57,7 @@ void native_flag_value(struct exchange *x)
     json_t *value = NULL;
     int problem = evaluate_flag(x, &ctx, &value);
 
-    if (problem == LOOKUP_NONE)
+    if (problem == LOOKUP_NO_ROW)
         response_error(x, 404, "not_found", "there is no flag " BYTES_FMT,
                        BYTES_ARG(x->match.args[0]));
     else if (problem)
@@ -139,7 +139,7 @@ void native_ofrep_flag(struct exchange *x)
         return;
     int problem = evaluate_flag(x, &ctx, &value);
 
-    if (problem == LOOKUP_NONE)
+    if (problem == LOOKUP_NO_ROW)
         respond_ofrep_error(x, 404, "FLAG_NOT_FOUND", "there is no flag of this name");
     else if (problem)
         respond_ofrep_error(x, 500, /* code= */ NULL, UNREADABLE);

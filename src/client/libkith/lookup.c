@@ -79,7 +79,7 @@ int kith_lookup(struct kith_reader *k, const char *service, const struct kith_fi
 
 /* ---- all services ---- */
 
-/* Reads the service in a hash table slot. Returns 0, LOOKUP_NONE if it has none, or LOOKUP_TORN. */
+/* Reads the service in a hash table slot. Returns 0, LOOKUP_NO_ROW if it has none, or LOOKUP_TORN. */
 static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_service *ret)
 {
     struct lookup_row_ref row;
@@ -98,7 +98,7 @@ static int read_slot(const struct lookup_map *map, uint64_t i, struct kith_servi
     } while (!lookup_is_unchanged(&row));
     if (!good)
         return LOOKUP_TORN;
-    return row.gone ? LOOKUP_NONE : 0;
+    return row.gone ? LOOKUP_NO_ROW : 0;
 }
 
 int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_service *ret)
@@ -110,11 +110,11 @@ int kith_next(struct kith_reader *k, struct kith_cursor *cursor, struct kith_ser
         return reader_error(problem);
     if (cursor->generation != ref.map->generation)
         *cursor = (struct kith_cursor){.generation = ref.map->generation};
-    problem = LOOKUP_NONE;
-    while (problem == LOOKUP_NONE && cursor->at < ref.map->slots)
+    problem = LOOKUP_NO_ROW;
+    while (problem == LOOKUP_NO_ROW && cursor->at < ref.map->slots)
         problem = read_slot(ref.map, cursor->at++, ret);
     mapper_leave(k->mapper, &ref);
-    return problem == LOOKUP_NONE ? KITH_END : problem ? reader_error(problem) : 0;
+    return problem == LOOKUP_NO_ROW ? KITH_END : problem ? reader_error(problem) : 0;
 }
 
 /* ---- watching ---- */

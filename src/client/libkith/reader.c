@@ -37,13 +37,13 @@ void kith_close(struct kith_reader *k)
 int reader_error(int problem)
 {
     switch (problem) {
-    case LOOKUP_NONE:
+    case LOOKUP_NO_ROW:
         return KITH_UNKNOWN;
     case LOOKUP_ABSENT:
         return KITH_NO_FILE;
     case LOOKUP_DENIED:
         return KITH_NOT_ALLOWED;
-    case LOOKUP_FOREIGN:
+    case LOOKUP_WRONG_FORMAT:
         return KITH_FOREIGN;
     case LOOKUP_WRONG_VERSION:
         return KITH_OTHER_VERSION;

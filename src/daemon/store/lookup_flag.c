@@ -6,7 +6,7 @@ static int evaluate_row(const struct lookup_row_ref *row, struct flag_context *s
                         struct flag_choice *ret, char *text, size_t size)
 {
     if (lookup_get(&row->at[LOOKUP_ROW_NAMES]) & LOOKUP_ROW_GONE)
-        return LOOKUP_NONE;
+        return LOOKUP_NO_ROW;
     if (!lookup_in_bounds(row, row->endpoints_at, 0))
         return LOOKUP_TORN;
     struct flag_words words = {row->at + row->endpoints_at, row->words - row->endpoints_at};

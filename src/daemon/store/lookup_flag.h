@@ -5,7 +5,7 @@
 #include "daemon/store/lookup_map.h"
 
 /* Evaluates the flag for `subject` on a consistent snapshot, and copies as much of the value's text as fits into
- * `size` (flag_copy_text()). Sets subject->now_ms if a rule depends on the time. Returns 0, LOOKUP_NONE or
+ * `size` (flag_copy_text()). Sets subject->now_ms if a rule depends on the time. Returns 0, LOOKUP_NO_ROW or
  * LOOKUP_TORN. */
 int lookup_flag_evaluate(const struct lookup_map *m, const struct lookup_name *name,
                          struct flag_context *subject, struct flag_choice *ret, char *text,

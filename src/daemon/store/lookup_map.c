@@ -45,7 +45,7 @@ static bool is_layout_valid(const struct lookup_map *m)
            m->heap_at >= m->slots_at + m->slots * 2 && m->heap_at <= m->file_words;
 }
 
-/* Fills *m from the header. Returns 0, LOOKUP_FOREIGN, LOOKUP_WRONG_VERSION or LOOKUP_TORN. */
+/* Fills *m from the header. Returns 0, LOOKUP_WRONG_FORMAT, LOOKUP_WRONG_VERSION or LOOKUP_TORN. */
 static int read_header(struct lookup_map *m)
 {
     uint64_t w[LOOKUP_FIXED_WORDS], checksum = 0;
@@ -57,7 +57,7 @@ static int read_header(struct lookup_map *m)
     }
     if (w[LOOKUP_AT_MAGIC] != LOOKUP_MAGIC)
         return swap_bytes(w[LOOKUP_AT_MAGIC]) == LOOKUP_MAGIC ? LOOKUP_WRONG_VERSION
-                                                              : LOOKUP_FOREIGN;
+                                                              : LOOKUP_WRONG_FORMAT;
     if (w[LOOKUP_AT_VERSION] != LOOKUP_VERSION)
         return LOOKUP_WRONG_VERSION;
     m->slots_at = w[LOOKUP_AT_SLOTS_AT];
@@ -89,7 +89,7 @@ static int map_file(struct lookup_map *m, int fd)
     if (fstat(fd, &st))
         return LOOKUP_SYSTEM;
     if (!S_ISREG(st.st_mode) || st.st_size < LOOKUP_HEADER_WORDS * 8 || st.st_size % 8)
-        return LOOKUP_FOREIGN;
+        return LOOKUP_WRONG_FORMAT;
     void *p = mmap(NULL, (size_t)st.st_size, PROT_READ, MAP_SHARED, fd, 0);
 
     if (p == MAP_FAILED)
@@ -231,7 +231,7 @@ static int find_row(const struct lookup_map *m, const struct lookup_name *name,
         uint64_t entry = lookup_get_acquire(slot);
 
         if (!entry)
-            return LOOKUP_NONE;
+            return LOOKUP_NO_ROW;
         if (((entry ^ name->hash) & LOOKUP_SLOT_TAG) == 0) {
             int problem = load_row(m, slot, ret);
 
@@ -246,14 +246,14 @@ static int find_row(const struct lookup_map *m, const struct lookup_name *name,
         }
         i++;
     }
-    return tries ? LOOKUP_TORN : LOOKUP_NONE;
+    return tries ? LOOKUP_TORN : LOOKUP_NO_ROW;
 }
 
 int lookup_find(const struct lookup_map *m, const struct lookup_name *name,
                 struct lookup_row_ref *ret)
 {
     if (name->space_len > LOOKUP_NAME_MAX || name->name_len > LOOKUP_NAME_MAX)
-        return LOOKUP_NONE;
+        return LOOKUP_NO_ROW;
     return find_row(m, name, ret);
 }
 
@@ -262,7 +262,7 @@ int lookup_row_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref 
     const uint64_t *slot = slot_of(m, i);
 
     if (!lookup_get_acquire(slot))
-        return LOOKUP_NONE;
+        return LOOKUP_NO_ROW;
     return load_row(m, slot, ret);
 }
 
@@ -300,7 +300,7 @@ int lookup_map_verify(const struct lookup_map *m)
         struct lookup_row_ref row;
         int problem = lookup_row_at(m, i, &row);
 
-        if (problem == LOOKUP_NONE)
+        if (problem == LOOKUP_NO_ROW)
             continue;
         if (problem || !is_row_intact(&row))
             return LOOKUP_TORN;

@@ -1,9 +1,10 @@
 #ifndef KITH_STORE_LOOKUP_MAP_H
 #define KITH_STORE_LOOKUP_MAP_H
 /*
- * One lookup file (lookup_format.h), mapped for reading. It trusts nothing that it reads: whatever the file holds, and
- * even during concurrent writes, no call reads out of bounds or loops forever. After lookup_map_open() there is no
- * lock, no allocation, no system call and no write. Any number of threads may share one map.
+ * Reads a lookup file (lookup_format.h): the memory-mapped hash table in which the daemon publishes service endpoints
+ * to local applications. The reader trusts nothing that it reads: whatever the file holds, and even during concurrent
+ * writes, no call reads out of bounds or loops forever. After lookup_map_open() there is no lock, no allocation, no
+ * system call and no write. Any number of threads may share one map.
  *
  *     do {
  *         problem = lookup_find(map, ..., &row);
@@ -21,11 +22,11 @@
 enum lookup_problem {
     LOOKUP_ABSENT = 1,    /* no such file: the daemon has not run here, or uses another path */
     LOOKUP_DENIED,        /* permission denied */
-    LOOKUP_FOREIGN,       /* not a lookup file */
+    LOOKUP_WRONG_FORMAT,  /* the file exists, but is not a lookup file */
     LOOKUP_WRONG_VERSION, /* another format version or byte order */
     LOOKUP_TORN,          /* truncated or damaged */
     LOOKUP_SYSTEM,        /* a system call failed; see errno */
-    LOOKUP_NONE,          /* there is no such service */
+    LOOKUP_NO_ROW,        /* the file has no row for this name */
 };
 
 struct lookup_map {
@@ -55,9 +56,9 @@ int64_t lookup_map_age_us(const struct lookup_map *m);
 /* Checks every row's structure and checksum. Returns 0 or LOOKUP_TORN. Only for a file without a concurrent writer. */
 int lookup_map_verify(const struct lookup_map *m);
 
-struct lookup_name { /* a row's key; built by lookup_name() */
-    const char *space, *name;
-    size_t space_len, name_len; /* above LOOKUP_NAME_MAX, lookups return LOOKUP_NONE */
+struct lookup_name {            /* a row's key; built by lookup_name() */
+    const char *space, *name;   /* `space` is the namespace */
+    size_t space_len, name_len; /* above LOOKUP_NAME_MAX, lookups return LOOKUP_NO_ROW */
     uint64_t hash;
 };
 
@@ -77,10 +78,10 @@ static inline void lookup_prefetch(const struct lookup_map *m, uint64_t hash)
     __builtin_prefetch(m->words + m->slots_at + (hash & (m->slots - 1)));
 }
 
-/* Returns 0 if the row exists, even as a tombstone (see ret->gone). Otherwise LOOKUP_NONE or LOOKUP_TORN. */
+/* Returns 0 if the row exists, even as a tombstone (see ret->gone). Otherwise LOOKUP_NO_ROW or LOOKUP_TORN. */
 int lookup_find(const struct lookup_map *m, const struct lookup_name *name,
                 struct lookup_row_ref *ret);
-/* Gets the row in slot i < m->slots. Returns 0, LOOKUP_NONE for an empty slot, or LOOKUP_TORN. */
+/* Gets the row in slot i < m->slots. Returns 0, LOOKUP_NO_ROW for an empty slot, or LOOKUP_TORN. */
 int lookup_row_at(const struct lookup_map *m, uint64_t i, struct lookup_row_ref *ret);
 /* Returns the word that a watcher waits on, which changes with the service. If the service has no row, the word is a
  * counter that changes when this name, or another in the same hash bucket, is added. */

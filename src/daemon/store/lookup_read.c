@@ -27,7 +27,7 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
                : 0;
 }
 
-/* Finds and copies a row. Returns LOOKUP_NONE for a tombstone too. */
+/* Finds and copies a row. Returns LOOKUP_NO_ROW for a tombstone too. */
 static int find_row(const struct lookup_map *m, struct bytes space, struct bytes name,
                     struct arena *mem, struct row_copy *ret)
 {
@@ -46,7 +46,7 @@ static int find_row(const struct lookup_map *m, struct bytes space, struct bytes
     }
     if (changed)
         return LOOKUP_TORN;
-    return ret->flags & LOOKUP_ROW_GONE ? LOOKUP_NONE : 0;
+    return ret->flags & LOOKUP_ROW_GONE ? LOOKUP_NO_ROW : 0;
 }
 
 /* ---- fields of a row; each function returns false if the field is out of bounds ---- */
@@ -279,13 +279,13 @@ int lookup_read_service(const struct lookup_map *m, struct bytes space, struct b
 
     *ret = (struct lookup_service){.name_space = arena_bytes(mem, space),
                                    .name = arena_bytes(mem, name)};
-    if (problem == LOOKUP_NONE) {
+    if (problem == LOOKUP_NO_ROW) {
         problem = find_row(m, space, name, mem, &basic);
         if (problem)
             return problem;
         /* The writer adds a DETAIL row before it updates the basic row, so check whether one has appeared meanwhile. */
         problem = find_detail_row(m, space, name, mem, &detail);
-        if (problem == LOOKUP_NONE)
+        if (problem == LOOKUP_NO_ROW)
             return read_basic_row(&basic, mem, ret) ? 0 : LOOKUP_TORN;
     }
     if (problem)
@@ -378,16 +378,16 @@ static int copy_next_member(const struct lookup_map *m, uint64_t *at, struct are
         for (int tries = 0; changed && problem == 0 && tries < TRIES_MAX; tries++) {
             problem = lookup_row_at(m, *at, &row);
             if (problem == 0 && !is_member(&row) && lookup_is_unchanged(&row))
-                problem = LOOKUP_NONE;
+                problem = LOOKUP_NO_ROW;
             if (problem == 0)
                 problem = copy_row(&row, mem, ret, &changed);
         }
-        if (problem == LOOKUP_NONE || (problem == 0 && ret->flags & LOOKUP_ROW_GONE))
+        if (problem == LOOKUP_NO_ROW || (problem == 0 && ret->flags & LOOKUP_ROW_GONE))
             continue;
         ++*at;
         return changed ? LOOKUP_TORN : problem;
     }
-    return LOOKUP_NONE;
+    return LOOKUP_NO_ROW;
 }
 
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,

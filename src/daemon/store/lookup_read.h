@@ -13,7 +13,7 @@
  * A result is a consistent copy in the arena, which stays valid after the map is removed. Nothing in the file is
  * trusted: whatever it holds, no call reads out of bounds. Any number of threads may read one map.
  *
- * Each function returns 0, LOOKUP_NONE if the item does not exist, or LOOKUP_TORN if the file is damaged.
+ * Each function returns 0, LOOKUP_NO_ROW if the item does not exist, or LOOKUP_TORN if the file is damaged.
  */
 #include "core/wire/effect.h"
 #include "daemon/store/lookup_map.h"
@@ -31,7 +31,7 @@ int lookup_read_member(const struct lookup_map *m, const struct ulid *id, struct
 int lookup_read_named(const struct lookup_map *m, struct bytes name, struct arena *mem,
                       const struct ulid **ret, uint32_t *ret_n);
 
-/* An iterator, in no particular order. Start with *at = 0; it returns LOOKUP_NONE after the last item. It scans all
+/* An iterator, in no particular order. Start with *at = 0; it returns LOOKUP_NO_ROW after the last item. It scans all
  * slots, which takes about 1 ms to find a member among 17,200 services, so do not use it on every request. */
 int lookup_read_next_member(const struct lookup_map *m, uint64_t *at, struct arena *mem,
                             struct lookup_member *ret);

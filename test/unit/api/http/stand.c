@@ -63,7 +63,7 @@ static int read_service(void *arg, struct bytes name, struct arena *mem, struct 
     const struct stand_service *is = *find(s, name);
 
     if (s->problem || !is)
-        return s->problem ? s->problem : LOOKUP_NONE;
+        return s->problem ? s->problem : LOOKUP_NO_ROW;
     wire_copy(mem, &lookup_service_struct, ret, &is->says);
     return 0;
 }

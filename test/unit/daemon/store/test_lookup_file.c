@@ -29,7 +29,7 @@ static void written_rows_are_found(void **state)
     assert_int_equal(api.endpoints, 3);
     assert_int_equal(api.round, 7);
     assert_int_equal(lookups_see(&map, "idle").endpoints, 0);
-    assert_int_equal(lookups_see(&map, "nobody").problem, LOOKUP_NONE);
+    assert_int_equal(lookups_see(&map, "nobody").problem, LOOKUP_NO_ROW);
     lookups_put(f, "api", 1, 8);
     assert_int_equal(lookups_see(&map, "api").round, 8);
     lookups_remove(f, "api");

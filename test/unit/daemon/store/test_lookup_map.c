@@ -45,13 +45,13 @@ static void foreign_file_is_rejected(void **state)
 
     assert_int_equal(lookup_map_open(&map, path), LOOKUP_ABSENT);
     temp_dir_write(&dir, LOOKUP_FILE_NAME, "some other text");
-    assert_int_equal(lookup_map_open(&map, path), LOOKUP_FOREIGN);
-    assert_int_equal(lookup_map_open(&map, dir.path), LOOKUP_FOREIGN);
+    assert_int_equal(lookup_map_open(&map, path), LOOKUP_WRONG_FORMAT);
+    assert_int_equal(lookup_map_open(&map, dir.path), LOOKUP_WRONG_FORMAT);
     FILE *file = fopen(path, "w");
 
     assert_int_equal(ftruncate(fileno(file), 65536), 0);
     fclose(file);
-    assert_int_equal(lookup_map_open(&map, path), LOOKUP_FOREIGN);
+    assert_int_equal(lookup_map_open(&map, path), LOOKUP_WRONG_FORMAT);
     temp_dir_remove(&dir);
 }
 
@@ -211,7 +211,7 @@ static void writer_may_crash_at_any_word_of_an_insert(void **state)
     for (size_t i = 0; i <= words.count; i++) {
         struct lookups_seen api = lookups_see(&map, "api");
 
-        assert_true(api.problem == (turned ? 0 : LOOKUP_NONE) || (!turned && api.problem == 0));
+        assert_true(api.problem == (turned ? 0 : LOOKUP_NO_ROW) || (!turned && api.problem == 0));
         turned = api.problem == 0;
         assert_true(!turned || (api.whole && api.endpoints == 3));
         assert_int_equal(lookup_map_verify(&map), 0);

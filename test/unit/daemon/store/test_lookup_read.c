@@ -230,7 +230,7 @@ static void service_without_details_has_one_row(void **state)
     lookups_remove(file, "api");
     struct lookup_service s;
 
-    assert_int_equal(lookup_read_service(map(), space, bytes_str("api"), &mem, &s), LOOKUP_NONE);
+    assert_int_equal(lookup_read_service(map(), space, bytes_str("api"), &mem, &s), LOOKUP_NO_ROW);
     assert_int_equal(lookup_get(&map()->words[LOOKUP_AT_SERVICES]), 0);
     assert_int_equal(lookup_file_table(file)->rows, 0);
 }
@@ -256,7 +256,7 @@ static uint32_t called(const char *name)
     uint32_t n;
     int problem = lookup_read_named(map(), bytes_str(name), &mem, &ids, &n);
 
-    assert_true(problem == 0 || (problem == LOOKUP_NONE && n == 0));
+    assert_true(problem == 0 || (problem == LOOKUP_NO_ROW && n == 0));
     return n;
 }
 
@@ -281,7 +281,7 @@ static void members_are_found_by_id_and_by_name(void **state)
     put_member(2, MEMBER_STATE_UNKNOWN, "");
     assert_int_equal(called("beta"), 0);
     assert_int_equal(called("gamma"), 1);
-    assert_int_equal(lookup_read_member(map(), &(struct ulid){{2}}, &mem, &m), LOOKUP_NONE);
+    assert_int_equal(lookup_read_member(map(), &(struct ulid){{2}}, &mem, &m), LOOKUP_NO_ROW);
     assert_int_equal(lookup_get(&map()->words[LOOKUP_AT_SERVICES]), 0);
 }
 
