@@ -10,7 +10,7 @@
 
 #define EXAMPLE        "write for example errors > 5 % for 5m"
 #define DURATION_MAX   (7 * 24 * KITH_HOUR)
-#define ANOMALY_PREFIX "odd "
+#define ANOMALY_PREFIX "odd " /* `odd cpu` fires when cpu deviates from its baseline */
 
 /* A short name such as `cpu` refers to the first series here that ends with it. */
 static const struct {
@@ -29,11 +29,11 @@ static const struct {
     {"host/net_out", METRIC_UNIT_BYTES_PER_SECOND},
     {"kith/lookups", METRIC_UNIT_PER_SECOND},
     {"kith/commands", METRIC_UNIT_COUNT},
-    {"kith/unstored", METRIC_UNIT_COUNT},
-    {"kith/clock_off", METRIC_UNIT_MS},
+    {"kith/unstored", METRIC_UNIT_COUNT}, /* write batches not yet on disk */
+    {"kith/clock_off", METRIC_UNIT_MS},   /* clock skew */
     {"kith/certificate_left", METRIC_UNIT_MS},
-    {"kith/mesh_out", METRIC_UNIT_COUNT},
-    {"kith/network_out", METRIC_UNIT_COUNT},
+    {"kith/mesh_out", METRIC_UNIT_COUNT},    /* the host's mesh is down */
+    {"kith/network_out", METRIC_UNIT_COUNT}, /* its private networks are down */
     {"kith/ports_taken", METRIC_UNIT_COUNT},
     {"kith/no_majority", METRIC_UNIT_COUNT},
     {"kith/ingress_certificate_bad", METRIC_UNIT_COUNT},
@@ -53,14 +53,14 @@ static const struct {
     {"service/*/missing", METRIC_UNIT_COUNT},
     {"service/*/healthy", METRIC_UNIT_COUNT},
     {"service/*/wanted", METRIC_UNIT_COUNT},
-    {"service/*/trial_withdrawn", METRIC_UNIT_COUNT},
-    {"service/*/https_left", METRIC_UNIT_MS},
-    {"service/*/https_used", METRIC_UNIT_PERCENT},
+    {"service/*/trial_withdrawn", METRIC_UNIT_COUNT}, /* a canary was withdrawn */
+    {"service/*/https_left", METRIC_UNIT_MS},         /* time until a certificate expires */
+    {"service/*/https_used", METRIC_UNIT_PERCENT}, /* elapsed share of a certificate's lifetime */
     {"service/*/shared_user", METRIC_UNIT_COUNT},
     {"service/*/backup_age", METRIC_UNIT_MS},
     {"service/*/backup_failed", METRIC_UNIT_COUNT},
     {"service/*/backup_overdue", METRIC_UNIT_COUNT},
-    {"service/*/growing", METRIC_UNIT_COUNT},
+    {"service/*/growing", METRIC_UNIT_COUNT}, /* the bus is scaling from 1 server to 3 */
     {"receiver/*/failing", METRIC_UNIT_COUNT},
     {"queue/*/waiting", METRIC_UNIT_COUNT},
     {"queue/*/taken", METRIC_UNIT_COUNT},
@@ -74,7 +74,7 @@ static const struct {
     {"instance/*/*/connections", METRIC_UNIT_COUNT},
     {"instance/*/*/store", METRIC_UNIT_BYTES},
     {"instance/*/*/store_used", METRIC_UNIT_PERCENT},
-    {"instance/*/*/left_out", METRIC_UNIT_COUNT},
+    {"instance/*/*/left_out", METRIC_UNIT_COUNT}, /* queues and streams without metrics */
     {"member/*/gone", METRIC_UNIT_COUNT},
     {"member/*/audit_broken", METRIC_UNIT_COUNT},
     {"realm/*/behind", METRIC_UNIT_MS},
