@@ -1,4 +1,4 @@
-/* For each rule of the new schema (`next`), the proof searches the old schema for constraints (`given`) that imply
+/* For each rule of the new schema (`next`), the proof searches the old schema for constraints (`premises`) that imply
  * it. */
 #include "lib/jsonschema/schema_change.h"
 
@@ -38,20 +38,20 @@ static bool pattern_matches(const struct json_schema *s, const char *pattern, co
 }
 
 /* Returns whether the old constraints on the property `name` imply `next`. */
-static bool prove_property(struct proof *p, const struct schema_premises *given, const char *name,
-                           const json_t *next)
+static bool prove_property(struct proof *p, const struct schema_premises *premises,
+                           const char *name, const json_t *next)
 {
     const char *pattern;
     json_t *schema;
 
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *own = json_object_get(json_object_get(given->all[i], "properties"), name);
-        const json_t *others = json_object_get(given->all[i], "additionalProperties");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *own = json_object_get(json_object_get(premises->all[i], "properties"), name);
+        const json_t *others = json_object_get(premises->all[i], "additionalProperties");
         bool known = own != NULL;
 
         if (own && prove_implies(p, own, next))
             return true;
-        json_object_foreach(json_object_get(given->all[i], "patternProperties"), pattern, schema)
+        json_object_foreach(json_object_get(premises->all[i], "patternProperties"), pattern, schema)
         {
             if (!pattern_matches(p->old, pattern, name))
                 continue;
@@ -65,7 +65,7 @@ static bool prove_property(struct proof *p, const struct schema_premises *given,
     return prove_implies(p, json_true(), next);
 }
 
-static bool prove_properties(struct proof *p, const struct schema_premises *given,
+static bool prove_properties(struct proof *p, const struct schema_premises *premises,
                              const struct schema_rule *r)
 {
     const char *key;
@@ -73,7 +73,7 @@ static bool prove_properties(struct proof *p, const struct schema_premises *give
 
     json_object_foreach((json_t *)(uintptr_t)r->value, key, schema)
     {
-        if (!prove_property(p, given, key, schema))
+        if (!prove_property(p, premises, key, schema))
             return false;
     }
     return true;
@@ -96,23 +96,23 @@ static bool is_listed_property(const struct proof *p, const struct schema_node *
 }
 
 /* A single old subschema must imply the rule for all names that the new schema does not list. */
-static bool prove_additional(struct proof *p, const struct schema_premises *given,
+static bool prove_additional(struct proof *p, const struct schema_premises *premises,
                              const struct schema_node *node, const struct schema_rule *r)
 {
     const json_t *patterns = json_object_get(node->json, "patternProperties");
     const char *key;
     json_t *schema;
 
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *others = json_object_get(given->all[i], "additionalProperties");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *others = json_object_get(premises->all[i], "additionalProperties");
         bool ret = prove_implies(p, others ? others : json_true(), r->value);
 
-        json_object_foreach(json_object_get(given->all[i], "properties"), key, schema)
+        json_object_foreach(json_object_get(premises->all[i], "properties"), key, schema)
         {
             ret = ret &&
-                  (is_listed_property(p, node, key) || prove_property(p, given, key, r->value));
+                  (is_listed_property(p, node, key) || prove_property(p, premises, key, r->value));
         }
-        json_object_foreach(json_object_get(given->all[i], "patternProperties"), key, schema)
+        json_object_foreach(json_object_get(premises->all[i], "patternProperties"), key, schema)
         {
             ret = ret && (json_object_get(patterns, key) || prove_implies(p, schema, r->value));
         }
@@ -124,7 +124,7 @@ static bool prove_additional(struct proof *p, const struct schema_premises *give
 
 /* Each pattern's schema must be implied for the matching names that the old schema lists, and for any others that it
  * allows. */
-static bool prove_patterns(struct proof *p, const struct schema_premises *given,
+static bool prove_patterns(struct proof *p, const struct schema_premises *premises,
                            const struct schema_rule *r)
 {
     const char *pattern, *key;
@@ -134,16 +134,16 @@ static bool prove_patterns(struct proof *p, const struct schema_premises *given,
     {
         bool ret = prove_implies(p, json_true(), next);
 
-        for (size_t i = 0; !ret && i < given->n; i++) {
+        for (size_t i = 0; !ret && i < premises->n; i++) {
             const json_t *same =
-                json_object_get(json_object_get(given->all[i], "patternProperties"), pattern);
-            const json_t *others = json_object_get(given->all[i], "additionalProperties");
+                json_object_get(json_object_get(premises->all[i], "patternProperties"), pattern);
+            const json_t *others = json_object_get(premises->all[i], "additionalProperties");
 
             ret = same && prove_implies(p, same, next);
-            if (ret || !others || json_object_get(given->all[i], "patternProperties"))
+            if (ret || !others || json_object_get(premises->all[i], "patternProperties"))
                 continue;
             ret = prove_implies(p, others, next);
-            json_object_foreach(json_object_get(given->all[i], "properties"), key, old)
+            json_object_foreach(json_object_get(premises->all[i], "properties"), key, old)
             {
                 ret =
                     ret && (!pattern_matches(p->next, pattern, key) || prove_implies(p, old, next));
@@ -155,11 +155,11 @@ static bool prove_patterns(struct proof *p, const struct schema_premises *given,
     return true;
 }
 
-static bool prove_property_names(struct proof *p, const struct schema_premises *given,
+static bool prove_property_names(struct proof *p, const struct schema_premises *premises,
                                  const struct schema_rule *r)
 {
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *old = json_object_get(given->all[i], "propertyNames");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *old = json_object_get(premises->all[i], "propertyNames");
 
         if (old && prove_implies(p, old, r->value))
             return true;
@@ -188,22 +188,22 @@ static const json_t *item_schema(const struct proof *p, const json_t *schema, si
     return at < json_array_size(first) ? json_array_get(first, at) : rest ? rest : json_true();
 }
 
-static bool prove_items(struct proof *p, const struct schema_premises *given,
+static bool prove_items(struct proof *p, const struct schema_premises *premises,
                         const struct schema_node *node)
 {
     size_t n = json_array_size(prefix_items(p, node->json));
 
-    for (size_t i = 0; i < given->n; i++) {
-        size_t more = json_array_size(prefix_items(p, given->all[i]));
+    for (size_t i = 0; i < premises->n; i++) {
+        size_t more = json_array_size(prefix_items(p, premises->all[i]));
 
         n = more > n ? more : n;
     }
     for (size_t at = 0; at <= n; at++) {
         bool ret = prove_implies(p, json_true(), item_schema(p, node->json, at));
 
-        for (size_t i = 0; !ret && i < given->n; i++)
-            ret =
-                prove_implies(p, item_schema(p, given->all[i], at), item_schema(p, node->json, at));
+        for (size_t i = 0; !ret && i < premises->n; i++)
+            ret = prove_implies(p, item_schema(p, premises->all[i], at),
+                                item_schema(p, node->json, at));
         if (!ret)
             return false;
     }
@@ -262,64 +262,65 @@ static bool has_same_targets(struct proof *p, const json_t *value)
 
 /* ---- all rules ---- */
 
-static bool prove_schema(struct proof *p, const struct schema_premises *given, const json_t *next);
+static bool prove_schema(struct proof *p, const struct schema_premises *premises,
+                         const json_t *next);
 
-static bool prove_any_of(struct proof *p, const struct schema_premises *given,
+static bool prove_any_of(struct proof *p, const struct schema_premises *premises,
                          const json_t *schemas)
 {
     for (size_t i = 0; i < json_array_size(schemas); i++) {
-        if (prove_schema(p, given, json_array_get(schemas, i)))
+        if (prove_schema(p, premises, json_array_get(schemas, i)))
             return true;
     }
     return false;
 }
 
-static bool prove_all_of(struct proof *p, const struct schema_premises *given,
+static bool prove_all_of(struct proof *p, const struct schema_premises *premises,
                          const json_t *schemas)
 {
     for (size_t i = 0; i < json_array_size(schemas); i++) {
-        if (!prove_schema(p, given, json_array_get(schemas, i)))
+        if (!prove_schema(p, premises, json_array_get(schemas, i)))
             return false;
     }
     return true;
 }
 
-static bool prove_rule(struct proof *p, const struct schema_premises *given,
+static bool prove_rule(struct proof *p, const struct schema_premises *premises,
                        const struct schema_node *node, const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
-    bool implied = schema_premises_imply(given, node, r);
+    bool implied = schema_premises_imply(premises, node, r);
 
     /* The premises compare only the text of a reference. */
     if (strcmp(name, "$ref") == 0)
-        return (implied && has_same_targets(p, node->json)) || prove_schema(p, given, r->target);
+        return (implied && has_same_targets(p, node->json)) || prove_schema(p, premises, r->target);
     if (implied)
         return true;
     if (strcmp(name, "allOf") == 0)
-        return prove_all_of(p, given, r->value);
+        return prove_all_of(p, premises, r->value);
     if (strcmp(name, "anyOf") == 0)
-        return prove_any_of(p, given, r->value);
+        return prove_any_of(p, premises, r->value);
     if (strcmp(name, "properties") == 0)
-        return prove_properties(p, given, r);
+        return prove_properties(p, premises, r);
     if (strcmp(name, "patternProperties") == 0)
-        return prove_patterns(p, given, r);
+        return prove_patterns(p, premises, r);
     if (strcmp(name, "additionalProperties") == 0)
-        return prove_additional(p, given, node, r);
+        return prove_additional(p, premises, node, r);
     if (strcmp(name, "propertyNames") == 0)
-        return prove_property_names(p, given, r);
+        return prove_property_names(p, premises, r);
     if (strcmp(name, "items") == 0 || strcmp(name, "prefixItems") == 0 ||
         strcmp(name, "additionalItems") == 0)
-        return prove_items(p, given, node);
+        return prove_items(p, premises, node);
     return false;
 }
 
 /* If the old schema enumerates its values, validates each of them against `next`. */
-static bool prove_by_enumeration(const struct proof *p, const struct schema_premises *given,
+static bool prove_by_enumeration(const struct proof *p, const struct schema_premises *premises,
                                  const json_t *next)
 {
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *constant = json_object_get(given->all[i], "const");
-        const json_t *choices = json_object_get(given->all[i], "enum");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *constant = json_object_get(premises->all[i], "const");
+        const json_t *choices = json_object_get(premises->all[i], "enum");
         bool ret = constant ? schema_part_accepts(p->next, next, constant, NULL) : choices != NULL;
 
         for (size_t j = 0; !constant && ret && j < json_array_size(choices); j++)
@@ -331,17 +332,18 @@ static bool prove_by_enumeration(const struct proof *p, const struct schema_prem
 }
 
 /* Case split: proves each alternative of an old anyOf or oneOf, together with the other constraints. */
-static bool prove_by_cases(struct proof *p, const struct schema_premises *given, const json_t *next)
+static bool prove_by_cases(struct proof *p, const struct schema_premises *premises,
+                           const json_t *next)
 {
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *alternatives = json_object_get(given->all[i], "anyOf");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *alternatives = json_object_get(premises->all[i], "anyOf");
         bool ret = true;
 
-        if (given->split & (1u << i))
+        if (premises->split & (1u << i))
             continue;
-        alternatives = alternatives ? alternatives : json_object_get(given->all[i], "oneOf");
+        alternatives = alternatives ? alternatives : json_object_get(premises->all[i], "oneOf");
         for (size_t j = 0; ret && j < json_array_size(alternatives); j++) {
-            struct schema_premises branch = *given;
+            struct schema_premises branch = *premises;
 
             branch.split |= 1u << i;
             schema_premises_add(p->old, &branch, json_array_get(alternatives, j));
@@ -353,9 +355,10 @@ static bool prove_by_cases(struct proof *p, const struct schema_premises *given,
     return false;
 }
 
-static bool prove_schema(struct proof *p, const struct schema_premises *given, const json_t *next)
+static bool prove_schema(struct proof *p, const struct schema_premises *premises,
+                         const json_t *next)
 {
-    if (json_is_true(next) || given->unsatisfiable)
+    if (json_is_true(next) || premises->unsatisfiable)
         return true;
     if (json_is_false(next) || ++p->steps > PROOF_STEPS_MAX)
         return false;
@@ -363,21 +366,21 @@ static bool prove_schema(struct proof *p, const struct schema_premises *given, c
 
     bool ret = true;
 
-    if (prove_by_enumeration(p, given, next))
+    if (prove_by_enumeration(p, premises, next))
         return true;
     for (size_t i = 0; ret && i < node->rules_n; i++) {
-        ret = prove_rule(p, given, node, &node->rules[i]);
+        ret = prove_rule(p, premises, node, &node->rules[i]);
         if (!ret && !p->unproved_rule) {
             p->unproved_node = node;
             p->unproved_rule = node->rules[i].keyword->name;
         }
     }
-    return ret || prove_by_cases(p, given, next);
+    return ret || prove_by_cases(p, premises, next);
 }
 
 static bool prove_implies(struct proof *p, const json_t *old, const json_t *next)
 {
-    struct schema_premises given = {0};
+    struct schema_premises premises = {0};
 
     if (json_is_true(next) || json_is_false(old))
         return true;
@@ -388,8 +391,8 @@ static bool prove_implies(struct proof *p, const json_t *old, const json_t *next
     if (p->depth == NESTING_MAX)
         return false;
     p->stack[p->depth++] = (struct pair){old, next};
-    schema_premises_add(p->old, &given, old);
-    bool ret = prove_schema(p, &given, next);
+    schema_premises_add(p->old, &premises, old);
+    bool ret = prove_schema(p, &premises, next);
 
     p->depth--;
     return ret;

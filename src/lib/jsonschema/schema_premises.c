@@ -6,36 +6,36 @@
 
 #define ALL_TYPES 0xffu
 
-void schema_premises_add(const struct json_schema *old, struct schema_premises *given,
-                         const json_t *part)
+void schema_premises_add(const struct json_schema *old, struct schema_premises *premises,
+                         const json_t *subschema)
 {
-    const struct schema_node *node = json_is_object(part) ? schema_node(old, part) : NULL;
+    const struct schema_node *node = json_is_object(subschema) ? schema_node(old, subschema) : NULL;
 
-    given->unsatisfiable = given->unsatisfiable || json_is_false(part);
-    if (!node || given->n == SCHEMA_PREMISES_MAX)
+    premises->unsatisfiable = premises->unsatisfiable || json_is_false(subschema);
+    if (!node || premises->n == SCHEMA_PREMISES_MAX)
         return;
     for (size_t i = 0; i < node->rules_n; i++) {
         if (strcmp(node->rules[i].keyword->name, "$ref") == 0)
-            schema_premises_add(old, given, node->rules[i].target);
+            schema_premises_add(old, premises, node->rules[i].target);
     }
-    if (old->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(part, "$ref"))
+    if (old->draft == JSON_SCHEMA_DRAFT_7 && json_object_get(subschema, "$ref"))
         return; /* draft 7 ignores the siblings of $ref */
-    if (given->n < SCHEMA_PREMISES_MAX)
-        given->all[given->n++] = part;
-    const json_t *all = json_object_get(part, "allOf");
+    if (premises->n < SCHEMA_PREMISES_MAX)
+        premises->all[premises->n++] = subschema;
+    const json_t *all = json_object_get(subschema, "allOf");
 
     for (size_t i = 0; i < json_array_size(all); i++)
-        schema_premises_add(old, given, json_array_get(all, i));
+        schema_premises_add(old, premises, json_array_get(all, i));
 }
 
 /* ---- types ---- */
 
-static unsigned allowed_types(const struct schema_premises *given)
+static unsigned allowed_types(const struct schema_premises *premises)
 {
     unsigned ret = ALL_TYPES;
 
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *type = json_object_get(given->all[i], "type");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *type = json_object_get(premises->all[i], "type");
 
         ret &= type ? schema_type_mask(type) : ALL_TYPES;
     }
@@ -69,7 +69,7 @@ static int bound_direction(const char *name)
     return strncmp(name, "min", 3) == 0 || strcmp(name, "exclusiveMinimum") == 0;
 }
 
-static bool implies_bound(const struct schema_premises *given, const struct schema_rule *r)
+static bool implies_bound(const struct schema_premises *premises, const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
     bool exclusive = strncmp(name, "exclusive", 9) == 0;
@@ -78,9 +78,9 @@ static bool implies_bound(const struct schema_premises *given, const struct sche
                                                  : "";
     int sign = bound_direction(name);
 
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *same = json_object_get(given->all[i], name);
-        const json_t *related = json_object_get(given->all[i], other);
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *same = json_object_get(premises->all[i], name);
+        const json_t *related = json_object_get(premises->all[i], other);
 
         if (same && json_compare_numbers(same, r->value) * sign >= 0)
             return true;
@@ -111,8 +111,8 @@ static bool has_same_siblings(const json_t *old, const struct schema_node *next,
     return true;
 }
 
-static bool has_identical_rule(const struct schema_premises *given, const struct schema_node *node,
-                               const struct schema_rule *r)
+static bool has_identical_rule(const struct schema_premises *premises,
+                               const struct schema_node *node, const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
 
@@ -120,34 +120,35 @@ static bool has_identical_rule(const struct schema_premises *given, const struct
     if (has_reference(r->value) || strncmp(name, "unevaluated", 11) == 0 ||
         strncmp(name, "additional", 10) == 0 || strcmp(name, "items") == 0)
         return false;
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *old = json_object_get(given->all[i], name);
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *old = json_object_get(premises->all[i], name);
 
         if (old && json_is_equivalent(old, r->value) &&
-            has_same_siblings(given->all[i], node, name))
+            has_same_siblings(premises->all[i], node, name))
             return true;
     }
     return false;
 }
 
-static bool implies_multiple_of(const struct schema_premises *given, const struct schema_rule *r)
+static bool implies_multiple_of(const struct schema_premises *premises, const struct schema_rule *r)
 {
     json_t *one = json_integer(1);
-    bool ret = !(allowed_types(given) & SCHEMA_TYPE(JSON_REAL)) && json_is_multiple(one, r->value);
+    bool ret =
+        !(allowed_types(premises) & SCHEMA_TYPE(JSON_REAL)) && json_is_multiple(one, r->value);
 
     json_decref(one);
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *old = json_object_get(given->all[i], "multipleOf");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *old = json_object_get(premises->all[i], "multipleOf");
 
         ret = ret || (old && json_is_multiple(old, r->value));
     }
     return ret;
 }
 
-static bool is_required(const struct schema_premises *given, const char *name)
+static bool is_required(const struct schema_premises *premises, const char *name)
 {
-    for (size_t i = 0; i < given->n; i++) {
-        const json_t *names = json_object_get(given->all[i], "required");
+    for (size_t i = 0; i < premises->n; i++) {
+        const json_t *names = json_object_get(premises->all[i], "required");
 
         for (size_t j = 0; j < json_array_size(names); j++) {
             if (strcmp(json_string_value(json_array_get(names, j)), name) == 0)
@@ -157,30 +158,30 @@ static bool is_required(const struct schema_premises *given, const char *name)
     return false;
 }
 
-static bool implies_required(const struct schema_premises *given, const json_t *names)
+static bool implies_required(const struct schema_premises *premises, const json_t *names)
 {
     for (size_t i = 0; i < json_array_size(names); i++) {
-        if (!is_required(given, json_string_value(json_array_get(names, i))))
+        if (!is_required(premises, json_string_value(json_array_get(names, i))))
             return false;
     }
     return true;
 }
 
-bool schema_premises_imply(const struct schema_premises *given, const struct schema_node *node,
+bool schema_premises_imply(const struct schema_premises *premises, const struct schema_node *node,
                            const struct schema_rule *r)
 {
     const char *name = r->keyword->name;
-    unsigned types = allowed_types(given);
+    unsigned types = allowed_types(premises);
 
-    if (!(r->keyword->types & types) || has_identical_rule(given, node, r))
+    if (!(r->keyword->types & types) || has_identical_rule(premises, node, r))
         return true;
     if (strcmp(name, "type") == 0)
         return !(types & ~schema_type_mask(r->value));
     if (bound_direction(name) != 0)
-        return implies_bound(given, r);
+        return implies_bound(premises, r);
     if (strcmp(name, "multipleOf") == 0)
-        return implies_multiple_of(given, r);
+        return implies_multiple_of(premises, r);
     if (strcmp(name, "required") == 0)
-        return implies_required(given, r->value);
+        return implies_required(premises, r->value);
     return strcmp(name, "uniqueItems") == 0 && !json_is_true(r->value);
 }
