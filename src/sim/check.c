@@ -86,7 +86,7 @@ static void update_healthy_log(struct healthy_log *history, const struct ulid *n
     arena_deinit(&mem);
 }
 
-/* Returns whether the service was healthy within HEALTHY_WINDOW before `at_us`. */
+/* Returns whether the service was healthy at any time since `at_us` - HEALTHY_WINDOW. */
 static bool was_recently_healthy(const struct healthy_log *history, const struct ulid *service,
                                  kith_time at_us)
 {

@@ -17,7 +17,7 @@ struct sim_load {
     struct ulid_source ulids;
     uint64_t sent, failed, seq;
     bool applied;
-    bool versions; /* see sim_load_new() */
+    bool change_programs; /* see sim_load_new() */
     /* A bit per service that may have been removed; its first version must be good. */
     uint32_t removed;
 };
@@ -65,6 +65,7 @@ static void make_spec(struct sim_load *l, size_t i)
         .rollback_ms = 8000,
         .env = env,
         .env_n = needs_n,
+        /* `replaces`: this run replaces hosts permanently, which loses their data. */
         .data = i % 3 == 1 && !l->w->replaces ? DATA_KIND_PERSISTENT : DATA_KIND_CACHE,
     };
     if (i % 3 == 2 && !l->w->replaces) { /* persistent data that may be lost */
@@ -82,11 +83,11 @@ static void use_program(struct sim_load *l, struct service_spec *s, const char *
     s->argv = argv;
 }
 
-struct sim_load *sim_load_new(struct site_world *w, bool versions)
+struct sim_load *sim_load_new(struct site_world *w, bool change_programs)
 {
     struct sim_load *l = mem_alloc(sizeof(*l));
     l->w = w;
-    l->versions = versions;
+    l->change_programs = change_programs;
     l->specs_n = LOAD_SERVICES;
     l->specs = arena_array(&l->mem, l->specs_n, sizeof(*l->specs));
     for (size_t i = 0; i < l->specs_n; i++)
@@ -106,7 +107,7 @@ void sim_load_free(struct sim_load *l)
 
 void sim_load_set_specs(struct sim_load *l, const struct service_spec *specs, size_t n)
 {
-    l->versions = false;
+    l->change_programs = false;
     l->specs_n = n;
     l->specs = arena_array(&l->mem, n + 1, sizeof(*l->specs));
     for (size_t i = 0; i < n; i++) {
@@ -187,7 +188,7 @@ static void send_random_change(struct sim_load *l, struct site *to, kith_time no
     size_t i = rng_below(rng, l->specs_n);
     struct change change = {
         .kind = kind, .service = l->specs[i].name, .count = 1 + (uint32_t)rng_below(rng, 4)};
-    if (kind == COMMAND_KIND_RM && l->versions) {
+    if (kind == COMMAND_KIND_RM && l->change_programs) {
         l->removed |= 1u << i;
         use_program(l, &l->specs[i], programs[0]);
     }
@@ -211,7 +212,7 @@ void sim_load_act(struct sim_load *l, bool first, kith_time now_us)
         size_t i = rng_below(l->w->rng, l->specs_n);
         l->specs[i].count = 1 + (uint32_t)rng_below(l->w->rng, 4);
         l->specs[i].stop.grace_ms = 1000 + (uint32_t)rng_below(l->w->rng, 2000);
-        if (l->versions && !(l->removed & 1u << i))
+        if (l->change_programs && !(l->removed & 1u << i))
             use_program(l, &l->specs[i], programs[rng_below(l->w->rng, 3)]);
         send_apply(l, to, i, 1, now_us);
     } else {
