@@ -196,8 +196,8 @@ static bool ensure_pool(struct pool *p, bool create)
 
     if (reason && !pool_plain_create(p, reason))
         return false;
-    p->fallback = pool_plain_read_reason(p);
-    if (!p->fallback)
+    p->no_btrfs_reason = pool_plain_read_reason(p);
+    if (!p->no_btrfs_reason)
         return ensure_btrfs(p);
     p->image = NULL;
     return true;
@@ -227,12 +227,12 @@ bool pool_remove_if_empty(struct pool *p)
 {
     bool is_alone = flock(p->lock_fd, LOCK_EX | LOCK_NB) == 0;
 
-    if (backup_job_list(p->job, p->root).count > (p->fallback ? 1 : 0))
+    if (backup_job_list(p->job, p->root).count > (p->no_btrfs_reason ? 1 : 0))
         return true;
     if (!is_alone)
         return backup_job_fail(p->job, "cannot delete the empty pool %s: another task uses it",
                                p->root);
-    if (p->fallback) {
+    if (p->no_btrfs_reason) {
         pool_plain_remove(p);
         return true;
     }
@@ -366,7 +366,7 @@ bool pool_subvolume_create(struct pool *p, const char *path)
 {
     struct btrfs_ioctl_vol_args args = {0};
 
-    if (p->fallback)
+    if (p->no_btrfs_reason)
         return mkdir(path, 0755) == 0 || fail_pool(p, "create", path);
     return ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
                            BTRFS_IOC_SUBVOL_CREATE, &args, "create", path);
@@ -374,7 +374,7 @@ bool pool_subvolume_create(struct pool *p, const char *path)
 
 bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only)
 {
-    if (p->fallback)
+    if (p->no_btrfs_reason)
         return pool_plain_snapshot(p, from, path, read_only);
     int source = open(from, DIRECTORY);
     struct btrfs_ioctl_vol_args_v2 args = {.fd = source,
@@ -393,8 +393,9 @@ bool pool_subvolume_seal(struct pool *p, const char *path)
 {
     uint64_t flags = BTRFS_SUBVOL_RDONLY;
 
-    return p->fallback || ioctl_and_close(p, open(path, DIRECTORY), BTRFS_IOC_SUBVOL_SETFLAGS,
-                                          &flags, "protect", path);
+    return p->no_btrfs_reason ||
+           ioctl_and_close(p, open(path, DIRECTORY), BTRFS_IOC_SUBVOL_SETFLAGS, &flags, "protect",
+                           path);
 }
 
 bool pool_subvolume_delete(struct pool *p, const char *path)
@@ -407,9 +408,10 @@ bool pool_subvolume_delete(struct pool *p, const char *path)
     bool ok = lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0 ||
               backup_job_fail(p->job, "cannot delete %s: it is being read", path);
 
-    ok = ok && (p->fallback ? pool_plain_delete(p, path)
-                            : ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
-                                              BTRFS_IOC_SNAP_DESTROY, &args, "delete", path));
+    ok = ok && (p->no_btrfs_reason
+                    ? pool_plain_delete(p, path)
+                    : ioctl_and_close(p, open_parent(p, path, args.name, sizeof(args.name)),
+                                      BTRFS_IOC_SNAP_DESTROY, &args, "delete", path));
     if (lock >= 0)
         close(lock);
     return ok;

@@ -21,9 +21,9 @@ struct pool {
     struct backup_job *job;
     const char *parent_dir; /* DATA/data */
     const char *root;
-    const char *image;    /* NULL: the pool is a directory of the host's own file system */
-    const char *fallback; /* why it is a plain pool; NULL: it is btrfs */
-    int lock_fd;          /* a shared lock, which keeps the pool from being removed */
+    const char *image;           /* NULL: the pool is a directory of the host's own file system */
+    const char *no_btrfs_reason; /* why it is a plain pool; NULL: it is btrfs */
+    int lock_fd;                 /* a shared lock, which keeps the pool from being removed */
     /* For read-only snapshots in a plain pool (pool_mirror.h): */
     bool writers_stopped; /* input: no service is writing */
     bool needs_pause;     /* result: the snapshot was not taken, and needs the services paused */

@@ -1,3 +1,5 @@
+/* Cloning runs in the kith-backup helper, so its context is a backup_job although nothing is backed up. An order is a
+ * request from kithd. A lineage is the id that data keeps when it moves between hosts. */
 #include "workload/storage/pool_clone.h"
 
 #include "daemon/lineage.h"
@@ -49,7 +51,7 @@ static bool copy_into_set(struct pool_set *s, const char *source, const char *dr
     const char *target = pool_set_target(s, &s->order->volume);
 
     pool_layout_unlink(draft);
-    return (s->pool.fallback ? has_space_for(s, source) : pool_set_reserve(s, 0)) &&
+    return (s->pool.no_btrfs_reason ? has_space_for(s, source) : pool_set_reserve(s, 0)) &&
            backup_job_mkdir(job, s->directory) &&
            (access(live, F_OK) == 0 || pool_subvolume_create(&s->pool, live)) &&
            copy_tree(job, source, arena_printf(&job->mem, "%s/%s", s->pool.root, target)) &&

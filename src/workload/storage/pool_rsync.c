@@ -125,7 +125,7 @@ static void make_arguments(const char *argv[ARGS_MAX], struct pool_set *s, const
     memcpy(argv, fixed, sizeof(fixed));
     if (h->method == METHOD_CHECKSUMS)
         argv[n++] = "--checksum";
-    if (basis && s->pool.fallback)
+    if (basis && s->pool.no_btrfs_reason)
         argv[n++] = arena_printf(mem, "--link-dest=%s", basis);
     if (geteuid() != 0) {
         argv[n++] = arena_printf(mem, "--usermap=*:%u", geteuid());
@@ -155,7 +155,7 @@ static bool run_client(struct pool_set *s, const struct header *h, const char *b
 static bool prepare_target(struct pool_set *s, const struct header *h, const char *basis,
                            const char *path)
 {
-    if (basis && !s->pool.fallback)
+    if (basis && !s->pool.no_btrfs_reason)
         return pool_subvolume_snapshot(&s->pool, basis, path, /* read_only= */ false);
     if (basis && h->method == METHOD_SAME)
         return pool_plain_link(&s->pool, basis, path);

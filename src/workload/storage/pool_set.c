@@ -190,7 +190,7 @@ static bool is_unchanged(struct pool_set *s, const char *live)
 
     if (ulid_is_zero(&s->order->base) || access(base, F_OK) != 0)
         return false;
-    if (s->pool.fallback)
+    if (s->pool.no_btrfs_reason)
         return tree_scan_compare(s->job, live, base, /* settled_s= */ 0).same;
     return backup_job_sync(s->job, live) && pool_subvolume_info(live, &now) &&
            pool_subvolume_info(base, &then) &&

@@ -245,7 +245,7 @@ bool pool_tasks_run(struct backup_job *job, struct buf *out)
 
     if (s.pool.needs_pause)
         s.result = (struct pool_result){.needs_pause = true};
-    s.result.fallback = bytes_str(s.pool.fallback ? s.pool.fallback : "");
+    s.result.fallback = bytes_str(s.pool.no_btrfs_reason ? s.pool.no_btrfs_reason : "");
     s.result.paused_ms = job->result.paused_ms;
     if (ok)
         pool_result_encode(out, &s.result);

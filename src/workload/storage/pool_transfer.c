@@ -50,7 +50,7 @@ bool pool_transfer_send(struct pool_set *s)
 
     if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
-    if (s->pool.fallback || strcmp(kind, KIND_BTRFS) != 0)
+    if (s->pool.no_btrfs_reason || strcmp(kind, KIND_BTRFS) != 0)
         return pool_rsync_send(s, &parent);
     puts(KIND_BTRFS);
     fflush(stdout);
@@ -76,7 +76,7 @@ static void offer_parents(struct pool_set *s)
             access(pool_set_path(s, "snap/%s/d", all.items[i].name), F_OK) == 0)
             puts(all.items[i].name);
     }
-    puts(s->pool.fallback ? KIND_PLAIN : KIND_BTRFS);
+    puts(s->pool.no_btrfs_reason ? KIND_PLAIN : KIND_BTRFS);
     fflush(stdout);
 }
 
@@ -119,7 +119,7 @@ static bool receive_stream(struct pool_set *s, const char *incoming)
     read_line(line);
     if (line[0] == REFUSAL)
         return backup_job_fail(job, "the volume's host: %s", line + 1);
-    if (s->pool.fallback || strcmp(line, KIND_BTRFS) != 0)
+    if (s->pool.no_btrfs_reason || strcmp(line, KIND_BTRFS) != 0)
         return pool_rsync_receive(s, line);
     if (subprocess_run(&receive, &job->mem) == 0)
         return is_complete(pool_set_path(s, "incoming/d")) ||

@@ -1,3 +1,5 @@
+/* INIT_CALL_* are the packets of the protocol with kith-run. Sealed words are arguments that may contain secrets: they
+ * arrive over that protocol, and replace placeholders in argv. */
 #include "workload/runner/init/init.h"
 
 #include "workload/runner/init/init_commands.h"
@@ -22,12 +24,12 @@
 #include <time.h>
 #include <unistd.h>
 
-#define CALLS_MAX       64
+#define EXECS_MAX       64
 #define ORPHAN_GRACE_MS 1000 /* time for leftover processes after an unrequested exit */
 #define NO_TIME         INT64_MAX
 
-struct call { /* a command that runs next to the service */
-    int fd;   /* the connection; -1: free slot */
+struct exec_session { /* a command that runs next to the service, as with `docker exec` */
+    int fd;           /* the connection; -1: free slot */
     pid_t pid;
 };
 
@@ -35,13 +37,13 @@ struct init {
     int signals, listener, runner_fd; /* runner_fd: kith-run's connection */
     char command;                     /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
     long grace_ms;
-    pid_t first;
-    int status; /* wait status of `first`, once it has exited */
-    bool first_exited;
+    pid_t main_pid;
+    int status; /* wait status of `main_pid`, once it has exited */
+    bool main_exited;
     /* The SIGTERM, SIGINT or SIGQUIT that requested a stop; 0 if none has arrived. */
     int stop_signal;
     int64_t signal_others_ms, exit_at_ms; /* when to signal the other processes, and when to exit */
-    struct call calls[CALLS_MAX];
+    struct exec_session execs[EXECS_MAX];
 };
 
 static int64_t now_ms(void)
@@ -78,16 +80,16 @@ static pid_t start_service(char **argv, int runner_fd)
 
 /* ---- signals ---- */
 
-static bool belongs_to_call(const struct init *init, pid_t pid)
+static bool belongs_to_exec(const struct init *init, pid_t pid)
 {
     for (; pid > 1; pid = call_get_parent_pid(pid))
-        for (int i = 0; i < CALLS_MAX; i++)
-            if (init->calls[i].fd >= 0 && init->calls[i].pid == pid)
+        for (int i = 0; i < EXECS_MAX; i++)
+            if (init->execs[i].fd >= 0 && init->execs[i].pid == pid)
                 return true;
     return false;
 }
 
-/* Signals all processes except this one, those of calls, and the first process's group, which already got the
+/* Signals all processes except this one, those of execs, and the main process's group, which already got the
  * signal. */
 static void signal_others(struct init *init, int signo)
 {
@@ -97,7 +99,7 @@ static void signal_others(struct init *init, int signo)
         return;
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         int pid = atoi(e->d_name);
-        if (pid > 1 && getpgid(pid) != init->first && !belongs_to_call(init, pid))
+        if (pid > 1 && getpgid(pid) != init->main_pid && !belongs_to_exec(init, pid))
             kill(pid, signo);
     }
     closedir(d);
@@ -110,9 +112,9 @@ static bool is_for_group(int signo)
 
 static void on_signal(struct init *init, int signo)
 {
-    if (signo == SIGCHLD || init->first <= 0 || init->first_exited)
+    if (signo == SIGCHLD || init->main_pid <= 0 || init->main_exited)
         return;
-    kill(is_for_group(signo) ? -init->first : init->first, signo);
+    kill(is_for_group(signo) ? -init->main_pid : init->main_pid, signo);
     if (!is_for_group(signo))
         return;
     init->stop_signal = signo;
@@ -121,9 +123,9 @@ static void on_signal(struct init *init, int signo)
 
 /* After a stop request, the remaining processes get the rest of the grace period, which kith-run enforces. Otherwise
  * they get ORPHAN_GRACE_MS. */
-static void on_first_exit(struct init *init, int status)
+static void on_main_exit(struct init *init, int status)
 {
-    init->first_exited = true;
+    init->main_exited = true;
     init->status = status;
     if (init->stop_signal != 0 && init->signal_others_ms != NO_TIME)
         signal_others(init, init->stop_signal);
@@ -132,22 +134,22 @@ static void on_first_exit(struct init *init, int status)
     init->exit_at_ms = now_ms() + (init->stop_signal != 0 ? init->grace_ms : ORPHAN_GRACE_MS);
 }
 
-/* ---- calls ---- */
+/* ---- exec sessions ---- */
 
-static void end_call(struct call *c)
+static void end_exec(struct exec_session *c)
 {
     if (c->pid > 0)
         kill(c->pid, SIGTERM);
     close(c->fd);
-    *c = (struct call){.fd = -1};
+    *c = (struct exec_session){.fd = -1};
 }
 
-static void accept_call(struct init *init)
+static void accept_exec(struct init *init)
 {
     int fd = accept4(init->listener, NULL, NULL, SOCK_CLOEXEC | SOCK_NONBLOCK);
-    for (int i = 0; i < CALLS_MAX && fd >= 0; i++) {
-        if (init->calls[i].fd < 0) {
-            init->calls[i] = (struct call){.fd = fd};
+    for (int i = 0; i < EXECS_MAX && fd >= 0; i++) {
+        if (init->execs[i].fd < 0) {
+            init->execs[i] = (struct exec_session){.fd = fd};
             return;
         }
     }
@@ -155,7 +157,7 @@ static void accept_call(struct init *init)
         close(fd);
 }
 
-static void read_call(struct call *c)
+static void read_exec(struct exec_session *c)
 {
     static char packet[INIT_CALL_MAX + 1];
     char control[CMSG_SPACE(3 * sizeof(int))];
@@ -175,12 +177,12 @@ static void read_call(struct call *c)
     if (got > 1 && packet[0] == INIT_CALL_RUN && c->pid == 0 && fds[2] >= 0)
         c->pid = call_start(packet + 1, (size_t)got - 1, fds, c->fd);
     else
-        end_call(c);
+        end_exec(c);
     for (int i = 0; i < 3; i++)
         if (fds[i] >= 0)
             close(fds[i]);
     if (c->pid < 0)
-        end_call(c);
+        end_exec(c);
 }
 
 /* ---- main loop ---- */
@@ -193,13 +195,13 @@ static bool reap_children(struct init *init)
         pid_t pid = waitpid(-1, &status, WNOHANG);
         if (pid <= 0)
             return pid == 0;
-        if (pid == init->first)
-            on_first_exit(init, status);
-        for (int i = 0; i < CALLS_MAX; i++) {
-            struct call *c = &init->calls[i];
+        if (pid == init->main_pid)
+            on_main_exit(init, status);
+        for (int i = 0; i < EXECS_MAX; i++) {
+            struct exec_session *c = &init->execs[i];
             if (c->fd >= 0 && c->pid == pid) {
                 c->pid = 0;
-                end_call(c);
+                end_exec(c);
             }
         }
     }
@@ -214,7 +216,7 @@ static int wait_ms(struct init *init)
     return at > now ? (int)(at - now) + 1 : 0;
 }
 
-/* Reads all pending packets, because the variables must be set before the first call runs. */
+/* Reads all pending packets, because the variables must be set before the first exec runs. */
 static void read_runner_packets(struct init *init)
 {
     static char packet[INIT_CALL_MAX + 1];
@@ -238,30 +240,30 @@ static void read_runner_packets(struct init *init)
 
 static void poll_once(struct init *init)
 {
-    struct pollfd fds[CALLS_MAX + 3] = {
+    struct pollfd fds[EXECS_MAX + 3] = {
         {.fd = init->signals, .events = POLLIN},
         {.fd = init->listener, .events = POLLIN},
         {.fd = init->command == 0 ? init->runner_fd : -1, .events = POLLIN},
     };
     struct signalfd_siginfo s;
-    for (int i = 0; i < CALLS_MAX; i++)
-        fds[3 + i] = (struct pollfd){.fd = init->calls[i].fd, .events = POLLIN};
+    for (int i = 0; i < EXECS_MAX; i++)
+        fds[3 + i] = (struct pollfd){.fd = init->execs[i].fd, .events = POLLIN};
     if (now_ms() >= init->signal_others_ms)
         signal_others(init, init->stop_signal);
-    if (poll(fds, CALLS_MAX + 3, wait_ms(init)) < 0)
+    if (poll(fds, EXECS_MAX + 3, wait_ms(init)) < 0)
         return;
     while (read(init->signals, &s, sizeof s) == (ssize_t)sizeof s)
         on_signal(init, (int)s.ssi_signo);
     if (fds[2].revents != 0)
         read_runner_packets(init);
-    for (int i = 0; i < CALLS_MAX; i++)
-        if (fds[3 + i].revents != 0 && init->calls[i].fd >= 0)
-            read_call(&init->calls[i]);
+    for (int i = 0; i < EXECS_MAX; i++)
+        if (fds[3 + i].revents != 0 && init->execs[i].fd >= 0)
+            read_exec(&init->execs[i]);
     if (fds[1].revents != 0)
-        accept_call(init);
+        accept_exec(init);
 }
 
-/* Serves calls, such as the before_start hook, until kith-run starts the service or disconnects. */
+/* Serves execs, such as the before_start hook, until kith-run starts the service or disconnects. */
 static void await_start_command(struct init *init)
 {
     while (init->command == 0) {
@@ -270,9 +272,9 @@ static void await_start_command(struct init *init)
     }
 }
 
-/* Forks a child that serves calls while the program runs. The child has no exit signal, so the program's wait() does
+/* Forks a child that serves execs while the program runs. The child has no exit signal, so the program's wait() does
  * not see it. */
-static int fork_call_server(struct init *init)
+static int fork_exec_server(struct init *init)
 {
     long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
     if (pid != 0)
@@ -288,7 +290,7 @@ static int fork_call_server(struct init *init)
 
 static int exec_program(struct init *init, char **argv)
 {
-    if (fork_call_server(init) == 0) {
+    if (fork_exec_server(init) == 0) {
         call_send_packet(init->runner_fd, (char[]){INIT_CALL_UP}, 1);
         if (isatty(0))
             ioctl(0, TIOCSCTTY, 0);
@@ -309,8 +311,8 @@ int init_run(char **argv, bool direct, long grace_ms)
     sigprocmask(SIG_BLOCK, &all, NULL);
     init.signals = signalfd(-1, &all, SFD_CLOEXEC | SFD_NONBLOCK);
     init.grace_ms = grace_ms;
-    for (int i = 0; i < CALLS_MAX; i++)
-        init.calls[i].fd = -1;
+    for (int i = 0; i < EXECS_MAX; i++)
+        init.execs[i].fd = -1;
     fcntl(init.listener, F_SETFD, FD_CLOEXEC);
     init.runner_fd = accept4(init.listener, NULL, NULL, SOCK_CLOEXEC);
     if (init.runner_fd < 0)
@@ -322,8 +324,8 @@ int init_run(char **argv, bool direct, long grace_ms)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (direct)
         return exec_program(&init, argv);
-    init.first = start_service(argv, init.runner_fd);
-    if (init.first < 0)
+    init.main_pid = start_service(argv, init.runner_fd);
+    if (init.main_pid < 0)
         return 127;
     while (reap_children(&init) && now_ms() < init.exit_at_ms)
         poll_once(&init);
