@@ -53,7 +53,8 @@ struct service {
     struct service_row row;
     struct service_count count;      /* from its count row */
     struct service_count spec_count; /* from its specification */
-    /* `name_refs_n` items for its name and dependencies, then `affinity_refs_n` for its affinity rules. */
+    /* `name_refs_n` items for its name and dependencies, then `affinity_refs_n` for its affinity rules, then
+     * `migration_refs_n` for the services whose completion it awaits. */
     struct name_ref *name_refs;
     uint16_t name_refs_n, affinity_refs_n;
     /* Instance counts that depend only on rows, so that callers can skip scanning thousands of instances.
@@ -72,6 +73,7 @@ struct service {
     bool dirty : 1;        /* changed since the scheduler last examined it */
     /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
     uint8_t coordinator_cache;
+    uint8_t migration_refs_n;
     uint64_t lookup_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
     struct content *contents[2]; /* references to its service row and spec row, or NULL */
     struct placement_tree placements;
@@ -115,7 +117,7 @@ struct catalog {
     struct sorted_list dirty_services; /* the scheduler's work queue, sorted by id */
     struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* the names of services that were renamed */
-    struct name_ref_tree name_refs, affinity_refs;
+    struct name_ref_tree name_refs, affinity_refs, migration_refs;
     struct sorted_list instances; /* of all hosts, by the hash of their keys */
     /* placements on this host, and of slots that move to it */
     struct own_placement_tree local_placements;

@@ -16,18 +16,31 @@ static uint16_t add_name_ref(struct name_ref *list, uint16_t count, struct servi
     return count + 1;
 }
 
+_Static_assert(SERVICE_SPEC_DEPENDS_ON_MAX_ITEMS <= UINT8_MAX, "migration_refs_n has one byte");
+
+static struct name_ref *migration_refs_of(const struct service *s)
+{
+    return &s->name_refs[s->name_refs_n + s->affinity_refs_n];
+}
+
 void name_refs_build(struct service *s, const struct service_spec *spec)
 {
     uint32_t needs_n = spec ? spec->needs_n : 0, rules_n = spec ? spec->affinity_n : 0;
+    uint32_t depends_n = spec ? spec->depends_on_n : 0;
 
     mem_free(s->name_refs);
-    s->name_refs = mem_alloc((1 + (size_t)needs_n + rules_n) * sizeof(*s->name_refs));
+    s->name_refs = mem_alloc((1 + (size_t)needs_n + rules_n + depends_n) * sizeof(*s->name_refs));
     s->name_refs_n = add_name_ref(s->name_refs, 0, s, s->row.name);
     for (uint32_t k = 0; k < needs_n; k++)
         s->name_refs_n = add_name_ref(s->name_refs, s->name_refs_n, s, spec->needs[k]);
     for (uint32_t k = 0; k < rules_n; k++)
         s->affinity_refs_n = add_name_ref(&s->name_refs[s->name_refs_n], s->affinity_refs_n, s,
                                           spec->affinity[k].service);
+    for (uint32_t k = 0; k < depends_n; k++) {
+        if (spec->depends_on[k].condition == START_CONDITION_COMPLETED)
+            s->migration_refs_n = (uint8_t)add_name_ref(migration_refs_of(s), s->migration_refs_n,
+                                                        s, spec->depends_on[k].service);
+    }
 }
 
 void name_refs_index(struct catalog *c, struct service *s)
@@ -36,6 +49,8 @@ void name_refs_index(struct catalog *c, struct service *s)
         TREE_INSERT(name_ref_tree, &c->name_refs, &s->name_refs[k]);
     for (uint32_t k = 0; k < s->affinity_refs_n; k++)
         TREE_INSERT(name_ref_tree, &c->affinity_refs, &s->name_refs[s->name_refs_n + k]);
+    for (uint32_t k = 0; k < s->migration_refs_n; k++)
+        TREE_INSERT(name_ref_tree, &c->migration_refs, &migration_refs_of(s)[k]);
 }
 
 void name_refs_clear(struct catalog *c, struct service *s)
@@ -44,7 +59,9 @@ void name_refs_clear(struct catalog *c, struct service *s)
         TREE_REMOVE(name_ref_tree, &c->name_refs, &s->name_refs[k]);
     for (uint32_t k = 0; k < s->affinity_refs_n; k++)
         TREE_REMOVE(name_ref_tree, &c->affinity_refs, &s->name_refs[s->name_refs_n + k]);
-    s->name_refs_n = s->affinity_refs_n = 0;
+    for (uint32_t k = 0; k < s->migration_refs_n; k++)
+        TREE_REMOVE(name_ref_tree, &c->migration_refs, &migration_refs_of(s)[k]);
+    s->name_refs_n = s->affinity_refs_n = s->migration_refs_n = 0;
 }
 
 /* A graph node stays while an edge leads to it, because a service's rows may arrive after its name, in any order. */
@@ -130,4 +147,9 @@ bool name_refs_has_dep_edges(const struct catalog *c, const struct service *s)
     if (s->name_refs_n > 1 || service_names_next(c, &s->id, &(struct bytes){0}))
         return true;
     return m && (m->service != s || name_refs_next(m));
+}
+
+bool name_refs_is_migration(const struct catalog *c, const struct service *s)
+{
+    return s && !s->is_job && find_first_ref(&c->migration_refs, s->row.name);
 }

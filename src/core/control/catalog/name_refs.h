@@ -29,4 +29,7 @@ const struct name_ref *name_refs_next_any(const struct name_ref *m);
 /* Returns whether the service has dependencies, or may be a dependency of another service. */
 bool name_refs_has_dep_edges(const struct catalog *c, const struct service *s);
 
+/* Whether `s` (may be NULL) is a migration: a service, not a job, whose completion another one awaits in depends_on. */
+bool name_refs_is_migration(const struct catalog *c, const struct service *s);
+
 #endif

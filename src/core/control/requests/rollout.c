@@ -55,10 +55,26 @@ static void print_run(struct buf *out, const struct service *s)
     arena_deinit(&mem);
 }
 
+/* Returns false unless the service is a migration that is running. */
+static bool print_migration(struct buf *out, const struct catalog *c, const struct service *s)
+{
+    const struct instance *i = start_order_running_migration(c, s, /* slot= */ NULL);
+
+    if (!i || (i->state == INSTANCE_STATE_STARTING && ulid_equal(instance_spec(i), &s->row.spec)))
+        return false;
+    buf_printf(out, "still running on " BYTES_FMT, BYTES_ARG(node_name(c, instance_node(i))));
+    if (!ulid_equal(instance_spec(i), &s->row.spec))
+        buf_printf(out, " in its previous version; `kith restart " BYTES_FMT "` interrupts that",
+                   BYTES_ARG(s->row.name));
+    return true;
+}
+
 void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
                                const struct context *c, const struct turn *t,
                                const struct service *s, const struct progress *p)
 {
+    if (print_migration(out, &c->catalog, s))
+        return;
     struct arena mem = {0};
     struct ranking ranking = {.mem = &mem};
     struct bytes problem = explain_problem(scheduler, c, s, &ranking);

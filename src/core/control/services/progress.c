@@ -1,5 +1,6 @@
 #include "core/control/services/progress.h"
 
+#include "core/control/catalog/name_refs.h"
 #include "core/control/services/spec_vars.h"
 
 kith_time min_up_us(const struct service_spec *spec)
@@ -164,6 +165,8 @@ bool progress_has_converged(const struct catalog *c, const struct service *s,
 {
     if (s->is_job)
         return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
+    if (name_refs_is_migration(c, s) && service_count_running(c, s))
+        return false;
     return p->updated_count == p->desired_count &&
            service_count_running(c, s) + service_count_done(s, /* succeeded= */ true) ==
                p->desired_count;

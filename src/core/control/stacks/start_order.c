@@ -1,5 +1,7 @@
 #include "core/control/stacks/start_order.h"
 
+#include "core/control/catalog/name_refs.h"
+
 static bool is_current(const struct instance *i, const struct instance_row *row,
                        const struct ulid *spec_id)
 {
@@ -84,6 +86,21 @@ bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
     }
     arena_deinit(&mem);
     return begun;
+}
+
+const struct instance *start_order_running_migration(const struct catalog *c,
+                                                     const struct service *s,
+                                                     const struct slot *slot)
+{
+    const struct instance *i;
+
+    if (!name_refs_is_migration(c, s))
+        return NULL;
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (instance_is_running(c, i) && (!slot || instance_is_in_slot(i, slot)))
+            return i;
+    }
+    return NULL;
 }
 
 const char *start_order_goal_text(enum start_condition condition)

@@ -20,6 +20,11 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
                            const struct ulid *self);
 
+/* If the service is a migration, an instance of it that runs on a live host; otherwise NULL. `slot` NULL: any slot. */
+const struct instance *start_order_running_migration(const struct catalog *c,
+                                                     const struct service *s,
+                                                     const struct slot *slot);
+
 /* "to start", "to become healthy" or "to complete". */
 const char *start_order_goal_text(enum start_condition condition);
 
