@@ -1,6 +1,7 @@
 #include "core/control/host/rolling_update.h"
 #include "core/control/stacks/start_order.h"
 
+#include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/host/dep_order.h"
@@ -399,6 +400,9 @@ enum rolling_action rolling_update_decide(struct context *c, struct turn *t,
     case DIFF_PROCESS:
         break;
     }
+    /* An interrupted migration can leave a schema half changed, so only a restart command stops one. */
+    if (name_refs_is_migration(&c->catalog, s))
+        return i->restart_stamp != s->row.restart_stamp ? ROLLING_RESTART : ROLLING_WAITS;
     bool starts_first = !i->being_replaced && differs == DIFF_PROCESS && may_overlap(c, s, i);
 
     if (i->being_replaced ? awaits_replacement(t, i, at_us)

@@ -1,5 +1,6 @@
 #include "core/control/host/slot_handover.h"
 
+#include "core/control/catalog/name_refs.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/scheduler.h"
@@ -17,6 +18,9 @@ bool slot_handover_is_leaving(const struct context *c, const struct local_instan
 
     if (!p)
         return i->needs_replacement;
+    if (i->phase != PHASE_IDLE && !is_moving_away(c, p) &&
+        name_refs_is_migration(&c->catalog, catalog_get(&c->catalog, &i->service)))
+        return false; /* a drain lets it finish, or it would run again elsewhere */
     return (is_moving_away(c, p) || drains_has(&c->drains, &c->self)) && i->spec &&
            !spec_is_stateful(i->spec) && i->slot.len != SLOT_NODE_LEN;
 }
