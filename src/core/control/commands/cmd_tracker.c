@@ -105,12 +105,24 @@ static bool is_drain_done(const struct context *c, const struct state *state,
     return true;
 }
 
+/* A service that has exited for good keeps its placement until it runs again. Unless it has data there, that does not
+ * hold up a drain. */
+static bool has_nothing_to_drain(const struct catalog *c, const struct ulid *id)
+{
+    const struct service *s = catalog_get(c, id);
+
+    return s && service_is_active(c, s) && !slot_data_is_tracked(service_spec(c, s)) &&
+           service_count_done(s, /* succeeded= */ false) >= service_desired_count(c, s);
+}
+
 static bool is_done(const struct context *c, const struct state *state,
                     const struct tracked_command *cmd)
 {
     struct service *s;
 
     for (uint32_t k = 0; k < cmd->services_n; k++) {
+        if (cmd->kind == COMMAND_KIND_DRAIN && has_nothing_to_drain(&c->catalog, &cmd->services[k]))
+            continue;
         if (!is_in_desired_state(c, &cmd->services[k]) ||
             ((cmd->kind == COMMAND_KIND_MOVE || cmd->kind == COMMAND_KIND_DRAIN) &&
              !move_command_is_done(c, &cmd->services[k])))
