@@ -189,7 +189,7 @@ static void reset_backoff(const struct context *c, const struct turn *t, struct 
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
-    if (t->now_us >= i->retry_us || !service_has_spec(s) || !rolling_update_is_pending(c, s, i))
+    if (t->now_us >= i->retry_us || !service_has_spec(s) || !rolling_update_is_pending(c, t, s, i))
         return;
     restart_reset_history(&i->exit_history);
     i->retry_us = t->now_us;
@@ -227,7 +227,7 @@ static void try_start_instance(struct scheduler *scheduler, struct local_instanc
     }
     struct ulid previous_version;
 
-    if (!local_instance_load_spec(c, t, i))
+    if (!rolling_load_startable_version(c, t, i))
         return;
     if (rolling_fallback_version(c, t, i, &previous_version)) {
         local_instance_load_version(t, i, &previous_version);
@@ -277,7 +277,8 @@ static bool may_start_again(const struct context *c, const struct turn *t,
         return false;
     if (i->scheduled_run_ms)
         return local_job_may_retry(c, t, i);
-    return (i->state == INSTANCE_STATE_STOPPED && !i->done) || rolling_update_is_pending(c, s, i);
+    return (i->state == INSTANCE_STATE_STOPPED && !i->done) ||
+           rolling_update_is_pending(c, t, s, i);
 }
 
 static void reconcile_idle(struct scheduler *scheduler, struct local_instances *locals,
@@ -287,7 +288,7 @@ static void reconcile_idle(struct scheduler *scheduler, struct local_instances *
     if (!may_start_again(c, t, i))
         return;
     if (i->state != INSTANCE_STATE_PENDING) {
-        if (!local_instance_load_spec(c, t, i))
+        if (!rolling_load_startable_version(c, t, i))
             return;
         i->done = false; /* or the last exit would count as the result of the next process */
         restart_reset_history(&i->exit_history);

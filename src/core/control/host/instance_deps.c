@@ -40,7 +40,7 @@ static const struct start_dependency *find_unmet_dependency(const struct context
     if (t->now_us >= boot_wait_end_us)
         return NULL;
     *at_us = kith_time_min(*at_us, boot_wait_end_us);
-    return start_order_find_unmet(&c->catalog, i->spec);
+    return start_order_find_unmet_at_boot(&c->catalog, i->spec);
 }
 
 static bool check_depends_on(struct context *c, struct turn *t, struct local_instance *i,

@@ -453,6 +453,7 @@ void lifecycle_cancel_stale_fetch(struct context *c, struct turn *t, struct loca
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
     if (i->fetching == FETCHING && !i->on_fallback && spec &&
+        !rolling_has_startable_version(c, t, s, i) &&
         (!bytes_equal(spec->container.image, i->spec->container.image) ||
          !bytes_equal(spec->artifact.url, i->spec->artifact.url) ||
          !bytes_equal(spec->artifact.sha256, i->spec->artifact.sha256)))

@@ -183,7 +183,8 @@ bool local_instance_is_stable(const struct context *c, const struct local_instan
         (i->spec->files_n && spec_uses_variable(i->spec, "slot")))
         return false;
     if (i->phase == PHASE_IDLE)
-        return i->state != INSTANCE_STATE_PENDING;
+        return i->state != INSTANCE_STATE_PENDING &&
+               (!runs || ulid_equal(&i->spec_id, &s->row.spec));
     return runs && i->phase != PHASE_ENDING && i->rebind == REBIND_NONE &&
            ulid_equal(&i->spec_id, &s->row.spec) && i->restart_stamp == s->row.restart_stamp;
 }

@@ -21,6 +21,9 @@ static void apply_spec_in_place(struct context *c, struct turn *t, struct local_
 
     (void)local_instance_load_spec(c, t, i);
     i->restart_stamp = stamp;
+    /* The process is running, so a restart after a crash must not wait for depends_on. */
+    i->deps_met_spec = i->spec_id;
+    i->deps_met_stamp = stamp;
     health_probes_on_new_spec(i, check_changed, t->now_us);
     local_instance_publish(c, t, i);
 }
@@ -356,10 +359,32 @@ static bool awaits_replacement(const struct turn *t, const struct local_instance
     return t->now_us < until_us;
 }
 
-bool rolling_update_is_pending(const struct context *c, const struct service *s,
-                               const struct local_instance *i)
+bool rolling_load_startable_version(struct context *c, struct turn *t, struct local_instance *i)
 {
-    return !ulid_equal(&i->spec_id, &s->row.spec) || i->restart_stamp != s->row.restart_stamp ||
+    if (!local_instance_load_spec(c, t, i))
+        return false;
+    struct ulid version = start_order_choose_version(
+        &c->catalog, t->state, catalog_get(&c->catalog, &i->service), &i->slot);
+
+    if (!ulid_equal(&version, &i->spec_id))
+        local_instance_load_version(t, i, &version);
+    return i->spec != NULL;
+}
+
+bool rolling_has_startable_version(const struct context *c, const struct turn *t,
+                                   const struct service *s, const struct local_instance *i)
+{
+    if (ulid_equal(&i->spec_id, &s->row.spec))
+        return true;
+    struct ulid version = start_order_choose_version(&c->catalog, t->state, s, &i->slot);
+
+    return ulid_equal(&i->spec_id, &version);
+}
+
+bool rolling_update_is_pending(const struct context *c, const struct turn *t,
+                               const struct service *s, const struct local_instance *i)
+{
+    return !rolling_has_startable_version(c, t, s, i) || i->restart_stamp != s->row.restart_stamp ||
            is_restart_requested(c, i);
 }
 
@@ -403,6 +428,10 @@ enum rolling_action rolling_update_decide(struct context *c, struct turn *t,
     /* An interrupted migration can leave a schema half changed, so only a restart command stops one. */
     if (name_refs_is_migration(&c->catalog, s))
         return i->restart_stamp != s->row.restart_stamp ? ROLLING_RESTART : ROLLING_WAITS;
+    /* An unhealthy instance is normally updated at once, but now it would only restart with the same version. */
+    if (i->state != INSTANCE_STATE_RUNNING && !ulid_equal(&i->spec_id, &s->row.spec) &&
+        rolling_has_startable_version(c, t, s, i))
+        return ROLLING_WAITS;
     bool starts_first = !i->being_replaced && differs == DIFF_PROCESS && may_overlap(c, s, i);
 
     if (i->being_replaced ? awaits_replacement(t, i, at_us)

@@ -50,13 +50,18 @@ enum rolling_action {
 enum rolling_action rolling_update_decide(struct context *c, struct turn *t,
                                           struct local_instance *i, const char **ret_why,
                                           kith_time *at_us);
+/* Loads the version of start_order_choose_version(). Returns false if its specification is not available. */
+bool rolling_load_startable_version(struct context *c, struct turn *t, struct local_instance *i);
+/* Whether the instance has that version, or the desired one. */
+bool rolling_has_startable_version(const struct context *c, const struct turn *t,
+                                   const struct service *s, const struct local_instance *i);
 /* Before an instance's first start: returns true, with the previous version in *ret, while the current version is
  * still being tried on another instance. */
 bool rolling_fallback_version(const struct context *c, const struct turn *t,
                               const struct local_instance *i, struct ulid *ret);
 /* Whether there is a new specification or a restart request since the instance's last start. */
-bool rolling_update_is_pending(const struct context *c, const struct service *s,
-                               const struct local_instance *i);
+bool rolling_update_is_pending(const struct context *c, const struct turn *t,
+                               const struct service *s, const struct local_instance *i);
 /* Whether the instance is up to date, and needs no replacement. */
 bool rolling_is_current(struct context *c, struct turn *t, struct local_instance *i);
 /* For an instance that is about to restart: returns a reason to cancel the restart, or NULL. */

@@ -1,6 +1,7 @@
 #include "core/control/stacks/start_order.h"
 
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/versions.h"
 
 static bool is_current(const struct instance *i, const struct instance_row *row,
                        const struct ulid *spec_id)
@@ -68,6 +69,56 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
             return &spec->depends_on[k];
     }
     return NULL;
+}
+
+const struct start_dependency *start_order_find_unmet_at_boot(const struct catalog *c,
+                                                              const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
+        const struct start_dependency *d = &spec->depends_on[k];
+
+        if (d->condition != START_CONDITION_COMPLETED && !is_satisfied(c, d))
+            return d;
+    }
+    return NULL;
+}
+
+/* The newest version that has run in the slot since the last restart command and was not rolled back; zero: none. */
+static struct ulid find_last_version(const struct state *state, const struct service *s,
+                                     const struct slot *slot)
+{
+    struct arena mem = {0};
+    struct ulid newest = {0};
+    kith_time newest_us = 0;
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_is_in_slot(i, slot))
+            continue;
+        const struct instance_row *row = instance_decode(i, &mem);
+        kith_time applied_us = version_applied_us(state, &s->id, &row->spec);
+        struct ulid in_effect = version_in_effect(state, &s->id, &row->spec);
+
+        if (row->started_ms && is_current(i, row, &in_effect) && applied_us > newest_us) {
+            newest = row->spec;
+            newest_us = applied_us;
+        }
+    }
+    arena_deinit(&mem);
+    return newest;
+}
+
+struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
+                                       const struct service *s, const struct slot *slot)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    if (!spec || s->is_job || s->has_verdict || !start_order_find_unmet(c, spec) ||
+        name_refs_is_migration(c, s) || start_order_has_begun(s, &s->row.spec, /* self= */ NULL))
+        return s->row.spec;
+    struct ulid last = find_last_version(state, s, slot);
+
+    return ulid_is_zero(&last) ? s->row.spec : last;
 }
 
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,

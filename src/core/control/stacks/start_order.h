@@ -16,6 +16,15 @@
 const struct start_dependency *start_order_find_unmet(const struct catalog *c,
                                                       const struct service_spec *spec);
 
+/* The same for a version that has run before. Its migrations have completed, and a later one is not its concern. */
+const struct start_dependency *start_order_find_unmet_at_boot(const struct catalog *c,
+                                                              const struct service_spec *spec);
+
+/* The version to start in a slot. That is the desired one, unless it still waits for its dependencies: restarts and
+ * failovers then use the version that the slot had. */
+struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
+                                       const struct service *s, const struct slot *slot);
+
 /* Whether an instance other than `self` (may be NULL) has started with this version since the last restart command. */
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
                            const struct ulid *self);
