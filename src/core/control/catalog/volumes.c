@@ -237,3 +237,26 @@ const struct volume *volumes_find_pinning(const struct catalog *c, const struct 
     arena_deinit(&mem);
     return found;
 }
+
+/* The volumes of a group are converted together, so all of them wait for the next attempt. */
+static bool has_conversion_failed(const struct catalog *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(c, v->name, &mem);
+    bool failed = v->conversion_failed;
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *other = volumes_find(&c->volumes, group.names[k]);
+
+        failed |= other && other->conversion_failed;
+    }
+    arena_deinit(&mem);
+    return failed;
+}
+
+bool volume_awaits_pool(const struct catalog *c, const struct service_spec *spec,
+                        const struct volume *v)
+{
+    return spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
+           !has_conversion_failed(c, v);
+}

@@ -113,6 +113,10 @@ struct volume_group {
 /* Returns the group of the named volume, in `mem`. Names are borrowed as from service_spec(). Scans every service. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem);
 
+/* Whether a volume of this specification is about to be converted for standby copies, which restarts its services. */
+bool volume_awaits_pool(const struct catalog *c, const struct service_spec *spec,
+                        const struct volume *v);
+
 /* Returns an existing volume that pins this specification to a host: a volume that it uses, or else another volume
  * of their group. Returns NULL if there is none. */
 const struct volume *volumes_find_pinning(const struct catalog *c, const struct service_spec *spec);

@@ -162,29 +162,12 @@ static bool is_usable(const struct context *c, const struct volume *v)
             v->state == VOLUME_STATE_STARTING || v->state == VOLUME_STATE_CONVERTING);
 }
 
-/* The volumes of a group are converted together, so all of them wait for the next attempt. */
-static bool has_conversion_failed(const struct context *c, const struct volume *v)
-{
-    struct arena mem = {0};
-    struct volume_group group = volumes_group(&c->catalog, v->name, &mem);
-    bool failed = v->conversion_failed;
-
-    for (uint32_t k = 0; k < group.names_n; k++) {
-        const struct volume *other = volumes_find(&c->catalog.volumes, group.names[k]);
-
-        failed |= other && other->conversion_failed;
-    }
-    arena_deinit(&mem);
-    return failed;
-}
-
 /* Returns why the start must wait for the pool, or NULL. A volume is converted before the start, because a database
  * that is stopped while it initialises may never start again. */
 static const char *pool_wait_reason(const struct context *c, const struct turn *t,
                                     const struct local_instance *i, const struct volume *v)
 {
-    if (i->spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
-        !has_conversion_failed(c, v))
+    if (volume_awaits_pool(&c->catalog, i->spec, v))
         return " to move into the pool";
     return fencing_wait_reason(c, t, v);
 }

@@ -44,6 +44,19 @@ static bool has_completed(const struct catalog *c, const struct service *s)
                      : service_count_done(s, /* succeeded= */ true) >= service_desired_count(c, s);
 }
 
+/* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
+static bool restarts_for_pool(const struct catalog *c, const struct service_spec *spec)
+{
+    VOLUME_USES_FOREACH (m, &c->volumes, spec) {
+        const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+        if (v && (v->state == VOLUME_STATE_CONVERTING || v->state == VOLUME_STATE_SWITCHING ||
+                  volume_awaits_pool(c, spec, v)))
+            return true;
+    }
+    return false;
+}
+
 static bool is_satisfied(const struct catalog *c, const struct start_dependency *d)
 {
     const struct service *s = catalog_find(c, d->service);
@@ -58,7 +71,9 @@ static bool is_satisfied(const struct catalog *c, const struct start_dependency 
         return true;
     if (d->condition == START_CONDITION_COMPLETED)
         return has_completed(c, s);
-    return s->is_job || (d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started);
+    bool is_up = d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started;
+
+    return s->is_job || (is_up && !restarts_for_pool(c, service_spec(c, s)));
 }
 
 const struct start_dependency *start_order_find_unmet(const struct catalog *c,
