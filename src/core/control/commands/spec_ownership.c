@@ -208,7 +208,7 @@ static struct bytes find_conflicting_service(const struct catalog *c, const stru
 
     /* An owner that is in the request gives the route up. Otherwise the checks for equal routes above would have
      * matched. */
-    if (!owner || spec_ownership_find_spec(request, owner->service->row.name) ||
+    if (!owner || validate_is_superseded(c, request, owner->service) ||
         (ulid_equal(&owner->name_claim, &claim) && !ingress_route_equal(owner->route, w->route)))
         return (struct bytes){0};
     return owner->service->row.name;

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/spec_fields.h"
+#include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/validate_affinity.h"
 #include "core/control/commands/validate_mesh.h"
 #include "core/control/commands/validate_network.h"
@@ -446,6 +447,24 @@ static bool validate_unique_names(const struct apply *request, struct validate_e
             !bytes_equal(names[k - 1], names[k]) || set_error(err, names[k], "it is defined twice");
     arena_deinit(&mem);
     return ok;
+}
+
+bool validate_is_superseded(const struct catalog *c, const struct apply *request,
+                            const struct service *s)
+{
+    const struct deployment *d = request->deployment;
+
+    if (spec_ownership_find_spec(request, s->row.name))
+        return true;
+    const struct service_spec *spec = d && d->remove_orphans ? service_spec(c, s) : NULL;
+
+    if (!spec || !d->stack.len || !bytes_equal(spec->stack.name, d->stack))
+        return false;
+    for (uint32_t k = 0; k < d->inactive_n; k++) {
+        if (bytes_equal(d->inactive[k], spec->stack.service))
+            return false;
+    }
+    return true;
 }
 
 bool validate_apply(const struct catalog *c, const struct apply *request, const struct ulid *ids,

@@ -26,6 +26,9 @@ bool validate_apply(const struct catalog *c, const struct apply *request, const 
  * graph already ignores may stay. */
 bool validate_cycles(const struct catalog *c, const struct apply *request, const struct ulid *ids,
                      struct validate_error *err);
+/* Whether the request replaces this existing service, or removes it as an orphan. Its ports and names are then free. */
+bool validate_is_superseded(const struct catalog *c, const struct apply *request,
+                            const struct service *s);
 /* Whether `spec` turns a service with placements into a job. Its instances would keep running next to the job's
  * runs, or be mistaken for them. */
 bool validate_becomes_job(const struct service *s, const struct service_spec *spec);

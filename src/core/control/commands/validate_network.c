@@ -198,6 +198,9 @@ static bool validate_port_conflicts(const struct catalog *c, const struct servic
                      port_protocol_name(p->protocol), BYTES_ARG(other->name));
         if (other->stack.name.len)
             append_error(why, " of the stack " BYTES_FMT, BYTES_ARG(other->stack.name));
+        if (spec->stack.name.len && bytes_equal(spec->stack.name, other->stack.name) &&
+            !catalog_find(c, spec->name) && catalog_find(c, other->name))
+            append_error(why, " (to rename that service, deploy with --remove-orphans)");
         return append_error(why, "; %s",
                             spec_is_private(other) ? "choose another port" : PORT_REMEDY);
     }
@@ -211,15 +214,6 @@ static bool validate_port_conflicts(const struct catalog *c, const struct servic
                                 port, BYTES_ARG(other->name));
     }
     return true;
-}
-
-static bool is_requested(const struct apply *request, struct bytes name)
-{
-    for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (bytes_equal(request->specs[k].name, name))
-            return true;
-    }
-    return false;
 }
 
 static bool validate_against_others(const struct catalog *c, const struct apply *request,
@@ -238,7 +232,7 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
     SERVICES_FOREACH(s, c)
     {
         if ((publishes || s->uses_network) && service_exists(c, s) &&
-            !is_requested(request, s->row.name) &&
+            !validate_is_superseded(c, request, s) &&
             !validate_port_conflicts(c, spec, service_spec(c, s), why))
             return false;
     }
