@@ -260,3 +260,12 @@ bool volume_awaits_pool(const struct catalog *c, const struct service_spec *spec
     return spec->copies && !volume_is_pooled(v) && !volume_is_moving(v) &&
            !has_conversion_failed(c, v);
 }
+
+bool mounts_write_same_data(const struct mount_spec *a, const struct mount_spec *b)
+{
+    if (a->read_only || b->read_only || a->kind != b->kind)
+        return false;
+    return a->kind == MOUNT_KIND_VOLUME
+               ? bytes_equal(a->volume, b->volume)
+               : a->kind == MOUNT_KIND_HOST && bytes_equal(a->host, b->host);
+}

@@ -117,6 +117,9 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
 bool volume_awaits_pool(const struct catalog *c, const struct service_spec *spec,
                         const struct volume *v);
 
+/* Whether both mounts are writable, and of the same volume or host path. */
+bool mounts_write_same_data(const struct mount_spec *a, const struct mount_spec *b);
+
 /* Returns an existing volume that pins this specification to a host: a volume that it uses, or else another volume
  * of their group. Returns NULL if there is none. */
 const struct volume *volumes_find_pinning(const struct catalog *c, const struct service_spec *spec);

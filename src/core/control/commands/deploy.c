@@ -264,6 +264,65 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
     return true;
 }
 
+/* Returns a mount through which both would write the same data at the same path; NULL if there is none. */
+static const struct mount_spec *find_shared_data(const struct container_spec *a,
+                                                 const struct container_spec *b)
+{
+    for (uint32_t k = 0; k < a->mounts_n; k++) {
+        for (uint32_t j = 0; j < b->mounts_n; j++) {
+            const struct mount_spec *m = &a->mounts[k], *other = &b->mounts[j];
+
+            if (mounts_write_same_data(m, other) && bytes_equal(m->target, other->target) &&
+                bytes_equal(m->subpath, other->subpath))
+                return m;
+        }
+    }
+    return NULL;
+}
+
+/* The image without its tag and digest. */
+static struct bytes repository_of(const struct service_spec *spec)
+{
+    struct bytes name = image_reference_name(spec->container.image);
+
+    for (size_t at = name.len; at > 0 && name.data[at - 1] != '/'; at--) {
+        if (name.data[at - 1] == ':')
+            return bytes_of(name.data, at - 1);
+    }
+    return name;
+}
+
+/* A new service with the image and the data of an orphan is probably a renamed database. Two servers would corrupt it. */
+static bool may_keep_orphan(const struct prepare_args *p, const struct apply *request,
+                            struct bytes name)
+{
+    const struct catalog *c = &p->c->catalog;
+    const struct service *s = catalog_find_current(c, name);
+    const struct service_spec *orphan = service_spec(c, s);
+
+    if (s->is_job || !service_is_active(c, s) ||
+        service_count_done(s, /* succeeded= */ false) >= service_desired_count(c, s))
+        return true;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *spec = &request->specs[k];
+
+        if (catalog_find_current(c, spec->name) ||
+            !bytes_equal(repository_of(spec), repository_of(orphan)))
+            continue;
+        const struct mount_spec *m = find_shared_data(&spec->container, &orphan->container);
+
+        if (m)
+            return refuse_deploy(
+                p, spec->name,
+                "it would write to " BYTES_FMT " together with " BYTES_FMT
+                ", which is no longer in the file: replace that service with --remove-orphans, "
+                "or put it back into the file to run both",
+                BYTES_ARG(m->kind == MOUNT_KIND_VOLUME ? m->volume : m->host),
+                BYTES_ARG(orphan->stack.service));
+    }
+    return true;
+}
+
 static bool prepare_deployment(const struct prepare_args *p, const struct apply *request)
 {
     const struct deployment *d = request->deployment;
@@ -289,6 +348,10 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
     if (!fits_in_row(&stack_row_struct, row))
         return refuse_deploy(p, none, "the stack has too many images: split it");
     p->deploy->orphans = list_stack_services(p->c, p->t, d->stack, request, p->mem);
+    for (uint32_t k = 0; k < p->deploy->orphans.count && !d->remove_orphans; k++) {
+        if (!may_keep_orphan(p, request, p->deploy->orphans.items[k]))
+            return false;
+    }
     return !d->remove_orphans ||
            may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
 }

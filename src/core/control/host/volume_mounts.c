@@ -248,6 +248,42 @@ static bool awaits_directory(struct context *c, struct turn *t, struct local_ins
     return true;
 }
 
+static bool write_same_data(const struct container_spec *a, const struct container_spec *b)
+{
+    for (uint32_t k = 0; k < a->mounts_n; k++) {
+        for (uint32_t j = 0; j < b->mounts_n; j++) {
+            if (mounts_write_same_data(&a->mounts[k], &b->mounts[j]))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* A renamed database is a new service, which must not open the data before the removed one has shut down. */
+static bool awaits_removed_writer(const struct local_instances *locals, struct context *c,
+                                  struct turn *t, struct local_instance *i)
+{
+    struct local_instance *other;
+
+    if (!i->spec->container.mounts_n)
+        return false;
+    TREE_FOREACH_FROM(other, local_tree, local_instances_first(locals))
+    {
+        const struct service *s = catalog_get(&c->catalog, &other->service);
+        bool removed = !s || (s->has_row ? s->row.desired == DESIRED_REMOVED : !s->undecodable);
+
+        if (!removed || other->phase == PHASE_IDLE || !other->spec ||
+            !write_same_data(&i->spec->container, &other->spec->container))
+            continue;
+        local_instance_set_reason(
+            i, "waits until " BYTES_FMT ", which writes the same data, has exited",
+            BYTES_ARG(other->spec->name));
+        local_instance_publish(c, t, i);
+        return true;
+    }
+    return false;
+}
+
 bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, struct turn *t,
                              struct local_instance *i)
 {
@@ -291,7 +327,8 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
                                   BYTES_ARG(content->target));
         local_instance_publish(c, t, i);
     }
-    return content != NULL || awaits_directory(c, t, i) || awaits_snapshot(c, t, i);
+    return content != NULL || awaits_removed_writer(locals, c, t, i) || awaits_directory(c, t, i) ||
+           awaits_snapshot(c, t, i);
 }
 
 void volume_mounts_resolve(const struct context *c, struct local_instance *i)
