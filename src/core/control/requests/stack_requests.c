@@ -430,6 +430,18 @@ static void add_dropped_names(struct changes *changes, const struct mesh_spec *c
     }
 }
 
+/* A renamed volume is a new and empty one, which the generic change "mounts" would not reveal. */
+static void add_dropped_volumes(struct changes *changes, const struct service_spec *current,
+                                const struct service_spec *next, struct arena *mem)
+{
+    for (const struct mount_spec *m = NULL; (m = volumes_next_mount(current, m)) != NULL;) {
+        if (!spec_mounts_volume(next, m->volume))
+            add_change(changes,
+                       arena_printf(mem, "stops using the volume " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+    }
+}
+
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
                                      struct arena *mem)
@@ -457,6 +469,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         bundles_wipe(&previous);
     }
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
+    add_dropped_volumes(changes, current, spec, mem);
     step.changes = changes->items;
     step.changes_n = changes->count;
     step.action = changes->count             ? PLAN_ACTION_UPDATE
