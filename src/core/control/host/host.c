@@ -322,10 +322,15 @@ static bool can_start_new_version(struct context *c, struct turn *t, struct loca
                                   kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
+    const struct service_spec *next = service_spec(&c->catalog, s);
+    /* This host then refuses the new version, and the slot is placed at its volumes. If a replacement was requested,
+     * that host has no capacity for it. */
+    bool follows_volumes =
+        !i->being_replaced && !spec_has_volumes(i->spec) && volume_mounts_are_elsewhere(c, next);
 
     return i->state != INSTANCE_STATE_RUNNING ||
            (preflight_allows(c, t, i, s, at_us) &&
-            volume_mounts_are_ready(c, t, service_spec(&c->catalog, s)));
+            (follows_volumes || volume_mounts_are_ready(c, t, next)));
 }
 
 static void reconcile_running(struct context *c, struct turn *t, struct local_instance *i,

@@ -8,6 +8,7 @@
 #include "core/control/host/health_probes.h"
 #include "core/control/host/local_instance.h"
 #include "core/control/host/rebind.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/progress.h"
 #include "lib/base/plant.h"
@@ -330,6 +331,9 @@ static bool may_start_first(const struct context *c, const struct service *s,
         return next->order == UPDATE_ORDER_START_FIRST;
     if (has_replicas && (ulid_equal(&i->spec_id, &s->row.spec) || spec_uses_variable(next, "slot")))
         return false;
+    if (!needs_single_writer(i->spec, /* has_replicas= */ false) &&
+        volume_mounts_are_elsewhere(c, next))
+        return true; /* the old instance writes nothing that the new one could share */
     return !needs_single_writer(i->spec, shares_volumes) &&
            !needs_single_writer(next, shares_volumes);
 }

@@ -1,6 +1,7 @@
 #include "core/control/host/volume_mounts.h"
 
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
@@ -180,6 +181,15 @@ bool volume_mounts_are_ready(const struct context *c, const struct turn *t,
             return false;
     }
     return !find_missing_content(c, t, spec);
+}
+
+bool volume_mounts_are_elsewhere(const struct context *c, const struct service_spec *spec)
+{
+    const struct volume *v = volumes_find_pinning(&c->catalog, spec);
+
+    return v && v->state == VOLUME_STATE_READY && !ulid_equal(&v->home, &c->self) &&
+           node_is_alive(&c->catalog, &v->home) &&
+           tags_allow_service(members_get(c->catalog.members, &v->home), spec);
 }
 
 /* Whether the slot's own data is here. That data must first follow the volumes (slot_handover.h). */

@@ -37,4 +37,7 @@ bool volume_mounts_are_locked(const struct context *c, const struct data_lock *l
 /* In i->launch, replaces the names of volumes by their ids. */
 void volume_mounts_resolve(const struct context *c, struct local_instance *i);
 
+/* Whether the volumes of this specification are ready on another live host, on which it may run. */
+bool volume_mounts_are_elsewhere(const struct context *c, const struct service_spec *spec);
+
 #endif
