@@ -1,7 +1,7 @@
 #include "client/deploy/deploy_wait.h"
 
-#include <ctype.h>
-#include <string.h>
+#include "client/deploy/deploy_progress.h"
+
 #include <unistd.h>
 
 #define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
@@ -13,45 +13,19 @@
 #define BLOCKED_US (10 * KITH_SEC)
 
 struct service_progress {
-    struct buf stage, steps; /* already printed; see report_progress() */
-    struct ulid instance;    /* `initial_exits` is its exit count when first seen */
+    struct ulid instance; /* `initial_exits` is its exit count when first seen */
     uint32_t initial_exits;
     uint32_t ready;
-    kith_time polled_us,
-        /* The time of the last poll, and the total time without a host since `ready` last rose. */
-        blocked_us;
+    kith_time polled_us;
+    kith_time blocked_us; /* the total time without a host since `ready` last rose */
 };
 
 struct wait_state {
     const struct deploy_watch *watch;
     struct service_progress *watched; /* one for each service */
+    struct deploy_progress *progress;
     const struct stack_info *settled;
 };
-
-/* Prints each step once for each state and number of ready replicas. A step that differs only in its digits is a
- * countdown, or the next round of a crash loop. */
-static void report_progress(struct service_progress *w, const struct stack_service *s)
-{
-    struct buf stage = {0}, step = {0};
-
-    buf_printf(&stage, "%u/%u " BYTES_FMT, s->ready, s->desired, BYTES_ARG(s->state));
-    if (!bytes_equal(buf_bytes(&stage), buf_bytes(&w->stage)))
-        buf_reset(&w->steps);
-    buf_byte(&step, '\n');
-    for (size_t i = 0; i < s->waiting_for.len; i++) {
-        if (!isdigit(s->waiting_for.data[i]))
-            buf_byte(&step, s->waiting_for.data[i]);
-    }
-    buf_byte(&step, '\n');
-    if (!strstr(buf_cstr(&w->steps), buf_cstr(&step))) {
-        kith_progress(BYTES_FMT " %s%s" BYTES_FMT, BYTES_ARG(s->name), buf_cstr(&stage),
-                      s->waiting_for.len ? ": " : "", BYTES_ARG(s->waiting_for));
-        buf_append(&w->steps, step.data, step.len);
-    }
-    buf_deinit(&w->stage);
-    buf_deinit(&step);
-    w->stage = stage;
-}
 
 static bool is_crash_looping(struct service_progress *w, const struct stack_service *s)
 {
@@ -129,11 +103,12 @@ static int check_services(const struct wait_state *w, const struct stack_info *s
                 "service_failed",
                 BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
                 BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
-        report_progress(&w->watched[i], s);
+        deploy_progress_update(w->progress, i, s, clock_now_us());
         /* Prefer a service without dependencies, which is more likely the cause. */
         if (!s->settled && (!*ret_pending || !w->watch->specs[i].depends_on_n))
             *ret_pending = s;
     }
+    deploy_progress_draw(w->progress);
     return KITH_DONE;
 }
 
@@ -176,11 +151,9 @@ const struct stack_info *deploy_wait(struct connection *conn, const struct deplo
     struct arena mem = {0};
     struct wait_state w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
 
+    w.progress = deploy_progress_new(watch->count);
     (void)poll_until_settled(conn, &w);
-    for (uint32_t i = 0; i < watch->count; i++) {
-        buf_deinit(&w.watched[i].stage);
-        buf_deinit(&w.watched[i].steps);
-    }
+    deploy_progress_free(w.progress);
     arena_deinit(&mem);
     return w.settled;
 }

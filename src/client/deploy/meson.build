@@ -4,6 +4,7 @@ kith_deploy = static_library(
     'kith_deploy',
     files(
         'deploy_images.c',
+        'deploy_progress.c',
         'deploy_wait.c',
         'digests.c',
         'docker_volumes.c',

@@ -14,21 +14,20 @@
 #define ANNOUNCED_MB 10 /* a smaller transfer prints a line only if it is slow */
 #define CLEAR_LINE   "\r\033[K"
 
-/* Returns 0 unless stderr is a terminal that can redraw a line. */
-static int count_columns(void)
+struct terminal_size progress_measure_terminal(void)
 {
     const char *term = getenv("TERM");
     struct winsize size;
 
     if (ioctl(STDERR_FILENO, TIOCGWINSZ, &size) != 0 || (term && strcmp(term, "dumb") == 0))
-        return 0;
-    return size.ws_col ? size.ws_col : 80;
+        return (struct terminal_size){0};
+    return (struct terminal_size){size.ws_col ? size.ws_col : 80, size.ws_row ? size.ws_row : 24};
 }
 
 void progress_show(struct progress *p, uint64_t bytes)
 {
     static const char full[] = "========================";
-    int columns = count_columns(), width = (int)sizeof(full) - 1;
+    int columns = progress_measure_terminal().columns, width = (int)sizeof(full) - 1;
     kith_time now_us = clock_now_us();
     double megabytes = (double)bytes / 1e6, total = (double)p->total_bytes / 1e6;
     struct buf line = {0};

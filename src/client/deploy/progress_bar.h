@@ -13,6 +13,13 @@ struct progress {
     bool drawn;           /* the bar is on the screen */
 };
 
+struct terminal_size {
+    uint16_t columns, rows;
+};
+
+/* Zero unless standard error is a terminal that can redraw a line. */
+struct terminal_size progress_measure_terminal(void);
+
 void progress_show(struct progress *p, uint64_t bytes);
 /* Removes the bar. Call it before printing anything else. */
 void progress_clear(struct progress *p);

@@ -153,15 +153,21 @@ static int handle_docker_volumes(struct kith *k, struct deploy_state *d)
     return status;
 }
 
-static void print_ingress_names(const struct service_spec *specs, uint32_t n)
+/* The scheme is http, because that works both before and after a name has its certificate. */
+static void print_urls(const struct service_spec *specs, uint32_t n)
 {
+    bool printed = false;
+
     for (uint32_t i = 0; i < n; i++) {
-        for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++)
-            kith_progress(BYTES_FMT
-                          " has the ingress name " BYTES_FMT
-                          "; `kith certs` shows whether it resolves and has a certificate",
+        for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++) {
+            if (!printed)
+                kith_progress("`kith certs` shows whether these names resolve and have HTTPS:");
+            printed = true;
+            kith_progress(BYTES_FMT ": http://" BYTES_FMT BYTES_FMT,
                           BYTES_ARG(specs[i].stack.service),
-                          BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host));
+                          BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host),
+                          BYTES_ARG(specs[i].mesh.path));
+        }
     }
 }
 
@@ -205,7 +211,7 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     stacks_show_services(k, stack);
     status = kith_print(k);
     if (status == KITH_DONE)
-        print_ingress_names(request.specs, request.specs_n);
+        print_urls(request.specs, request.specs_n);
     return status;
 }
 
