@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import shlex
 import subprocess
 import sys
 
@@ -172,6 +173,44 @@ services:
     p.kith("down", "--volumes")
 
 
+def a_renamed_database_replaces_the_old_one(cluster):
+    """It is refused while the old one would stay, and otherwise starts after that has shut down. The plan names a dropped volume."""
+    text = """services:
+  %s:
+    <<: *base
+    stop_grace_period: 60s
+    command: sh -c 'trap "sleep 2; echo stop >> /rows/log; exit" TERM; echo start >> /rows/log; sleep 1000 & wait'
+    volumes: ["%s:/rows"]
+volumes: {rows: {}, other: {}}
+"""
+    p = Project(cluster, "rename", text % ("db", "rows"))
+    p.kith("deploy")
+    p.write(text % ("store", "rows"))
+    has(p.kith("deploy", status=1), "rename_rows together with db", "--remove-orphans")
+    p.kith("deploy", "--remove-orphans")
+    expect("the order", p.inside("store", "cat /rows/log").split(), ["start", "stop", "start"])
+    p.write(text % ("store", "other"))
+    expect_in("the changes", "stops using the volume rename_rows", p.plan()["store"][1])
+    p.kith("down", "--volumes")
+
+
+def a_deploy_prints_little(cluster):
+    """Five services take at most 25 lines. On a terminal, each has one line that is redrawn."""
+    p = Project(cluster, "brief", "services: {a: *base, b: *base, c: *base, d: *base, e: {<<: *base, depends_on: [a]}}\n")
+    command = shlex.join([cluster.program("kith"), "-a", cluster.peers[0].socket, "deploy"])
+
+    def deploy(*wrapper):
+        return subprocess.check_output([*wrapper, command], cwd=p.path, env={**os.environ, "TERM": "xterm"}, stdin=subprocess.DEVNULL,
+                                       stderr=subprocess.STDOUT, text=True, timeout=240)
+
+    lines = deploy("sh", "-c").splitlines()
+    expect_in("the progress", "e 1/1 running", lines)
+    expect("further lines", [line for line in lines if "starting: " not in line][25:], [])  # a slow start adds its reason
+    p.kith("stop", "e", "--wait")
+    has(deploy("script", "/dev/null", "-qec"), "e 0/1 starting", "\033[5A", "e 1/1 running")
+    p.kith("down")
+
+
 def projects_stay_apart(cluster):
     """Two projects have a db each. Names and directories that collide are refused, and a refusal changes nothing."""
     text = "services:\n  db: {<<: *base, image: '${IMAGES}:volume', environment: [WHO]}\n"
@@ -334,7 +373,7 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
-                         projects_stay_apart,
+                         a_renamed_database_replaces_the_old_one, a_deploy_prints_little, projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

@@ -92,6 +92,7 @@ unit_modules = [
     'scaling/scale_policy',
     'scaling/autoscaler',
     'secrets/sealing',
+    'stacks/migrations',
     'stacks/start_order',
     'storage/copies',
     'storage/copy_seeds',

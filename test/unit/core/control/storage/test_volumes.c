@@ -93,6 +93,31 @@ static bool has_note(struct world *w, unsigned node, const char *part)
     return strstr(arena_str(&w->kept, volume(w, node, "aa")->note), part);
 }
 
+static void test_a_running_service_follows_a_new_mount(void **state)
+{
+    (void)state;
+    static const enum update_order orders[] = {UPDATE_ORDER_DEFAULT, UPDATE_ORDER_STOP_FIRST};
+
+    for (size_t k = 0; k < 2; k++) {
+        unsigned home;
+        struct world *w = with_group(&home);
+        struct service_spec before = mounting(w, "cron", 1, ""),
+                            after = mounting(w, "cron", 1, "a");
+
+        before.ports = after.ports = &(struct port_spec){.name = bytes_str("http")};
+        before.ports_n = after.ports_n = 1;
+        after.order = orders[k];
+        world_apply(w, 0, &before, 1);
+        world_pass(w, 20 * KITH_SEC);
+        assert_int_not_equal(world_host_of(w, "cron"), home);
+        world_apply(w, 0, &after, 1);
+        world_until(w, world_running_on(w, home, "cron") == 1, 30 * KITH_SEC);
+        assert_int_equal(world_running(w, "cron"), orders[k] == UPDATE_ORDER_DEFAULT ? 2 : 1);
+        world_until(w, world_running(w, "cron") == 1, 30 * KITH_SEC);
+        finish(w);
+    }
+}
+
 static void test_a_group_moves_together_and_leaves_no_copy(void **state)
 {
     (void)state;
@@ -482,6 +507,7 @@ static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_a_running_service_follows_a_new_mount),
         cmocka_unit_test(test_a_group_moves_together_and_leaves_no_copy),
         cmocka_unit_test(test_nothing_stops_for_a_host_that_cannot_start_it),
         cmocka_unit_test(test_a_group_that_does_not_come_up_moves_back),

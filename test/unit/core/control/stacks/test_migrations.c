@@ -1,0 +1,269 @@
+#include "core/control/services/progress.h"
+#include "lib/base/name_syntax.h"
+
+#include "../commands/command_helpers.h"
+
+#include <stdlib.h>
+
+#define HOSTS 3
+#define SOON  (30 * KITH_SEC)
+#define SEEDS 10 /* KITH_SEEDS overrides it */
+#define STEPS 12
+
+static struct service_spec make_spec(struct world *w, const char *name, unsigned version)
+{
+    struct service_spec spec = world_spec(name, 1, NULL);
+    struct pair *env = arena_alloc(&w->kept, sizeof(*env));
+
+    *env = (struct pair){bytes_str("MODE"), bytes_str(arena_printf(&w->kept, "v%u.", version))};
+    spec.env = env;
+    spec.env_n = 1;
+    spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str(name)};
+    spec.name = stack_full_name(&w->kept, spec.stack.name, spec.stack.service);
+    return spec;
+}
+
+static void deploy(struct world *w, unsigned migration, unsigned web)
+{
+    struct start_dependency after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false};
+    struct service_spec specs[] = {make_spec(w, "migrate", migration), make_spec(w, "web", web)};
+    struct bundle bundles[2] = {0};
+    struct deployment deployment = {.stack = bytes_str("shop"), .bundles = bundles, .bundles_n = 2};
+
+    specs[0].on_exit = ON_EXIT_NEVER;
+    specs[1].depends_on = &after;
+    specs[1].depends_on_n = 1;
+    ask(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = 2, .deployment = &deployment});
+    assert_true(world_done(w));
+}
+
+static bool runs(struct world *w, const char *service, unsigned version)
+{
+    return world_with(w, service, arena_printf(&w->kept, "MODE=v%u.", version)) > 0;
+}
+
+static void end_processes(struct world *w, const char *service, int status)
+{
+    for (struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
+        for (struct process *p = n->processes; p; p = p->next) {
+            if (p->running && strcmp(p->service, service) == 0)
+                shell_exit(n, p, status);
+        }
+    }
+}
+
+static void run_migration(struct world *w, unsigned version, int status)
+{
+    world_until(w, runs(w, "shop-migrate", version), SOON);
+    world_pass(w, 10 * KITH_SEC);
+    end_processes(w, "shop-migrate", status);
+    world_pass(w, SOON);
+}
+
+static bool has_converged(struct world *w, const char *service)
+{
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+    struct progress p;
+
+    progress_compute(c, world_service(w, 0, service), &p);
+    return progress_has_converged(c, world_service(w, 0, service), &p);
+}
+
+static struct world *start_shop(unsigned hosts)
+{
+    struct world *w = world_new(hosts);
+
+    deploy(w, 1, 1);
+    run_migration(w, 1, 0);
+    assert_true(runs(w, "shop-web", 1));
+    return w;
+}
+
+static void a_running_migration_has_not_converged(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(1);
+
+    deploy(w, 2, 1);
+    world_pass(w, 6 * KITH_MIN);
+    assert_false(has_converged(w, "shop-migrate"));
+    run_migration(w, 2, 0);
+    assert_true(has_converged(w, "shop-migrate"));
+    world_free(w);
+}
+
+static void only_a_restart_interrupts_a_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(HOSTS);
+
+    deploy(w, 2, 2);
+    world_pass(w, SOON);
+    deploy(w, 3, 3);
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-migrate", 2) && !runs(w, "shop-migrate", 3));
+    change(w, CHANGE(RESTART, "shop-migrate", ));
+    run_migration(w, 3, 0);
+    assert_true(runs(w, "shop-web", 3));
+    world_free(w);
+}
+
+static void a_drain_waits_for_a_migration_and_does_not_repeat_it(void **state)
+{
+    (void)state;
+    for (int status = 0; status <= 1; status++) {
+        struct world *w = start_shop(HOSTS);
+
+        deploy(w, 2, 1);
+        world_pass(w, SOON);
+        unsigned host = world_host_of(w, "shop-migrate");
+        struct ulid drain = change(w, CHANGE(DRAIN, "", .node = bytes_str(w->nodes[host].name)));
+
+        world_pass(w, SOON);
+        assert_int_equal(state_of(w, 0, drain), COMMAND_STATE_ACCEPTED);
+        run_migration(w, 2, status);
+        assert_int_equal(state_of(w, 0, drain), COMMAND_STATE_DONE);
+        assert_int_equal(world_running(w, "shop-migrate"), 0);
+        deploy(w, 3, 3);
+        world_until(w, runs(w, "shop-migrate", 3), SOON);
+        assert_int_not_equal(world_host_of(w, "shop-migrate"), host);
+        world_free(w);
+    }
+}
+
+static void the_previous_version_outlives_a_failed_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(HOSTS);
+
+    deploy(w, 2, 2);
+    run_migration(w, 2, 1);
+    end_processes(w, "shop-web", 1);
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1));
+    unsigned host = world_host_of(w, "shop-web");
+
+    world_power_off(w, host);
+    world_until(w, runs(w, "shop-web", 1), SOON);
+    world_restart_empty(w, host);
+    world_pass(w, SOON);
+    deploy(w, 3, 3);
+    run_migration(w, 3, 0);
+    assert_true(runs(w, "shop-web", 3) && world_running(w, "shop-web") == 1);
+    world_free(w);
+}
+
+static void a_reboot_does_not_wait_for_a_failed_migration(void **state)
+{
+    (void)state;
+    for (unsigned web = 1; web <= 2; web++) {
+        struct world *w = start_shop(1);
+
+        deploy(w, 2, web);
+        run_migration(w, 2, 1);
+        world_power_off(w, 0);
+        world_restart_empty(w, 0);
+        world_until(w, runs(w, "shop-web", 1), SOON);
+        world_free(w);
+    }
+}
+
+static void a_stopped_service_stays_down_during_the_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(1);
+
+    change(w, CHANGE(STOP, "shop-web", ));
+    world_pass(w, SOON);
+    deploy(w, 2, 2);
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, "shop-web"), 0);
+    world_free(w);
+}
+
+struct history {
+    uint64_t seed;
+    unsigned deployed, migrated; /* the newest version of each */
+};
+
+static void check_for(struct world *w, const struct history *h, kith_time duration_us)
+{
+    for (kith_time end_us = w->now_us + duration_us; w->now_us < end_us;) {
+        bool early = false;
+
+        world_pass(w, 100 * KITH_MS);
+        for (unsigned version = h->migrated + 1; version <= h->deployed; version++)
+            early = early || runs(w, "shop-web", version);
+        if (early || world_running(w, "shop-migrate") > 1) {
+            world_complain(w, "one migration at a time, and before its version of web");
+            fail_msg("seed %llu", (unsigned long long)h->seed);
+        }
+    }
+}
+
+static void take_random_step(struct world *w, struct rng *rng, struct history *h)
+{
+    unsigned host = (unsigned)rng_below(rng, HOSTS);
+
+    switch (rng_below(rng, 7)) {
+    case 0:
+        for (unsigned version = h->migrated; version <= h->deployed; version++)
+            h->migrated = runs(w, "shop-migrate", version) ? version : h->migrated;
+        end_processes(w, "shop-migrate", 0);
+        break;
+    case 1:
+        end_processes(w, "shop-migrate", 1);
+        break;
+    case 2:
+        end_processes(w, "shop-web", 1);
+        break;
+    case 3:
+        world_power_off(w, host);
+        check_for(w, h, (kith_time)rng_below(rng, SOON));
+        world_restart_empty(w, host);
+        break;
+    case 4:
+        change(w, CHANGE(DRAIN, "", .node = bytes_str(w->nodes[host].name)));
+        check_for(w, h, SOON);
+        change(w, CHANGE(UNDRAIN, "", .node = bytes_str(w->nodes[host].name)));
+        break;
+    default:
+        h->deployed++;
+        deploy(w, h->deployed, h->deployed);
+    }
+}
+
+static void the_site_survives_random_deploys_and_faults(void **state)
+{
+    (void)state;
+    const char *seeds = getenv("KITH_SEEDS");
+
+    for (uint64_t seed = 1; seed <= (seeds ? strtoull(seeds, NULL, 10) : SEEDS); seed++) {
+        struct world *w = start_shop(HOSTS);
+        struct history h = {seed, 1, 1};
+        struct rng rng;
+
+        rng_seed(&rng, seed);
+        for (int step = 0; step < STEPS; step++) {
+            take_random_step(w, &rng, &h);
+            check_for(w, &h, (kith_time)rng_below(&rng, SOON));
+            world_until(w, world_running(w, "shop-web") > 0, SOON);
+        }
+        world_free(w);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_running_migration_has_not_converged),
+        cmocka_unit_test(only_a_restart_interrupts_a_migration),
+        cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
+        cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
+        cmocka_unit_test(a_reboot_does_not_wait_for_a_failed_migration),
+        cmocka_unit_test(a_stopped_service_stays_down_during_the_migration),
+        cmocka_unit_test(the_site_survives_random_deploys_and_faults),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
