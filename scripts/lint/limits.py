@@ -67,7 +67,8 @@ def read_constants(root: str) -> Constants:
         for struct in declared.get("struct", []) + declared.get("message", []):
             for field in struct.get("fields", []):
                 for bound in field.keys() & {"max", "max_items"}:
-                    found[f"{struct['name']}_{field['name']}_{bound}".upper()].add(str(field[bound]))
+                    prefix = "_".join(item.get("c_name", item["name"]) for item in (struct, field))
+                    found[f"{prefix}_{bound}".upper()].add(str(field[bound]))
     return found
 
 
