@@ -1,5 +1,6 @@
 #include "core/control/stacks/start_order.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
 
@@ -44,6 +45,18 @@ static bool has_completed(const struct catalog *c, const struct service *s)
                      : service_count_done(s, /* succeeded= */ true) >= service_desired_count(c, s);
 }
 
+static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
+{
+    if (!volume_is_pooled(v) || v->conversion_failed)
+        return false;
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(c, v->name, &mem);
+    struct copies_spec policy = copy_policy_of(c, &group);
+
+    arena_deinit(&mem);
+    return !copy_policy_needs_pool(&policy);
+}
+
 /* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
 static bool restarts_for_pool(const struct catalog *c, const struct service_spec *spec)
 {
@@ -51,7 +64,7 @@ static bool restarts_for_pool(const struct catalog *c, const struct service_spec
         const struct volume *v = volumes_find(&c->volumes, m->volume);
 
         if (v && (v->state == VOLUME_STATE_CONVERTING || v->state == VOLUME_STATE_SWITCHING ||
-                  volume_awaits_pool(c, spec, v)))
+                  (spec->copies ? volume_awaits_pool(c, spec, v) : is_leaving_pool(c, v))))
             return true;
     }
     return false;
