@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/start_order.h"
 #include "lib/base/hlc.h"
 #include "lib/base/mem.h"
 
@@ -281,7 +282,7 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
     const struct member *host = members_get(c->members, &previous->row.node);
     const struct instance *i = catalog_placed_instance(c, previous);
 
-    if (i && instance_is_done(i))
+    if ((i && instance_is_done(i)) || start_order_is_lost_migration(c, i))
         return false;
     const struct volume *volume = sched->host_backoffs.count && c->volumes.count
                                       ? volumes_find_pinning(c, service_spec(c, eval->service))

@@ -24,6 +24,7 @@
 #include "core/control/services/affinity.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/edges.h"
+#include "core/control/stacks/start_order.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
 
@@ -215,7 +216,13 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
         slot_print(&slot, &p->slot);
         buf_printf(&text, "slot %s on " BYTES_FMT ": ", buf_cstr(&slot),
                    BYTES_ARG(node_display_name(&c->catalog, &p->row.node)));
-        if (placement_is_responding(&c->catalog, p))
+        if (start_order_is_lost_migration(&c->catalog, catalog_placed_instance(&c->catalog, p)))
+            buf_printf(
+                &text,
+                "the host is unreachable, so the result is unknown; if it is really down, `kith restart " BYTES_FMT
+                "` runs the migration again",
+                BYTES_ARG(s->row.name));
+        else if (placement_is_responding(&c->catalog, p))
             buf_str(&text, "responds, but its host's daemon is down");
         else if (explain_data(&text, scheduler, c, s, p))
             ;

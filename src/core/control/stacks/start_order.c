@@ -182,6 +182,19 @@ const struct instance *start_order_running_migration(const struct catalog *c,
     return NULL;
 }
 
+bool start_order_is_lost_migration(const struct catalog *c, const struct instance *i)
+{
+    if (!i || node_is_alive(c, instance_node(i)) || !name_refs_is_migration(c, i->service) ||
+        !instance_state_has_process((enum instance_state)i->state))
+        return false;
+    const struct member *host = members_get(c->members, instance_node(i));
+    struct arena mem = {0};
+    bool forced = instance_decode(i, &mem)->restart_stamp != i->service->row.restart_stamp;
+
+    arena_deinit(&mem);
+    return !forced && host && host->row && !host->forgotten && host->state != MEMBER_STATE_LEFT;
+}
+
 const char *start_order_goal_text(enum start_condition condition)
 {
     return condition == START_CONDITION_HEALTHY     ? "to become healthy"

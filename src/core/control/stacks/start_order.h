@@ -34,6 +34,10 @@ const struct instance *start_order_running_migration(const struct catalog *c,
                                                      const struct service *s,
                                                      const struct slot *slot);
 
+/* Whether the instance (may be NULL) is a migration that may still be running on a lost host. It is not replaced
+ * until that host returns or is forgotten, or the service is restarted by a command. */
+bool start_order_is_lost_migration(const struct catalog *c, const struct instance *i);
+
 /* "to start", "to become healthy" or "to complete". */
 const char *start_order_goal_text(enum start_condition condition);
 

@@ -108,6 +108,29 @@ static void only_a_restart_interrupts_a_migration(void **state)
     world_free(w);
 }
 
+static void a_migration_on_a_lost_host_is_repeated_only_on_request(void **state)
+{
+    (void)state;
+    struct world *w = start_shop(HOSTS);
+
+    deploy(w, 2, 2);
+    world_pass(w, SOON);
+    unsigned lost = world_host_of(w, "shop-migrate"), other = (lost + 1) % HOSTS;
+
+    world_power_off(w, lost);
+    world_pass(w, 6 * KITH_MIN);
+    assert_int_equal(world_running(w, "shop-migrate"), 0);
+    assert_true(runs(w, "shop-web", 1));
+    const struct stack_list *list =
+        world_question(w, other, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
+
+    assert_has(list->stacks->services->waiting_for, "`kith restart shop-migrate`");
+    ask(w, other, WIRE_CHANGE, CHANGE(RESTART, "shop-migrate", ));
+    run_migration(w, 2, 0);
+    assert_true(runs(w, "shop-web", 2));
+    world_free(w);
+}
+
 static void a_drain_waits_for_a_migration_and_does_not_repeat_it(void **state)
 {
     (void)state;
@@ -258,6 +281,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_running_migration_has_not_converged),
         cmocka_unit_test(only_a_restart_interrupts_a_migration),
+        cmocka_unit_test(a_migration_on_a_lost_host_is_repeated_only_on_request),
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
         cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
         cmocka_unit_test(a_reboot_does_not_wait_for_a_failed_migration),
