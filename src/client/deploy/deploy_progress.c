@@ -16,13 +16,13 @@
 #define WRAP_ON  "\033[?7h"
 
 struct service_line {
-    struct buf stage; /* such as "web 1/2 updating" */
-    kith_time stage_since_us;
+    struct buf stage;   /* such as "web 1/2 updating" */
     struct buf reasons; /* those that were printed in this stage, without their digits */
 };
 
 struct deploy_progress {
     bool redraws;
+    kith_time changed_us; /* the last change of any stage */
     struct buf screen, next_screen;
     uint32_t count;
     struct service_line lines[];
@@ -83,9 +83,9 @@ void deploy_progress_update(struct deploy_progress *p, uint32_t index,
         buf_reset(&line->stage);
         buf_append(&line->stage, text.data, text.len);
         buf_reset(&line->reasons);
-        line->stage_since_us = now_us;
+        p->changed_us = now_us;
     }
-    if (s->waiting_for.len && now_us >= line->stage_since_us + DEPLOY_PROGRESS_QUIET) {
+    if (s->waiting_for.len && now_us >= p->changed_us + DEPLOY_PROGRESS_QUIET) {
         buf_printf(&text, ": " BYTES_FMT, BYTES_ARG(s->waiting_for));
         is_news = remember_reason(line, s->waiting_for);
     }

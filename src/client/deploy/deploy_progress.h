@@ -5,7 +5,7 @@
  * gets a line for each change.
  *
  * The steps of a normal start, such as a check that fails at first, read like errors. So the reason for a wait is
- * shown only once a service has made no progress for DEPLOY_PROGRESS_QUIET.
+ * shown only once no service has made progress for DEPLOY_PROGRESS_QUIET.
  */
 #include "core/wire/gen/stack.h"
 #include "lib/base/time.h"

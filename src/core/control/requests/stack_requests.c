@@ -1,5 +1,6 @@
 #include "core/control/requests/stack_requests.h"
 
+#include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/resize.h"
@@ -161,6 +162,8 @@ static const char *describe_state(const struct catalog *c, const struct service 
         return p->healthy_count ? "degraded" : "failed";
     if (!info->settled && !s->is_job && find_down_data_host(c, s))
         return p->healthy_count ? "degraded" : "down";
+    if (!info->settled && p->updated_count && name_refs_is_migration(c, s))
+        return "running";
     if (!info->settled)
         return p->healthy_count > p->updated_count ? "updating" : "starting";
     if (s->is_job)
