@@ -454,7 +454,7 @@ static void read_problem(struct proxy *p)
         (void)outlog_reader_read(&reader, outlog_reader_tail(&reader, OUTPUT_TAIL_BYTES), &text);
         outlog_reader_close(&reader);
         const char *last = buf_cstr(&text), *later;
-        while ((later = strstr(last + 1, "Reloading HAProxy")) != NULL)
+        while (*last && (later = strstr(last + 1, "Reloading HAProxy")) != NULL)
             last = later;
         struct bytes alert = first_alert(last);
         if (alert.len > 0)
