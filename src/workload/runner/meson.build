@@ -13,6 +13,7 @@ kith_runner = static_library(
         'connect.c',
         'container.c',
         'devices.c',
+        'dns_redirect.c',
         'stopper.c',
         'fetch.c',
         'files.c',

@@ -3,6 +3,7 @@
 #include "core/network/network_range.h"
 #include "lib/os/procfs.h"
 #include "workload/runner/child.h"
+#include "workload/runner/dns_redirect.h"
 #include "workload/runtime/container.h"
 #include "workload/runtime/netdev.h"
 #include "workload/runtime/portmap.h"
@@ -86,6 +87,8 @@ static int set_up_container_end(const struct network_start *net)
         error = netdev_add_address(&n, CONTAINER_LINK, net->address, net->address);
     if (!error && net->address)
         error = netdev_change_route(&n, &out, /* add= */ true);
+    if (!error && net->resolver)
+        error = dns_redirect_install(net, CONTAINER_LINK);
     netlink_close(&n);
     return error;
 }
@@ -125,6 +128,7 @@ static int open_shared_namespace(const struct network_start *net, const char *da
 static int write_resolv_conf(struct container_network *ret, const struct network_start *net,
                              const char *data, const char *dir, struct arena *mem)
 {
+    struct network_start settings = *net;
     struct buf host = {0}, text = {0};
 
     if (!resolv_conf_is_custom(net)) {
@@ -134,8 +138,11 @@ static int write_resolv_conf(struct container_network *ret, const struct network
     dir = arena_printf(mem, "%s/" CONTAINER_ETC, dir);
     ret->resolv_conf = arena_printf(mem, "%s/resolv.conf", dir);
     ret->owns_resolv_conf = true;
+    /* Not in a shared namespace: it has no redirect if version 0.3.0 created it. */
+    if (net->resolver && net->mode == NETWORK_MODE_PRIVATE)
+        settings.resolver = DNS_REDIRECT_ADDRESS;
     resolv_conf_read(&host);
-    resolv_conf_write(&text, net, buf_bytes(&host));
+    resolv_conf_write(&text, &settings, buf_bytes(&host));
     int error = rundir_write(dir, "resolv.conf", buf_bytes(&text), /* sync= */ false) != 0 ||
                         chmod(ret->resolv_conf, 0644) != 0
                     ? errno

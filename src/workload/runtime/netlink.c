@@ -68,16 +68,48 @@ static void append_padded(struct netlink *n, const void *data, size_t size)
         buf_byte(&n->request, 0);
 }
 
+/* Sets the length of the last message, and adds flags to it. */
+static void update_header(struct netlink *n, uint16_t flags)
+{
+    struct nlmsghdr h;
+
+    memcpy(&h, n->request.data + n->last_message, sizeof h);
+    h.nlmsg_len = (uint32_t)(n->request.len - n->last_message);
+    h.nlmsg_flags |= flags;
+    memcpy(n->request.data + n->last_message, &h, sizeof h);
+}
+
+void netlink_begin_batch(struct netlink *n)
+{
+    buf_reset(&n->request);
+    n->sequence++;
+}
+
+void netlink_append(struct netlink *n, uint16_t type, uint16_t flags, const void *header,
+                    size_t size)
+{
+    struct nlmsghdr h = {.nlmsg_type = type,
+                         .nlmsg_flags = (uint16_t)(NLM_F_REQUEST | flags),
+                         .nlmsg_seq = n->sequence};
+
+    if (n->request.len)
+        update_header(n, /* flags= */ 0);
+    n->last_message = n->request.len;
+    append_padded(n, &h, sizeof h);
+    append_padded(n, header, size);
+}
+
+void netlink_request_ack(struct netlink *n)
+{
+    update_header(n, NLM_F_ACK);
+}
+
 void netlink_begin(struct netlink *n, uint16_t type, uint16_t flags, const void *header,
                    size_t size)
 {
-    struct nlmsghdr h = {.nlmsg_type = type,
-                         .nlmsg_flags = (uint16_t)(NLM_F_REQUEST | NLM_F_ACK | flags),
-                         .nlmsg_seq = ++n->sequence};
-
-    buf_reset(&n->request);
-    append_padded(n, &h, sizeof h);
-    append_padded(n, header, size);
+    netlink_begin_batch(n);
+    netlink_append(n, type, flags, header, size);
+    netlink_request_ack(n);
 }
 
 void netlink_put(struct netlink *n, uint16_t type, const void *data, size_t size)
@@ -163,9 +195,7 @@ static int receive_messages(struct netlink *n, uint32_t sequence, netlink_visito
 
 int netlink_call(struct netlink *n, netlink_visitor *visit, void *arg)
 {
-    uint32_t len = (uint32_t)n->request.len;
-
-    memcpy(n->request.data, &len, sizeof len);
+    update_header(n, /* flags= */ 0);
     if (send(n->fd, n->request.data, n->request.len, 0) < 0)
         return errno;
     return receive_messages(n, n->sequence, visit, arg);

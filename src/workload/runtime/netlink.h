@@ -13,6 +13,7 @@ struct netlink {
     int fd; /* -1: closed */
     uint32_t sequence;
     struct buf request;
+    size_t last_message; /* its offset in `request` */
 };
 
 /* With `groups` the socket does not block, and is for netlink_read_events() only. */
@@ -24,6 +25,13 @@ void netlink_close(struct netlink *n);
 /* Starts a request with the fixed header of its family. */
 void netlink_begin(struct netlink *n, uint16_t type, uint16_t flags, const void *header,
                    size_t size);
+/* Starts a request of several messages, such as an nftables transaction. Its result is the first error or
+ * acknowledgement, so call netlink_request_ack() once, after appending the last message that can fail. */
+void netlink_begin_batch(struct netlink *n);
+void netlink_append(struct netlink *n, uint16_t type, uint16_t flags, const void *header,
+                    size_t size);
+void netlink_request_ack(struct netlink *n);
+
 void netlink_put(struct netlink *n, uint16_t type, const void *data, size_t size);
 void netlink_put_u32(struct netlink *n, uint16_t type, uint32_t value);
 /* from host byte order */

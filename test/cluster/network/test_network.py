@@ -19,6 +19,7 @@ from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 
 RESOLVER = "10.75.0.53"
+DOCKER_RESOLVER = "127.0.0.11"
 
 
 def service(cluster, name, host, network, more=""):
@@ -43,11 +44,11 @@ def address(cluster, name):
     return one(cluster, name)["addr"]
 
 
-def query(place, name, kind=1):
+def query(place, name, kind=1, server=RESOLVER):
     """The response code and the data of the records, from kithd's DNS server."""
     question = b"".join(bytes([len(label)]) + label.encode() for label in name.split(".")) + struct.pack("!BHH", 0, kind, 1)
     with socket_in(place, udp=True, seconds=20) as s:
-        s.sendto(struct.pack("!6H", 7, 0x100, 1, 0, 0, 0) + question, (RESOLVER, 53))
+        s.sendto(struct.pack("!6H", 7, 0x100, 1, 0, 0, 0) + question, (server, 53))
         response = s.recv(2000)
     records, rest = [], response[12 + len(question):]
     for _ in range(struct.unpack("!H", response[6:8])[0]):
@@ -187,6 +188,23 @@ def names_and_addresses(cluster):
     expect("and in reverse", query(at(cluster, "shop-db"), reverse, kind=12)[1], [b"\x0c%s\0" % name.encode()])
     reaches(cluster, web, resolve(cluster, "proxy", "web"), "web")  # its own service address
     reaches(cluster, cluster.host(cluster.peers[2]), db, "shop-db")  # a plain process
+
+
+def names_of_docker(cluster):
+    """Docker's resolver address answers, and Compose's names resolve only on their own network."""
+    path = os.path.join(cluster.folder, "compose.yaml")
+    with open(path, "w", encoding="utf-8") as f:
+        f.write('services: {api: {image: "%s", x-kith: {stop: {after: "off"}}}}' % cluster.probe_image())
+    cluster.peers[0].kith("deploy", "-p", "app", "-f", path)
+    api, web = at(cluster, "app-api"), at(cluster, "web")
+    for name in ("app-api-1", "api.app_default"):
+        expect(name, query(api, name, server=DOCKER_RESOLVER), (0, [address(cluster, "app-api")]))
+        expect(name + " from another network", query(web, name + ".stack.kith", server=DOCKER_RESOLVER), (3, []))
+    with socket_in(api) as s:
+        s.connect((DOCKER_RESOLVER, 53))
+        s.sendall(struct.pack("!7H", 21, 7, 0x100, 1, 0, 0, 0) + b"\3api\0\0\1\0\1")
+        expect("over TCP", socket.inet_ntoa(s.recv(2000)[-4:]), address(cluster, "app-api"))
+    cluster.peers[0].kith("down", "-p", "app")
 
 
 def isolation(cluster):
@@ -435,9 +453,9 @@ def main():
             install(cluster, peer)
             start(peer)
         cluster.wait_alive(60)
-        steps = [nothing_without_private_networks, names_and_addresses, isolation, published_ports, port_conflicts, none_and_service,
-                 mesh_and_ingress, other_firewalls, daemons_restart_under_traffic, daemons_are_upgraded_under_traffic, failover,
-                 nothing_stays]
+        steps = [nothing_without_private_networks, names_and_addresses, names_of_docker, isolation, published_ports, port_conflicts,
+                 none_and_service, mesh_and_ingress, other_firewalls, daemons_restart_under_traffic, daemons_are_upgraded_under_traffic,
+                 failover, nothing_stays]
         status = story(*on(cluster, *[s for s in steps if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))
         if status:
             cluster.show_logs()

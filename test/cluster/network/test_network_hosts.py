@@ -355,7 +355,7 @@ def resolvers_of_the_host():
                       + '---\nservice: plain\nrun: {image: "%s", exec: [sleep, "1000"]}\n' % cluster.probe_image())
         cluster.wait_healthy(120)
         expect("a private container's file", cluster.execute("web", "cat", "/etc/resolv.conf"),
-               "nameserver 10.75.0.53\nsearch stack.kith corp.test\noptions timeout:2 attempts:3\n")
+               "nameserver 127.0.0.11\nsearch stack.kith corp.test\noptions timeout:2 attempts:3\n")
         write = "{ echo 'options rotate' >>/etc/resolv.conf; } 2>/dev/null && echo written || echo refused"
         expect("who can change it", [cluster.execute(name, "sh", "-c", write).strip() for name in ("web", "plain")], ["written", "refused"])
         with open(conf, "w", encoding="utf-8") as f:

@@ -291,7 +291,14 @@ static void finish_services(struct builder *b, struct plan_service *list)
 struct ranked_name {
     struct plan_name name;
     bool foreign; /* from another stack: shadowed by the same name in the container's own stack */
+    bool weak;    /* shadowed by the same name without this flag, unless only that one is foreign */
 };
+
+/* Of the entries for one name, only those with the lowest rank are used. */
+static int name_rank(const struct ranked_name *name)
+{
+    return 2 * name->foreign + name->weak;
+}
 
 static void add_name(struct builder *b, struct ranked_name one, struct bytes text)
 {
@@ -300,19 +307,52 @@ static void add_name(struct builder *b, struct ranked_name one, struct bytes tex
         PUSH(&b->names, one);
 }
 
+/* Docker's NAME.NETWORK. */
+static void add_qualified_name(struct builder *b, struct ranked_name one, struct bytes name,
+                               struct bytes network)
+{
+    one.name.kind = PLAN_NAME_KIND_TASKS; /* keeps it out of /etc/hosts */
+    one.weak = true;
+    add_name(b, one,
+             bytes_str(arena_printf(b->planner->mem, BYTES_FMT "." BYTES_FMT, BYTES_ARG(name),
+                                    BYTES_ARG(network))));
+}
+
+/* Compose's PROJECT-SERVICE-N, which counts from 1. */
+static void add_replica_name(struct builder *b, const struct network_attachment *group,
+                             const struct container *c)
+{
+    const struct service_spec *spec = service_spec(b->catalog, c->instance->service);
+    struct slot slot = instance_slot(c->instance);
+    struct ranked_name one = {.name = {.scope = group->group,
+                                       .address = c->row->network.address,
+                                       .kind = PLAN_NAME_KIND_TASKS},
+                              .foreign = !bytes_equal(group->stack, c->row->network.stack),
+                              .weak = true};
+
+    if (spec && spec->stack.name.len && slot.len == SLOT_ORDINAL_LEN)
+        add_name(b, one,
+                 bytes_str(arena_printf(b->planner->mem, BYTES_FMT "-" BYTES_FMT "-%u",
+                                        BYTES_ARG(spec->stack.name), BYTES_ARG(spec->stack.service),
+                                        slot_number(&slot) + 1)));
+}
+
 static void add_service_names(struct builder *b, const struct network_attachment *group,
                               const struct private_service *s, const struct plan_service *backends)
 {
-    struct ranked_name one = {{.scope = group->group, .address = s->address},
-                              !bytes_equal(group->stack, s->networks.stack)};
+    struct ranked_name one = {.name = {.scope = group->group, .address = s->address},
+                              .foreign = !bytes_equal(group->stack, s->networks.stack)};
     const struct bytes names[] = {s->spec->name, s->spec->stack.service};
 
     for (uint32_t k = 0; k < s->networks.networks_n; k++) {
         const struct network_use *network = &s->networks.networks[k];
-        bool shared = attachment_is_on(group, s->networks.stack, network);
 
-        for (uint32_t j = 0; shared && j < network->aliases_n; j++)
+        if (!attachment_is_on(group, s->networks.stack, network))
+            continue;
+        for (uint32_t j = 0; j < network->aliases_n; j++)
             add_name(b, one, network->aliases[j]);
+        if (s->spec->stack.service.len)
+            add_qualified_name(b, one, s->spec->stack.service, network->name);
     }
     for (size_t k = 0; k < 2 && names[k].len; k++) {
         struct bytes tasks =
@@ -334,14 +374,18 @@ static void fill_group(struct builder *b, const struct network_attachment *group
     for (uint32_t k = 0; k < b->containers_n; k++) {
         const struct container *c = &b->containers[k];
         struct plan_member member = {group->group, c->row->network.address};
-        struct ranked_name host = {
-            {.scope = member.group, .address = member.address, .kind = PLAN_NAME_KIND_CONTAINER},
-            false};
+        struct ranked_name host = {.name = {.scope = member.group,
+                                            .address = member.address,
+                                            .kind = PLAN_NAME_KIND_CONTAINER}};
 
         if (!attachments_share_network(group, &c->row->network))
             continue;
         PUSH(&b->members, member);
+        /* An instance shares its names with its successor in the slot. */
+        host.weak = !instance_is_placed(b->catalog, c->instance);
         add_name(b, host, attachment_hostname(instance_id(c->instance), b->planner->mem));
+        if (!host.weak)
+            add_replica_name(b, group, c);
     }
     for (uint32_t k = 0; k < b->planner->services->count; k++) {
         const struct private_service *s = &b->planner->services->items[k];
@@ -359,8 +403,8 @@ static int compare_names(const void *a, const void *b)
     const struct ranked_name *x = a, *y = b;
 
     if (x->name.scope == y->name.scope && bytes_equal(x->name.name, y->name.name) &&
-        x->foreign != y->foreign)
-        return x->foreign ? 1 : -1;
+        name_rank(x) != name_rank(y))
+        return name_rank(x) - name_rank(y);
     int order = network_names_compare(&x->name, &y->name);
 
     return order ? order : (int)x->name.kind - (int)y->name.kind;
@@ -378,7 +422,7 @@ static void finish_names(struct builder *b)
     for (uint32_t k = 0; k < n; k++) {
         if (last && last->name.scope == all[k].name.scope &&
             bytes_equal(last->name.name, all[k].name.name) &&
-            (last->foreign != all[k].foreign || last->name.address == all[k].name.address))
+            (name_rank(last) != name_rank(&all[k]) || last->name.address == all[k].name.address))
             continue;
         last = &all[k];
         names[kept++] = last->name;
@@ -410,7 +454,7 @@ static void add_links(struct builder *b, const struct network_attachment *from,
 
         if (to)
             add_name(b,
-                     (struct ranked_name){{.scope = from->address, .address = to->address}, false},
+                     (struct ranked_name){.name = {.scope = from->address, .address = to->address}},
                      spec->links[k].key);
     }
 }
