@@ -12,7 +12,7 @@
 #define CHECK_INTERVAL_MS 30000u
 #define CHECK_TIMEOUT_MS  30000u
 #define CHECK_RETRIES     3u
-/* Docker waits a whole interval before the first check. Checking sooner only shortens a deploy. */
+/* For updates and failovers. A first start has Docker's timing (core/control/services/check_timing.h). */
 #define CHECK_START_MS 500u
 
 static int compare_entries(const void *a, const void *b)

@@ -75,7 +75,8 @@ class Copy:
         return "  %s:\n" % name + "".join("    %s\n" % line for line in (
             "image: " + self.cluster.image, "entrypoint: " + json.dumps(program), "command: !reset null",
             "ulimits: !reset null",  # a test machine may not raise its hard limits
-            "healthcheck: !override {test: [CMD, /probe/bin/true], interval: 1m}", "devices: !override " + json.dumps(devices),
+            "healthcheck: !override {test: [CMD, /probe/bin/true], interval: 1m, start_period: 1m, start_interval: 400ms}",
+            "devices: !override " + json.dumps(devices),
             "environment: {PROBE: %s/%s}" % (self.name, name), "volumes: " + json.dumps([m for m in moved if m])))
 
     def deploy(self, *flags):

@@ -4,6 +4,7 @@
 #include "core/control/host/exit_policy.h"
 #include "core/control/host/launch.h"
 #include "core/control/host/rebind.h"
+#include "core/control/services/check_timing.h"
 #include "core/control/services/edges.h"
 #include "core/control/services/progress.h"
 #include "core/state/hash.h"
@@ -77,6 +78,7 @@ static bool confirm_start(struct local_instance *i, kith_time now_us)
     if (i->started_ok || !healthy || !has_passed_liveness(i))
         return false;
     i->started_ok = true;
+    i->healthy_spec = i->spec_id;
     return true;
 }
 
@@ -93,12 +95,22 @@ static void begin_checks(struct local_instance *i, kith_time now_us)
     i->min_up_at_us = now_us + min_up_us(i->spec);
 }
 
+static void delay_like_docker(struct local_instance *i, kith_time now_us)
+{
+    kith_time delay_us = check_timing_delay_us(i->spec, now_us - i->health.began_us);
+
+    i->docker_timing = delay_us > 0;
+    if (i->docker_timing)
+        i->health.next_us = now_us + delay_us;
+}
+
 void health_probes_begin(struct local_instance *i, kith_time now_us)
 {
     i->in_startup = i->spec->startup != NULL;
     i->liveness_passed = false;
     i->reported_us = now_us;
     begin_checks(i, now_us);
+    delay_like_docker(i, now_us);
     i->state = INSTANCE_STATE_STARTING;
     i->state = compute_state(i);
 }
@@ -216,6 +228,9 @@ static bool apply_readiness(struct context *c, struct turn *t, struct local_inst
     bool changed =
         health_apply_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
 
+    i->listening = (struct listen_wait){0}; /* it only holds back the first check */
+    if (starting && !e->ok && i->docker_timing)
+        delay_like_docker(i, t->now_us);
     if (starting && health_is_overdue(&i->health, &i->spec->check, t->now_us)) {
         i->state = INSTANCE_STATE_UNHEALTHY;
         changed = true;
@@ -430,10 +445,12 @@ kith_time health_probes_deadline(const struct local_instance *i)
 
     if (i->paused)
         return KITH_NEVER;
+    if (listen_wait_is_active(&i->listening))
+        at_us = kith_time_min(at_us, i->listening.next_us);
     if (has_readiness_check(i))
         return kith_time_min(at_us, health_deadline(&i->health));
     if (listen_wait_is_active(&i->listening))
-        return kith_time_min(at_us, i->listening.next_us);
+        return at_us;
     return !i->started_ok && has_passed_liveness(i) ? kith_time_min(at_us, i->min_up_at_us) : at_us;
 }
 

@@ -8,6 +8,7 @@
 #include "core/control/host/exit_policy.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/file_templates.h"
+#include "core/control/host/first_check.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
 #include "core/control/host/local_instance.h"
@@ -248,6 +249,10 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
     i->started_ms = e->started_ms;
     health_probes_begin(i, t->now_us);
     listen_wait_begin(locals, i);
+    if (i->docker_timing && first_check_may_be_early(c, t, i)) {
+        i->docker_timing = false;
+        listen_wait_expedite_check(i, t->now_us);
+    }
     set_started_reason(
         i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_instance_publish(c, t, i);

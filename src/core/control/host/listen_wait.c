@@ -41,6 +41,19 @@ void listen_wait_begin(const struct local_instances *locals, struct local_instan
         i->listening.next_us = i->min_up_at_us;
 }
 
+void listen_wait_expedite_check(struct local_instance *i, kith_time now_us)
+{
+    if (has_known_sockets(i))
+        i->listening.next_us = now_us;
+    else
+        health_expedite(&i->health, now_us);
+}
+
+static bool precedes_check(const struct local_instance *i)
+{
+    return i->spec->check.kind != CHECK_KIND_NONE;
+}
+
 static void poll_sockets(const struct context *c, struct turn *t, const struct local_instance *i,
                          const struct local_instance *target, uint64_t number)
 {
@@ -51,6 +64,8 @@ static void poll_sockets(const struct context *c, struct turn *t, const struct l
 
     if (!sockets.pid)
         sockets.addr = rebind_local_addr(c, target);
+    else if (precedes_check(i))
+        sockets.ports_n = 0; /* any port, but not on loopback, where temporary servers listen */
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
                                                    .number = number,
@@ -66,9 +81,11 @@ void listen_wait_tick(const struct context *c, struct turn *t, struct local_inst
     poll_sockets(c, t, i, i, CHECK_OWN_SOCKETS);
 }
 
-static void end_wait(struct local_instance *i)
+static void end_wait(struct local_instance *i, kith_time now_us)
 {
-    if (i->listening.reported)
+    if (precedes_check(i))
+        health_expedite(&i->health, now_us);
+    else if (i->listening.reported)
         local_instance_set_reason(i, "runs");
     i->listening = (struct listen_wait){0};
 }
@@ -84,11 +101,12 @@ void listen_wait_on_check_result(const struct local_instances *locals, struct co
 
         if (other)
             poll_sockets(c, t, i, other, CHECK_PREDECESSOR_SOCKETS);
-        else
-            end_wait(i);
+        else if (e->ok || !precedes_check(i) || !i->ports_n)
+            end_wait(i, t->now_us);
     } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !e->ok) {
-        end_wait(i);
-    } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !i->listening.reported) {
+        end_wait(i, t->now_us);
+    } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !i->listening.reported &&
+               !precedes_check(i)) {
         i->listening.reported = true;
         local_instance_set_reason(
             i, "does not listen on a port yet; the previous instance serves until it does");

@@ -5,6 +5,8 @@
  * min_up (the minimum uptime of a successful start) to open their port. So if the old instance on this host listens on
  * a TCP port, the new instance takes over only when it listens too. A version that never listens is rolled back like a
  * version that never becomes healthy.
+ *
+ * The same wait precedes an early first check (first_check.h).
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"
@@ -28,6 +30,10 @@ static inline bool listen_wait_is_active(const struct listen_wait *l)
 
 /* Call after the process has started and i->min_up_at_us is set. */
 void listen_wait_begin(const struct local_instances *locals, struct local_instance *i);
+
+/* Brings the first readiness check forward to when the process listens. It does not wait if the old instance on this
+ * host does not listen or, without such an instance, if the service declares no port. */
+void listen_wait_expedite_check(struct local_instance *i, kith_time now_us);
 
 /* For PHASE_UP. Polls the instance's sockets when due. */
 void listen_wait_tick(const struct context *c, struct turn *t, struct local_instance *i);

@@ -121,6 +121,8 @@ void local_instance_load(struct local_instance *i, const struct instance *row,
     local_instance_set_ports(i, r->ports, r->ports_n);
     i->pid = r->pid;
     i->started_ok = r->state == INSTANCE_STATE_RUNNING && !r->below_min_up;
+    if (i->started_ok)
+        i->healthy_spec = r->spec;
     i->started_ms = r->started_ms;
     i->exit_status = r->exit_status;
     i->done = r->done;

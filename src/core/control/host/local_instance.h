@@ -195,6 +195,8 @@ struct local_instance {
     bool paused;                    /* for a backup, so it is not checked */
     bool in_startup;                /* its startup check has not passed yet */
     bool liveness_passed;
+    bool docker_timing;       /* until its readiness check passes; see services/check_timing.h */
+    struct ulid healthy_spec; /* the version of its last successful start; zero: none is known */
     struct flap_state flap;
     struct check_log check_log;
     struct uptime uptime;

@@ -4,6 +4,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
 #include "core/control/placement/slot_eval.h"
+#include "core/control/services/check_timing.h"
 #include "core/control/services/progress.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
@@ -143,7 +144,8 @@ static kith_time rollback_deadline_us(const struct service_spec *spec, struct ro
     if (!timer->max_healthy &&
         (is_permanent_failure(candidate) || is_crash_looping(spec, timer, candidate)))
         return timer->since_us;
-    return timer->since_us + rollback_timeout_us(spec);
+    return timer->since_us + check_timing_delay_us(spec, /* uptime_us= */ 0) +
+           rollback_timeout_us(spec);
 }
 
 /* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy

@@ -286,6 +286,81 @@ static void test_uptime_is_exact_for_what_it_has_observed(void **state)
     uptime_deinit(&u);
 }
 
+static struct service_spec compose_service(const char *mode)
+{
+    struct service_spec spec = world_mode("app-db", 1, mode);
+
+    spec.stack = (struct stack_member){.name = bytes_str("app"), .service = bytes_str("db")};
+    spec.container.image = bytes_str("db:1");
+    spec.order = UPDATE_ORDER_STOP_FIRST;
+    spec.check = (struct check_spec){.kind = CHECK_KIND_EXEC,
+                                     .argv = spec.argv,
+                                     .argv_n = 1,
+                                     .interval_ms = 30000,
+                                     .start_interval_ms = 500,
+                                     .failure_threshold = 3,
+                                     .success_threshold = 1};
+    return spec;
+}
+
+/* Applies the version, and returns the seconds from its start until it is healthy. */
+static kith_time time_start(struct world *w, struct service_spec spec)
+{
+    size_t from = world_log_end(w);
+
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_done(w));
+    world_until(w, world_logged(w, "start app-db", from), KITH_MIN);
+    kith_time started_us = w->now_us;
+
+    world_until(w, world_healthy(w, 0, "app-db") == 1, 2 * KITH_MIN);
+    kith_time took_us = w->now_us - started_us;
+
+    world_pass(w, SOON);
+    return took_us / KITH_SEC;
+}
+
+static void test_compose_check_is_early_only_once_it_has_passed(void **state)
+{
+    struct world *w = world_new(3);
+
+    (void)state;
+    assert_int_equal(time_start(w, compose_service("first")), 30);
+    assert_int_equal(time_start(w, compose_service("closed")), 30); /* it does not listen */
+    assert_int_equal(time_start(w, compose_service("third")), 0);
+    unsigned host = world_host_of(w, "app-db"), other = (host + 1) % 3;
+
+    world_kill(w, host);
+    world_until(w, world_running(w, "app-db") == 1, KITH_MIN);
+    world_pass(w, KITH_SEC);
+    assert_int_equal(world_healthy(w, other, "app-db"), 1);
+    world_free(w);
+}
+
+static void test_compose_check_waits_while_data_may_be_initialised(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec spec = compose_service("first");
+    struct mount_spec mount = {
+        .kind = MOUNT_KIND_SLOT, .target = bytes_str("/data"), .volume = bytes_str("data")};
+
+    (void)state;
+    spec.data = DATA_KIND_PERSISTENT;
+    spec.check.start_period_ms = 60000;
+    assert_int_equal(time_start(w, spec), 5);
+    spec.container.mounts = &mount;
+    spec.container.mounts_n = 1;
+    assert_int_equal(time_start(w, spec), 5);
+    spec.container.workdir = bytes_str("/data");
+    assert_int_equal(time_start(w, spec), 0);
+    spec.container.image = bytes_str("db:2");
+    spec.check.start_period_ms = 0;
+    spec.check.interval_ms = 3600000;
+    spec.rollback_ms = 20000; /* counts from the first check */
+    assert_int_equal(time_start(w, spec), 60);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -300,6 +375,8 @@ int main(void)
         cmocka_unit_test(test_host_keeps_recent_results_and_uptime),
         cmocka_unit_test(test_outputs_are_kept_as_text_and_cut_short),
         cmocka_unit_test(test_uptime_is_exact_for_what_it_has_observed),
+        cmocka_unit_test(test_compose_check_is_early_only_once_it_has_passed),
+        cmocka_unit_test(test_compose_check_waits_while_data_may_be_initialised),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
