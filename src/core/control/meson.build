@@ -277,6 +277,7 @@ kith_control_sources = files(
     'placement/host_fit.c',
     'placement/job_runs.c',
     'placement/service_health.c',
+    'placement/slot_identity.c',
     'placement/slot_moves.c',
     'placement/spare_instance.c',
     'placement/surplus_slots.c',

@@ -4,6 +4,7 @@
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/preflight.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/placement/slot_identity.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/state/journal.h"
 #include "lib/base/mem.h"
@@ -221,7 +222,8 @@ static void add_new_migrations(struct slot_migrations *all, struct context *c, s
             .is_job = job,
             .slot = p->slot,
             .instance = job ? location.lineage : p->row.instance,
-            .successor = turn_ulid(t),
+            .successor = slot_identity_next_id(&c->catalog, t,
+                                               catalog_get(&c->catalog, &p->service), &p->slot),
             .lineage = ulid_is_zero(&location.lineage) ? p->row.instance : location.lineage,
             .backoff_us = MIGRATION_BACKOFF,
             .maybe_handed_over = maybe_handed_over,

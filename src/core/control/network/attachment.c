@@ -2,7 +2,7 @@
 
 #include "lib/base/ascii.h"
 
-#define HOSTNAME_LEN 12u
+#define HOSTNAME_LEN 12u /* placement/slot_identity.h preserves this part of an id */
 
 struct network_attachment attachment_of(const struct service_spec *spec, struct arena *mem)
 {

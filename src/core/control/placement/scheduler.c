@@ -8,6 +8,7 @@
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/removal.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/placement/slot_identity.h"
 #include "core/control/placement/slot_moves.h"
 #include "core/control/placement/spare_instance.h"
 #include "core/control/placement/surplus_slots.h"
@@ -252,7 +253,7 @@ static void fill_slot(struct scheduler *scheduler, struct context *c, struct tur
     }
     struct placement_row row = {
         .node = h->node,
-        .instance = turn_ulid(t),
+        .instance = slot_identity_next_id(&c->catalog, t, v->service, &v->slot),
         .reasons = lines,
         .reasons_n = explain_placement(c, v, h, fitting, &mem, lines),
         .preemptions = victims,

@@ -1,4 +1,5 @@
 #include "core/control/host/host.h"
+#include "core/control/network/attachment.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/control/storage/volume_move.h"
 #include "lib/base/rng.h"
@@ -504,6 +505,46 @@ static void test_the_sweep_keeps_the_files_that_a_version_ships(void **state)
     finish(w);
 }
 
+static const char *host_name_of(struct world *w, const char *service, uint32_t number)
+{
+    struct slot slot = slot_ordinal(number);
+    const struct placement *p = catalog_placement(world_service(w, 0, service), &slot);
+
+    return arena_str(&w->kept, attachment_hostname(&p->row.instance, &w->kept));
+}
+
+static void test_host_names_survive_a_move(void **state)
+{
+    (void)state;
+    struct world *w = world_new(HOSTS);
+    struct service_spec specs[] = {mounting(w, "new", 2, "a"), mounting(w, "old", 1, "a"),
+                                   mounting(w, "slot", 1, "a")};
+    const char *services[] = {"new", "old", "slot"}, *names[3];
+
+    /* The others begin on the host's network, so their ids are random, like those of version 0.3.0. */
+    specs[0].network.mode = NETWORK_MODE_NONE;
+    specs[2].data = DATA_KIND_PERSISTENT;
+    world_apply(w, 0, specs, 3);
+    world_pass(w, 20 * KITH_SEC);
+    for (unsigned k = 0; k < 3; k++) {
+        names[k] = host_name_of(w, services[k], 0);
+        specs[k].network.mode = NETWORK_MODE_NONE;
+    }
+    /* Restored data depends on every later version deriving the same name. */
+    assert_string_equal(names[0], "jfcsvrxgv1kj");
+    assert_string_not_equal(names[0], host_name_of(w, "new", 1));
+    world_apply(w, 0, specs, 3);
+    world_pass(w, 20 * KITH_SEC);
+    unsigned to = (world_host_of(w, "new") + 1) % HOSTS;
+
+    assert_true(change(w, 0, VOLUME_ACTION_MOVE, "aa", w->nodes[to].name));
+    for (unsigned k = 0; k < 3; k++) {
+        world_until(w, world_running_on(w, to, services[k]) == specs[k].count, KITH_MIN);
+        assert_string_equal(host_name_of(w, services[k], 0), names[k]);
+    }
+    finish(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -523,6 +564,7 @@ int main(void)
         cmocka_unit_test(test_a_service_cannot_mount_volumes_of_two_hosts),
         cmocka_unit_test(test_the_sweep_keeps_the_files_that_a_version_ships),
         cmocka_unit_test(test_a_volume_never_has_two_homes_or_loses_a_write),
+        cmocka_unit_test(test_host_names_survive_a_move),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
