@@ -74,6 +74,8 @@ static void select_services(struct compose_context *c, struct compose_project *p
 
         tree_put(c, active, arena_str(c->mem, bytes_of(name, strcspn(name, " "))), TREE_NULL, "");
     }
+    if (!tree_count(profiles)) /* Compose then activates the profile with the empty name */
+        tree_put(c, active, "", TREE_NULL, "");
     p->inactive = tree_new(c, TREE_MAP, all->at);
     TREE_EACH (item, all)
         tree_set(c, is_active(item, active) ? services : p->inactive, item->key, item);

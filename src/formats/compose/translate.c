@@ -165,6 +165,22 @@ static void translate_labels(struct translation *t)
     }
 }
 
+/* Docker also accepts the architecture names of uname and Debian. */
+static const char *normalize_platform(const char *platform)
+{
+    static const struct {
+        const char *alias, *name;
+    } aliases[] = {{"linux/x86_64", "linux/amd64"},  {"linux/x86-64", "linux/amd64"},
+                   {"linux/aarch64", "linux/arm64"}, {"linux/i386", "linux/386"},
+                   {"linux/armhf", "linux/arm/v7"},  {"linux/armel", "linux/arm/v6"}};
+
+    for (size_t i = 0; i < sizeof(aliases) / sizeof(*aliases); i++) {
+        if (strcmp(platform, aliases[i].alias) == 0)
+            return aliases[i].name;
+    }
+    return platform;
+}
+
 static bool has_platform(const struct image_metadata *image, const char *platform)
 {
     for (uint32_t i = 0; i < image->platforms_n; i++) {
@@ -197,7 +213,7 @@ static void translate_image(struct translation *t)
         image_reference_set_platforms(container, t->image->platforms, t->image->platforms_n,
                                       t->mem);
     }
-    if (t->image && platform && !has_platform(t->image, platform->text))
+    if (t->image && platform && !has_platform(t->image, normalize_platform(platform->text)))
         translation_refuse(t, platform, "platform", "the image does not exist for %s",
                            platform->text);
 }

@@ -259,6 +259,18 @@ static bool is_per_replica(struct translation *t, const struct tree *volume)
     return on;
 }
 
+/* Files leave optional NFS settings empty, as in `type: ${NFS_TYPE:-}`, to get an ordinary volume. */
+static bool has_driver_options(const struct tree *volume)
+{
+    const struct tree *option;
+
+    TREE_EACH (option, tree_get(volume, "driver_opts")) {
+        if (*option->text)
+            return true;
+    }
+    return false;
+}
+
 static void mount_volume(struct mount_builder *m, const struct tree *item)
 {
     struct translation *t = m->t;
@@ -278,7 +290,7 @@ static void mount_volume(struct mount_builder *m, const struct tree *item)
         translation_refuse(t, driver, "volumes.driver", "Kith has no Docker plugins");
     if (!volume)
         make_anonymous(t, mount);
-    else if (tree_get(volume, "driver_opts"))
+    else if (has_driver_options(volume))
         apply_driver_options(t, mount, tree_get(volume, "driver_opts"));
     else if (is_per_replica(t, volume))
         mount->kind = MOUNT_KIND_SLOT;

@@ -84,6 +84,7 @@ static void translate_mode(struct translation *t, struct network_spec *network)
 
 static void translate_names(struct translation *t, struct network_spec *network)
 {
+    static const struct bytes root_domain = {(const uint8_t *)".", 1};
     const struct tree *all = tree_get(t->service, "links"), *item;
     const struct tree *extra = tree_get(t->service, "extra_hosts");
     struct pair *links = arena_array(t->mem, tree_count(all), sizeof(*links));
@@ -108,6 +109,8 @@ static void translate_names(struct translation *t, struct network_spec *network)
     network->dns = translation_texts(t->mem, tree_get(t->service, "dns"), &network->dns_n);
     network->dns_search =
         translation_texts(t->mem, tree_get(t->service, "dns_search"), &network->dns_search_n);
+    if (network->dns_search_n == 1 && !network->dns_search[0].len) /* "." means no search domain */
+        network->dns_search = &root_domain;
     network->dns_options =
         translation_texts(t->mem, tree_get(t->service, "dns_opt"), &network->dns_options_n);
 }

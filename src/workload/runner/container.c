@@ -223,6 +223,7 @@ static int prepare_host_side(const struct start *s, struct container_plan *plan)
                                     .why_size = s->why_size};
     int rc = files_install_in_container(s->run->files, plan->root, who->uid, who->gid, s->why,
                                         s->why_size);
+    plan->skip_resolv_conf = files_has_path(s->run->files, "/etc/resolv.conf");
     if (rc == 0)
         rc = mounts_prepare(&mounts, &plan->mounts, &plan->mounts_n);
     if (rc == 0)

@@ -133,6 +133,14 @@ uint32_t files_update(struct files *f, char *why, size_t why_size)
     return changed;
 }
 
+bool files_has_path(const struct files *f, const char *path)
+{
+    for (uint32_t i = 0; i < f->all.files_n; i++)
+        if (bytes_equal_str(f->all.files[i].path, path))
+            return true;
+    return false;
+}
+
 void files_deinit(struct files *f)
 {
     arena_deinit(&f->mem);

@@ -33,6 +33,8 @@ int files_install_in_container(struct files *f, const char *root, uid_t uid, gid
  * keeps its previous contents until the next call retries it, and `why` has the last error. */
 uint32_t files_update(struct files *f, char *why, size_t why_size);
 
+bool files_has_path(const struct files *f, const char *path);
+
 void files_deinit(struct files *f);
 
 #endif

@@ -113,6 +113,20 @@ static int mount_volume(struct preparation *p, int files, bool shared, bool read
     return rc;
 }
 
+/* A nested bind mount of Compose is a subpath, and Docker creates an absent source. The new directories get the owner
+ * of the volume. After a failure, narrow_to_subpath() reports the path. */
+static void create_subpath(struct preparation *p, int files, struct bytes subpath)
+{
+    const char *child = arena_printf(p->mem, BYTES_FMT "/-", BYTES_ARG(subpath)), *name;
+    struct stat volume;
+    if (fstat(files, &volume) != 0)
+        return;
+    struct beneath_owner owner = {volume.st_uid, volume.st_gid, 0755};
+    int fd = beneath_make_parent(files, child, &owner, BENEATH_INSIDE, &name);
+    if (fd >= 0)
+        close(fd);
+}
+
 /* Closes `dir`, which may be -1 with errno. */
 static int use_volume(struct preparation *p, const struct mount_spec *spec, int dir,
                       struct container_mount *m)
@@ -128,6 +142,9 @@ static int use_volume(struct preparation *p, const struct mount_spec *spec, int 
                         at);
         close(files);
     }
+    /* Bind mounts have no_copy. Any other absent subpath is an error, as in Docker. */
+    if (rc == 0 && spec->no_copy && spec->subpath.len)
+        create_subpath(p, files, spec->subpath);
     if (rc == 0)
         rc = mount_volume(p, files, spec->kind == MOUNT_KIND_VOLUME, spec->read_only, m);
     if (dir >= 0)

@@ -301,9 +301,10 @@ static void put_mounts(struct buf *out, const struct container_plan *p)
     put_simple_mount(out, "/sys/fs/cgroup", "cgroup", "cgroup",
                      arena_printf(&mem, "relatime,%s", system));
     put_simple_mount(out, CONTAINER_INIT, "bind", p->init, "bind,ro,nosuid");
-    put_simple_mount(out, "/etc/resolv.conf", "bind",
-                     p->resolv_conf ? p->resolv_conf : "/etc/resolv.conf",
-                     p->owns_resolv_conf && !spec->read_only ? "bind,rw,nosuid,nodev" : "bind,ro");
+    if (!p->skip_resolv_conf)
+        put_simple_mount(
+            out, "/etc/resolv.conf", "bind", p->resolv_conf ? p->resolv_conf : "/etc/resolv.conf",
+            p->owns_resolv_conf && !spec->read_only ? "bind,rw,nosuid,nodev" : "bind,ro");
     for (uint32_t i = 0; i < p->mounts_n; i++)
         put_mount(out, &p->mounts[i]);
     if (p->secrets)

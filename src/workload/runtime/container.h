@@ -53,6 +53,7 @@ struct container_plan {
     const char *cgroup;    /* runc's cgroupsPath */
     const char *netns;     /* the path of its network namespace; "": a new one; NULL: the host's */
     bool owns_resolv_conf; /* the file is not shared, so the container may change it */
+    bool skip_resolv_conf; /* the service's `files` provide it */
     const char *resolv_conf;              /* mounted as /etc/resolv.conf; NULL: the host's */
     const struct container_mount *mounts; /* parents before nested mounts */
     uint32_t mounts_n;

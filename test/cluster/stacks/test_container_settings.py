@@ -103,6 +103,14 @@ def a_subpath_stays_in_its_volume(cluster):
     wait("a refusal", lambda: "cannot open the subpath out" in instance(cluster, "link")["reason"], 60)
 
 
+def absent_subpaths_and_own_resolv_conf(cluster):
+    """A subpath like that of a nested bind mount is created, and no mount hides the service's resolv.conf."""
+    inside = start(cluster, "nested", "mounts: [{slot: certs, at: /certs}, {slot: certs, at: /live, subpath: a/live, no_copy: true}]\n"
+                                      "files: {/etc/resolv.conf: {text: search own.test}}")
+    expect("the subpath", inside("touch /live/key; ls /certs/a/live"), "key")
+    expect("resolv.conf", inside("cat /etc/resolv.conf"), "search own.test")
+
+
 def host_paths_are_created_and_read_only_below(cluster):
     """A missing path of the host is created. Read-only holds for the file systems mounted below it, too."""
     path = os.path.join(cluster.folder, "made", "here")
@@ -177,6 +185,7 @@ def main():
         cluster.wait_alive(30)
         return story(*on(cluster, settings_reach_the_program, the_program_can_be_process_one, a_shell_waits_for_input,
                          output_can_be_reopened_without_root, slot_volumes_begin_with_the_image, a_subpath_stays_in_its_volume,
+                         absent_subpaths_and_own_resolv_conf,
                          host_paths_are_created_and_read_only_below, a_check_fails_after_its_start_period,
                          nothing_with_a_lease_survives_its_runner, containers_start_under_systemd))
 

@@ -502,6 +502,25 @@ static void extension_scalars_keep_their_spelling(void **state)
            (struct translate_options){0}, "three octal digits");
 }
 
+static void empty_values_and_platform_aliases_are_accepted(void **state)
+{
+    (void)state;
+    struct bytes amd64 = bytes_str("linux/amd64");
+    struct image_metadata image = {
+        .reference = bytes_str("db"), .platforms = &amd64, .platforms_n = 1};
+    struct translate_options options = {.images = &image, .images_n = 1};
+    const struct service_spec *spec =
+        translate("services:\n"
+                  "  db: {image: db, profiles: ['', x], dns_search: '', platform: linux/x86_64,\n"
+                  "       volumes: ['files:/files']}\n"
+                  "volumes: {files: {driver_opts: {type: '', o: '', device: ''}}}",
+                  options);
+
+    assert_text(spec->network.dns_search[0], ".");
+    assert_int_equal(spec->container.mounts[0].kind, MOUNT_KIND_VOLUME);
+    refuse("services: {db: {image: db, platform: linux/aarch64}}", options, "does not exist for");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -520,6 +539,7 @@ int main(void)
         cmocka_unit_test(requests_for_gpus_become_cdi_names),
         cmocka_unit_test(start_first_with_several_replicas_gets_a_note),
         cmocka_unit_test(long_names_stay_apart),
+        cmocka_unit_test(empty_values_and_platform_aliases_are_accepted),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
