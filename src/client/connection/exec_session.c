@@ -3,7 +3,6 @@
 #include "client/connection/suggest.h"
 #include "core/wire/frame.h"
 #include "lib/base/mem.h"
-#include "lib/os/file.h"
 
 #include <errno.h>
 #include <poll.h>
@@ -11,6 +10,7 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
+#include <sys/time.h>
 #include <termios.h>
 #include <unistd.h>
 
@@ -20,6 +20,7 @@
 #define WAIT_INPUT_MAX_MS 100u
 #define WAIT_LONG_MS      5000u
 #define ATTACH_PAUSE_US   50000
+#define KEEPALIVE_S       1               /* while output is blocked */
 #define RETRY_PERIOD_US   (20 * KITH_SEC) /* for a host that does not respond */
 
 static volatile sig_atomic_t interrupted;
@@ -120,6 +121,71 @@ static void drop_input(struct exec_client *c, uint64_t acked)
     c->request.input_offset = acked;
 }
 
+/* ---- output ---- */
+
+static void on_alarm(int number)
+{
+    (void)number;
+}
+
+/* A write() that a timer interrupts. O_NONBLOCK would also affect the other processes that share the descriptor, and
+ * poll() does not say how much a terminal accepts. */
+static ssize_t write_with_timeout(int fd, struct bytes data)
+{
+    const struct timeval period = {.tv_sec = KEEPALIVE_S};
+    struct sigaction previous;
+
+    sigaction(SIGALRM, &(struct sigaction){.sa_handler = on_alarm}, &previous);
+    setitimer(ITIMER_REAL, &(struct itimerval){.it_interval = period, .it_value = period}, NULL);
+    ssize_t wrote = write(fd, data.data, data.len);
+    int error = errno;
+
+    setitimer(ITIMER_REAL, &(struct itimerval){0}, NULL);
+    sigaction(SIGALRM, &previous, NULL);
+    errno = error;
+    return wrote;
+}
+
+/* The host ends a session that is not polled. This poll acknowledges nothing, so its response can be discarded. */
+static void send_keepalive(struct exec_client *c)
+{
+    struct exec request = {
+        .instance = c->request.instance, .session = c->request.session, .node = c->request.node};
+
+    arena_reset(c->conn->mem);
+    (void)connection_try(c->conn, WIRE_EXEC, &request, CONN_TIMEOUT_MS);
+}
+
+/* Waits for the reader as long as it takes. Returns false, with `interrupted` set, if it has to give up. */
+static bool write_stream(struct exec_client *c, int fd, struct bytes data)
+{
+    while (data.len) {
+        ssize_t wrote = write_with_timeout(fd, data);
+
+        if (wrote > 0)
+            data = bytes_of(data.data + wrote, data.len - (size_t)wrote);
+        else if (wrote == 0 || errno != EINTR)
+            interrupted = SIGPIPE;
+        if (data.len && interrupted)
+            return false;
+        if (data.len)
+            send_keepalive(c);
+    }
+    return true;
+}
+
+/* Invalidates `response`, because a keepalive reuses its memory. */
+static bool write_output(struct exec_client *c, const struct exec_response *response)
+{
+    struct arena mem = {0};
+    struct bytes output = arena_bytes(&mem, response->output);
+    struct bytes errors = arena_bytes(&mem, response->stderr_data);
+    bool ok = write_stream(c, c->out_fd, output) && write_stream(c, STDERR_FILENO, errors);
+
+    arena_deinit(&mem);
+    return ok;
+}
+
 /* ---- requests ---- */
 
 /* Returns the host's response, or NULL after reporting an error. Retries carry the same session id and offsets, so they
@@ -173,12 +239,11 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     if (c->wait_ms > WAIT_INPUT_MAX_MS)
         c->wait_ms = WAIT_INPUT_MAX_MS;
     *ret_status = response->status < 0 ? 128 - (int)response->status : (int)response->status;
-    if (file_write_all(c->out_fd, response->output) != 0 ||
-        file_write_all(STDERR_FILENO, response->stderr_data) != 0)
-        interrupted = SIGPIPE;
-    if (c->request.cancel)
+    bool exited = response->exited;
+
+    if (!write_output(c, response) || c->request.cancel)
         *ret_status = 128 + interrupted;
-    return !response->exited && !c->request.cancel;
+    return !exited && !c->request.cancel;
 }
 
 int exec_interactive(struct connection *conn, const char *instance, const char *const *words,

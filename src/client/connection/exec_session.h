@@ -7,7 +7,7 @@
  * `instance` is an id, SERVICE or SERVICE/SLOT. Requests are repeated for 20 s if the host does not respond, and
  * offsets keep input and output from being duplicated. Functions return the program's exit status, or 128 plus the
  * signal that ended it or interrupted this process. They return KITH_FAILED or KITH_USAGE after reporting an error.
- * They reset conn->mem.
+ * They reset conn->mem, and use SIGALRM to keep the session open while the reader of the output pauses.
  */
 #include "client/connection/connection.h"
 

@@ -2,6 +2,9 @@
 #include "staged.h"
 #include "test.h"
 
+#include <fcntl.h>
+#include <string.h>
+#include <sys/wait.h>
 #include <unistd.h>
 
 static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
@@ -33,10 +36,40 @@ static void output_is_written_once_and_a_signal_becomes_the_status(void **state)
     close(fds[1]);
 }
 
+static void the_session_is_polled_while_the_reader_pauses(void **state)
+{
+    struct staged *s = *state;
+    static char output[EXEC_RESPONSE_OUTPUT_MAX];
+    int fds[2], status;
+
+    assert_int_equal(pipe(fds), 0);
+    int capacity = fcntl(fds[1], F_SETPIPE_SZ, 1);
+
+    assert_int_equal(write(fds[1], output, (size_t)capacity), capacity);
+    pid_t reader = fork();
+
+    if (reader == 0) {
+        close(fds[1]);
+        sleep(3);
+        _exit(read(fds[0], output, (size_t)capacity) != capacity ||
+              read(fds[0], output, sizeof(output)) != 4 || memcmp(output, "late", 4) != 0);
+    }
+    stage_say(&s->stage, WIRE_EXEC, WIRE_EXEC_RESPONSE,
+              &(struct exec_response){.output = bytes_str("late"), .exited = true});
+    stage_start(&s->stage);
+    assert_int_equal(exec_piped(&s->conn, "web", (const char *[]){"ls", NULL}, -1, fds[1]), 0);
+    assert_true(staged_count(s, WIRE_EXEC) > 1);
+    close(fds[0]);
+    close(fds[1]);
+    assert_int_equal(waitpid(reader, &status, 0), reader);
+    assert_int_equal(status, 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         STAGED_TEST(output_is_written_once_and_a_signal_becomes_the_status),
+        STAGED_TEST(the_session_is_polled_while_the_reader_pauses),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
