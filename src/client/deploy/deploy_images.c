@@ -3,6 +3,8 @@
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
 
+#include <string.h>
+
 struct built_image {
     struct image_local image;
     struct bytes reference;
@@ -65,6 +67,22 @@ static bool build_image(struct deploy_images *d, const struct lookup *l,
     return true;
 }
 
+/* The value is not shown, because that of a remote cache may contain a token. */
+static void note_omitted_caches(const struct image_builder *builder,
+                                const struct compose_build *build)
+{
+    const char *noted = "";
+
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        if (!image_builder_omits(builder, o) || strcmp(o->key, noted) == 0)
+            continue;
+        kith_progress(
+            "note: %s: entries of %s with a tag or a type are omitted: %s accepts only a repository",
+            build->service, o->key, image_builder_name(builder->kind));
+        noted = o->key;
+    }
+}
+
 static int build_all(struct deploy_images *d, const struct lookup *l,
                      const struct compose_build *builds)
 {
@@ -76,8 +94,10 @@ static int build_all(struct deploy_images *d, const struct lookup *l,
         return status;
     bool ok = image_builder_find(&builder, &d->work, wanted);
 
-    for (const struct compose_build *b = builds; ok && b; b = b->next)
+    for (const struct compose_build *b = builds; ok && b; b = b->next) {
+        note_omitted_caches(&builder, b);
         ok = image_builder_check(&builder, &d->work, b);
+    }
     d->built = arena_array(&d->work.mem, l->request.names_n, sizeof(*d->built));
     for (const struct compose_build *b = builds; ok && b; b = b->next)
         ok = build_image(d, l, &builder, b);

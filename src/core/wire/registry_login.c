@@ -88,10 +88,22 @@ bool registry_login_split(struct bytes value, struct bytes *ret_registry,
     return prefix_before(*ret_credentials, ':').len < ret_credentials->len;
 }
 
+static bool is_refusal(const char *output)
+{
+    static const char *const patterns[] = {
+        "unauthorized",    "authentication required", "denied: ",       "invalid username/password",
+        "403 (Forbidden)", "403 Forbidden",           "StatusCode: 403"};
+
+    for (size_t i = 0; i < sizeof(patterns) / sizeof(*patterns); i++) {
+        if (strstr(output, patterns[i]))
+            return true;
+    }
+    return false;
+}
+
 const char *registry_login_advice(const char *output, struct bytes image, struct arena *mem)
 {
-    if (!strstr(output, "unauthorized") && !strstr(output, "authentication required") &&
-        !strstr(output, "denied: ") && !strstr(output, "invalid username/password"))
+    if (!is_refusal(output))
         return "";
     return arena_printf(mem,
                         "; if the image is private, run `kith images login " BYTES_FMT " USER`",

@@ -10,6 +10,9 @@
 #include <unistd.h>
 
 #define BUILDKIT            "DOCKER_BUILDKIT"
+#define REGISTRIES_CONF     "CONTAINERS_REGISTRIES_CONF"
+#define SEARCH_KEY          "unqualified-search-registries"
+#define CONF_MAX_BYTES      (1 << 20)
 #define ID_MAX_BYTES        256
 #define FIXED_ARGUMENTS_MAX 16
 
@@ -92,6 +95,17 @@ bool image_builder_find(struct image_builder *ret, struct image_work *w, enum bu
 
 /* ---- building ---- */
 
+bool image_builder_omits(const struct image_builder *b, const struct build_option *option)
+{
+    if (b->kind == BUILDER_DOCKER ||
+        !bytes_starts(bytes_str(option->argument), bytes_str("--cache-")))
+        return false;
+    const char *equals = strchr(option->argument, '='), *value = equals ? equals + 1 : "";
+    const char *slash = strrchr(value, '/');
+
+    return strchr(value, '=') || strchr(slash ? slash : value, ':');
+}
+
 bool image_builder_check(const struct image_builder *b, struct image_work *w,
                          const struct compose_build *build)
 {
@@ -99,7 +113,7 @@ bool image_builder_check(const struct image_builder *b, struct image_work *w,
         return image_work_fail(w, "%s: cannot use the build context %s: %s", build->service,
                                build->context, strerror(errno));
     for (const struct build_option *o = build->options; o; o = o->next) {
-        if (!has_flag(b, o->argument))
+        if (!image_builder_omits(b, o) && !has_flag(b, o->argument))
             return image_work_fail(
                 w,
                 "%s: %s cannot be honoured: this %s has no `build %.*s`. Upgrade it, or choose another with --builder (--ignore %s deploys without it)",
@@ -109,7 +123,7 @@ bool image_builder_check(const struct image_builder *b, struct image_work *w,
     return true;
 }
 
-static const char *write_dockerfile(struct image_work *w, const char *text)
+static const char *write_temporary(struct image_work *w, const char *text)
 {
     const char *path = image_work_new_path(w);
     int error = path ? -file_write(path, bytes_str(text), 0600) : 0;
@@ -117,6 +131,42 @@ static const char *write_dockerfile(struct image_work *w, const char *text)
     if (error)
         image_work_fail(w, "cannot write %s: %s; set TMPDIR", path, strerror(error));
     return error ? NULL : path;
+}
+
+/* The tables of version 1 count too, because they cannot be combined with the key. */
+static bool configures_search(char *conf)
+{
+    for (const char *line; (line = strsep(&conf, "\n")) != NULL;) {
+        struct bytes text = bytes_str(line + strspn(line, " \t\"'"));
+
+        if (bytes_starts(text, bytes_str(SEARCH_KEY)) ||
+            bytes_starts(text, bytes_str("[registries")))
+            return true;
+    }
+    return false;
+}
+
+/* Debian gives podman and buildah no registry for `FROM nginx`. Returns the variable that selects a copy of
+ * registries.conf with Docker Hub for that, or NULL to leave it as it is. Drop-in files still override the copy. */
+static const char *add_search_registry(struct image_work *w)
+{
+    const char *home = getenv("HOME"), *path = NULL;
+    struct buf conf = {0};
+
+    if (getenv(REGISTRIES_CONF) || getenv("REGISTRIES_CONFIG_PATH"))
+        return NULL;
+    int r = home ? file_read(&conf,
+                             arena_printf(&w->mem, "%s/.config/containers/registries.conf", home),
+                             CONF_MAX_BYTES)
+                 : -ENOENT;
+
+    if (r == -ENOENT)
+        r = file_read(&conf, "/etc/containers/registries.conf", CONF_MAX_BYTES);
+    if ((r == 0 || r == -ENOENT) && !configures_search(arena_str(&w->mem, buf_bytes(&conf))))
+        path = write_temporary(
+            w, arena_printf(&w->mem, SEARCH_KEY " = [\"docker.io\"]\n%s", buf_cstr(&conf)));
+    buf_deinit(&conf);
+    return path ? arena_printf(&w->mem, REGISTRIES_CONF "=%s", path) : NULL;
 }
 
 static const char *read_id(struct image_work *w, const char *path)
@@ -156,7 +206,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
                **variable = variables;
     const char *id_file = image_work_new_path(w);
     const char *dockerfile =
-        build->dockerfile_inline ? write_dockerfile(w, build->dockerfile_inline) : "";
+        build->dockerfile_inline ? write_temporary(w, build->dockerfile_inline) : "";
 
     if (!id_file || !dockerfile)
         return NULL;
@@ -177,6 +227,8 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     if (*dockerfile)
         *next++ = arena_printf(&w->mem, "--file=%s", dockerfile);
     for (const struct build_option *o = build->options; o; o = o->next) {
+        if (image_builder_omits(b, o))
+            continue;
         *next++ = b->kind != BUILDER_DOCKER && strcmp(o->argument, "--pull") == 0 ? "--pull=always"
                                                                                   : o->argument;
         if (o->variable)
@@ -184,7 +236,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     }
     *next++ = "--";
     *next = build->context;
-    *variable = b->variable;
+    *variable = b->kind == BUILDER_DOCKER ? b->variable : add_search_registry(w);
     if (image_work_run(
             w, &(struct image_command){.argv = argv, .variables = variables, .show_output = true}))
         return read_id(w, id_file);

@@ -21,6 +21,9 @@ const char *image_builder_name(enum builder_kind kind);
 /* Probes the wanted builder or, for BUILDER_ANY, finds the first that works. */
 bool image_builder_find(struct image_builder *ret, struct image_work *w, enum builder_kind wanted);
 
+/* Whether the option names a cache in a form that only Docker accepts. The image is the same without it. */
+bool image_builder_omits(const struct image_builder *b, const struct build_option *option);
+
 /* Checks that the build context is accessible, and that the builder has a flag for each of the build's options. */
 bool image_builder_check(const struct image_builder *b, struct image_work *w,
                          const struct compose_build *build);

@@ -144,6 +144,11 @@ static enum tool_outcome run_tool(struct tool *t)
                                                                                     : outcome;
 }
 
+bool fetch_lacks_variant(const struct tool *t)
+{
+    return strstr(t->error_line, "no image found in") != NULL;
+}
+
 /* Reports a failure, and returns the FETCH_* status. */
 static int classify_result(struct fetch *f, struct tool *t, enum tool_outcome outcome)
 {
@@ -166,8 +171,7 @@ static int classify_result(struct fetch *f, struct tool *t, enum tool_outcome ou
     case TOOL_FAILED:
         break;
     }
-    if (strstr(t->error_line, "no image found in") !=
-        NULL) { /* an image index or a manifest list */
+    if (fetch_lacks_variant(t)) {
         fetch_report("%s has no variant for this host's CPU architecture", f->label);
         return FETCH_HOST_ERROR;
     }

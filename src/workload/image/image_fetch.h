@@ -47,6 +47,9 @@ const char *fetch_last_line(void);
 /* Formats f->peer_error as a suffix for a message. Empty if there is none. */
 const char *fetch_peer_error(struct fetch *f);
 
+/* Whether skopeo has failed because an image index has no entry for the architecture. */
+bool fetch_lacks_variant(const struct tool *t);
+
 /* Runs a tool that fills t->dir. `activity` appears in status lines: "unpacking". Returns FETCH_DONE, or reports the
  * error and returns FETCH_INVALID or FETCH_HOST_ERROR. */
 int fetch_step(struct fetch *f, const char *activity, struct tool *t);

@@ -3,8 +3,10 @@
 #include "core/wire/codec.h"
 #include "core/wire/registry_login.h"
 #include "lib/base/ipaddr.h"
+#include "lib/os/clock.h"
 #include "lib/os/logfmt.h"
 #include "lib/os/spawn.h"
+#include "workload/image/image_tool.h"
 
 #include <errno.h>
 #include <jansson.h>
@@ -16,6 +18,7 @@
 #include <unistd.h>
 
 #define PARALLEL         8
+#define RETRY_WAIT_MAX_S 4 /* the wait doubles from 1 s */
 #define OUTPUT_MAX_BYTES (8 << 20)
 
 /* One run of skopeo. Its output goes to memfds, so that no pipe has to be drained while it runs. */
@@ -68,6 +71,7 @@ static void start_skopeo(struct inspection *run, bool config, struct arena *mem)
 
     if (platform) /* the image may lack this machine's architecture */
         argv[n++] = arena_printf(mem, "--override-arch=%s", strchr(platform, '/') + 1);
+    argv[n++] = "--debug"; /* otherwise skopeo does not log rate limiting */
     argv[n++] = "inspect";
     argv[n++] = "--raw";
     if (config)
@@ -100,11 +104,30 @@ static struct bytes read_and_close(int fd, struct arena *mem)
     return bytes_of(data, got > 0 ? (size_t)got : 0);
 }
 
-/* skopeo reports MANIFEST_UNKNOWN of the distribution specification as an error in parsing the name. */
-static const char *describe_failure(char *errors)
+static char *cut_last_line(char *text)
 {
-    const char *message = logfmt_message(errors);
+    char *last = text;
 
+    for (char *line; (line = strsep(&text, "\n")) != NULL;)
+        last = *line ? line : last;
+    return last;
+}
+
+/* skopeo waits out a rate limit until its timeout, and then reports only that. It reports MANIFEST_UNKNOWN of the
+ * distribution specification as an error in parsing the name. */
+static const char *describe_failure(char *errors, struct bytes reference, struct arena *mem)
+{
+    bool has_waited = strstr(errors, "Too many requests") != NULL;
+    char *message = logfmt_message(cut_last_line(errors));
+
+    logfmt_shorten(message, TOOL_LINE_MAX);
+    if (has_waited && (strstr(message, "context deadline") || strstr(message, "toomanyrequests") ||
+                       strcasestr(message, "too many requests") || strstr(message, " 429")))
+        return arena_printf(
+            mem,
+            "the registry's rate limit is reached (too many requests); try again later, or raise "
+            "the limit with `kith images login " BYTES_FMT " USER`",
+            BYTES_ARG(registry_login_registry(reference)));
     return strstr(message, "manifest unknown")
                ? "the registry does not have this tag or digest (manifest unknown); check the spelling, or push the image"
                : message;
@@ -122,8 +145,8 @@ static struct bytes wait_for_skopeo(struct inspection *run, json_t **ret_json, s
 
     *ret_json = status ? NULL : json_loadb((const char *)out.data, out.len, 0, NULL);
     if (!*ret_json && !run->failure)
-        run->failure =
-            status ? describe_failure(errors) : "its manifest or configuration is not JSON";
+        run->failure = status ? describe_failure(errors, run->image->reference, mem)
+                              : "its manifest or configuration is not JSON";
     return out;
 }
 
@@ -214,26 +237,26 @@ bool image_inspect_config(struct image_metadata *image, struct bytes config, str
 }
 
 /* Fetches all manifests in parallel, then the configurations by the resulting digests. */
-static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
+static void inspect_once(struct inspection *const *group, size_t n, struct arena *mem)
 {
     struct wire_error err;
     json_t *json;
 
     for (size_t i = 0; i < n; i++)
-        start_skopeo(&group[i], /* config= */ false, mem);
+        start_skopeo(group[i], /* config= */ false, mem);
     for (size_t i = 0; i < n; i++) {
-        struct bytes raw = wait_for_skopeo(&group[i], &json, mem);
+        struct bytes raw = wait_for_skopeo(group[i], &json, mem);
 
         if (json)
-            read_manifest(group[i].image, raw, json, mem);
+            read_manifest(group[i]->image, raw, json, mem);
         /* Without an index, only the configuration has the architecture. */
-        group[i].reads_config = json && (group[i].needs_config || !group[i].image->platforms_n);
-        if (group[i].reads_config)
-            start_skopeo(&group[i], /* config= */ true, mem);
+        group[i]->reads_config = json && (group[i]->needs_config || !group[i]->image->platforms_n);
+        if (group[i]->reads_config)
+            start_skopeo(group[i], /* config= */ true, mem);
         json_decref(json);
     }
     for (size_t i = 0; i < n; i++) {
-        struct inspection *run = &group[i];
+        struct inspection *run = group[i];
 
         if (run->reads_config) {
             (void)wait_for_skopeo(run, &json, mem);
@@ -244,9 +267,54 @@ static void inspect_group(struct inspection *group, size_t n, struct arena *mem,
         }
         if (!run->failure && wire_check(&image_metadata_struct, run->image, &err))
             run->failure = arena_printf(mem, "%s %s", err.field, err.why);
+        if (run->failure) {
+            run->image->digest = (struct bytes){0};
+            run->image->platforms_n = 0;
+        }
+    }
+}
+
+static bool is_server_error(const char *failure)
+{
+    return failure &&
+           (strstr(failure, "HTTP status: 5") || strstr(failure, "status code from registry 5"));
+}
+
+/* skopeo does not retry a 5xx. An unreachable registry is not retried here either, so that the caller can soon ask
+ * another host. */
+static void inspect_with_retries(struct inspection *group, size_t n, struct arena *mem)
+{
+    struct inspection *pending[PARALLEL];
+
+    for (size_t i = 0; i < n; i++)
+        pending[i] = &group[i];
+    for (unsigned wait_s = 1;; wait_s *= 2) {
+        kith_time start_us = clock_now_us();
+        size_t failed = 0;
+
+        inspect_once(pending, n, mem);
+        unsigned used_s = (unsigned)((clock_now_us() - start_us) / KITH_SEC) + 1 + wait_s;
+
+        for (size_t i = 0; i < n && wait_s <= RETRY_WAIT_MAX_S; i++) {
+            if (!is_server_error(pending[i]->failure) || pending[i]->timeout_s <= used_s)
+                continue;
+            pending[i]->timeout_s -= used_s;
+            pending[i]->failure = NULL;
+            pending[failed++] = pending[i];
+        }
+        if (!failed)
+            return;
+        n = failed;
+        sleep(wait_s);
+    }
+}
+
+static void inspect_group(struct inspection *group, size_t n, struct arena *mem, struct buf *why)
+{
+    inspect_with_retries(group, n, mem);
+    for (const struct inspection *run = group; run < group + n; run++) {
         if (!run->failure)
             continue;
-        run->image->digest = (struct bytes){0};
         buf_printf(why, "cannot read the image " BYTES_FMT ": %.*s%s\n",
                    BYTES_ARG(run->image->reference), (int)strcspn(run->failure, "\n"), run->failure,
                    registry_login_advice(run->failure, run->image->reference, mem));

@@ -5,6 +5,7 @@
 #include "workload/image/image_accept.h"
 #include "workload/image/image_inspect.h"
 #include "workload/image/image_peers.h"
+#include "workload/runtime/architecture.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -30,22 +31,40 @@ static const char *registry_source(const char *reference, struct arena *mem)
     return arena_printf(mem, "docker://%.*s%s", (int)(tag - reference), reference, at);
 }
 
-static int run_skopeo(struct fetch *f)
+/* An empty `architecture` is this host's own, for which skopeo also detects the CPU's variant. */
+static int copy_variant(struct fetch *f, struct bytes architecture, bool *ret_absent)
 {
     const char *name = arena_str(&f->mem, image_reference_strip_login(f->reference));
     /* --src-tls-verify=true is the default, but as a flag it would override registries.conf. */
-    const char *const argv[] = {"skopeo",
-                                "--debug", /* otherwise skopeo does not log rate limiting */
-                                "copy",
-                                "--quiet",
-                                "--dest-oci-accept-uncompressed-layers",
-                                image_reference_is_layout(f->reference)
-                                    ? arena_str(&f->mem, image_reference_name(f->reference))
-                                    : registry_source(name, &f->mem),
-                                arena_printf(&f->mem, "oci:%s:image", f->layout),
-                                is_loopback_registry(name) ? "--src-tls-verify=false" : NULL,
-                                NULL};
-    return fetch_with_retries(f, &(struct tool){.argv = argv, .dir = f->staging});
+    const char *const argv[] = {
+        "skopeo",
+        "--debug", /* otherwise skopeo does not log rate limiting */
+        arena_printf(&f->mem, "--override-arch=" BYTES_FMT, BYTES_ARG(architecture)),
+        "copy",
+        "--quiet",
+        "--dest-oci-accept-uncompressed-layers",
+        image_reference_is_layout(f->reference)
+            ? arena_str(&f->mem, image_reference_name(f->reference))
+            : registry_source(name, &f->mem),
+        arena_printf(&f->mem, "oci:%s:image", f->layout),
+        is_loopback_registry(name) ? "--src-tls-verify=false" : NULL,
+        NULL};
+    struct tool skopeo = {.argv = argv, .dir = f->staging};
+    int rc = fetch_with_retries(f, &skopeo);
+    *ret_absent = rc != FETCH_DONE && fetch_lacks_variant(&skopeo);
+    return rc;
+}
+
+/* Placement accepts every architecture that this host can run, but skopeo looks for only one in an index. */
+static int run_skopeo(struct fetch *f)
+{
+    uint32_t count;
+    const struct bytes *architectures = architecture_list(&count, &f->mem);
+    bool absent;
+    int rc = copy_variant(f, bytes_str(""), &absent);
+    for (uint32_t i = 1; absent && i < count; i++)
+        rc = copy_variant(f, architectures[i], &absent);
+    return rc;
 }
 
 /* skopeo cannot select an image of a layout by its digest. */

@@ -4,6 +4,7 @@
 #include "lib/base/base64.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
+#include "lib/os/logfmt.h"
 #include "lib/os/spawn.h"
 
 #include <errno.h>
@@ -19,11 +20,12 @@
 
 #define SIZE_CHECK_MS     250 /* minimum interval between size checks */
 #define SIZE_CHECK_FACTOR 10 /* the interval is also at least this multiple of a check's duration */
+#define RAW_LINE_MAX      (32 << 10)
 
 struct run {
     struct tool *tool;
     struct buf errors; /* not yet split into lines */
-    char line[TOOL_LINE_MAX];
+    char line[RAW_LINE_MAX];
     size_t line_len;
     kith_time next_check_us, reported_us, size_changed_us;
     enum tool_outcome limit_hit;
@@ -33,9 +35,10 @@ static void end_line(struct tool *t, struct run *r)
 {
     r->line[r->line_len] = '\0';
     if (r->line_len > 0) {
+        logfmt_shorten(r->line, TOOL_LINE_MAX);
         if (t->harmless == NULL ||
             (t->error_line[0] == '\0' && strstr(r->line, t->harmless) == NULL))
-            memcpy(t->error_line, r->line, r->line_len + 1);
+            memcpy(t->error_line, r->line, strlen(r->line) + 1);
         t->on_progress(t->arg, r->line, t->bytes);
     }
     r->line_len = 0;

@@ -360,16 +360,10 @@ def registry_unavailable(cluster):
         server.shutdown()
 
 
-def other_architecture(cluster):
-    """An image or an index for another architecture is this host's failure, so that another host gets the instance."""
-    if os.path.exists("/proc/sys/fs/binfmt_misc/qemu-" + FOREIGN):
-        raise Skipped("this host emulates " + FOREIGN)
-    store = Store(cluster)
-    reference = store.write("foreign", [noise(16, 10)], overrides={"architecture": FOREIGN})
-    store.fetch(reference, HOST, "built for " + FOREIGN)
+def wrap_in_index(store, architecture):
     with open(os.path.join(store.layout, "index.json"), "r+", encoding="utf-8") as f:
         manifest = json.load(f)["manifests"][0]
-        index = json.dumps({"schemaVersion": 2, "manifests": [{**manifest, "platform": {"os": "linux", "architecture": FOREIGN}}]})
+        index = json.dumps({"schemaVersion": 2, "manifests": [{**manifest, "platform": {"os": "linux", "architecture": architecture}}]})
         digest = hashlib.sha256(index.encode()).hexdigest()
         f.seek(0)
         f.truncate()
@@ -377,6 +371,27 @@ def other_architecture(cluster):
                                                       "digest": "sha256:" + digest, "size": len(index)}]}, f)
     with open(os.path.join(store.layout, "blobs/sha256", digest), "w", encoding="utf-8") as f:
         f.write(index)
+
+
+def compatible_architecture(cluster):
+    """An index without the host's own architecture gives one that the host can run too."""
+    architecture = {"x86_64": "386", "aarch64": "arm"}.get(os.uname().machine)
+    if not architecture:
+        raise Skipped("this host runs only its own architecture")
+    store = Store(cluster)
+    reference = store.write("compatible", [noise(17, 10)], overrides={"architecture": architecture})
+    wrap_in_index(store, architecture)
+    store.fetch(reference)
+
+
+def other_architecture(cluster):
+    """An image or an index for another architecture is this host's failure, so that another host gets the instance."""
+    if os.path.exists("/proc/sys/fs/binfmt_misc/qemu-" + FOREIGN):
+        raise Skipped("this host emulates " + FOREIGN)
+    store = Store(cluster)
+    reference = store.write("foreign", [noise(16, 10)], overrides={"architecture": FOREIGN})
+    store.fetch(reference, HOST, "built for " + FOREIGN)
+    wrap_in_index(store, FOREIGN)
     store.fetch(reference, HOST, "no variant for this host")
 
 
@@ -443,7 +458,7 @@ def given_images(cluster):
 
 STEPS = [same_as_whole_unpacking, compressions, sharing_and_sweeping, corrupt_blobs, wrong_diff_id, limits, too_many_layers,
          killed_fetches, full_disk, concurrent_fetches, tag_and_digest, registry_unavailable, other_architecture,
-         certificates, insecure_registry, many_layers, upgrade_from_0_2_0]
+         compatible_architecture, certificates, insecure_registry, many_layers, upgrade_from_0_2_0]
 
 
 def main():

@@ -137,6 +137,20 @@ def deploy_ships_the_current_source(cluster):
     w.kith("down")
 
 
+def buildah_accepts_what_docker_does(cluster):
+    """A short name in FROM means Docker Hub, for which a mock stands in. Caches that only Docker knows are omitted."""
+    need_buildah()
+    w = Workstation(cluster, "hub")
+    hub = images.Busy("127.0.0.1:0", "", 100, status=404)
+    w.env["HOME"] = str(w.path)
+    w.write({"Dockerfile": "FROM nginx:1\n", ".config/containers/registries.conf":
+             '[[registry]]\nprefix = "docker.io"\nlocation = "127.0.0.1:%d"\ninsecure = true\n' % hub.server_port})
+    compose(w, build={"context": ".", "cache_from": ["app:latest", "type=gha"]})
+    has(w.kith("deploy", status=1), "build.cache_from with a tag or a type are omitted", "docker.io/library/nginx:1")
+    expect("the mock was asked", hub.refusals < 100, True)
+    hub.shutdown()
+
+
 def failed_builds_change_nothing(cluster):
     """No builder, a failed build, a key that the builder lacks, another architecture and Ctrl-C leave the service running."""
     need_buildah()
@@ -238,6 +252,19 @@ def bad_images_are_refused(cluster):
         refused(source, "is damaged", "export the image again")
 
 
+def refused_lookups_are_explained(cluster):
+    """The lookup of a tag retries a 503, suggests a login for a 403, and names a rate limit."""
+    w = Workstation(cluster, "refused")
+    registry = images.Busy("127.0.0.1:0", "", 10000, status=403)
+    front = images.Busy("127.0.0.1:0", "127.0.0.1:%d" % registry.server_port, 1, status=503)
+    has(apply(w, "refused", "127.0.0.1:%d/web:1" % front.server_port, count=0), "403", "kith images login")
+    front.refusals, front.status = 10000, 429
+    has(apply(w, "refused", "127.0.0.1:%d/web:2" % front.server_port, count=0), "rate limit", "kith images login")
+    w.kith("rm", "refused")
+    front.shutdown()
+    registry.shutdown()
+
+
 def standby_copies_follow_the_placement(cluster):
     """A replica that starts on one of two holders leaves one standby, so the third host fetches the image."""
     w = Workstation(cluster, "standby")
@@ -254,7 +281,8 @@ def main():
     with Cluster(3) as cluster:
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
-                 bad_images_are_refused, standby_copies_follow_the_placement]
+                 buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained,
+                 standby_copies_follow_the_placement]
         return story(*on(cluster, *(step for step in steps if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
 

@@ -156,7 +156,7 @@ class Busy(http.server.ThreadingHTTPServer):
 
 
 class BusyHandler(http.server.BaseHTTPRequestHandler):
-    """Hands on what it does not refuse."""
+    """Hands on what it does not refuse. Without a registry, the version check succeeds."""
 
     server: Busy
 
@@ -169,6 +169,10 @@ class BusyHandler(http.server.BaseHTTPRequestHandler):
             self.send_response(self.server.status)
             self.send_header("Retry-After", "1")
             self.send_header("Content-Length", "0")
+            self.end_headers()
+            return
+        if not self.server.registry:
+            self.send_response(200)
             self.end_headers()
             return
         request = urllib.request.Request("http://%s%s" % (self.server.registry, self.path), method=self.command)

@@ -1,1 +1,1 @@
-unit_modules = ['image_store']
+unit_modules = ['image_store', 'image_tool']
