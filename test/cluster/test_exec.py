@@ -69,21 +69,40 @@ def it_is_a_program(cluster, name):
     expect("a program that is not there", (status, b"no-such-program" in errors), (127, True))
 
 
-def nothing_stays(cluster, name):
+def with_other_settings(cluster, name):
+    """-u, -e and -w replace the instance's user, variables and directory."""
+    os.environ["PASSED"] = "on"
+    flags = ("-iT", "-e", "COLOUR=red", "-e", "COLOUR=a=b,c", "-e", "PASSED", "-e", "EMPTY=", "-e", "ABSENT", "-w", "/etc")
+    script = "echo $COLOUR $PASSED ${EMPTY-unset} ${ABSENT-unset} $(pwd) $(cat); exit 3"
+    expect("its settings", run(cluster, *flags, name, "--", "sh", "-c", script, given=b"input"),
+           (3, b"a=b,c on unset /etc input\n", b""))
+    for flag in ("-u", "-w"):
+        status, _, errors = run(cluster, flag, "/absent", name, "true")
+        expect("a wrong %s: %s" % (flag, errors), (status, b"/absent" in errors), (127, True))
+    if os.geteuid() == 0:
+        script = "echo $COLOUR $(id -u) $(id -G) $(grep CapEff /proc/self/status)"
+        expect("another user", run(cluster, "-u", "daemon", name, "--", "sh", "-c", script),
+               (0, b"dark blue 1 1 CapEff: 0000000000000000\n", b""))
+        expect("root", run(cluster, "-u", "0", name, "--", "id", "-u"), (0, b"0\n", b""))
+    nothing_stays(cluster, "-eA=b", name)
+    it_is_a_terminal(cluster, "-it", "-eA=b", name)
+
+
+def nothing_stays(cluster, *target):
     """What it has started ends with it, and it ends with the one who wanted it."""
-    expect("one that leaves something", run(cluster, name, "--", "sh", "-c", "sleep 76543 & exit 0")[0], 0)
-    process = subprocess.Popen(command(cluster, name, "--", "sleep", "76544"), stdin=subprocess.DEVNULL)
+    expect("one that leaves something", run(cluster, *target, "--", "sh", "-c", "sleep 76543 & exit 0")[0], 0)
+    process = subprocess.Popen(command(cluster, *target, "--", "sleep", "76544"), stdin=subprocess.DEVNULL)
     wait("it to run", lambda: b"sleep\x0076544\0" in command_lines(), 30)
     process.send_signal(signal.SIGINT)
     expect("its status", process.wait(30), 130)
     wait("both to be gone", lambda: not any(re.search(rb"^sleep\0007654", one) for one in command_lines()), 30)
 
 
-def it_is_a_terminal(cluster, name):
+def it_is_a_terminal(cluster, *target):
     """On a terminal it is one there, with its size and Ctrl-C."""
     pid, master = pty.fork()
     if pid == 0:
-        words = command(cluster, name, "--", "sh", "-c", "stty size 2>/dev/null; test -t 0 && echo terminal $TERM; cat; echo after $?")
+        words = command(cluster, *target, "--", "sh", "-c", "stty size 2>/dev/null; test -t 0 && echo terminal $TERM; cat; echo after $?")
         os.execv(words[0], words)
     seen = b""
 
@@ -105,7 +124,7 @@ def it_is_a_terminal(cluster, name):
 def beside_a_process(cluster):
     """Beside a process: its user, folder and variables; asked for at another host."""
     place(cluster, PLAIN, "plain")
-    for step in (it_is_a_program, nothing_stays, it_is_a_terminal):
+    for step in (it_is_a_program, nothing_stays, it_is_a_terminal, with_other_settings):
         step(cluster, "plain")
     expect("its folder", run(cluster, "plain/0", "--", "pwd")[1].endswith(b"/data/plain/0\n"), True)
 
@@ -175,10 +194,10 @@ def in_a_container(cluster):
     """In a container: its files and processes."""
     images.need()
     layout = os.path.join(cluster.folder, "layout")
-    files = images.layer({"etc/passwd": "root:x:0:0::/:/bin/sh\n", "data": None}, owners={"data": 1000})
+    files = images.layer({"etc/passwd": "root:x:0:0::/:/bin/sh\ndaemon:x:1:1::/:/bin/sh\n", "data": None}, owners={"data": 1000})
     images.write_image(layout, "web", [files], {"Env": ["PATH=/bin"]})
     place(cluster, BOXED % layout, "boxed")
-    for step in (it_is_a_program, nothing_stays, it_is_a_terminal):
+    for step in (it_is_a_program, nothing_stays, it_is_a_terminal, with_other_settings):
         step(cluster, "boxed")
     expect("its files", run(cluster, "boxed", "--", "ls", "/etc")[1], b"hosts\npasswd\nresolv.conf\n")
 
@@ -199,6 +218,9 @@ def who_is_wrong(cluster):
     for words, said in ((["none", "--", "ls"], b"no service none"), (["plain"], b"needs")):
         status, _, errors = run(cluster, *words)
         expect("kith exec %s: %s" % (" ".join(words), errors), status != 0 and (said in errors or status == 2), True)
+    for line, said in (("plain grep -i x", b"write -- before 'grep'"), ("-it plain sh", b"not a terminal"), ("-tT plain sh", b"exclude"),
+                       ("-w etc plain sh", b"absolute"), ("-e =x plain sh", b"name of a variable")):
+        expect_in("kith exec " + line, said, run(cluster, *line.split())[2])
     words = [cluster.program("kith"), "-a", cluster.asked.socket, "forward", "plain/7", "0:80"]
     with subprocess.Popen(words, stdout=subprocess.PIPE, stderr=subprocess.PIPE) as process:
         process.stdout.readline()

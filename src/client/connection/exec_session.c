@@ -46,6 +46,7 @@ struct exec_client {
     uint8_t input[EXEC_INPUT_MAX]; /* not yet acknowledged by the host */
     size_t input_len;
     int in_fd, out_fd;
+    enum exec_terminal terminal_wanted;
     bool terminal;
     uint32_t wait_ms;
     bool input_drained; /* the host accepted all input, so more can follow immediately */
@@ -66,14 +67,15 @@ static void update_window_size(struct exec_client *c)
 
     if (!c->terminal)
         return;
-    ioctl(STDOUT_FILENO, TIOCGWINSZ, &size);
+    ioctl(STDIN_FILENO, TIOCGWINSZ, &size);
     c->request.rows = size.ws_row ? size.ws_row : 24;
     c->request.columns = size.ws_col ? size.ws_col : 80;
 }
 
 static void detect_terminal(struct exec_client *c)
 {
-    c->terminal = isatty(STDIN_FILENO) && isatty(STDOUT_FILENO) &&
+    c->terminal = c->terminal_wanted != EXEC_TERMINAL_NEVER &&
+                  (c->terminal_wanted == EXEC_TERMINAL_ALWAYS || isatty(STDOUT_FILENO)) &&
                   tcgetattr(STDIN_FILENO, &saved_termios) == 0;
     update_window_size(c);
 }
@@ -207,9 +209,14 @@ static const struct exec_response *request_with_retry(struct exec_client *c, int
     const struct failed *failed =
         res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED ? res.response : NULL;
 
+    /* Release 0.3.0 takes a request without `argv` for the continuation of a session. */
+    if (failed && c->request.command && bytes_equal_str(failed->text, "that program has ended")) {
+        *ret_status = kith_failed("the instance's host is too old for -u, -e and -w: upgrade it");
+        return NULL;
+    }
     *ret_status = failed ? kith_failed(BYTES_FMT, BYTES_ARG(failed->text))
                          : kith_failed("the host does not respond");
-    if (failed && failed->code == FAIL_CODE_NOT_FOUND && c->request.argv_n)
+    if (failed && failed->code == FAIL_CODE_NOT_FOUND && (c->request.argv_n || c->request.command))
         suggest_service(c->conn, arena_str(c->conn->mem, c->request.instance));
     return NULL;
 }
@@ -229,6 +236,7 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     if (!response)
         return false;
     c->request.argv_n = 0;
+    c->request.command = NULL;
     c->request.connect = 0;
     c->request.node = response->node;
     drop_input(c, response->input_accepted);
@@ -246,24 +254,22 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     return !exited && !c->request.cancel;
 }
 
-int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
-                     size_t words_n)
+int exec_interactive(struct connection *conn, const char *instance,
+                     const struct exec_command *command, enum exec_terminal terminal)
 {
     struct exec_client *c = mem_alloc(sizeof(*c));
-    struct bytes argv[EXEC_ARGV_MAX_ITEMS];
     int status = KITH_DONE;
 
     *c = (struct exec_client){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
     c->request.instance = bytes_str(instance);
     c->request.session = connection_new_id();
-    for (size_t i = 0; i < words_n; i++) {
-        if (c->request.argv_n == EXEC_ARGV_MAX_ITEMS || strlen(words[i]) > EXEC_ARGV_MAX) {
-            mem_free(c);
-            return kith_usage_error("the program's arguments are too many or too long");
-        }
-        argv[c->request.argv_n++] = bytes_str(words[i]);
+    c->terminal_wanted = terminal;
+    if (command->user.len || command->workdir.len || command->env_n) {
+        c->request.command = command;
+    } else {
+        c->request.argv = command->argv;
+        c->request.argv_n = command->argv_n;
     }
-    c->request.argv = argv;
     struct wire_error err;
 
     if (wire_check(frame_kind(WIRE_EXEC)->type, &c->request, &err)) {
@@ -290,7 +296,8 @@ static bool try_attach(struct exec_client *c)
     return res.result == KITH_CLIENT_OK && res.kind == WIRE_EXEC_RESPONSE;
 }
 
-int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *waiting, void *arg)
+int exec_attach(struct connection *conn, const char *instance, enum exec_terminal terminal,
+                exec_wait_fn *waiting, void *arg)
 {
     struct exec_client *c = mem_alloc(sizeof(*c));
     int status = KITH_DONE;
@@ -298,6 +305,7 @@ int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *wai
     *c = (struct exec_client){.conn = conn, .out_fd = STDOUT_FILENO, .wait_ms = WAIT_SHORT_MS};
     c->request = (struct exec){
         .instance = bytes_str(instance), .session = connection_new_id(), .attach = true};
+    c->terminal_wanted = terminal;
     signal(SIGINT, on_interrupt);
     signal(SIGTERM, on_interrupt);
     signal(SIGHUP, on_interrupt);

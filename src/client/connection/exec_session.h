@@ -11,10 +11,16 @@
  */
 #include "client/connection/connection.h"
 
+enum exec_terminal {
+    EXEC_TERMINAL_AUTO,   /* if standard input and output are terminals */
+    EXEC_TERMINAL_ALWAYS, /* standard input must be a terminal */
+    EXEC_TERMINAL_NEVER,
+};
+
 /* Uses this process's standard input and output. A terminal is put into raw mode for the session. Handles SIGINT and
  * SIGTERM. */
-int exec_interactive(struct connection *conn, const char *instance, const char *const *words,
-                     size_t words_n);
+int exec_interactive(struct connection *conn, const char *instance,
+                     const struct exec_command *command, enum exec_terminal terminal);
 
 /* Uses the given descriptors, without a terminal. `argv` ends with NULL. If `in_fd` is -1, there is no input. */
 int exec_piped(struct connection *conn, const char *instance, const char *const argv[], int in_fd,
@@ -24,7 +30,8 @@ int exec_piped(struct connection *conn, const char *instance, const char *const 
 typedef int exec_wait_fn(void *arg);
 
 /* Attaches standard input and output, or the terminal, to a container that waits for them, until it exits. */
-int exec_attach(struct connection *conn, const char *instance, exec_wait_fn *waiting, void *arg);
+int exec_attach(struct connection *conn, const char *instance, enum exec_terminal terminal,
+                exec_wait_fn *waiting, void *arg);
 
 /* Connects standard input and output to a TCP port of the instance. It handles SIGINT and SIGTERM. */
 int exec_connect(struct connection *conn, const char *instance, uint16_t port);

@@ -60,8 +60,21 @@ static struct service_spec make_job_spec(const struct service_spec *original, st
     return spec;
 }
 
+/* `needs` become `wants`, which do not delay the start, so that variables can still refer to those services. */
+static void drop_dependencies(struct service_spec *spec, struct arena *mem)
+{
+    struct bytes *wants = arena_array(mem, spec->wants_n + spec->needs_n + 1, sizeof(*wants));
+
+    for (uint32_t i = 0; i < spec->wants_n; i++)
+        wants[i] = spec->wants[i];
+    for (uint32_t i = 0; i < spec->needs_n; i++)
+        wants[spec->wants_n++] = spec->needs[i];
+    spec->wants = wants;
+    spec->needs_n = spec->depends_on_n = 0;
+}
+
 int one_off_create(struct connection *conn, const char *service, const char *const *command,
-                   size_t command_n, struct arena *mem, struct bytes *ret_name)
+                   size_t command_n, bool no_deps, struct arena *mem, struct bytes *ret_name)
 {
     int status;
     const struct services *found = connection_request(
@@ -79,6 +92,8 @@ int one_off_create(struct connection *conn, const char *service, const char *con
     struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
 
     set_command(command, command_n, original, &spec, mem);
+    if (no_deps)
+        drop_dependencies(&spec, mem);
     if (connection_request(conn, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         *ret_name = spec.name;
     return status;

@@ -6,9 +6,10 @@
  */
 #include "client/connection/connection.h"
 
-/* Applies the job. *ret_name is its name, in mem. Returns an exit status, and has reported any error. */
+/* Applies the job. *ret_name is its name, in mem. Returns an exit status, and has reported any error. With
+ * `no_deps` the job does not wait for the dependencies of the service. */
 int one_off_create(struct connection *conn, const char *service, const char *const *command,
-                   size_t command_n, struct arena *mem, struct bytes *ret_name);
+                   size_t command_n, bool no_deps, struct arena *mem, struct bytes *ret_name);
 
 /* Removes the job with its own data. A failure is reported, and changes no exit status. */
 void one_off_remove(struct connection *conn, struct bytes name);

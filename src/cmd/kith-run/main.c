@@ -6,6 +6,7 @@
  *     kith-run join INSTANCE check ...      runs a health check in the cgroup of a confined instance
  *     kith-run connect PID ADDRESS PORT     relays a connection of `kith forward`, see workload/runner/connect.h
  *     kith-run call CONTAINER PROGRAM...    runs a program in a container, see workload/runner/call.h
+ *     kith-run enter DATA INSTANCE ...      does so with other settings, see workload/runner/enter.h
  *     kith-run measure DIR...               prints the sizes of directories, see workload/runner/disk_space.h
  *     kith-run clean DATA                   frees space on a full disk, see workload/runner/disk_space.h
  *     kith-run probe DATA IMAGE_BYTES       checks that an instance could start, see workload/runner/probe.h
@@ -18,6 +19,7 @@
 #include "workload/runner/check.h"
 #include "workload/runner/connect.h"
 #include "workload/runner/disk_space.h"
+#include "workload/runner/enter.h"
 #include "workload/runner/fetch.h"
 #include "workload/runner/floating.h"
 #include "workload/runner/probe.h"
@@ -40,6 +42,8 @@ int main(int argc, char **argv)
         return check_run(argv[2], argv[3], argv + 4);
     if (argc >= 4 && strcmp(argv[1], "call") == 0)
         return call_run(argv[2], argv + 3);
+    if (argc >= 6 && strcmp(argv[1], "enter") == 0)
+        return enter_run(argv[2], argv[3], argv[4], argv + 5);
     if (argc == 5 && strcmp(argv[1], "connect") == 0)
         return connect_run(argv[2], argv[3], argv[4]);
     if (argc >= 3 && strcmp(argv[1], "measure") == 0)

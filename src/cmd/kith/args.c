@@ -90,8 +90,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_CA] = {"ca", 0, FLAG_TEXT, "URL", "the CA's ACME directory; default: Let's Encrypt"},
     [FLAG_CA_CERT] = {"ca-cert", 0, FLAG_TEXT, "FILE",
                       "the root certificate that signs the server's, in PEM"},
-    [FLAG_ENV] = {"env", 0, FLAG_LIST, "VARIABLE=VALUE",
-                  "a variable that is not a secret; may be repeated"},
+    [FLAG_ENV] = {"env", 'e', FLAG_LIST, "VARIABLE=VALUE",
+                  "an environment variable; may be repeated"},
     [FLAG_ZONE] = {"zone", 0, FLAG_LIST, "DOMAIN",
                    "names in it use the DNS challenge too; may be repeated"},
     [FLAG_RESOLVER] = {"resolver", 0, FLAG_LIST, "ADDR:PORT",
@@ -225,6 +225,16 @@ const struct flag args_flags[FLAG_COUNT] = {
                    "a third cluster that votes, which makes the takeover automatic"},
     [FLAG_DRILL] = {"drill", 0, FLAG_DURATION, "TIME",
                     "only test the takeover for this long, next to what runs"},
+    [FLAG_INTERACTIVE] = {"interactive", 'i', FLAG_SWITCH, NULL,
+                          "pass on standard input, which is the default"},
+    [FLAG_TTY] = {"tty", 't', FLAG_SWITCH, NULL,
+                  "allocate a terminal, even if the output is redirected"},
+    [FLAG_NO_TTY] = {"no-tty", 'T', FLAG_SWITCH, NULL, "do not allocate a terminal"},
+    [FLAG_USER] = {"user", 'u', FLAG_TEXT, "USER",
+                   "run as this name or id; in a container also USER:GROUP"},
+    [FLAG_WORKDIR] = {"workdir", 'w', FLAG_TEXT, "DIR", "run in this directory"},
+    [FLAG_NO_DEPS] = {"no-deps", 0, FLAG_SWITCH, NULL,
+                      "do not wait for the service's dependencies"},
     [FLAG_SORT] = {"sort", 0, FLAG_TEXT, "BY", "name, state or rtt (nearest first); default: id"},
 };
 
@@ -235,7 +245,16 @@ static const char *const choices[FLAG_COUNT][CHOICES_MAX] = {
 
 bool args_has(const struct args *a, enum flag_id id)
 {
-    return a->given & FLAG_BIT(id);
+    return a->given[id];
+}
+
+flag_set args_given(const struct args *a)
+{
+    flag_set set = 0;
+
+    for (int i = 0; i < FLAG_COUNT; i++)
+        set |= a->given[i] ? FLAG_BIT(i) : 0;
+    return set;
 }
 
 bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
@@ -399,7 +418,7 @@ static int append_list_value(struct args *a, enum flag_id id, const char *value,
 /* Parses and stores a flag's value according to its type. */
 static int parse_value(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
-    a->given |= FLAG_BIT(id);
+    a->given[id] = true;
     switch (args_flags[id].type) {
     case FLAG_SWITCH:
         return 0;
@@ -440,7 +459,19 @@ static bool is_flag(const char *word)
 {
     if (strncmp(word, "--", 2) == 0)
         return find_name(bytes_of(word + 2, strcspn(word + 2, "="))) >= 0;
-    return word[0] == '-' && word[1] && !word[2] && find_letter(word[1]) >= 0;
+    /* Release 0.3.0 accepts the other letters as values, as in `--grep -i`. */
+    return word[0] == '-' && word[1] && !word[2] && strchr("adfhnopt", word[1]);
+}
+
+static bool runs_program(const struct args *a)
+{
+    return a->words_n && (strcmp(a->words[0], "exec") == 0 || strcmp(a->words[0], "run") == 0);
+}
+
+/* In `kith exec web grep -i x`, taking -i for a flag of kith would silently change the command. */
+static bool is_meant_for_program(const struct args *a, int id)
+{
+    return runs_program(a) && a->words_n > 2 && id >= FLAG_GLOBAL_COUNT && id != FLAG_STACK;
 }
 
 /* Parses the flag at argv[*at] and its value, which may be the next argument. */
@@ -449,12 +480,16 @@ static int parse_flag(struct args *a, int id, const char *attached, int argc, ch
 {
     const struct flag *f = &args_flags[id];
 
+    if (is_meant_for_program(a, id)) {
+        buf_printf(why, "a flag follows the program: write -- before '%s'", a->words[2]);
+        return ARGS_BAD;
+    }
     if (f->type == FLAG_SWITCH) {
         if (attached) {
             buf_printf(why, "--%s takes no value", f->name);
             return ARGS_BAD;
         }
-        a->given |= FLAG_BIT(id);
+        a->given[id] = true;
         return 0;
     }
     if (f->type == FLAG_CHOICE && !attached) {
@@ -465,7 +500,7 @@ static int parse_flag(struct args *a, int id, const char *attached, int argc, ch
                            find_choice((enum flag_id)id, next) ? next : choices[id][0], why);
     }
     if (!attached && is_without_value(id, *at + 1 < argc ? argv[*at + 1] : NULL)) {
-        a->given |= FLAG_BIT(id);
+        a->given[id] = true;
         return 0;
     }
     if (!attached && *at + 1 == argc) {
@@ -503,16 +538,22 @@ static int parse_long_flag(struct args *a, int argc, char **argv, int *at, struc
                   : parse_flag(a, id, equals ? equals + 1 : NULL, argc, argv, at, why);
 }
 
-static int parse_short_flag(struct args *a, int argc, char **argv, int *at, struct buf *why)
+static int parse_short_flags(struct args *a, int argc, char **argv, int *at, struct buf *why)
 {
-    const char *text = argv[*at] + 1;
-    int id = resolve_file_flag(a, find_letter(*text));
+    for (const char *text = argv[*at] + 1; *text; text++) {
+        int id =
+            *text == 't' && runs_program(a) ? FLAG_TTY : resolve_file_flag(a, find_letter(*text));
 
-    if (id < 0) {
-        buf_printf(why, "unknown flag -%c", *text);
-        return ARGS_BAD;
+        if (id < 0) {
+            buf_printf(why, "unknown flag -%c", *text);
+            return ARGS_BAD;
+        }
+        if (args_flags[id].type != FLAG_SWITCH || !text[1] || find_letter(text[1]) < 0)
+            return parse_flag(a, id, text[1] ? text + 1 : NULL, argc, argv, at, why);
+        if (parse_flag(a, id, /* attached= */ NULL, argc, argv, at, why))
+            return ARGS_BAD;
     }
-    return parse_flag(a, id, text[1] ? text + 1 : NULL, argc, argv, at, why);
+    return 0;
 }
 
 static int add_positional(struct args *a, const char *word, struct buf *why)
@@ -539,7 +580,7 @@ int args_parse(struct args *ret, int argc, char **argv, struct buf *why)
         else if (flags && strncmp(arg, "--", 2) == 0)
             r = parse_long_flag(ret, argc, argv, &at, why);
         else if (flags && arg[0] == '-' && arg[1])
-            r = parse_short_flag(ret, argc, argv, &at, why);
+            r = parse_short_flags(ret, argc, argv, &at, why);
         else
             r = add_positional(ret, arg, why);
     }

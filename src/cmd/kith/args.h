@@ -2,7 +2,8 @@
 #define KITH_CMD_KITH_ARGS_H
 /*
  * The command line of `kith` as data. Flags may appear anywhere; `--flag VALUE`, `--flag=VALUE`, `-f VALUE` and
- * `-fVALUE` are the same; what follows `--` is not a flag. Which flags a command takes is checked by kith.c.
+ * `-fVALUE` are the same, and so are `-i -t` and `-it`; what follows `--` is not a flag.
+ * Which flags a command takes is checked by kith.c.
  */
 #include "formats/view/view.h"
 #include "lib/base/buf.h"
@@ -20,7 +21,8 @@ enum flag_id {
     FLAG_DIR,
     FLAG_CONTEXT,
     FLAG_TIMEOUT,
-    FLAG_ALL,
+    FLAG_GLOBAL_COUNT, /* every command accepts the flags above */
+    FLAG_ALL = FLAG_GLOBAL_COUNT,
     FLAG_FOLLOW,
     FLAG_TAIL,
     FLAG_DOT,
@@ -134,19 +136,21 @@ enum flag_id {
     FLAG_TRIES,
     FLAG_AFTER,
     FLAG_PRIORITIES,
+    FLAG_INTERACTIVE,
+    FLAG_TTY,
+    FLAG_NO_TTY,
+    FLAG_USER,
+    FLAG_WORKDIR,
+    FLAG_NO_DEPS,
     FLAG_COUNT,
 };
 
 __extension__ typedef unsigned __int128 flag_set;
-_Static_assert(FLAG_COUNT <= 128, "each flag is a bit of a flag_set");
+_Static_assert(FLAG_COUNT - FLAG_GLOBAL_COUNT < 128, "each flag needs a bit of a flag_set");
 
-#define FLAG_BIT(id) ((flag_set)1 << (id))
-
-/* The flags that every command accepts. */
-#define FLAGS_GLOBAL                                                                               \
-    (FLAG_BIT(FLAG_ADDR) | FLAG_BIT(FLAG_OUTPUT) | FLAG_BIT(FLAG_HELP) | FLAG_BIT(FLAG_VERSION) |  \
-     FLAG_BIT(FLAG_INSECURE) | FLAG_BIT(FLAG_KEY) | FLAG_BIT(FLAG_DIR) | FLAG_BIT(FLAG_CONTEXT) |  \
-     FLAG_BIT(FLAG_TIMEOUT))
+/* The global flags share one bit, because a set has all of them or none. */
+#define FLAG_BIT(id) ((flag_set)1 << ((id) < FLAG_GLOBAL_COUNT ? 0 : (id) + 1 - FLAG_GLOBAL_COUNT))
+#define FLAGS_GLOBAL FLAG_BIT(FLAG_ADDR)
 
 /* A FLAG_CHOICE without a value selects its first choice. */
 enum flag_type {
@@ -170,7 +174,7 @@ struct flag {
 extern const struct flag args_flags[FLAG_COUNT];
 
 struct args {
-    flag_set given; /* FLAG_BIT()s */
+    bool given[FLAG_COUNT];
     const char *text[FLAG_COUNT];
     int64_t number[FLAG_COUNT]; /* FLAG_NUMBER; FLAG_DURATION in ms */
     const char *list[FLAG_COUNT][ARGS_LIST_MAX];
@@ -186,6 +190,7 @@ enum { ARGS_BAD = 1 };
 int args_parse(struct args *ret, int argc, char **argv, struct buf *why);
 
 bool args_has(const struct args *a, enum flag_id id);
+flag_set args_given(const struct args *a);
 /* Returns --since or --until as a wall-clock time, or 0 if it is not given. For these flags, `number` holds the age
  * in ms. */
 int64_t args_time_ms(const struct args *a, enum flag_id id);

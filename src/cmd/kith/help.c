@@ -312,7 +312,7 @@ static const char *nearest_subcommand(const struct verb *verb, const char *word)
 
 int help_check_usage(const struct verb *verb, const struct args *args, int words, struct buf *why)
 {
-    flag_set unsupported = args->given & ~(verb->flags | FLAGS_GLOBAL);
+    flag_set unsupported = args_given(args) & ~(verb->flags | FLAGS_GLOBAL);
     int n = args->words_n - words;
     const char *suggestion = n > 0 && (unsupported || n > verb->words_max)
                                  ? nearest_subcommand(verb, args->words[words])

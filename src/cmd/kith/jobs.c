@@ -11,12 +11,14 @@
 
 #include <errno.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
-#define START_TIMEOUT_MS 60000 /* how long a run may take to start */
-#define NOT_STARTED      127
-#define SIGNALLED        128 /* plus the signal number, as in shells */
+#define START_TIMEOUT_MS   60000          /* how long a run may take to start */
+#define REPORT_INTERVAL_US (2 * KITH_SEC) /* a run that starts sooner prints only its own output */
+#define NOT_STARTED        127
+#define SIGNALLED          128 /* plus the signal number, as in shells */
 
 int kith_jobs(struct kith *k)
 {
@@ -26,10 +28,69 @@ int kith_jobs(struct kith *k)
                             WIRE_JOB_LIST, VIEW_LIST);
 }
 
+/* ---- exec ---- */
+
+static int read_terminal_flags(struct kith *k, enum exec_terminal *ret)
+{
+    bool always = args_has(&k->args, FLAG_TTY), never = args_has(&k->args, FLAG_NO_TTY);
+
+    *ret = always ? EXEC_TERMINAL_ALWAYS : never ? EXEC_TERMINAL_NEVER : EXEC_TERMINAL_AUTO;
+    if (always && never)
+        return kith_usage(k, "-t and -T exclude each other");
+    if (always && !isatty(STDIN_FILENO))
+        return kith_failed("standard input is not a terminal: omit -t");
+    return KITH_DONE;
+}
+
+static int read_variables(struct kith *k, struct exec_command *command, struct arena *mem)
+{
+    struct bytes *env = arena_array(mem, ARGS_LIST_MAX, sizeof(*env));
+
+    command->env = env;
+    for (uint32_t i = 0; i < k->args.list_n[FLAG_ENV]; i++) {
+        const char *text = k->args.list[FLAG_ENV][i], *inherited = getenv(text);
+
+        if (strcspn(text, "=") == 0)
+            return kith_usage(k, "--env needs the name of a variable");
+        if (strchr(text, '='))
+            env[command->env_n++] = bytes_str(text);
+        else if (inherited)
+            env[command->env_n++] = bytes_str(arena_printf(mem, "%s=%s", text, inherited));
+    }
+    return KITH_DONE;
+}
+
+static int read_command(struct kith *k, struct exec_command *ret, struct arena *mem)
+{
+    const char *user = k->args.text[FLAG_USER], *workdir = k->args.text[FLAG_WORKDIR];
+    struct bytes *argv = arena_array(mem, EXEC_ARGV_MAX_ITEMS, sizeof(*argv));
+
+    *ret = (struct exec_command){.argv = argv,
+                                 .user = bytes_str(user ? user : ""),
+                                 .workdir = bytes_str(workdir ? workdir : "")};
+    for (int i = 1; i < k->args.words_n; i++) {
+        if (ret->argv_n == EXEC_ARGV_MAX_ITEMS || strlen(k->args.words[i]) > EXEC_ARGV_MAX)
+            return kith_usage_error("the program's arguments are too many or too long");
+        argv[ret->argv_n++] = bytes_str(k->args.words[i]);
+    }
+    if (ret->workdir.len && ret->workdir.data[0] != '/')
+        return kith_usage(k, "--workdir needs an absolute path");
+    return read_variables(k, ret, mem);
+}
+
 int kith_exec(struct kith *k)
 {
-    return exec_interactive(&k->conn, kith_word(k, 0), k->args.words + 1,
-                            (size_t)k->args.words_n - 1);
+    struct exec_command command;
+    enum exec_terminal terminal;
+    struct arena mem = {0};
+    int status = read_terminal_flags(k, &terminal);
+
+    if (status == KITH_DONE)
+        status = read_command(k, &command, &mem);
+    if (status == KITH_DONE)
+        status = exec_interactive(&k->conn, kith_word(k, 0), &command, terminal);
+    arena_deinit(&mem);
+    return status;
 }
 
 /* ---- run ---- */
@@ -41,6 +102,8 @@ struct run {
     struct log_feed output;
     bool incomplete;             /* a part of its output is missing */
     kith_time start_deadline_us; /* for the start of a one-off container */
+    kith_time report_after_us;
+    struct buf reported; /* the last reason for waiting that was printed */
 };
 
 static void print_on_stderr(struct run *r, const struct log_record *record)
@@ -134,16 +197,30 @@ static int report_not_started(const struct run *r)
                        BYTES_ARG(r->service), BYTES_ARG(r->service));
 }
 
+static void report_waiting(struct run *r, const struct job_info *j)
+{
+    struct bytes reason = j ? j->reason : bytes_str("no host has accepted it");
+
+    if (!reason.len || clock_now_us() < r->report_after_us ||
+        bytes_equal(reason, buf_bytes(&r->reported)))
+        return;
+    r->report_after_us = clock_now_us() + REPORT_INTERVAL_US;
+    buf_reset(&r->reported);
+    buf_append(&r->reported, reason.data, reason.len);
+    kith_progress("not started yet: " BYTES_FMT, BYTES_ARG(reason));
+}
+
 /* Callback of exec_attach(): returns KITH_DONE to keep waiting for a one-off container. Prints the reason for a
  * failure now, because the job is about to be removed. */
 static int await_container(void *arg)
 {
-    const struct run *r = arg;
+    struct run *r = arg;
     const struct job_info *j = fetch_run(r);
 
     if (j && is_finished(j))
         return j->exit_status ? report_exit_status(j)
                               : kith_failed("the run exited without reading its input");
+    report_waiting(r, j);
     if (clock_now_us() < r->start_deadline_us)
         return KITH_DONE;
     return kith_failed("the container has not started within --timeout: " BYTES_FMT,
@@ -164,6 +241,8 @@ static int follow_run(struct kith *k, struct run *r)
 
         if (finished)
             buf_append(&reason, last.reason.data, last.reason.len);
+        else if (j && !begun)
+            report_waiting(r, j);
         while (print_more(k, r, &status))
             ;
         if (finished && status == KITH_DONE && r->output.failed && last.exit_status == 0)
@@ -219,10 +298,19 @@ int kith_run(struct kith *k)
     struct run r = {.conn = &k->conn, .service = bytes_str(kith_word(k, 0))};
     struct arena mem = {0};
     bool one_off = kith_word(k, 1) != NULL;
-    int status = one_off ? one_off_create(&k->conn, kith_word(k, 0), k->args.words + 1,
-                                          (size_t)k->args.words_n - 1, &mem, &r.service)
-                 : is_service_name(kith_word(k, 0)) ? KITH_DONE
-                                                    : apply_job_file(k, &mem, &r.service);
+    enum exec_terminal terminal;
+
+    if (!one_off && args_given(&k->args) & ~(FLAGS_GLOBAL | FLAG_BIT(FLAG_STACK)))
+        return kith_usage(k, "-i, -t, -T and --no-deps need a COMMAND");
+    int status = read_terminal_flags(k, &terminal);
+
+    if (status)
+        return status;
+    status = one_off ? one_off_create(&k->conn, kith_word(k, 0), k->args.words + 1,
+                                      (size_t)k->args.words_n - 1, args_has(&k->args, FLAG_NO_DEPS),
+                                      &mem, &r.service)
+             : is_service_name(kith_word(k, 0)) ? KITH_DONE
+                                                : apply_job_file(k, &mem, &r.service);
     bool created = one_off && status == KITH_DONE;
     const struct job_started *begun =
         status
@@ -234,12 +322,16 @@ int kith_run(struct kith *k)
         r.output =
             (struct log_feed){.instance = begun->id, .query.exact_offset = true, .quiet = true};
         r.start_deadline_us = start_deadline(k);
-        status = one_off ? exec_attach(&k->conn, r.id.s, await_container, &r) : KITH_DONE;
+        r.report_after_us = clock_now_us() + REPORT_INTERVAL_US;
+        status = one_off ? exec_attach(&k->conn, r.id.s, terminal, await_container, &r) : KITH_DONE;
+        if (one_off) /* it has started, even if this host has not learnt that yet */
+            r.report_after_us = KITH_NEVER;
         if (status == KITH_DONE)
             status = follow_run(k, &r);
     }
     if (created)
         one_off_remove(&k->conn, r.service);
+    buf_deinit(&r.reported);
     log_feed_deinit(&r.output);
     arena_deinit(&mem);
     return status;

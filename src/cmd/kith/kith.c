@@ -103,7 +103,7 @@ static int run_command_line(struct kith *k, int argc, char **argv, struct buf *w
     if (args_has(&k->args, FLAG_VERSION))
         return print_version(k);
     if (k->args.words_n && strcmp(k->args.words[0], "help") == 0) {
-        k->args.given |= FLAG_BIT(FLAG_HELP);
+        k->args.given[FLAG_HELP] = true;
         drop_command_name(&k->args, 1);
     }
     if (!k->args.words_n && args_has(&k->args, FLAG_HELP))

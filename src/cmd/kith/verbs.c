@@ -143,7 +143,8 @@ static const struct verb verbs[] = {
      "RUN is an instance, so `kith logs RUN` shows its output. RESULT is ok, failed, runs, waits, stopped,\n"
      "or lost if its host was lost.\n",
      "kith jobs nightly", kith_jobs},
-    {"run", "JOB | FILE | SERVICE -- COMMAND [ARG...]", 1, 200, F(STACK),
+    {"run", "JOB | FILE | SERVICE -- COMMAND [ARG...]", 1, 200,
+     F(STACK) | F(INTERACTIVE) | F(TTY) | F(NO_TTY) | F(NO_DEPS),
      "run a job now, or a one-off container",
      "It prints the job's output, and exits with its status, or with 128 plus the number of the signal\n"
      "that killed it. The job runs on the host with the most free capacity, and continues if kith is\n"
@@ -421,12 +422,15 @@ static const struct verb verbs[] = {
      "start later. -o json prints an object for each line. Missing output is reported on standard error.\n"
      "INSTANCE is an id or a unique prefix of one. See docs/guides/operate/logs.md.\n",
      "kith logs -p shop web --follow", kith_logs},
-    {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX, F(STACK),
+    {"exec", "SERVICE[/SLOT] | INSTANCE -- PROGRAM [ARG...]", 2, ARGS_WORDS_MAX,
+     F(STACK) | F(INTERACTIVE) | F(TTY) | F(NO_TTY) | F(USER) | F(ENV) | F(WORKDIR),
      "run a program in an instance",
      "The program runs on the instance's host, with its user and environment. On a terminal it gets a\n"
      "terminal, so `kith exec db -- sh` opens a shell. kith exits with the program's status. The program\n"
      "and its children are killed when kith exits or the instance stops. While a new instance starts beside\n"
-     "the one that it replaces, the name means the previous one until the new one has a process.\n",
+     "the one that it replaces, the name means the previous one until the new one has a process.\n"
+     "-e VARIABLE without a value passes on yours, if it is set. -u, and -w in a container, need the\n"
+     "permissions for applying the service with that setting.\n",
      "kith exec -p shop db -- psql -U postgres", kith_exec},
     {"secret set", "NAME [FILE | -]", 1, 2, 0, "create or replace a secret",
      "The value has at most 32 KiB. It is read from FILE or standard input, or prompted for on a terminal.\n"

@@ -144,7 +144,7 @@ static int cmd_telemetry_set(struct kith *k)
     struct put_telemetry request = {0};
     struct wire_error err;
 
-    if (!(k->args.given & SETTINGS))
+    if (!(args_given(&k->args) & SETTINGS))
         return kith_usage(k, "give a setting, such as --endpoint, --logs, --metrics or --traces");
     int status;
     const struct telemetry_info *info = cli_request(

@@ -299,6 +299,7 @@ static const char *start_program(struct session *ses, const struct effect_exec *
     char **argv, **env;
     if (!(req->profile_ms ? exec_plan_profile(&plan, req->profile_ms, &argv, &env, mem)
           : req->connect  ? exec_plan_connect(&plan, req->connect, &argv, &env, mem)
+          : req->command  ? exec_plan_command(&plan, req->command, &argv, &env, mem)
           : req->attach   ? exec_plan_attach(&plan, &argv, &env, mem)
                           : exec_plan_build(&plan, &argv, &env, mem)))
         return "the instance is not running: `kith why` shows the reason";
@@ -314,7 +315,7 @@ static const char *start_program(struct session *ses, const struct effect_exec *
                             strerror(why));
     }
     ses->process = launched.process;
-    if (req->argv_n > 0)
+    if (req->argv_n > 0 || req->command != NULL)
         ses->instance = e->instance;
     watch_stdio(ses, &ends);
     return NULL;
@@ -351,7 +352,8 @@ static struct session *open_session(struct execs *ex, const struct effect_exec *
                                     const struct exec *req, struct arena *mem)
 {
     struct session *ses = find_session(ex, &req->session);
-    const char *why = req->argv_n == 0 && req->profile_ms == 0 && req->connect == 0 && !req->attach
+    const char *why = req->argv_n == 0 && req->command == NULL && req->profile_ms == 0 &&
+                              req->connect == 0 && !req->attach
                           ? "that program has ended"
                           : NULL;
     if (ses != NULL)

@@ -73,13 +73,20 @@ static bool send_command(int fd, char **argv)
 
 int call_run(const char *bundle, char **argv)
 {
-    char reply[512];
-    ssize_t got = 0;
+    int number;
     sigset_t none;
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
-    int fd = connect_to_init(bundle);
+    int status = call_run_over(connect_to_init(bundle), argv, &number);
+    return call_mirror_exit(number, status);
+}
+
+int call_run_over(int fd, char **argv, int *ret_signal)
+{
+    char reply[512];
+    ssize_t got = 0;
+    *ret_signal = 0;
     if (fd < 0 || !send_command(fd, argv)) {
         if (errno == ENOENT)
             fprintf(stderr, "kith-run: the container is not running: it has exited, or its image "
@@ -94,7 +101,8 @@ int call_run(const char *bundle, char **argv)
     if (got == sizeof(struct init_call_end) && reply[0] == INIT_CALL_ENDED) {
         struct init_call_end end;
         memcpy(&end, reply, sizeof end);
-        return call_mirror_exit(end.signal, end.status);
+        *ret_signal = end.signal;
+        return end.status;
     }
     reply[got > 0 ? got : 0] = '\0';
     fprintf(stderr, "kith-run: %s\n", got > 1 ? reply + 1 : "the container has exited");

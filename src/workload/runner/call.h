@@ -10,6 +10,9 @@
  * returns 127. */
 int call_run(const char *bundle, char **argv);
 
+/* The same over a connection to kith-init, but stores the signal, or 0. If `fd` is -1, it reports errno. */
+int call_run_over(int fd, char **argv, int *ret_signal);
+
 /* Makes this process's parent see the same exit as a program had: raises `signal` or, if that is 0, returns
  * `status`. */
 int call_mirror_exit(int signal, int status);

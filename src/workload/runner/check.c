@@ -43,7 +43,7 @@ static void read_settings(struct check *c)
 
 struct child_args {
     const struct child_user *who;
-    const char *dir;
+    const char *dir, *workdir;
     char **argv, **env;
     uint64_t open_files;
     pid_t parent;
@@ -58,6 +58,9 @@ static int exec_program(void *arg)
         ioctl(0, TIOCSCTTY, 0);
     }
     const char *failed = child_prepare_exec(p->who, p->dir, p->open_files, p->parent);
+    /* After the change of user, so that root's permissions do not apply. */
+    if (failed == NULL && p->workdir != NULL && chdir(p->workdir) != 0)
+        failed = p->workdir;
     if (failed == NULL) {
         environ = p->env; /* so that execvp() searches the program's own PATH */
         execvp(p->argv[0], p->argv);
@@ -144,6 +147,7 @@ int check_run(const char *user, const char *dir, char **argv)
     char **saved_env = environ; /* the child shares this memory, and overwrites environ */
     struct child_args plan = {.who = &who,
                               .dir = dir,
+                              .workdir = getenv(RUNDIR_WORKDIR),
                               .argv = argv,
                               .env = program_env(&mem),
                               .open_files = c.open_files,

@@ -14,6 +14,7 @@ kith_runner = static_library(
         'container.c',
         'devices.c',
         'dns_redirect.c',
+        'enter.c',
         'stopper.c',
         'fetch.c',
         'files.c',

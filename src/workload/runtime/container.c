@@ -153,6 +153,18 @@ static void put_env(struct buf *out, const struct container_plan *p)
     buf_str(out, "\"container=kith\"],");
 }
 
+static void put_ids(struct buf *out, const struct container_user *u)
+{
+    /* The primary group is a supplementary one too, as after a login: a setgid program must not be able to drop it. */
+    buf_printf(out, "\"user\":{\"uid\":%u,\"gid\":%u,\"additionalGids\":[%u", u->uid, u->gid,
+               u->gid);
+    for (unsigned i = 0; i < u->groups_n; i++) {
+        if (u->groups[i] != u->gid)
+            buf_printf(out, ",%u", u->groups[i]);
+    }
+    buf_str(out, "]},");
+}
+
 static void put_user(struct buf *out, const struct container_plan *p)
 {
     const struct container_user *u = p->user;
@@ -163,14 +175,8 @@ static void put_user(struct buf *out, const struct container_plan *p)
                        : p->netns  ? 0
                                    : bounding & CAPABILITY_NET_BIND_SERVICE;
 
-    /* The primary group is a supplementary one too, as after a login: a setgid program must not be able to drop it. */
-    buf_printf(out, "\"user\":{\"uid\":%u,\"gid\":%u,\"additionalGids\":[%u", u->uid, u->gid,
-               u->gid);
-    for (unsigned i = 0; i < u->groups_n; i++) {
-        if (u->groups[i] != u->gid)
-            buf_printf(out, ",%u", u->groups[i]);
-    }
-    buf_str(out, "]},\"capabilities\":{");
+    put_ids(out, u);
+    buf_str(out, "\"capabilities\":{");
     put_capabilities(out, "bounding", bounding);
     buf_byte(out, ',');
     put_capabilities(out, "permitted", granted);
@@ -238,6 +244,57 @@ static void put_process(struct buf *out, const struct container_plan *p)
     put_texts(out, argv, n);
     buf_str(out, "]},");
     arena_deinit(&mem);
+}
+
+/* Copies the text of `config` from the value of the key `first` up to the key `next`. kith-run links no JSON parser,
+ * but put_process() has a fixed order, and a string cannot contain a key because its quotes are escaped. */
+static bool copy_values(struct buf *out, const char *name, const char *config, const char *first,
+                        const char *next)
+{
+    struct arena mem = {0};
+    const char *key = arena_printf(&mem, "\"%s\":", first), *from = strstr(config, key);
+    const char *to = from ? strstr(from, arena_printf(&mem, ",\"%s\":", next)) : NULL;
+
+    if (to) {
+        from += strlen(key);
+        buf_printf(out, "\"%s\":%.*s,", name, (int)(to - from), from);
+    }
+    arena_deinit(&mem);
+    return to != NULL;
+}
+
+static bool put_other_user(struct buf *out, const char *config, const struct container_user *user)
+{
+    static const char *const sets[] = {"bounding", "permitted", "effective"};
+    size_t sets_n = user->uid == 0 ? sizeof(sets) / sizeof(*sets) : 1;
+
+    put_ids(out, user);
+    buf_str(out, "\"capabilities\":{");
+    for (size_t i = 0; i < sets_n; i++) {
+        if (!copy_values(out, sets[i], config, "bounding", "permitted"))
+            return false;
+    }
+    buf_str(out, "\"ambient\":[]},");
+    return true;
+}
+
+bool container_write_process(struct buf *out, const char *config, const struct container_user *user,
+                             const char *workdir)
+{
+    buf_byte(out, '{');
+    bool ok =
+        user ? put_other_user(out, config, user) : copy_values(out, "user", config, "user", "env");
+
+    if (workdir) {
+        buf_str(out, "\"cwd\":");
+        put_text(out, bytes_str(workdir));
+        buf_byte(out, ',');
+    }
+    ok = ok && (workdir || copy_values(out, "cwd", config, "cwd", "rlimits")) &&
+         copy_values(out, "env", config, "env", "cwd") &&
+         copy_values(out, "rlimits", config, "rlimits", "args");
+    buf_str(out, "\"args\":[\"" CONTAINER_INIT "\",\"" INIT_CALL_DIRECT "\",\"-\"]}");
+    return ok;
 }
 
 /* ---- mounts, namespaces and devices ---- */

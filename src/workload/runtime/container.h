@@ -83,6 +83,11 @@ uint32_t container_argv(const struct run_intent *intent, const struct image_conf
 
 void container_write_config(struct buf *out, const struct container_plan *p);
 
+/* Writes the process file with which `runc exec` starts another kith-init. It has the settings of `config`, the running
+ * container's config.json, except for `user` and `workdir` if they are not NULL. Returns false if it is damaged. */
+bool container_write_process(struct buf *out, const char *config, const struct container_user *user,
+                             const char *workdir);
+
 /* Resolves "NAME" or "UID", optionally with ":GROUP", in /etc/passwd and /etc/group below `root`. An empty `user` is
  * root. Returns 0, or 1 with the reason in *why. */
 int container_find_user(struct container_user *ret, const char *root, const char *user,

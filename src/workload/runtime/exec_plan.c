@@ -33,24 +33,59 @@ static bool query_runner(struct run_intent *intent, const char *dir, uint32_t *r
     return true;
 }
 
+static char **make_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
+                       uint32_t runner, struct bytes workdir, struct arena *mem)
+{
+    char *own[5] = {0}, **next = own;
+    *next++ = arena_printf(mem, RUNDIR_MARKER "=%s", ulid_text(&p->instance).s);
+    *next++ = arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
+                           p->open_files);
+    if (runner != 0)
+        *next++ = arena_printf(mem, RUNDIR_MOUNTS "=%" PRIu32, runner);
+    if (workdir.len > 0)
+        *next = arena_printf(mem, RUNDIR_WORKDIR "=" BYTES_FMT, BYTES_ARG(workdir));
+    return root_env_make(own, service, service_n, mem);
+}
+
 char **exec_plan_env(const struct exec_plan *p, const struct pair *service, uint32_t service_n,
                      uint32_t runner, struct arena *mem)
 {
-    char *own[] = {arena_printf(mem, RUNDIR_MARKER "=%s", ulid_text(&p->instance).s),
-                   arena_printf(mem, RUNDIR_CHECK "=" RUNDIR_CHECK_FORMAT, (int64_t)p->timeout_ms,
-                                p->open_files),
-                   runner != 0 ? arena_printf(mem, RUNDIR_MOUNTS "=%" PRIu32, runner) : NULL, NULL};
-    return root_env_make(own, service, service_n, mem);
+    return make_env(p, service, service_n, runner, /* workdir= */ (struct bytes){0}, mem);
+}
+
+static void override_variables(struct run_intent *intent, const struct exec_command *command,
+                               struct arena *mem)
+{
+    struct pair *env = arena_array(mem, intent->env_n + command->env_n + 1, sizeof *env);
+    for (uint32_t i = 0; i < intent->env_n; i++)
+        env[i] = intent->env[i];
+    for (uint32_t i = 0; i < command->env_n; i++) {
+        char *value = arena_str(mem, command->env[i]);
+        struct bytes name = bytes_str(strsep(&value, "="));
+        uint32_t at = 0;
+        while (at < intent->env_n && !bytes_equal(env[at].key, name))
+            at++;
+        env[at] = (struct pair){name, bytes_str(value != NULL ? value : "")};
+        intent->env_n += at == intent->env_n;
+    }
+    intent->env = env;
 }
 
 bool exec_plan_build(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
                      struct arena *mem)
 {
+    struct exec_command command = {.argv = p->argv, .argv_n = p->argv_n};
+    return exec_plan_command(p, &command, ret_argv, ret_env, mem);
+}
+
+bool exec_plan_command(const struct exec_plan *p, const struct exec_command *command,
+                       char ***ret_argv, char ***ret_env, struct arena *mem)
+{
     char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], state[RUNDIR_PATH_MAX];
     struct ulid_text id = ulid_text(&p->instance);
     struct run_intent intent;
     uint32_t runner = 0;
-    char **argv = arena_array(mem, p->argv_n + 7, sizeof *argv);
+    char **argv = arena_array(mem, command->argv_n + 7, sizeof *argv);
     unsigned n = 0;
     if (!rundir_path(run, p->data, "run", NULL) || !rundir_path(dir, run, id.s, NULL) ||
         !rundir_path(state, dir, "state", NULL) || access(state, F_OK) != 0 ||
@@ -60,25 +95,35 @@ bool exec_plan_build(const struct exec_plan *p, char ***ret_argv, char ***ret_en
     if (!in_container && !query_runner(&intent, dir, &runner, mem))
         return false;
     struct procenv_directories directories = procenv_directories(mem, p->data, &intent);
-    if (in_container)
+    if (in_container) {
         directories.data = "";
+        intent.env_n = 0; /* the container has them already */
+    }
+    override_variables(&intent, command, mem);
     argv[n++] = arena_printf(mem, "%s", p->kith_run);
     if (!in_container && intent.network.mark != 0) {
         argv[n++] = arena_printf(mem, "join");
         argv[n++] = arena_printf(mem, "%s", id.s);
     }
-    argv[n++] = arena_printf(mem, "%s", in_container ? "call" : "check");
-    if (in_container) {
-        argv[n++] = arena_printf(mem, "%s/boxes/%s", p->data, id.s);
-    } else {
-        argv[n++] = arena_str(mem, intent.ids.len > 0 ? intent.ids : intent.user);
+    if (!in_container) {
+        struct bytes own_user = intent.ids.len > 0 ? intent.ids : intent.user;
+        argv[n++] = arena_printf(mem, "check");
+        argv[n++] = arena_str(mem, command->user.len > 0 ? command->user : own_user);
         argv[n++] = arena_str(mem, intent.data_dir);
+    } else if (command->user.len > 0 || command->workdir.len > 0 || command->env_n > 0) {
+        argv[n++] = arena_printf(mem, "enter");
+        argv[n++] = arena_printf(mem, "%s", p->data);
+        argv[n++] = arena_printf(mem, "%s", id.s);
+        argv[n++] = arena_str(mem, command->user);
+    } else {
+        argv[n++] = arena_printf(mem, "call");
+        argv[n++] = arena_printf(mem, "%s/boxes/%s", p->data, id.s);
     }
-    for (uint32_t i = 0; i < p->argv_n; i++)
-        argv[n++] = arena_str(mem, procenv_resolve(mem, p->argv[i], &directories));
+    for (uint32_t i = 0; i < command->argv_n; i++)
+        argv[n++] = arena_str(mem, procenv_resolve(mem, command->argv[i], &directories));
     argv[n] = NULL;
     *ret_argv = argv;
-    *ret_env = exec_plan_env(p, intent.env, in_container ? 0 : intent.env_n, runner, mem);
+    *ret_env = make_env(p, intent.env, intent.env_n, runner, command->workdir, mem);
     return true;
 }
 

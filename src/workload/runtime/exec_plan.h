@@ -2,8 +2,9 @@
 #define KITH_SHELL_EXEC_PLAN_H
 /*
  * Builds the command line that runs a program next to a running instance, as its user and in its directory or
- * container. It uses `kith-run check` and `kith-run call`, which also kill the program's descendants.
+ * container. It uses `kith-run check`, `call` and `enter`, which also kill the program's descendants.
  */
+#include "core/wire/gen/client.h"
 #include "core/wire/gen/member.h"
 #include "lib/base/arena.h"
 #include "lib/base/ulid.h"
@@ -20,6 +21,10 @@ struct exec_plan {
 /* Returns false if the instance is not running. Results are allocated in `mem`. */
 bool exec_plan_build(const struct exec_plan *p, char ***ret_argv, char ***ret_env,
                      struct arena *mem);
+
+/* The same for a program with its own user, directory or variables; p->argv is not used. */
+bool exec_plan_command(const struct exec_plan *p, const struct exec_command *command,
+                       char ***ret_argv, char ***ret_env, struct arena *mem);
 
 /* Builds the environment of `kith-run check` for a program with these variables (procenv.h). `runner` is the pid for
  * RUNDIR_MOUNTS, or 0. */

@@ -51,6 +51,8 @@
 #define RUNDIR_CHECK_FORMAT "%" PRId64 " %" PRIu64
 /* Likewise: the pid of the kith-run whose mount namespace the check joins. */
 #define RUNDIR_MOUNTS "KITH_CHECK_MOUNTS"
+/* Likewise: the working directory of `kith exec -w`. `kith-run enter` reads it too. */
+#define RUNDIR_WORKDIR "KITH_CHECK_WORKDIR"
 
 /* Builds DIR/NAME/FILE, where `file` may be NULL. Returns false if the path is too long. */
 bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, const char *file);

@@ -87,6 +87,8 @@ secrets: {word: {environment: PASSWORD}}
                                                       "tr '\\0' '\\n' < /proc/1/cmdline | tail -1; "
                                                       "cat /run/secrets/word; stat -c ' %u %a' /run/secrets/word").split(),
                ["first-s3cret", "300", "first-s3cret", "first-s3cret", "7", "400"])
+    said_as_7 = p.kith("exec", "-u", "7:8", "-e", "MORE=first-s3cret", "db/0", "--", "sh", "-c", "echo $PASSWORD $MORE $(id -G)")
+    expect("what another user has", said_as_7.split(), ["first-s3cret", "first-s3cret", "8"])
     expect("a value of several lines", p.inside("db/0", 'printf "[%s]" "$LINES"'), "[a\n${b}\n]")
     said += p.kith("service", "db", "-o", "json") + p.kith("service", "db", "--file") + p.kith("commands") + p.kith("secret", "list")
     expect_not_in("the password in output", "s3cret", said)
@@ -163,6 +165,9 @@ services:
     has(p.kith("deploy", status=1), "migrate failed on", "status 9", "migrate | migrate 3")
     expect("the old app", [i["pid"] for i in p.running("app")], [pid])
     expect("what a further deploy does", p.plan()["migrate"], ("start", []))
+    has(p.kith("run", "--timeout", "5s", "app", "true", status=1), "not started yet: waits for order-migrate to complete")
+    expect("a run without dependencies", p.kith("run", "--no-deps", "-T", "app", "echo", "ran"), "ran\n")
+    wait("the one-off containers to go", lambda: len(p.states()) == 3, 60)
 
     p.set(LOG=log, VERSION=4)
     p.kith("deploy")

@@ -51,8 +51,13 @@ def scale(world: World, count: str) -> None:
 @step("lifecycle")
 def run(world: World) -> None:
     require(world.should_serve)
-    outcome = world.kith("run", "-p", STACK, world.project.web, "--", "sh", "-c", 'echo "in $APP_ROLE"', may_fail=not world.in_effect)
+    flags = ["-iT"] if world.in_effect else ["--no-deps"]
+    outcome = world.kith("run", *flags, "-p", STACK, world.project.web, "--", "sh", "-c", 'echo "in $APP_ROLE"',
+                         may_fail=not world.in_effect)
     world.expect_effect("run", outcome, lambda: "the output is missing" * ("in web" not in outcome.output), within_s=0)
+    inside = world.kith("exec", "-u", "7", "-e", "A=b", "-w", "/dev", "-p", STACK, world.project.db, "--", "sh", "-c",
+                        'echo "$(id -u) $A $(pwd)"', may_fail=True)
+    world.expect_effect("exec", inside, lambda: "a flag had no effect" * ("7 b /dev" not in inside.output), within_s=0)
 
 
 @step("lifecycle", ("keep", "keep", "volumes", "killed"), changes_stack=True)

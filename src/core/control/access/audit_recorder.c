@@ -304,18 +304,22 @@ static void describe_login(struct entry_builder *d, const struct put_login *requ
     buf_str(&d->detail, request->drop ? "removed" : "");
 }
 
-/* Logs only the program name, because arguments may contain passwords. Returns false if the request continues an
- * existing session. */
+/* Logs only the program name and the user, because arguments and variables may contain passwords. Returns false if
+ * the request continues an existing session. */
 static bool describe_exec(struct entry_builder *d, const struct exec *request)
 {
-    struct bytes program = request->argv_n ? request->argv[0] : bytes_str("the profiler");
+    const struct exec_command plain = {.argv = request->argv, .argv_n = request->argv_n};
+    const struct exec_command *command = request->command ? request->command : &plain;
+    struct bytes program = command->argv_n ? command->argv[0] : bytes_str("the profiler");
     size_t len = 0;
 
-    while (len < program.len && (!request->argv_n || program.data[len] > ' ') &&
+    while (len < program.len && (!command->argv_n || program.data[len] > ' ') &&
            program.data[len] != '=')
         len++;
     buf_append(&d->detail, program.data, len);
-    return request->argv_n || request->profile_ms;
+    if (command->user.len)
+        buf_printf(&d->detail, " as " BYTES_FMT, BYTES_ARG(command->user));
+    return request->command || request->argv_n || request->profile_ms;
 }
 
 /* Returns false if the request should not be logged. */

@@ -351,7 +351,7 @@ static bool close_exec_session(const struct admission *adm)
 
     if (end.envelope->kind == WIRE_EXEC && adm->caller->token &&
         exec_decode(&request, end.payload, &mem, &err) == 0 && !request.argv_n &&
-        !request.profile_ms) {
+        !request.command && !request.profile_ms) {
         exec_encode(&payload, &(struct exec){.instance = request.instance,
                                              .session = request.session,
                                              .cancel = true,

@@ -9,9 +9,11 @@
 #include "core/control/access/required_permissions.h"
 
 #include "core/control/catalog/spec_fields.h"
+#include "core/control/catalog/versions.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
+#include "core/control/requests/find_instance.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/image_reference.h"
@@ -370,6 +372,32 @@ void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid
         n->cause = (struct need_cause){0};
     }
     cmd_txn_deinit(&draft);
+}
+
+/* Another user needs the permissions for applying the instance's version with that user. So does another directory
+ * in a container, because runc enters it as root. */
+void needs_add_exec_command(struct needs *n, struct bytes instance,
+                            const struct exec_command *command)
+{
+    const struct instance *i = find_instance_for_exec(&n->control->context, instance);
+
+    if (!i || (!command->user.len && !command->workdir.len))
+        return;
+    const struct service_spec *running =
+        version_spec(n->turn->state, &i->service->id, instance_spec(i), &n->mem);
+
+    if (running && !running->container.image.len && !command->user.len)
+        return;
+    if (!running || !running->container.image.len || is_unconfined(running)) {
+        n->cause = (struct need_cause){.service = instance,
+                                       .reason = command->user.len ? "--user" : "--workdir"};
+        NEED_ALL(RUN, NODE);
+        return;
+    }
+    struct service_spec spec = *running;
+
+    spec.name = i->service->row.name;
+    needs_add_apply(n, &(struct apply){.specs = &spec, .specs_n = 1});
 }
 
 static bool visit_bus(void *arg, const struct spec_value *value)

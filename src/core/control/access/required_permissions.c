@@ -275,6 +275,8 @@ static void exec(struct needs *n, const void *request)
         NEED(RUN, SERVICE, resolve_service_name(n, r->instance));
     if (r->connect)
         needs_add_port_forward(n, r->instance, r->connect);
+    if (r->command)
+        needs_add_exec_command(n, r->instance, r->command);
 }
 
 static void check_now(struct needs *n, const void *request)

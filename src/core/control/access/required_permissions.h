@@ -62,6 +62,8 @@ void needs_add_this_host(struct needs *n, enum access_permission permission, enu
 /* needs_spec.c: the permissions for the fields of specifications, from `needs` in proto/service.toml. */
 void needs_add_apply(struct needs *n, const struct apply *request);
 void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid *version);
+void needs_add_exec_command(struct needs *n, struct bytes instance,
+                            const struct exec_command *command);
 /* For running an image. Requires nothing unless the image was pushed for a stack or a service. */
 void needs_add_pushed_image(struct needs *n, struct bytes reference);
 void needs_add_bus_key(struct needs *n, const struct service_spec *spec);

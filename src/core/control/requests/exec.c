@@ -41,7 +41,8 @@ static bool route_to_session(struct host_queries *r, struct context *c, struct t
                              const struct incoming *in, struct host_query *query,
                              const struct exec *request)
 {
-    if (request->argv_n || request->profile_ms || request->connect || request->attach) {
+    if (request->argv_n || request->command || request->profile_ms || request->connect ||
+        request->attach) {
         host_query_fail(t, query, FAIL_CODE_BAD_REQUEST,
                         "node: only later requests of a session have it");
         return false;
@@ -70,13 +71,34 @@ void exec_on_request(struct host_queries *r, struct context *c, struct turn *t,
 
     if (exec_decode(&request, in->payload, &mem, &err))
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
-    else if (request.daemon && (request.argv_n || request.connect || request.attach ||
-                                !bytes_starts(request.instance, bytes_str("kithd"))))
+    else if (request.daemon &&
+             (request.argv_n || request.command || request.connect || request.attach ||
+              !bytes_starts(request.instance, bytes_str("kithd"))))
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST,
                         "a daemon can only be profiled, as kithd/HOST");
+    else if (request.command && (!request.command->argv_n || request.argv_n || request.profile_ms ||
+                                 request.connect || request.attach))
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "command: it must name the only program");
     else if (route_exec(r, c, t, in, &query, &request))
         exec_locally(r, c, t, &query, in->payload);
     arena_deinit(&mem);
+}
+
+bool exec_is_unchecked(const struct forward *forward, struct arena *mem)
+{
+    struct exec request;
+    struct wire_error err;
+
+    return forward->kind == WIRE_EXEC && !forward->exec_checked &&
+           exec_decode(&request, forward->payload, mem, &err) == 0 && request.command;
+}
+
+void exec_refuse_unchecked(struct host_queries *r, struct turn *t, const struct incoming *in)
+{
+    struct host_query query = host_query_begin(r, in, /* forwarded= */ true);
+
+    host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST,
+                    "the host that kith connects to is too old for -u, -e and -w: upgrade it");
 }
 
 void exec_relay_output(struct host_queries *r, struct turn *t, const struct event_exec_response *e)

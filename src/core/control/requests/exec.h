@@ -12,6 +12,9 @@
 
 void exec_on_request(struct host_queries *r, struct context *c, struct turn *t,
                      const struct incoming *in, bool forwarded);
+/* Whether a host of release 0.3.0 has forwarded an `exec_command`, whose permissions it cannot check. */
+bool exec_is_unchecked(const struct forward *forward, struct arena *mem);
+void exec_refuse_unchecked(struct host_queries *r, struct turn *t, const struct incoming *in);
 /* Relays a session's output, or its error, to the waiting client. */
 void exec_relay_output(struct host_queries *r, struct turn *t, const struct event_exec_response *e);
 

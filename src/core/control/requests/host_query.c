@@ -86,6 +86,7 @@ void host_query_forward(struct host_queries *queries, struct context *c, struct 
         .payload = in->payload,
         .principal_kind = in->who.kind,
         .principal_name = wire_text_clip(in->who.name, FORWARD_PRINCIPAL_NAME_MAX),
+        .exec_checked = kind == WIRE_EXEC,
     };
     struct buf out = {0};
 

@@ -122,6 +122,8 @@ static void receive_forward(struct control *c, struct turn *t, const struct inco
             (struct principal){.kind = request.principal_kind, .name = request.principal_name};
         if (!authorize_sender(t, &inner, authority_verb_of(request.kind)))
             ; /* the refusal has been sent */
+        else if (exec_is_unchecked(&request, &mem))
+            exec_refuse_unchecked(&c->pending_reads, t, &inner);
         else if (handler.forwardable)
             handler.call(c, t, &inner, /* forwarded= */ true);
         else

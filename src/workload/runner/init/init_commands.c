@@ -142,6 +142,8 @@ static _Noreturn void run_command(char **argv, const int fds[3], int fd)
     call_send_packet(fd, got > 0 ? text : (char[]){INIT_CALL_UP}, got > 0 ? (size_t)got : 1);
     if (got <= 0)
         supervise_command(program, fd);
+    else /* process 1 may never reap an orphan */
+        waitpid(program, NULL, 0);
     _exit(0);
 }
 

@@ -20,9 +20,9 @@ static void the_job_has_the_image_and_the_command_but_no_aliases(void **state)
     stage_say(&s->stage, WIRE_GET_INFO, WIRE_INFO, &(struct info){.version = bytes_str("9.0.0")});
     stage_say(&s->stage, WIRE_APPLY, WIRE_CHANGED, &(struct changed){.command = {{1}}});
     stage_start(&s->stage);
-    assert_int_equal(
-        one_off_create(&s->conn, "shop-web", (const char *[]){"ls", "-l"}, 2, &s->mem, &name),
-        KITH_DONE);
+    assert_int_equal(one_off_create(&s->conn, "shop-web", (const char *[]){"ls", "-l"}, 2,
+                                    /* no_deps= */ false, &s->mem, &name),
+                     KITH_DONE);
     assert_int_equal(staged_count(s, WIRE_APPLY), 1);
     stage_asked(&s->stage, WIRE_APPLY, &applied, &s->mem);
     const struct service_spec *job = applied.specs;

@@ -921,6 +921,43 @@ static void a_port_forward_is_checked_against_the_instance_that_it_reaches(void 
     assert_true(!ask(w, 0, "a", WIRE_EXEC, &forward) && world_refused(w, "port 22"));
 }
 
+static bool may_exec(struct world *w, const char *instance, const char *user, const char *workdir)
+{
+    struct bytes program = bytes_str("id");
+    struct exec_command command = {
+        .argv = &program, .argv_n = 1, .user = bytes_str(user), .workdir = bytes_str(workdir)};
+    struct exec request = {.instance = bytes_str(instance), .session = {{1}}, .command = &command};
+
+    assert_non_null(find_instance_for_exec(&w->nodes[0].control->context, request.instance));
+    return ask(w, 0, "a", WIRE_EXEC, &request) || !world_refused(w, "Permission denied");
+}
+
+static void exec_with_a_setting_needs_the_permissions_for_applying_it(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec = world_mode("a-plain", 1, "x");
+
+    two_teams(w);
+    assert_true(apply(w, "a", spec));
+    spec.name = bytes_str("a-box");
+    spec.container.image = bytes_str("web:1");
+    spec.network.mode = NETWORK_MODE_NONE;
+    spec.ports_n = 0;
+    spec.check = (struct check_spec){0};
+    spec.argv_n = 1;
+    assert_true(apply(w, "a", spec));
+    spec.name = bytes_str("a-privileged");
+    spec.container.privileged = true;
+    assert_true(apply(w, NULL, spec));
+    world_pass(w, 10 * KITH_SEC);
+    assert_true(may_exec(w, "a-plain", "", "/tmp"));
+    assert_false(may_exec(w, "a-plain", "root", ""));
+    assert_true(may_exec(w, "a-box", "root", "/tmp"));
+    assert_true(may_exec(w, "a-privileged", "", ""));
+    assert_false(may_exec(w, "a-privileged", "root", ""));
+    assert_false(may_exec(w, "a-privileged", "", "/tmp"));
+}
+
 static void a_refusal_for_a_stack_cites_no_rule_on_services(void **state)
 {
     struct world *w = *state;
@@ -1103,6 +1140,7 @@ int main(void)
         STORY(a_rollback_does_not_end_isolation),
         STORY(a_batch_brings_back_no_key_under_a_new_name),
         STORY(a_team_follows_only_its_own_move),
+        STORY(exec_with_a_setting_needs_the_permissions_for_applying_it),
         STORY(a_port_forward_is_checked_against_the_instance_that_it_reaches),
         STORY(a_refusal_for_a_stack_cites_no_rule_on_services),
         STORY(lists_are_filtered_by_permission),

@@ -367,6 +367,13 @@ static void no_line_has_a_value_or_a_token(void **state)
     (void)ask(w, 0, NULL, WIRE_EXEC, &exec);
     assert_int_equal(lines(w, 0, "revoke_token") + lines(w, 0, "\"psql\"") + lines(w, 0, "key:a"),
                      3);
+    struct bytes variable = bytes_str("PGPASSWORD=hunter2");
+
+    exec.argv_n = 0;
+    exec.command = &(struct exec_command){
+        .argv = argv, .argv_n = 2, .user = bytes_str("root"), .env = &variable, .env_n = 1};
+    (void)ask(w, 0, NULL, WIRE_EXEC, &exec);
+    assert_int_equal(lines(w, 0, "psql as root"), 1);
     assert_int_equal(lines(w, 0, "secret-") + lines(w, 0, "hunter2"), 0);
 }
 
