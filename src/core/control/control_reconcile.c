@@ -1,29 +1,32 @@
-/* The reconcile loop: determines when the parts of control make their decisions, and in which order. Most parts
+/*
+ * The reconcile loop: determines when the parts of control make their decisions, and in which order. Most parts
  * return their next deadline.
  *
  * Flags in `struct context` select the work:
  *
  *   dirty            runs all parts, and host_reconcile() visits every local instance
  *   cluster_dirty  is set by changed rows. Alone, it means that only other hosts' placements or instances changed,
- *                    so host_reconcile() and storage_reconcile() are skipped unless a deadline has passed
+ *                  so host_reconcile() and storage_reconcile() are skipped unless a deadline has passed
  *   kv_dirty         alone, runs only reconcile_kv()
  *   mesh_check_due   adds reconcile_mesh() to a round, but does not start one
  *
- * A round first clears `dirty` and `cluster_dirty`. A write sets them again, which causes a second round. If they are
- * set after that, control_deadline() requests another turn at once. The order matters for these calls:
+ * A round first clears `dirty` and `cluster_dirty`. A write sets them again, which causes a second round. If they
+ * are set after that, control_deadline() requests another turn at once. The order matters for these calls:
  *
- * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for other parts, and its result resets the
- *   deadline.
+ * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for other parts, and its result resets
+ *   the deadline.
  * - scheduler_reconcile() precedes host_reconcile(), which admits the new placements in the same round.
  * - network_reconcile() and host_reconcile() precede reconcile_mesh(), because they set `mesh_check_due`.
  * - host_reconcile() precedes grant_request_send_due(), which sends the lease and run requests that it has marked.
  * - storage_reconcile() and grant_request_send_due() precede reconcile_kv(), which advances their proposals. A later
  *   proposal, such as the executor's, relies on `kv_dirty`.
- * - audit_recorder_finish() follows all parts and precedes audit_reconcile(): it reads the response and adds audit lines.
+ * - audit_recorder_finish() follows all parts and precedes audit_reconcile(): it reads the response and adds audit
+ *   lines.
  *
- * host_query_reconcile(), why_output_reconcile(), log_list_reconcile(), check_now_reconcile() and kv_forward_expire()
- * are independent of each other: each only advances or expires its own pending requests. Between parts that communicate
- * only through rows, the order determines in which round a change is seen. */
+ * host_query_reconcile(), why_output_reconcile(), log_list_reconcile(), check_now_reconcile() and
+ * kv_forward_expire() are independent of each other: each only advances or expires its own pending requests. Between
+ * parts that communicate only through rows, the order determines in which round a change is seen.
+ */
 #include "core/auth/bus_keys.h"
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"

@@ -16,7 +16,8 @@
 
 #define RULESET_TABLE "kith"
 #define RULESET_MARK  0x2000000u
-/* Socket marks of confined services (core/control/network/spec_isolation.h). Kubernetes uses the two bits above them. */
+/* Socket marks of confined services (core/control/network/spec_isolation.h). Kubernetes uses the two bits above
+ * them. */
 #define RULESET_CONFINED      0x4b0000u
 #define RULESET_CONFINED_LAST 0x4b3fffu
 

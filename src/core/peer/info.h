@@ -3,7 +3,8 @@
 /*
  * The data of `kith info`. Each part adds its counters, and this module adds those that belong to no part. Counters
  * from outside the state machine (connections, queues) are requested first, so the response to get_info is sent when
- * EVENT_COUNTERS_READ arrives. Nothing is collected without a request. This module also responds to the ping of `kith probe`.
+ * EVENT_COUNTERS_READ arrives. Nothing is collected without a request. This module also responds to the ping of `kith
+ * probe`.
  */
 #include "core/control/control.h"
 #include "core/gossip/gossip.h"

@@ -192,8 +192,8 @@ static void on_hook_ended(void *arg, int status, const char *why)
     on_step_ended(op, status, text);
 }
 
-/* Builds the command of a remediation step (`remediate` in the generated types) in `mem`. Returns false, with the reason
- * in *ret_why, if this host cannot run it. */
+/* Builds the command of a remediation step (`remediate` in the generated types) in `mem`. Returns false, with the
+ * reason in *ret_why, if this host cannot run it. */
 static bool plan_remediation(const struct remediator_config *config,
                              const struct effect_remediate *e, struct program_plan *ret,
                              const char **ret_why, struct arena *mem)

@@ -11,8 +11,8 @@
  *
  * rsync runs as the service's user on both hosts. It is located when it is needed.
  *
- * If the free space falls below the reserve (lib/os/disk_usage.h), the copy is aborted and the staged data is removed. The
- * other host loses nothing.
+ * If the free space falls below the reserve (lib/os/disk_usage.h), the copy is aborted and the staged data is removed.
+ * The other host loses nothing.
  *
  * The last pass compares the contents of every file, so it reads all data on both hosts.
  *

@@ -6,8 +6,8 @@
  * The parts go into a file without a name, so an upload that breaks off leaves nothing, even after a crash. The file
  * gets its name when it is complete, has the stated digest and is on disk. The disk's reserve is kept free.
  *
- * Unlike layers (layer_uploads.h), blobs do not resume. No other program verifies a blob, so it is hashed as it arrives:
- * reading a resumed file again would stall this thread's streams.
+ * Unlike layers (layer_uploads.h), blobs do not resume. No other program verifies a blob, so it is hashed as it
+ * arrives: reading a resumed file again would stall this thread's streams.
  */
 #include "core/wire/effect.h"
 #include "lib/base/buf.h"

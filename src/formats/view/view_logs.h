@@ -9,8 +9,8 @@
 /* The text without its newline. */
 struct bytes view_log_line(const struct log_record *r);
 
-/* Appends a program's output to the buffer for `fd`, which is stdout or stderr. It is escaped for a terminal (term_escape.h),
- * and unchanged for a file or pipe. */
+/* Appends a program's output to the buffer for `fd`, which is stdout or stderr. It is escaped for a terminal
+ * (term_escape.h), and unchanged for a file or pipe. */
 void view_log_put(struct buf *out, int fd, struct bytes data);
 
 /* Appends a sentence about how much output is missing, and why. */

@@ -14,8 +14,8 @@
  * (order.h). An edge costs more only if it closes a cycle, or is removed while a later one is held out. Then the edges
  * ranked after it are settled again.
  *
- * This header has nodes, edges and settlement. Queries are in graph_query.h (layers, orders, impact), cycles.h
- * (components, the path of a cycle) and dot.h.
+ * This header has nodes, edges and settlement. Queries are in graph_query.h (layers, orders, impact) and cycles.h
+ * (components, the path of a cycle).
  *
  * Results are copies in the caller's arena, so they stay valid when the graph changes. Each list is in the order that
  * its function specifies, never in the order of arrival.

@@ -7,8 +7,8 @@
  * says `failed` if it was rejected immediately, and `allowed` otherwise. The messages and responses of that step wait
  * until the line is on disk, even if another host writes the change itself.
  *
- * Lines contain names, never values. They have only the request fields that audit_recorder.c lists, and only the code of a
- * failure, since its text may quote the request.
+ * Lines contain names, never values. They have only the request fields that audit_recorder.c lists, and only the code
+ * of a failure, since its text may quote the request.
  */
 #include "core/audit/audit_line.h"
 #include "core/state/turn.h"

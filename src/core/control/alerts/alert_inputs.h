@@ -26,7 +26,8 @@ struct alert_inputs { /* zero-initialize before use */
 };
 
 void alert_inputs_deinit(struct alert_inputs *f);
-/* alert_inputs_replace() replaces the previous measurement, and alert_inputs_add() extends it. Both copy the metrics. */
+/* alert_inputs_replace() replaces the previous measurement, and alert_inputs_add() extends it. Both copy the
+ * metrics. */
 void alert_inputs_replace(struct alert_inputs *f, const struct metric_value *metrics, uint32_t n,
                           kith_time now_us);
 void alert_inputs_add(struct alert_inputs *f, const struct metric_value *metrics, uint32_t n);

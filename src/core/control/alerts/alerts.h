@@ -2,8 +2,8 @@
 #define KITH_CONTROL_ALERTS_H
 /*
  * Alert evaluation. Every ALERTS_INTERVAL, each host evaluates the rules (rule_set.h) against its own metrics and the
- * cluster state that it coordinates (alert_inputs.h), and writes new and resolved alerts as rows (alert_rows.h). notifier.h
- * sends the notifications.
+ * cluster state that it coordinates (alert_inputs.h), and writes new and resolved alerts as rows (alert_rows.h).
+ * notifier.h sends the notifications.
  *
  * A host without a majority does not resolve an alert about a service or volume that began before it lost the majority,
  * because the other side of a partition may still have the problem.

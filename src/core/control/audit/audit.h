@@ -9,8 +9,8 @@
  * The head is logged as a line, and published as this host's row of table audit_head, of which other hosts keep some
  * versions (peer_heads.h).
  *
- * See core/control/access/audit_recorder.h for the content of a line, audit_refusals.h for the rate limit on refusals, and
- * transfer_log.h for data that is sent to other clusters.
+ * See core/control/access/audit_recorder.h for the content of a line, audit_refusals.h for the rate limit on refusals,
+ * and transfer_log.h for data that is sent to other clusters.
  */
 #include "core/audit/audit_head.h"
 #include "core/control/audit/audit_refusals.h"

@@ -5,8 +5,8 @@
  * is one service's request for one such route. Every host computes the same result from the specifications alone,
  * whatever order they arrived in.
  *
- * A claim carries two time-ordered ids (commands/spec_ownership.h). The oldest `name_claim` owns the name with all of its
- * paths, and services that share a name by paths have the same `name_claim`. Among those services, the oldest
+ * A claim carries two time-ordered ids (commands/spec_ownership.h). The oldest `name_claim` owns the name with all of
+ * its paths, and services that share a name by paths have the same `name_claim`. Among those services, the oldest
  * `path_claim` gets a path. Earlier releases wrote neither id: their claims count as the oldest, and are ordered as
  * HAProxy's rules were.
  *

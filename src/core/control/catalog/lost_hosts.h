@@ -123,9 +123,12 @@ void lost_hosts_expire_results(struct lost_hosts *l, kith_time now_us); /* drops
 /* Counts the currently lost hosts that were lost after `since_us`. */
 size_t lost_hosts_count_since(const struct lost_hosts *l, kith_time since_us);
 
-/* Returns whether this peer is not in a minority partition: at least half of the hosts that were alive LOST_COUNT_WINDOW
- * before `host` was lost are still alive. Hosts that left, or that still respond to probes, are not counted. Returns
- * false for LOST_HEAL_WINDOW after another lost host returned, since `host` may be about to return too. */
+/*
+ * Returns whether this peer is not in a minority partition: at least half of the hosts that were alive
+ * LOST_COUNT_WINDOW before `host` was lost are still alive. Hosts that left, or that still respond to probes, are
+ * not counted. Returns false for LOST_HEAL_WINDOW after another lost host returned, since `host` may be about to
+ * return too.
+ */
 bool lost_hosts_are_at_most_half(struct lost_hosts *l, struct turn *t,
                                  const struct members *members, const struct ulid *host,
                                  kith_time *at_us);

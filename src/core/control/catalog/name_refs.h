@@ -20,8 +20,8 @@ void name_refs_update_edges(struct catalog *c, const struct service *s);
 const struct name_ref *name_refs_first(const struct catalog *c, struct bytes name);
 const struct name_ref *name_refs_next(const struct name_ref *m);
 
-/* name_refs_first_affinity() does the same for affinity rules. name_refs_first_any_affinity() and name_refs_next_any() iterate
- * over the rules for all names, by name. */
+/* name_refs_first_affinity() does the same for affinity rules. name_refs_first_any_affinity() and
+ * name_refs_next_any() iterate over the rules for all names, by name. */
 const struct name_ref *name_refs_first_affinity(const struct catalog *c, struct bytes name);
 const struct name_ref *name_refs_first_any_affinity(const struct catalog *c);
 const struct name_ref *name_refs_next_any(const struct name_ref *m);

@@ -32,8 +32,8 @@ bool spec_uses_variable(const struct service_spec *spec, const char *variable);
 /* Returns whether it uses exactly ${VARIABLE.ARG}. */
 bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, struct bytes arg);
 
-/* For a hypothetical service without a row: returns a placeholder content for which spec_cache_get() yields `spec`, until
- * the next call. `spec` may be NULL. */
+/* For a hypothetical service without a row: returns a placeholder content for which spec_cache_get() yields `spec`,
+ * until the next call. `spec` may be NULL. */
 struct content *spec_cache_placeholder(struct spec_cache *s, const struct service_spec *spec);
 
 /* Returns the name under which the service's instances run and store their data. A service with data keeps this name

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_STALLED_NODES_H
 /*
  * Hosts whose disk accepts no writes. They are alive and respond, but their decisions are never sent, since those must
- * be on disk first. So other hosts decide in the meantime (placement/scheduler.h). A host reports the stall with its load
- * (core/state/loads.h).
+ * be on disk first. So other hosts decide in the meantime (placement/scheduler.h). A host reports the stall with its
+ * load (core/state/loads.h).
  */
 #include "core/state/loads.h"
 #include "core/state/members.h"

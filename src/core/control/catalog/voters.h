@@ -3,8 +3,8 @@
 /*
  * The voters are the hosts that take part in consensus (Paxos), which is used for conditional writes of keys, locks,
  * sessions whose host is down, runs of jobs, and leases. A decision needs more than half of the voter set, counting its
- * dead hosts. The set is the row VOTERS_KEY of table voters. kv/paxos/voter_reconfig.h explains how the set is created and
- * changed, and why that is safe.
+ * dead hosts. The set is the row VOTERS_KEY of table voters. kv/paxos/voter_reconfig.h explains how the set is created
+ * and changed, and why that is safe.
  *
  * In a cluster of up to VOTERS_MAX hosts, all have a vote except those that were away for a long time. While there is
  * no set, all known members have a vote. That is the case if this host is alone, a member with an earlier version is

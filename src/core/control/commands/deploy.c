@@ -292,7 +292,8 @@ static struct bytes repository_of(const struct service_spec *spec)
     return name;
 }
 
-/* A new service with the image and the data of an orphan is probably a renamed database. Two servers would corrupt it. */
+/* A new service with the image and the data of an orphan is probably a renamed database. Two servers would corrupt
+ * it. */
 static bool may_keep_orphan(const struct prepare_args *p, const struct apply *request,
                             struct bytes name)
 {

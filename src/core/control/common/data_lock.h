@@ -1,7 +1,8 @@
 #ifndef KITH_CONTROL_DATA_LOCK_H
 #define KITH_CONTROL_DATA_LOCK_H
 /*
- * The data on this host that a backup or restore has locked exclusively. host/volume_mounts.h keeps instances away from it.
+ * The data on this host that a backup or restore has locked exclusively. host/volume_mounts.h keeps instances away from
+ * it.
  */
 #include "core/control/catalog/backup_rows.h"
 

@@ -5,8 +5,8 @@
  * node certificate and, when joining, a proof that it has the invitation token. It authenticates the other side by the
  * gateway key from the token.
  *
- * A token admits one cluster, chosen by consensus (core/control/kv/bridge_grant.h). The initiator repeats hello until the
- * choice is made.
+ * A token admits one cluster, chosen by consensus (core/control/kv/bridge_grant.h). The initiator repeats hello until
+ * the choice is made.
  */
 #include "core/control/federation/bridges.h"
 

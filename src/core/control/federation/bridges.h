@@ -5,10 +5,11 @@
  * discover (exports.h), and stores what it receives in its own rows (imports.h), which lookups show as SERVICE@CLUSTER.
  *
  * Gateways are the members that hold the connections (gateways.h). Those of the joining side connect to two gateways of
- * the other side, and the connections work in both directions. The other side connects only after BRIDGES_DIAL_BACK_DELAY
- * without a connection. Each side sends a digest of its exports every second, and immediately after a change. A gateway
- * whose state differs requests the difference: the top-ranked gateway immediately, the others a moment later if it
- * still differs. So no election is needed, duplicate work is harmless, and any loss is repaired within seconds.
+ * the other side, and the connections work in both directions. The other side connects only after
+ * BRIDGES_DIAL_BACK_DELAY without a connection. Each side sends a digest of its exports every second, and immediately
+ * after a change. A gateway whose state differs requests the difference: the top-ranked gateway immediately, the others
+ * a moment later if it still differs. So no election is needed, duplicate work is harmless, and any loss is repaired
+ * within seconds.
  *
  * Trust: a token (bridge_token) contains a key that is valid for one join. From then on each side knows the other's
  * issuer key and gateway key. The gateway key is derived from the ring secret, which the members of a cluster share and

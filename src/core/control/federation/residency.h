@@ -2,8 +2,8 @@
 #define KITH_CONTROL_RESIDENCY_H
 /*
  * This cluster's location, as its issuer certifies it, and the rules that restrict data to clusters in certain
- * locations (egress_policy.h). Both are in one row of table cluster, with the key `residency`. The location is signed, so
- * no single member can claim a different one to other clusters.
+ * locations (egress_policy.h). Both are in one row of table cluster, with the key `residency`. The location is signed,
+ * so no single member can claim a different one to other clusters.
  */
 #include "core/control/federation/bridge_rows.h"
 

@@ -6,8 +6,8 @@
  * placements that fit its actual free capacity and refuses the others. Its own instance rows are authoritative.
  *
  * An instance runs as long as its slot's placement names it and its service should run. If the placement changes, the
- * instance gives way to its successor (step_down.h). If the service is stopped or removed, or the cluster halts, instances
- * stop in dependency order (dep_order.h). If the host leaves, other hosts take over first where they can.
+ * instance gives way to its successor (step_down.h). If the service is stopped or removed, or the cluster halts,
+ * instances stop in dependency order (dep_order.h). If the host leaves, other hosts take over first where they can.
  *
  * A restarted daemon adopts the instances that still run (adopt.h). Missing instances restart after HOST_RESTART_DELAY,
  * so that the host can first learn whether they were rescheduled. A stateful instance also waits until the cluster
@@ -27,8 +27,8 @@ struct scheduler;
 #define HOST_RECORD_TTL (60 * KITH_SEC)
 
 /* Admits new placements, and starts, stops and restarts instances. Sets locals->deadline_us to when to call again,
- * and records in the context whether all instances are stable (local_instance_is_stable()). `all`: something has changed, so
- * visit all instances, and not only those that are due. */
+ * and records in the context whether all instances are stable (local_instance_is_stable()). `all`: something has
+ * changed, so visit all instances, and not only those that are due. */
 void host_reconcile(struct scheduler *scheduler, struct local_instances *locals, struct context *c,
                     struct turn *t, bool all);
 /* Whether no process is left on this host, and no lease release is pending. */

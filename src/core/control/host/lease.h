@@ -2,8 +2,8 @@
 #define KITH_CONTROL_LEASE_H
 /*
  * The leases that instances of a service with `partition: quorum` need to run: one row of table lease for each slot,
- * decided by a majority of the voters (catalog/voters.h, kv/grant_request.h). So two sides of a partition never run the same
- * slot.
+ * decided by a majority of the voters (catalog/voters.h, kv/grant_request.h). So two sides of a partition never run the
+ * same slot.
  *
  *     start   a process starts when its host is granted the lease, with a higher fencing number each time
  *     keep    its host renews the lease every LEASE_RENEW_INTERVAL. It lasts LEASE_TERM from the time of the request

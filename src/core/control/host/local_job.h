@@ -2,9 +2,9 @@
 #define KITH_CONTROL_LOCAL_JOB_H
 /*
  * The host's side of a job run (one execution of a job). So that a run starts only once, the host requests a grant, the
- * exclusive permission to start it, from a majority of the voters (services/run_grants.h), until this or another host gets
- * it. Once granted, the run starts and continues until it exits, regardless of later placements or applies. The last
- * LOCAL_JOB_HISTORY_MAX runs of each job stay in the instance rows as its history.
+ * exclusive permission to start it, from a majority of the voters (services/run_grants.h), until this or another host
+ * gets it. Once granted, the run starts and continues until it exits, regardless of later placements or applies. The
+ * last LOCAL_JOB_HISTORY_MAX runs of each job stay in the instance rows as its history.
  */
 #include "core/control/common/context.h"
 

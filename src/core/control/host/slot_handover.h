@@ -6,8 +6,9 @@
  *
  * Without persistent data, the instance is marked as needing a replacement: the coordinator places a new instance, and
  * the old one stops once the new one is healthy. With persistent data, the target host first copies the data
- * (slot_migration.h). It then asks this host to stop the instance for a final copy pass, and to hand over the slot. Only this
- * host can hand it over. Until then it may restart its instance, if the target sends nothing for SLOT_HANDOVER_TIMEOUT.
+ * (slot_migration.h). It then asks this host to stop the instance for a final copy pass, and to hand over the slot.
+ * Only this host can hand it over. Until then it may restart its instance, if the target sends nothing for
+ * SLOT_HANDOVER_TIMEOUT.
  *
  * A slot that was healthy before its move and cannot run on the new host moves back, once. A slot that mounts named
  * volumes follows them. The data of a job moves between two runs.

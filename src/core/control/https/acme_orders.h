@@ -5,7 +5,8 @@
  * ACME client lego.
  *
  * One live host, preferably an ingress host with lego, starts the tasks. That choice only avoids useless work. A
- * duplicate order is prevented by a lease on the domain name, which a majority of the voters grants (kv/grant_request.h):
+ * duplicate order is prevented by a lease on the domain name, which a majority of the voters grants
+ * (kv/grant_request.h):
  *
  * 1. The host checks that the name leads to this cluster.
  * 2. It takes the lease with the next fence (fencing token), and renews the lease while lego runs.

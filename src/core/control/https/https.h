@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_HTTPS_H
 #define KITH_CONTROL_HTTPS_H
 /*
- * Automatic HTTPS on this host: it calls acme_orders.h and served_certs.h when a row that concerns them changes, when one of
- * their timers expires, and every HTTPS_POLL. In a cluster without certificates it has no timer and no memory.
+ * Automatic HTTPS on this host: it calls acme_orders.h and served_certs.h when a row that concerns them changes, when
+ * one of their timers expires, and every HTTPS_POLL. In a cluster without certificates it has no timer and no memory.
  */
 #include "core/control/https/acme_orders.h"
 #include "core/control/https/served_certs.h"

@@ -2,9 +2,9 @@
 #define KITH_CONTROL_NETWORK_NETWORK_H
 /*
  * Manages this host's side of the private networks. While the cluster has a private service, every host claims an
- * address block (host_subnets.h) and maintains a plan, its desired network configuration (network_planner.h). A changed plan is
- * sent to the daemon whole, as EFFECT_NETWORK, and EVENT_NETWORK reports the result. When the last private container is
- * gone, an empty plan removes everything.
+ * address block (host_subnets.h) and maintains a plan, its desired network configuration (network_planner.h). A changed
+ * plan is sent to the daemon whole, as EFFECT_NETWORK, and EVENT_NETWORK reports the result. When the last private
+ * container is gone, an empty plan removes everything.
  *
  * Without private services, the cost is one flag test per step.
  */

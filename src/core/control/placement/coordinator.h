@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_COORDINATOR_H
 #define KITH_CONTROL_COORDINATOR_H
 /*
- * The coordinator of a service, which places its instances: the first live host by rendezvous hashing (ranking.h). When it
- * is lost, the next one takes over without any message.
+ * The coordinator of a service, which places its instances: the first live host by rendezvous hashing (ranking.h). When
+ * it is lost, the next one takes over without any message.
  *
  * A host that knows it is considered dead decides nothing while others are alive, and follows their decisions. Hosts
  * may disagree for a while about who is alive, and so about the coordinator.

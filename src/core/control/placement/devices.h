@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_DEVICES_H
 #define KITH_CONTROL_DEVICES_H
 /*
- * Converts devices such as GPUs from their description in rows (name and model) to the numeric form of device_packing.h. All
- * devices of a host have the same name and model, and the host chooses which of them an instance gets. Other hosts
- * predict that choice until it is reported.
+ * Converts devices such as GPUs from their description in rows (name and model) to the numeric form of
+ * device_packing.h. All devices of a host have the same name and model, and the host chooses which of them an instance
+ * gets. Other hosts predict that choice until it is reported.
  */
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/device_packing.h"

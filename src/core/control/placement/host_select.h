@@ -2,8 +2,8 @@
 #define KITH_CONTROL_HOST_SELECT_H
 /*
  * Selects the host for a slot (replica position) that needs an instance, like the filter and score steps of
- * kube-scheduler. It picks the best-ranked host (ranking.h) that no rule excludes. The same rules make placement decisions
- * (scheduler.h), explain why a host does not have a slot, and predict the effect of losing hosts (what_if.h).
+ * kube-scheduler. It picks the best-ranked host (ranking.h) that no rule excludes. The same rules make placement
+ * decisions (scheduler.h), explain why a host does not have a slot, and predict the effect of losing hosts (what_if.h).
  */
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/slot_eval.h"

@@ -2,10 +2,10 @@
 #define KITH_CONTROL_JOB_RUNS_H
 /*
  * Schedules the runs of jobs, like the CronJob controller of Kubernetes. A job is a service with one slot (replica
- * position), which is empty between runs. The job's coordinator (scheduler.h) assigns the slot to a host when a run is due.
- * The instance's id is derived from the service and the scheduled time, so two coordinators refer to the same run. The
- * host starts the run only after it has been granted the exclusive permission to do so (run_grants.h); until then, the run
- * can be reassigned. When the run has exited, the slot is emptied.
+ * position), which is empty between runs. The job's coordinator (scheduler.h) assigns the slot to a host when a run is
+ * due. The instance's id is derived from the service and the scheduled time, so two coordinators refer to the same run.
+ * The host starts the run only after it has been granted the exclusive permission to do so (run_grants.h); until then,
+ * the run can be reassigned. When the run has exited, the slot is emptied.
  *
  * - A due run is placed like any instance. If no host has capacity, the run is queued (job_queue.h).
  * - While a run is active, no other starts. Runs that become due are skipped, or merged into one later run, as

@@ -4,8 +4,8 @@
  * Slow rebalancing. Running instances stay where they are, so the load is uneven after a host joins or returns. The
  * coordinator of the zero id corrects that by moving one instance at a time, as `kith move` does.
  *
- * It moves only after REBALANCE_QUIET_PERIOD in which every service had its desired instances, no host was missing and nothing
- * started or moved. Moves are REBALANCE_INTERVAL apart, or back to back after `kith rebalance`.
+ * It moves only after REBALANCE_QUIET_PERIOD in which every service had its desired instances, no host was missing and
+ * nothing started or moved. Moves are REBALANCE_INTERVAL apart, or back to back after `kith rebalance`.
  *
  * A move must help: the source has at least two more instances of the service than the target, or as many and at least
  * two more in total. It never moves instances with persistent data, services that run on every host, or packed services

@@ -8,8 +8,8 @@
  * placement has a higher epoch than its predecessor. If two coordinators decide concurrently, a merge keeps exactly one
  * of their rows.
  *
- * slot_eval.h determines when a slot needs a decision: running instances stay where they are, and nothing moves because a
- * host has returned.
+ * slot_eval.h determines when a slot needs a decision: running instances stay where they are, and nothing moves because
+ * a host has returned.
  */
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/slot_eval.h"
@@ -29,8 +29,9 @@ kith_time scheduler_reconcile(struct scheduler *scheduler, struct context *c, st
  * placement. Returns false if the write fails. */
 bool scheduler_write_placement(struct context *c, struct turn *t, const struct service *s,
                                const struct slot *slot, struct placement_row *row);
-/* Like scheduler_write_placement(), for the host that hands the slot's data over. The row skips SLOT_DATA_HANDOVER_EPOCHS, so it wins
- * against writes by hosts that are unaware of the handover and still name the outdated copy. */
+/* Like scheduler_write_placement(), for the host that hands the slot's data over. The row skips
+ * SLOT_DATA_HANDOVER_EPOCHS, so it wins against writes by hosts that are unaware of the handover and still name the
+ * outdated copy. */
 bool scheduler_write_handover(struct context *c, struct turn *t, const struct service *s,
                               const struct slot *slot, struct placement_row *row);
 /* Writes a placement that names the existing instance that slot_evaluate() found. */

@@ -1,8 +1,8 @@
 #ifndef KITH_CONTROL_SERVICE_HEALTH_H
 #define KITH_CONTROL_SERVICE_HEALTH_H
 /*
- * Decides whether a service is healthy. Alert rules get the result as metrics (alerts/alert_inputs.h). `kith status` and the
- * dashboard get it as service_info.condition. None of them compares instance counts itself.
+ * Decides whether a service is healthy. Alert rules get the result as metrics (alerts/alert_inputs.h). `kith status`
+ * and the dashboard get it as service_info.condition. None of them compares instance counts itself.
  *
  * The conditions `misplaced` and `blocked` need a pass over all hosts, so only the response to get_services adds them.
  */

@@ -17,22 +17,23 @@
  *   SLOT_REPORT_WAIT if the host reports nothing. During a surge of starts the report may only be late, and placing
  *   again would add load, so that wait begins at the surge's end, up to SLOT_SURGE_WAIT in total.
  * - Left the cluster: free at once.
- * - Lost (lost_hosts.h), but the instance's port accepts connections: not free, since only the daemon is down. The placement
- *   records this, unless the daemon announced a restart.
+ * - Lost (lost_hosts.h), but the instance's port accepts connections: not free, since only the daemon is down. The
+ *   placement records this, unless the daemon announced a restart.
  * - Lost, and the port refuses: free at once. If the instance has no port or was not healthy yet, a refusal shows only
  *   that the daemon is down: free after SLOT_HOST_RETURN_WAIT, or when the daemon misses its announced return.
- * - Lost, and nothing responds: free at once on the larger side of a partition (lost_hosts_are_at_most_half()), and after
- *   SLOT_MINORITY_WAIT on a smaller side.
+ * - Lost, and nothing responds: free at once on the larger side of a partition (lost_hosts_are_at_most_half()), and
+ *   after SLOT_MINORITY_WAIT on a smaller side.
  *
  * Special cases:
  * - With `partition: quorum` the slot is free at the latest when its lease expires, since the holder has stopped by
  *   then.
- * - A slot with persistent data is never free while the host with the data is absent (slot_data.h), and otherwise free only
- *   for that host.
- * - If a slot was briefly unwanted and its instance has not stopped yet, that instance gets the slot back (graceful_stop.h).
- * - An instance that its host gives up, or that an update is replacing (rolling_update.h), counts as not running, ranks last,
- *   and yields to any other healthy instance. In an update, the replacement starts while the old instance still runs,
- *   on the same host if it fits there.
+ * - A slot with persistent data is never free while the host with the data is absent (slot_data.h), and otherwise free
+ *   only for that host.
+ * - If a slot was briefly unwanted and its instance has not stopped yet, that instance gets the slot back
+ *   (graceful_stop.h).
+ * - An instance that its host gives up, or that an update is replacing (rolling_update.h), counts as not running, ranks
+ *   last, and yields to any other healthy instance. In an update, the replacement starts while the old instance still
+ *   runs, on the same host if it fits there.
  */
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
@@ -100,8 +101,8 @@ struct slot_eval {
     struct slot slot;
     const struct placement *previous; /* NULL if never placed */
     enum slot_action action;
-    /* SLOT_ACTION_ADOPT: the instance to record. SLOT_ACTION_PLACE: an instance that can take over the slot immediately, or
-     * NULL. */
+    /* SLOT_ACTION_ADOPT: the instance to record. SLOT_ACTION_PLACE: an instance that can take over the slot
+     * immediately, or NULL. */
     const struct instance *running_instance;
     const char *why;            /* static text */
     struct bytes previous_host; /* name of the host being left; may be empty */

@@ -3,7 +3,8 @@
 /*
  * Finds spares: healthy instances that their own slot (replica position) does not need, because the slot has another
  * instance or is beyond the service's count. Instead of stopping, a spare takes over a slot that lacks a healthy
- * instance. Services that use ${slot}, have persistent data (slot_data.h) or are not `partition: available` have no spares.
+ * instance. Services that use ${slot}, have persistent data (slot_data.h) or are not `partition: available` have no
+ * spares.
  */
 #include "core/control/catalog/service_status.h"
 

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_WHAT_IF_H
 /*
  * Predicts what would happen to the slots of some hosts if those hosts were lost now, by the real placement rules
- * (host_select.h). The coordinators of the services would decide concurrently: each knows its own new placements, but not
- * yet those of the others.
+ * (host_select.h). The coordinators of the services would decide concurrently: each knows its own new placements, but
+ * not yet those of the others.
  */
 #include "core/control/placement/host_select.h"
 

@@ -2,9 +2,9 @@
 #define KITH_CONTROL_WHAT_IF_APPLY_H
 /*
  * Predicts where the instances of services would be placed if their specifications were applied now, by the real
- * placement rules (host_select.h, preempt.h). As in a real apply, a slot that has a host keeps it, unless another service
- * there rules it out (descheduler.h). Services are placed one at a time, in the given order or that of affinity_rank().
- * Real coordinators would decide concurrently, and retry after a conflict.
+ * placement rules (host_select.h, preempt.h). As in a real apply, a slot that has a host keeps it, unless another
+ * service there rules it out (descheduler.h). Services are placed one at a time, in the given order or that of
+ * affinity_rank(). Real coordinators would decide concurrently, and retry after a conflict.
  */
 #include "core/control/placement/host_select.h"
 

@@ -7,9 +7,9 @@
  * request goes to its host by `forward`.
  *
  * The response is sent when every check has finished and their changes are on this host's disk. A local check finishes
- * when it has run, is lost (HEALTH_RESULT_GRACE), or its process is gone. A remote check finishes when its host has responded,
- * is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_ROUND_TRIP. So no request
- * waits forever. At most CHECK_REQUESTS_MAX requests wait at a time.
+ * when it has run, is lost (HEALTH_RESULT_GRACE), or its process is gone. A remote check finishes when its host has
+ * responded, is no longer alive, or is silent for longer than a local check can take plus CHECK_NOW_ROUND_TRIP. So no
+ * request waits forever. At most CHECK_REQUESTS_MAX requests wait at a time.
  */
 #include "core/state/turn.h"
 

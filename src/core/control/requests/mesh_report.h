@@ -58,8 +58,8 @@ void mesh_report_explain(struct text_reply *l, const struct mesh_report *m, cons
  * Allocates names in `mem`. Returns the count. */
 uint32_t mesh_report_sample(struct mesh_report *m, kith_time now_us, struct metric_value *ret,
                             struct arena *mem);
-/* Like mesh_report_sample(), with its own baseline and the last known latencies. Returns 0 until MESH_REPORT_MIN_INTERVAL
- * has passed since the previous sample. */
+/* Like mesh_report_sample(), with its own baseline and the last known latencies. Returns 0 until
+ * MESH_REPORT_MIN_INTERVAL has passed since the previous sample. */
 uint32_t mesh_report_sample_recent(struct mesh_report *m, kith_time now_us,
                                    struct metric_value *ret, struct arena *mem);
 

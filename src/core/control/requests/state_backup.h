@@ -2,8 +2,8 @@
 #define KITH_CONTROL_STATE_BACKUP_H
 /*
  * Handles `backup`, which writes the stored cluster state to one file while writes continue. The daemon creates the
- * file (daemon/writer.h), and up to STATE_BACKUPS_MAX requests wait here for it. They are accepted only on the daemon's local
- * socket, since the path refers to this host.
+ * file (daemon/writer.h), and up to STATE_BACKUPS_MAX requests wait here for it. They are accepted only on the daemon's
+ * local socket, since the path refers to this host.
  */
 #include "core/state/turn.h"
 

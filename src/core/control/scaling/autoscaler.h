@@ -2,8 +2,9 @@
 #define KITH_CONTROL_AUTOSCALER_H
 /*
  * Autoscaling. Services with `scale:` get as many instances as their load needs (scale_policy.h), by the same command
- * as `kith scale`. Only the service's coordinator (placement/scheduler.h) decides. If it keeps a history, the forecast for
- * the next minutes counts too: the daemon computes it from service/NAME/demand and returns it as service/NAME/expected.
+ * as `kith scale`. Only the service's coordinator (placement/scheduler.h) decides. If it keeps a history, the forecast
+ * for the next minutes counts too: the daemon computes it from service/NAME/demand and returns it as
+ * service/NAME/expected.
  *
  * The resources of each instance also follow their usage, where `scale:` sets bounds for them (vertical_scale.h).
  *
@@ -41,8 +42,8 @@ void autoscaler_deinit(struct autoscaler *s);
 void autoscaler_evaluate(struct autoscaler *scaling, struct control *c, const struct context *ctx,
                          const struct alert_inputs *inputs, struct turn *t);
 
-/* Writes service/NAME/demand to `ret` for up to AUTOSCALER_SERVICES_MAX services with known load. Allocates names in `mem`.
- * Returns the count. */
+/* Writes service/NAME/demand to `ret` for up to AUTOSCALER_SERVICES_MAX services with known load. Allocates names in
+ * `mem`. Returns the count. */
 uint32_t autoscaler_collect_metrics(const struct autoscaler *s, const struct context *c,
                                     kith_time now_us, struct metric_value *ret, struct arena *mem);
 

@@ -28,9 +28,9 @@ uint16_t mesh_ensure_number(struct mesh_addresses *m, struct bytes name);
  * which identifies that caller. */
 uint16_t mesh_number_for_caller(struct mesh_addresses *m, const struct service_spec *service,
                                 struct bytes caller);
-/* mesh_list_callers() returns the name and address of each allowed caller, and of MESH_INGRESS_CALLER if the service has an
- * ingress host name. Up to MESH_PREVIOUS_MAX addresses of previous callers follow, without a name if the caller is
- * no longer allowed. Allocates in `mem`. */
+/* mesh_list_callers() returns the name and address of each allowed caller, and of MESH_INGRESS_CALLER if the service
+ * has an ingress host name. Up to MESH_PREVIOUS_MAX addresses of previous callers follow, without a name if the
+ * caller is no longer allowed. Allocates in `mem`. */
 #define MESH_INGRESS_CALLER   "_in"
 #define MESH_PREVIOUS_MAX     64u
 #define MESH_CALLER_SEPARATOR '<' /* separator in SERVICE<CALLER; never part of a service name */

@@ -37,7 +37,8 @@ static inline bool progress_is_last_healthy(const struct progress *p)
     return p->desired_count > 1 && p->healthy_count == 1 && p->next_to_update;
 }
 
-/* Whether the service has converged on its desired state, with no surplus instances. A migration must have completed. */
+/* Whether the service has converged on its desired state, with no surplus instances. A migration must have
+ * completed. */
 bool progress_has_converged(const struct catalog *c, const struct service *s,
                             const struct progress *p);
 

@@ -2,15 +2,15 @@
 #define KITH_CONTROL_RUN_GRANTS_H
 /*
  * Records which host starts which run of a job: the rows of table job. A host claims a run, and starts it only when the
- * row grants the claim. A majority decides the row (kv/grant_request.h), so two coordinators, or two sides of a partition,
- * never start the same run twice.
+ * row grants the claim. A majority decides the row (kv/grant_request.h), so two coordinators, or two sides of a
+ * partition, never start the same run twice.
  *
  * A grant is for one attempt id, which consists of a series (the high bits) and a counter. A host picks a random series
  * when it accepts a run, and increments the counter after each refusal. So an old refusal cannot be mistaken for a new
  * one, and a host that has lost its record of a run recognizes that the grant is not its own.
  *
- * A row holds the last RUN_GRANTS_MAX runs. Dropping a past run raises floor_ms, and no new run at or before that time is
- * granted. A clock that was ahead may have granted future runs: they count when their time comes.
+ * A row holds the last RUN_GRANTS_MAX runs. Dropping a past run raises floor_ms, and no new run at or before that time
+ * is granted. A clock that was ahead may have granted future runs: they count when their time comes.
  */
 #include "core/state/state.h"
 #include "core/wire/gen/service.h"

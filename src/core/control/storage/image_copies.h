@@ -9,8 +9,8 @@
  * wait for this module.
  *
  * IMAGE_COPIES_STANDBYS hosts that could take over a service prefetch its pinned image, within a disk budget, and a
- * failover prefers them (placement/host_select.c). An image on only one live host is always copied to a second. Candidates
- * try in rendezvous hash order with staggered delays, because the first may be unable to run containers.
+ * failover prefers them (placement/host_select.c). An image on only one live host is always copied to a second.
+ * Candidates try in rendezvous hash order with staggered delays, because the first may be unable to run containers.
  *
  * A pushed image has no other source, so it is copied immediately, even if only a tag or an earlier version refers to
  * it.

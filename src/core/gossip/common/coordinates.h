@@ -5,13 +5,14 @@
  *
  * Measurements use the probes that are sent anyway. Some carry the prober's coordinates and its measured round trip,
  * and their responses carry the target's coordinates, so both ends learn from one probe. That applies to the first
- * COORDINATES_FIRST_PROBES probes to a peer, and then to one in COORDINATES_PROBE_STRIDE. The median of the latest round trips is
- * used, because a retransmitted packet says nothing about distance (Ledlie, Gardner and Seltzer, 2007).
+ * COORDINATES_FIRST_PROBES probes to a peer, and then to one in COORDINATES_PROBE_STRIDE. The median of the latest
+ * round trips is used, because a retransmitted packet says nothing about distance (Ledlie, Gardner and Seltzer, 2007).
  *
  * A peer publishes its coordinates in its own row of the table coord, and only when they have moved so far that
  * estimates from the previous ones are off by a quarter (an eighth at each end). The interval between updates grows,
- * and depends on the cluster's size. All members together write at most one row per COORDINATES_CLUSTER_INTERVAL, including
- * their first rows. A small cluster writes one per member in COORDINATES_MEMBER_INTERVAL, and a stable cluster writes none.
+ * and depends on the cluster's size. All members together write at most one row per COORDINATES_CLUSTER_INTERVAL,
+ * including their first rows. A small cluster writes one per member in COORDINATES_MEMBER_INTERVAL, and a stable
+ * cluster writes none.
  */
 #include "core/gossip/common/vivaldi.h"
 #include "core/state/turn.h"

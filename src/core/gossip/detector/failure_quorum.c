@@ -12,7 +12,8 @@
 #define SILENT_AFTER_LAN (2500 * KITH_MS)
 #define SILENT_AFTER_WAN (8 * KITH_SEC)
 /* A new observer is excluded for this long, because it must connect first and has a longer first timeout
- * (probe_state_timeout()). At most NEW_OBSERVERS_MAX are excluded, since nearly all are new when many hosts join together. */
+ * (probe_state_timeout()). At most NEW_OBSERVERS_MAX are excluded, since nearly all are new when many hosts join
+ * together. */
 #define NEW_OBSERVER_AGE_LAN (4 * KITH_SEC)
 #define NEW_OBSERVER_AGE_WAN (16 * KITH_SEC)
 #define NEW_OBSERVERS_MAX    3

@@ -5,14 +5,14 @@
  *
  * Each observer sends the others a failure report, on existing connections, when it starts or stops suspecting the
  * member. A report lists the observers that recently reported the same, so that a lost packet delays only one of two
- * paths. The quorum is 70 % of the observers, rounded up, but at least FAILURE_QUORUM_UNANIMOUS, or all if there are fewer (2
- * of 2, 5 of 5, 6 of 8, 7 of 10): under packet loss, two or three are waiting for a packet at any time.
+ * paths. The quorum is 70 % of the observers, rounded up, but at least FAILURE_QUORUM_UNANIMOUS, or all if there are
+ * fewer (2 of 2, 5 of 5, 6 of 8, 7 of 10): under packet loss, two or three are waiting for a packet at any time.
  *
  * Silent observers are excluded. Otherwise a host whose observers died or were partitioned with it would never be
  * detected. An observer that replaces a dead one is also excluded for its first seconds. If some of more than
- * FAILURE_QUORUM_UNANIMOUS observers are excluded, the minimum drops to FAILURE_QUORUM_REDUCED (5 of 6, 5 of 7), because any
- * remaining observer may be waiting for a lost packet. One observer is never enough while any other peer is reachable.
- * The first of the agreeing observers writes one verdict row, and the others wait briefly for it.
+ * FAILURE_QUORUM_UNANIMOUS observers are excluded, the minimum drops to FAILURE_QUORUM_REDUCED (5 of 6, 5 of 7),
+ * because any remaining observer may be waiting for a lost packet. One observer is never enough while any other peer is
+ * reachable. The first of the agreeing observers writes one verdict row, and the others wait briefly for it.
  *
  * A peer that receives nothing at all may itself be isolated. Its verdicts stay local: the overlay publishes nothing
  * meanwhile, and when frames arrive again the peer first withdraws them.

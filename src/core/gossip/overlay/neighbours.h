@@ -7,8 +7,8 @@
  *
  * Sources: HyParView (Leitao, Pereira, Rodrigues, 2007) for symmetric links, urgent and optional requests, and
  * replacement by random members; X-BOT (Leitao et al., 2009) for exchanging neighbours for nearer ones, here between
- * two peers instead of four. near_search.h searches for near members. There is no passive view and no shuffling, because the
- * replicated member list is a complete passive view.
+ * two peers instead of four. near_search.h searches for near members. There is no passive view and no shuffling,
+ * because the replicated member list is a complete passive view.
  *
  * A link is established when the other peer accepts the request. Both ping it every NEIGHBOURS_PING, and close it after
  * three consecutive pings without any frame from the other side, or if that side does not have the link. Responses

@@ -1,8 +1,8 @@
 #ifndef KITH_GOSSIP_TOPIC_ROUTING_H
 #define KITH_GOSSIP_TOPIC_ROUTING_H
 /*
- * Chooses the path and the connection by which messages reach the peers that have subscribers. topic_quota.h decides whether
- * they may be sent.
+ * Chooses the path and the connection by which messages reach the peers that have subscribers. topic_quota.h decides
+ * whether they may be sent.
  *
  * Paths. If at least TOPIC_ROUTING_DENSE_PERMILLE of the live peers have subscribers of a topic, its messages are
  * broadcast. In a small cluster (a full mesh) this peer's own PUB reaches all peers. Otherwise each peer forwards the

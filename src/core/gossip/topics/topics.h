@@ -3,8 +3,9 @@
 /*
  * Topic channels (pub/sub). Messages that are published here or arrive from other peers go to the local subscribers
  * (listener.h), and on to the peers that have subscribers. interest.h finds those peers, topic_routing.h chooses paths
- * and frames, and topic_quota.h limits the rate. Messages over the limit are dropped at the origin, counted, and reported to
- * the publisher. Receivers limit each origin to somewhat more than its budget, whatever it sends (topic_dedup.h).
+ * and frames, and topic_quota.h limits the rate. Messages over the limit are dropped at the origin, counted, and
+ * reported to the publisher. Receivers limit each origin to somewhat more than its budget, whatever it sends
+ * (topic_dedup.h).
  *
  * Delivery is at most once: a message that is lost with a connection, or with a forwarding peer, is not sent again.
  */
@@ -49,8 +50,8 @@ struct topics_load_report {
     struct bytes topic, payload;
 };
 
-/* Pops the next report, which is valid until the next call. Returns false if there is none. At most TOPICS_LOAD_REPORTS_MAX are
- * buffered per step. */
+/* Pops the next report, which is valid until the next call. Returns false if there is none. At most
+ * TOPICS_LOAD_REPORTS_MAX are buffered per step. */
 bool topics_next_load_report(struct topics *tp, struct topics_load_report *ret);
 /* The tap (topic_tap.h) captures this cluster's messages for other clusters. These functions set its patterns,
  * borrow its messages, and clear them. */

@@ -1,4 +1,5 @@
-/* Evaluation and rollback of new versions. test_rolling_update.c checks that a bad version affects at most one instance. */
+/* Evaluation and rollback of new versions. test_rolling_update.c checks that a bad version affects at most one
+ * instance. */
 #include "core/control/placement/version_check.h"
 
 #include "core/control/catalog/versions.h"
