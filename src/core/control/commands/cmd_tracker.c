@@ -105,7 +105,7 @@ static bool is_drain_done(const struct context *c, const struct state *state,
     return true;
 }
 
-/* A service that has exited for good keeps its placement until it runs again. Unless it has data there, that does not
+/* A service that has finished keeps its placement until it runs again. Unless it has data there, that does not
  * hold up a drain. */
 static bool has_nothing_to_drain(const struct catalog *c, const struct ulid *id)
 {
