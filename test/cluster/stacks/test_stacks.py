@@ -199,6 +199,20 @@ volumes: {rows: {}, other: {}}
     p.kith("down", "--volumes")
 
 
+def an_undo_returns_a_service_to_its_stack(cluster):
+    """A removed orphan comes back with its anonymous volume, and `kith ps` lists it."""
+    p = Project(cluster, "again", "services: {web: *base, db: {<<: *base, image: '${IMAGES}:volume'}}\n")
+    p.kith("deploy")
+    p.inside("db", "echo kept > /data/row")
+    p.write("services: {web: *base}\n")
+    p.kith("deploy", "--remove-orphans")
+    wait("the orphan to go", lambda: list(p.states()) == ["web"], 60)
+    p.kith("undo", max(command["id"] for command in cluster.peers[0].ask("commands")), "--wait")
+    expect("the services", sorted(p.states()), ["db", "web"])
+    expect("the data", p.inside("db", "cat /data/row"), "kept")
+    p.kith("down", "--volumes")
+
+
 def a_deploy_prints_little(cluster):
     """Five services take at most 25 lines. On a terminal, each has one line that is redrawn."""
     p = Project(cluster, "brief", "services: {a: *base, b: *base, c: *base, d: *base, e: {<<: *base, depends_on: [a]}}\n")
@@ -378,7 +392,8 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
-                         a_renamed_database_replaces_the_old_one, a_deploy_prints_little, projects_stay_apart,
+                         a_renamed_database_replaces_the_old_one, an_undo_returns_a_service_to_its_stack,
+                         a_deploy_prints_little, projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

@@ -543,6 +543,21 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
     }
 }
 
+void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
+                         const struct service_spec *spec)
+{
+    struct stack_row stack;
+
+    if (!spec->stack.name.len)
+        return;
+    if (!stack_row_get(cmd->turn->state, STACK_ITSELF, spec->stack.name, &stack, &cmd->mem))
+        stack_row_put(&cmd->control->context, cmd->turn, STACK_ITSELF, spec->stack.name,
+                      &(struct stack_row){.name = spec->stack.name, .id = spec->stack.id});
+    write_ownership(cmd, spec);
+    if (spec->data == DATA_KIND_PERSISTENT && !spec->every_host)
+        bind_slots_to_data(cmd, id, spec);
+}
+
 void deploy_finish(struct cmd_txn *cmd, const struct deploy *d)
 {
     for (uint32_t k = 0; k < d->request.specs_n; k++) {

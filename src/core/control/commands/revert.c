@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command_history.h"
+#include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/relocation.h"
@@ -324,6 +325,7 @@ static void recreate_service(struct revert_plan *rv, const struct property_chang
     evict_name_owner(rv, spec.name, &id);
     cmd_txn_add_service(cmd, &id);
     desired_state_add_service(cmd, &spec, &id, &spec_id, (enum desired)a->from.number);
+    deploy_rejoin_stack(cmd, &id, &spec);
 }
 
 static void reapply_version(struct cmd_txn *cmd, const struct service *s,
