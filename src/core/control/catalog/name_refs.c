@@ -127,6 +127,11 @@ const struct name_ref *name_refs_first_any_affinity(const struct catalog *c)
     return TREE_FIRST(name_ref_tree, (struct name_ref_tree *)(uintptr_t)&c->affinity_refs);
 }
 
+const struct name_ref *name_refs_first_any_migration(const struct catalog *c)
+{
+    return TREE_FIRST(name_ref_tree, (struct name_ref_tree *)(uintptr_t)&c->migration_refs);
+}
+
 const struct name_ref *name_refs_next_any(const struct name_ref *m)
 {
     return TREE_NEXT(name_ref_tree, NULL, (struct name_ref *)(uintptr_t)m);

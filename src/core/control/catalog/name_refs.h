@@ -25,6 +25,8 @@ const struct name_ref *name_refs_next(const struct name_ref *m);
 const struct name_ref *name_refs_first_affinity(const struct catalog *c, struct bytes name);
 const struct name_ref *name_refs_first_any_affinity(const struct catalog *c);
 const struct name_ref *name_refs_next_any(const struct name_ref *m);
+/* The same for the references to migrations. */
+const struct name_ref *name_refs_first_any_migration(const struct catalog *c);
 
 /* Returns whether the service has dependencies, or may be a dependency of another service. */
 bool name_refs_has_dep_edges(const struct catalog *c, const struct service *s);

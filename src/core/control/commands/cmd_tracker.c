@@ -7,6 +7,7 @@
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/start_order.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
@@ -115,17 +116,29 @@ static bool has_nothing_to_drain(const struct catalog *c, const struct ulid *id)
            service_count_done(s, /* succeeded= */ false) >= service_desired_count(c, s);
 }
 
+/* An update that waits for its dependencies, such as a failed migration, does not hold up a move. */
+static bool serves_previous_version(const struct catalog *c, const struct ulid *id)
+{
+    const struct service *s = catalog_get(c, id);
+
+    return s && service_is_active(c, s) && start_order_find_unmet(c, service_spec(c, s)) &&
+           progress_count_healthy(c, s) >= service_desired_count(c, s);
+}
+
 static bool is_done(const struct context *c, const struct state *state,
                     const struct tracked_command *cmd)
 {
     struct service *s;
 
     for (uint32_t k = 0; k < cmd->services_n; k++) {
-        if (cmd->kind == COMMAND_KIND_DRAIN && has_nothing_to_drain(&c->catalog, &cmd->services[k]))
+        const struct ulid *id = &cmd->services[k];
+        bool moves = cmd->kind == COMMAND_KIND_MOVE || cmd->kind == COMMAND_KIND_DRAIN;
+
+        if (cmd->kind == COMMAND_KIND_DRAIN && has_nothing_to_drain(&c->catalog, id))
             continue;
-        if (!is_in_desired_state(c, &cmd->services[k]) ||
-            ((cmd->kind == COMMAND_KIND_MOVE || cmd->kind == COMMAND_KIND_DRAIN) &&
-             !move_command_is_done(c, &cmd->services[k])))
+        if (!is_in_desired_state(c, id) && !(moves && serves_previous_version(&c->catalog, id)))
+            return false;
+        if (moves && !move_command_is_done(c, id))
             return false;
     }
     if (cmd->kind == COMMAND_KIND_DRAIN)

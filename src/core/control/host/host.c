@@ -445,7 +445,11 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
          (local_job_is_in_history(locals, i) || local_job_has_unused_grant(locals, c, t, i) ||
           has_leftover_data(c, i))))
         return false;
-    if (s && s->has_row && i->state != INSTANCE_STATE_REFUSED && t->now_us < until_us) {
+    /* After its volume has moved, its row tells the successor that depends_on was met (start_order_has_begun()). */
+    bool keeps_record =
+        i->state != INSTANCE_STATE_REFUSED || (i->started_ms && i->spec && i->spec->depends_on_n);
+
+    if (s && s->has_row && keeps_record && t->now_us < until_us) {
         *at_us = kith_time_min(*at_us, until_us);
         return false;
     }

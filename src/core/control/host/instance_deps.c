@@ -32,8 +32,10 @@ static const struct start_dependency *find_unmet_dependency(const struct context
     if (!i->spec->depends_on_n || !s ||
         (ulid_equal(&i->deps_met_spec, &i->spec_id) && i->deps_met_stamp == s->row.restart_stamp))
         return NULL;
+    /* A version other than the desired one has run before. */
     if (!ulid_equal(&i->spec_id, &i->adopted_spec))
-        return start_order_has_begun(s, &i->spec_id, &i->id)
+        return !ulid_equal(&i->spec_id, &s->row.spec) ||
+                       start_order_has_begun(s, &i->spec_id, &i->id)
                    ? NULL
                    : start_order_find_unmet(&c->catalog, i->spec);
     /* This version was adopted from the previous daemon, so the wait is limited. */

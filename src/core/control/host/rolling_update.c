@@ -363,12 +363,20 @@ static bool awaits_replacement(const struct turn *t, const struct local_instance
     return t->now_us < until_us;
 }
 
+static struct ulid choose_version(const struct context *c, const struct turn *t,
+                                  const struct service *s, const struct local_instance *i)
+{
+    struct ulid version = start_order_choose_version(&c->catalog, t->state, s);
+
+    return ulid_equal(&version, &s->row.spec) || is_added_slot(c, t, s, i, &version) ? s->row.spec
+                                                                                     : version;
+}
+
 bool rolling_load_startable_version(struct context *c, struct turn *t, struct local_instance *i)
 {
     if (!local_instance_load_spec(c, t, i))
         return false;
-    struct ulid version = start_order_choose_version(
-        &c->catalog, t->state, catalog_get(&c->catalog, &i->service), &i->slot);
+    struct ulid version = choose_version(c, t, catalog_get(&c->catalog, &i->service), i);
 
     if (!ulid_equal(&version, &i->spec_id))
         local_instance_load_version(t, i, &version);
@@ -380,7 +388,7 @@ bool rolling_has_startable_version(const struct context *c, const struct turn *t
 {
     if (ulid_equal(&i->spec_id, &s->row.spec))
         return true;
-    struct ulid version = start_order_choose_version(&c->catalog, t->state, s, &i->slot);
+    struct ulid version = choose_version(c, t, s, i);
 
     return ulid_equal(&i->spec_id, &version);
 }

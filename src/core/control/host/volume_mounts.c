@@ -6,6 +6,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/start_order.h"
 
 #include <string.h>
 
@@ -53,32 +54,33 @@ bool volume_mounts_in_use(const struct local_instances *locals, struct bytes nam
     return false;
 }
 
-/* Whether a job run in progress uses a volume that is part of `move`. */
-static bool has_job_run(const struct local_instances *locals, const struct context *c,
-                        const struct ulid *move)
+/* Whether a volume that is part of `move` is used by a job run in progress, or by a stack whose migration runs. */
+static bool has_unfinished_run(const struct local_instances *locals, const struct context *c,
+                               const struct ulid *move)
 {
     struct local_instance *i;
 
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
-        VOLUME_USES_FOREACH (m, &c->catalog.volumes,
-                             i->scheduled_run_ms && i->phase != PHASE_IDLE ? i->spec : NULL) {
+        VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->phase != PHASE_IDLE ? i->spec : NULL) {
             const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
-            if (v && ulid_equal(&v->move, move))
+            if (v && ulid_equal(&v->move, move) &&
+                (i->scheduled_run_ms || start_order_is_migrating(&c->catalog, i->spec->stack.name)))
                 return true;
         }
     }
     return false;
 }
 
-/* Whether a move of the volume forbids the instance to run now. Job runs in progress finish first. */
+/* Whether a move of the volume forbids the instance to run now. Job runs and migrations finish first. */
 static bool is_blocked_by_move(const struct local_instances *locals, const struct context *c,
                                const struct local_instance *i, const struct volume *v)
 {
     if (v->state != VOLUME_STATE_STOPPING)
         return v->state == VOLUME_STATE_STOPPED;
-    return (i->scheduled_run_ms && i->phase == PHASE_IDLE) || !has_job_run(locals, c, &v->move);
+    return (i->scheduled_run_ms && i->phase == PHASE_IDLE) ||
+           !has_unfinished_run(locals, c, &v->move);
 }
 
 bool volume_mounts_are_locked(const struct context *c, const struct data_lock *lock,

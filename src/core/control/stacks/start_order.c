@@ -111,42 +111,53 @@ const struct start_dependency *start_order_find_unmet_at_boot(const struct catal
     return NULL;
 }
 
-/* The newest version that has run in the slot since the last restart command and was not rolled back; zero: none. */
-static struct ulid find_last_version(const struct state *state, const struct service *s,
-                                     const struct slot *slot)
+/* Whether the row of an instance shows that it has run. `version` NULL: any, since the last restart command. */
+static bool has_started(const struct service *s, const struct ulid *version)
 {
     struct arena mem = {0};
-    struct ulid newest = {0};
-    kith_time newest_us = 0;
     const struct instance *i;
+    bool started = false;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
-        if (!instance_is_in_slot(i, slot))
+        if (started || (version && !ulid_equal(instance_spec(i), version)))
             continue;
         const struct instance_row *row = instance_decode(i, &mem);
-        kith_time applied_us = version_applied_us(state, &s->id, &row->spec);
-        struct ulid in_effect = version_in_effect(state, &s->id, &row->spec);
 
-        if (row->started_ms && is_current(i, row, &in_effect) && applied_us > newest_us) {
-            newest = row->spec;
-            newest_us = applied_us;
-        }
+        started = row->started_ms && !row->waiting_for_n &&
+                  (version || row->restart_stamp == s->row.restart_stamp);
     }
     arena_deinit(&mem);
-    return newest;
+    return started;
+}
+
+/* The newest version that has run and was not rolled back. Rows of instances expire, so verdicts count too. The first
+ * version gets none. */
+static struct ulid find_last_version(const struct state *state, const struct service *s)
+{
+    struct ulid version = s->row.spec, previous;
+    struct version_row verdict;
+    struct arena mem = {0};
+
+    while (!has_started(s, &version) &&
+           !version_read_verdict(state, &s->id, &version, &verdict, &mem) &&
+           version_find_previous(state, &s->id, &version, &previous))
+        version = previous;
+    arena_deinit(&mem);
+    return version;
 }
 
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
-                                       const struct service *s, const struct slot *slot)
+                                       const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
 
     if (!spec || s->is_job || s->has_verdict || !start_order_find_unmet(c, spec) ||
-        name_refs_is_migration(c, s) || start_order_has_begun(s, &s->row.spec, /* self= */ NULL))
+        name_refs_is_migration(c, s))
         return s->row.spec;
-    struct ulid last = find_last_version(state, s, slot);
+    /* A service that was stopped for the deploy stays down. The baseline is 1 + the slots that were healthy then. */
+    bool was_running = s->row.healthy_baseline > 1 || has_started(s, /* version= */ NULL);
 
-    return ulid_is_zero(&last) ? s->row.spec : last;
+    return was_running ? find_last_version(state, s) : s->row.spec;
 }
 
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
@@ -193,6 +204,17 @@ bool start_order_is_lost_migration(const struct catalog *c, const struct instanc
 
     arena_deinit(&mem);
     return !forced && host && host->row && !host->forgotten && host->state != MEMBER_STATE_LEFT;
+}
+
+bool start_order_is_migrating(const struct catalog *c, struct bytes stack)
+{
+    for (const struct name_ref *ref = name_refs_first_any_migration(c); ref && stack.len;
+         ref = name_refs_next_any(ref)) {
+        if (start_order_running_migration(c, catalog_find(c, ref->name), /* slot= */ NULL) &&
+            bytes_equal(service_spec(c, ref->service)->stack.name, stack))
+            return true;
+    }
+    return false;
 }
 
 const char *start_order_goal_text(enum start_condition condition)

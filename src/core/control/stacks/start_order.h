@@ -20,10 +20,10 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
 const struct start_dependency *start_order_find_unmet_at_boot(const struct catalog *c,
                                                               const struct service_spec *spec);
 
-/* The version to start in a slot. That is the desired one, unless it still waits for its dependencies: restarts and
- * failovers then use the version that the slot had. */
+/* The version to start. That is the desired one, unless it still waits for its dependencies: restarts and failovers
+ * then use the version that has run last. */
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
-                                       const struct service *s, const struct slot *slot);
+                                       const struct service *s);
 
 /* Whether an instance other than `self` (may be NULL) has started with this version since the last restart command. */
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
@@ -37,6 +37,9 @@ const struct instance *start_order_running_migration(const struct catalog *c,
 /* Whether the instance (may be NULL) is a migration that may still be running on a lost host. It is not replaced
  * until that host returns or is forgotten, or the service is restarted by a command. */
 bool start_order_is_lost_migration(const struct catalog *c, const struct instance *i);
+
+/* Whether a migration of this stack runs on a live host. */
+bool start_order_is_migrating(const struct catalog *c, struct bytes stack);
 
 /* "to start", "to become healthy" or "to complete". */
 const char *start_order_goal_text(enum start_condition condition);

@@ -23,7 +23,8 @@ static struct service_spec make_spec(struct world *w, const char *name, unsigned
     return spec;
 }
 
-static void deploy(struct world *w, unsigned migration, unsigned web)
+static void deploy_with(struct world *w, unsigned migration, unsigned web,
+                        const struct mount_spec *web_mount)
 {
     struct start_dependency after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false};
     struct service_spec specs[] = {make_spec(w, "migrate", migration), make_spec(w, "web", web)};
@@ -33,8 +34,16 @@ static void deploy(struct world *w, unsigned migration, unsigned web)
     specs[0].on_exit = ON_EXIT_NEVER;
     specs[1].depends_on = &after;
     specs[1].depends_on_n = 1;
+    if (web_mount)
+        specs[1].container = (struct container_spec){
+            .image = bytes_str("image"), .mounts = web_mount, .mounts_n = 1};
     ask(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = 2, .deployment = &deployment});
     assert_true(world_done(w));
+}
+
+static void deploy(struct world *w, unsigned migration, unsigned web)
+{
+    deploy_with(w, migration, web, /* web_mount= */ NULL);
 }
 
 static bool runs(struct world *w, const char *service, unsigned version)
@@ -176,6 +185,31 @@ static void the_previous_version_outlives_a_failed_migration(void **state)
     world_free(w);
 }
 
+static void a_volume_moves_after_the_migration_with_the_last_version(void **state)
+{
+    (void)state;
+    struct mount_spec mount = {
+        .kind = MOUNT_KIND_VOLUME, .target = bytes_str("/srv"), .volume = bytes_str("uploads")};
+
+    for (unsigned web = 2; web <= 3; web++) {
+        struct world *w = start_shop(HOSTS);
+
+        deploy_with(w, 2, 2, &mount);
+        run_migration(w, 2, 0);
+        deploy_with(w, 3, web, &mount);
+        world_until(w, runs(w, "shop-migrate", 3), SOON);
+        unsigned home = world_host_of(w, "shop-web");
+        struct ulid drain = change(w, CHANGE(DRAIN, "", .node = bytes_str(w->nodes[home].name)));
+
+        world_pass(w, 10 * KITH_MIN);
+        assert_int_equal(world_running_on(w, home, "shop-web"), 1);
+        run_migration(w, 3, 1);
+        world_until(w, state_of(w, 0, drain) == COMMAND_STATE_DONE, SOON);
+        assert_true(runs(w, "shop-web", 2) && world_host_of(w, "shop-web") != home);
+        world_free(w);
+    }
+}
+
 static void a_reboot_does_not_wait_for_a_failed_migration(void **state)
 {
     (void)state;
@@ -284,6 +318,7 @@ int main(void)
         cmocka_unit_test(a_migration_on_a_lost_host_is_repeated_only_on_request),
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
         cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
+        cmocka_unit_test(a_volume_moves_after_the_migration_with_the_last_version),
         cmocka_unit_test(a_reboot_does_not_wait_for_a_failed_migration),
         cmocka_unit_test(a_stopped_service_stays_down_during_the_migration),
         cmocka_unit_test(the_site_survives_random_deploys_and_faults),
