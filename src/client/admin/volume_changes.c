@@ -210,9 +210,9 @@ int volume_await_services(struct connection *conn, struct bytes name)
     struct arena saved_mem = *conn->mem; /* waiting resets conn->mem */
 
     *conn->mem = (struct arena){0};
-    status = wait_for_services(conn, &(struct wait){.names = v->services, .names_n = v->services_n},
-                               clock_now_us() +
-                                   connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
+    status = wait_for_services(
+        conn, &(struct wait){.names = v->services, .names_n = v->services_n, .any_version = true},
+        clock_now_us() + connection_timeout_ms(conn, WAIT_MOVE_TIMEOUT_MS) * KITH_MS);
     arena_deinit(conn->mem);
     *conn->mem = saved_mem;
     return status;

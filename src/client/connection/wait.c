@@ -23,6 +23,11 @@ static bool poll_service_legacy(struct connection *conn, const struct wait *w, s
     return true;
 }
 
+static bool is_serving_old_version(const struct rollout *r)
+{
+    return r->desired && r->healthy >= r->desired && !r->updated;
+}
+
 /* Appends the service's progress to `line`, unless it has settled. Returns KITH_FAILED after reporting a permanent
  * failure. */
 static int poll_service(struct connection *conn, const struct wait *w, struct bytes name,
@@ -42,7 +47,7 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
                                     BYTES_ARG(name), BYTES_ARG(r->rollback_reason));
         if (w->until_removed)
             buf_printf(line, "%s" BYTES_FMT " is being removed", comma, BYTES_ARG(name));
-        else if (!r->settled)
+        else if (!r->settled && !(w->any_version && is_serving_old_version(r)))
             buf_printf(line, "%s" BYTES_FMT " %u of %u%s" BYTES_FMT "%s", comma, BYTES_ARG(name),
                        r->updated, r->desired, r->waiting_for.len ? " (" : "",
                        BYTES_ARG(r->waiting_for), r->waiting_for.len ? ")" : "");

@@ -17,6 +17,7 @@ struct wait {
     uint32_t names_n;
     bool fail_on_rollback; /* a new version was applied: fail if it is rolled back */
     bool until_removed;    /* wait until the services no longer exist */
+    bool any_version;      /* healthy instances suffice, although an update has yet to begin */
 };
 
 /* Waits until the services are in their desired state. Prints the progress whenever it changes. */
