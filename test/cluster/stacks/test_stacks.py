@@ -6,6 +6,7 @@ import pathlib
 import shlex
 import subprocess
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
@@ -56,6 +57,10 @@ class Project:
 def has(text, *parts):
     for part in parts:
         expect_in("the output", part, text)
+
+
+def last_command(cluster):
+    return max(command["id"] for command in cluster.peers[0].ask("commands"))
 
 
 def files_with(cluster, secret):
@@ -207,10 +212,24 @@ def an_undo_returns_a_service_to_its_stack(cluster):
     p.write("services: {web: *base}\n")
     p.kith("deploy", "--remove-orphans")
     wait("the orphan to go", lambda: list(p.states()) == ["web"], 60)
-    p.kith("undo", max(command["id"] for command in cluster.peers[0].ask("commands")), "--wait")
+    p.kith("undo", last_command(cluster), "--wait")
     expect("the services", sorted(p.states()), ["db", "web"])
     expect("the data", p.inside("db", "cat /data/row"), "kept")
     p.kith("down", "--volumes")
+
+
+def a_deploy_that_is_undone_fails(cluster):
+    """The stack settles on its previous version, which is no success."""
+    p = Project(cluster, "undone", "services: {web: *base}\n")
+    p.kith("deploy")
+    before = last_command(cluster)
+    p.write("services: {web: {<<: *base, environment: [A=1], healthcheck: {test: 'false', start_period: 5m}}}\n")
+    with ThreadPoolExecutor(1) as executor:
+        deploy = executor.submit(p.kith, "deploy", status=1)
+        wait("the deploy", lambda: last_command(cluster) != before, 60)
+        p.kith("undo", last_command(cluster))
+        has(deploy.result(), "was reverted")
+    p.kith("down")
 
 
 def a_deploy_prints_little(cluster):
@@ -393,7 +412,7 @@ def main():
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
                          a_renamed_database_replaces_the_old_one, an_undo_returns_a_service_to_its_stack,
-                         a_deploy_prints_little, projects_stay_apart,
+                         a_deploy_that_is_undone_fails, a_deploy_prints_little, projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

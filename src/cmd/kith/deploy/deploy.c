@@ -181,6 +181,20 @@ static void show_output(void *conn, const struct ulid *instance, struct bytes la
     log_feed_report_last(conn, instance, label, LOG_LINES);
 }
 
+/* After an undo the stack settles too, but not on what was deployed. A token may lack the permission to see that. */
+static int fail_if_reverted(struct connection *conn, const struct ulid *id)
+{
+    struct conn_result res = connection_try(
+        conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, CONN_TIMEOUT_MS);
+    const struct commands *all = res.response;
+
+    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_COMMANDS || !all->commands_n ||
+        all->commands->state <= COMMAND_STATE_DONE)
+        return KITH_DONE;
+    return kith_failed("the deploy was reverted before it took effect: see `kith commands %s`",
+                       ulid_text(id).s);
+}
+
 static int commit_deployment(struct kith *k, struct deploy_state *d)
 {
     struct apply request = {.id = connection_new_id(),
@@ -210,6 +224,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         return KITH_FAILED;
     stacks_show_services(k, stack);
     status = kith_print(k);
+    if (status == KITH_DONE)
+        status = fail_if_reverted(&k->conn, &request.id);
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
     return status;
