@@ -1,6 +1,7 @@
 """Steps that run the everyday commands, each with a check of its effect."""
 from dataclasses import replace
 
+from convergence import persists
 from deploying import deploy, differences
 from project import STACK
 from steps.kinds import SERVERS, step
@@ -70,6 +71,8 @@ def down(world: World, how: str) -> None:
         world.snapshot, world.emptied = None, True
     outcome = world.kith("down", STACK, *["--volumes"] * (how == "volumes"), kill_after_s=0.3 * (how == "killed"))
     world.expect_effect("down", outcome, lambda: " ".join(f"{c.role} still runs" for c in world.running()), within_s=0)
+    # A deploy is refused until the services that a killed command was removing are gone.
+    persists(lambda: "removing" in str(world.query("ps", "-p", STACK)), 60)
     deploy(world, world.project)
 
 
