@@ -205,16 +205,14 @@ volumes: {rows: {}, other: {}}
 
 
 def an_undo_returns_a_service_to_its_stack(cluster):
-    """A removed orphan comes back with its anonymous volume, and `kith ps` lists it."""
-    p = Project(cluster, "again", "services: {web: *base, db: {<<: *base, image: '${IMAGES}:volume'}}\n")
+    """A removed orphan comes back, and `kith ps` lists it."""
+    p = Project(cluster, "again", "services: {web: *base, db: *base}\n")
     p.kith("deploy")
-    p.inside("db", "echo kept > /data/row")
     p.write("services: {web: *base}\n")
     p.kith("deploy", "--remove-orphans")
     wait("the orphan to go", lambda: list(p.states()) == ["web"], 60)
     p.kith("undo", last_command(cluster), "--wait")
     expect("the services", sorted(p.states()), ["db", "web"])
-    expect("the data", p.inside("db", "cat /data/row"), "kept")
     p.kith("down", "--volumes")
 
 

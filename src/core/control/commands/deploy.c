@@ -543,8 +543,7 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
     }
 }
 
-void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
-                         const struct service_spec *spec)
+void deploy_rejoin_stack(struct cmd_txn *cmd, const struct service_spec *spec)
 {
     struct stack_row stack;
 
@@ -554,8 +553,6 @@ void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
         stack_row_put(&cmd->control->context, cmd->turn, STACK_ITSELF, spec->stack.name,
                       &(struct stack_row){.name = spec->stack.name, .id = spec->stack.id});
     write_ownership(cmd, spec);
-    if (spec->data == DATA_KIND_PERSISTENT && !spec->every_host)
-        bind_slots_to_data(cmd, id, spec);
 }
 
 void deploy_finish(struct cmd_txn *cmd, const struct deploy *d)

@@ -38,9 +38,8 @@ bool deploy_write_stacks(struct cmd_txn *cmd, struct deploy *d, struct validate_
  * orphans. */
 void deploy_finish(struct cmd_txn *cmd, const struct deploy *d);
 
-/* For a service that an undo has created again: restores its stack's rows, and binds its slots to their data. */
-void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
-                         const struct service_spec *spec);
+/* For a service that an undo has created again: restores its stack's rows. */
+void deploy_rejoin_stack(struct cmd_txn *cmd, const struct service_spec *spec);
 
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_should_restart(const struct service *s);

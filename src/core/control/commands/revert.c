@@ -325,7 +325,7 @@ static void recreate_service(struct revert_plan *rv, const struct property_chang
     evict_name_owner(rv, spec.name, &id);
     cmd_txn_add_service(cmd, &id);
     desired_state_add_service(cmd, &spec, &id, &spec_id, (enum desired)a->from.number);
-    deploy_rejoin_stack(cmd, &id, &spec);
+    deploy_rejoin_stack(cmd, &spec);
 }
 
 static void reapply_version(struct cmd_txn *cmd, const struct service *s,
