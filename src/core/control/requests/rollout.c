@@ -55,6 +55,25 @@ static void print_run(struct buf *out, const struct service *s)
     arena_deinit(&mem);
 }
 
+static void print_surplus(struct buf *out, const struct context *c, const struct service *s)
+{
+    const struct instance *i;
+
+    buf_printf(out, "running instances: %u", service_count_running(&c->catalog, s));
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        struct slot slot = instance_slot(i);
+        bool is_wanted = service_is_active(&c->catalog, s) && instance_is_placed(&c->catalog, i) &&
+                         service_wants_slot(&c->catalog, s, &slot);
+
+        if (is_wanted || !instance_is_running(&c->catalog, i))
+            continue;
+        buf_str(out, "; ");
+        print_location(out, c, i);
+        buf_str(out, " has yet to stop");
+        return;
+    }
+}
+
 /* Returns false unless the service is a migration that is running. */
 static bool print_migration(struct buf *out, const struct catalog *c, const struct service *s)
 {
@@ -95,7 +114,7 @@ void rollout_print_wait_reason(struct buf *out, const struct scheduler *schedule
         print_location(out, c, p->next_to_update);
         buf_str(out, " is next");
     } else {
-        buf_printf(out, "running instances: %u", service_count_running(&c->catalog, s));
+        print_surplus(out, c, s);
     }
     arena_deinit(&mem);
     if (p->next_to_update && p->unhealthy)

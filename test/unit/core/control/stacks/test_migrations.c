@@ -230,7 +230,12 @@ static void a_stopped_service_stays_down_during_the_migration(void **state)
     (void)state;
     struct world *w = start_shop(1);
 
+    world_trait(w, "shop-web", TRAIT_DEAF);
     change(w, CHANGE(STOP, "shop-web", ));
+    const struct rollout *r =
+        world_question(w, 0, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str("shop-web")});
+
+    assert_has(r->waiting_for, "slot 0 on a has yet to stop");
     world_pass(w, SOON);
     deploy(w, 2, 2);
     world_pass(w, SOON);
