@@ -737,7 +737,8 @@ def main():
     with Lab() as lab:
         return story(*on(lab, nothing_runs_for_nobody, what_is_missing_is_said, reached_at_its_own_address, who_speaks_first,
                          requests_have_ids, one_ends_under_load, who_fails_is_left_out, who_cannot_be_reached_is_left_out,
-                         outlives_the_daemon, instances_outlast_a_slow_reload, steered_during_a_slow_reload, steered_before_the_first_reload,
+                         outlives_the_daemon, instances_outlast_a_slow_reload, steered_during_a_slow_reload,
+                         steered_before_the_first_reload,
                          finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
                          kept_connections_find_who_came_later, connections_are_reused, quiet_connections_begin,
                          the_first_call_waits, somebody_answers_for_it,
