@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/kv/kv_server.h"
 #include "core/control/storage/pool_ops.h"
@@ -287,6 +288,29 @@ static bool is_selected(const struct change_volume *change, const struct volume 
                              : bytes_equal(v->stack, change->stack));
 }
 
+/* Finds a service that no longer mounts the volume, but still runs a version that does. Its update may wait for long,
+ * as after a failed migration. */
+static const struct service *find_outdated_user(struct volume_ctx *w, const struct volume *v)
+{
+    const struct catalog *c = &w->context->catalog;
+    const struct service *s;
+    const struct instance *i;
+
+    SERVICES_FOREACH(s, c)
+    {
+        INSTANCES_FOREACH (i, service_instances(service_is_active(c, s) ? s : NULL)) {
+            if (!instance_is_running(c, i) || ulid_equal(instance_spec(i), &s->row.spec))
+                continue;
+            const struct service_spec *spec =
+                version_spec(w->turn->state, &s->id, instance_spec(i), &w->draft.mem);
+
+            if (spec && spec_mounts_volume(spec, v->name))
+                return s;
+        }
+    }
+    return NULL;
+}
+
 static enum result remove_selected(struct volume_ctx *w, struct volume_request *r)
 {
     const struct volume *v;
@@ -300,6 +324,13 @@ static enum result remove_selected(struct volume_ctx *w, struct volume_request *
             return set_response(r, RESULT_REJECTED,
                                 "the service " BYTES_FMT " mounts the volume " BYTES_FMT
                                 ": remove it or change it first",
+                                BYTES_ARG(user->row.name), BYTES_ARG(v->name));
+        user = is_selected(&r->change, v) ? find_outdated_user(w, v) : NULL;
+        if (user)
+            return set_response(r, RESULT_REJECTED,
+                                "a previous version of " BYTES_FMT
+                                " still runs with the volume " BYTES_FMT
+                                ": finish its update or stop it first",
                                 BYTES_ARG(user->row.name), BYTES_ARG(v->name));
     }
     VOLUMES_FOREACH (v, w) {

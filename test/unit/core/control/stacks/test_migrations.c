@@ -210,6 +210,25 @@ static void a_volume_moves_after_the_migration_with_the_last_version(void **stat
     }
 }
 
+static void a_volume_of_the_running_version_cannot_be_removed(void **state)
+{
+    (void)state;
+    struct mount_spec mount = {
+        .kind = MOUNT_KIND_VOLUME, .target = bytes_str("/srv"), .volume = bytes_str("uploads")};
+    struct change_volume removal = {.action = VOLUME_ACTION_REMOVE, .name = mount.volume};
+    struct world *w = start_shop(1);
+
+    deploy_with(w, 2, 2, &mount);
+    run_migration(w, 2, 0);
+    deploy(w, 3, 3);
+    run_migration(w, 3, 1);
+    assert_null(world_question(w, 0, WIRE_CHANGE_VOLUME, &removal));
+    assert_true(world_refused(w, "a previous version of shop-web"));
+    change(w, CHANGE(STOP, "shop-web", ));
+    assert_non_null(world_question(w, 0, WIRE_CHANGE_VOLUME, &removal));
+    world_free(w);
+}
+
 static void a_reboot_does_not_wait_for_a_failed_migration(void **state)
 {
     (void)state;
@@ -324,6 +343,7 @@ int main(void)
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
         cmocka_unit_test(the_previous_version_outlives_a_failed_migration),
         cmocka_unit_test(a_volume_moves_after_the_migration_with_the_last_version),
+        cmocka_unit_test(a_volume_of_the_running_version_cannot_be_removed),
         cmocka_unit_test(a_reboot_does_not_wait_for_a_failed_migration),
         cmocka_unit_test(a_stopped_service_stays_down_during_the_migration),
         cmocka_unit_test(the_site_survives_random_deploys_and_faults),
