@@ -133,6 +133,18 @@ static const char *attach_loop_device(struct pool *p)
     return NULL;
 }
 
+/* Lets the kernel detach the device when its last user is gone. This precedes the mount, during which a task can be
+ * killed: the device would otherwise keep the space of a deleted pool. */
+static bool set_autoclear(int loop)
+{
+    struct loop_info64 info;
+
+    if (ioctl(loop, LOOP_GET_STATUS64, &info) != 0)
+        return false;
+    info.lo_flags |= LO_FLAGS_AUTOCLEAR;
+    return ioctl(loop, LOOP_SET_STATUS64, &info) == 0;
+}
+
 static bool mount_image(struct pool *p)
 {
     const char *device = attach_loop_device(p);
@@ -140,6 +152,7 @@ static bool mount_image(struct pool *p)
     if (!device)
         return false;
     int loop = open(device, O_RDONLY | O_CLOEXEC);
+    bool autoclear = loop >= 0 && set_autoclear(loop);
     bool ok = mount(device, p->root, "btrfs", MS_NOATIME, "nodiscard") == 0;
 
     if (!ok && errno == ENODEV)
@@ -147,10 +160,10 @@ static bool mount_image(struct pool *p)
     else if (!ok)
         backup_job_fail(p->job, "cannot mount %s: %s; `dmesg` has the cause", p->image,
                         strerror(errno));
-    if (loop >= 0) { /* the kernel detaches a busy device when its last user is gone */
+    if (loop >= 0 && !autoclear) /* this has the same effect on a busy device */
         (void)ioctl(loop, LOOP_CLR_FD);
+    if (loop >= 0)
         close(loop);
-    }
     return ok;
 }
 
