@@ -99,6 +99,20 @@ static bool has_departure(const struct mesh_service *s)
     return i < s->servers_n;
 }
 
+void haproxy_steps_distrust_weights(struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (!s->configured || !has_departure(s))
+            continue;
+        for (uint32_t i = 0; i < s->servers_n; i++) {
+            if (s->servers[i].weight)
+                s->servers[i].applied_weight = 0;
+        }
+    }
+}
+
 /* With `reweight`, also sets the server's weight: an earlier daemon may have left it at 0. */
 static void keep_serving(struct buf *out, const struct mesh_service *s, struct mesh_server *server,
                          bool reweight)

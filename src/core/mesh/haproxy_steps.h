@@ -14,6 +14,10 @@ void haproxy_steps_write(struct buf *out, struct mesh *m);
  * server, and HAProxy refuses commands for servers that it lacks. */
 void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m);
 
+/* Call before haproxy_steps_write() during a reload. The worker that still serves may have other weights than the new
+ * configuration, so they are sent again before a server leaves. Otherwise all that remain could have a weight of 0. */
+void haproxy_steps_distrust_weights(struct mesh *m);
+
 /* The cursor of haproxy_delete_next_draining(), zeroed at the start. That function appends the command that deletes the
  * next draining server, or returns false at the end. HAProxy refuses the command while the server has connections.
  * On success call mesh_server_deleted(), and otherwise retry later. */

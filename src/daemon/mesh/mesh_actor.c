@@ -124,6 +124,8 @@ static void send_commands(struct mesh_actor *a, struct bytes commands)
 static void send_runtime_updates(struct mesh_actor *a)
 {
     struct buf commands = {0};
+    if (a->state == PROXY_LOADING)
+        haproxy_steps_distrust_weights(&a->mesh);
     haproxy_steps_write(&commands, &a->mesh);
     /* A worker that is starting would lack a certificate that its predecessor serves already. */
     if (a->state == PROXY_UP)

@@ -276,6 +276,32 @@ def instances_outlast_a_slow_reload(lab):
     expect("instances during the reload", running, 6)
 
 
+def inherited_weights_cost_no_request(lab):
+    """The previous daemon left a weight of 0 on the instances that remain, and the others leave during the first reload"""
+    at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
+    config = pathlib.Path(peer.data, "mesh", "haproxy.cfg")
+    peer.kith("scale", "web", "3")
+    wait("three answer", lambda: len(who(at)) == 3, 30)
+    kept = [i["id"] for i in peer.ask("instances", "web") if str(i["slot"]) != "2"]
+    peer.kill()
+    before = config.read_text()
+    with socket.socket(socket.AF_UNIX) as admin:
+        admin.connect(str(max(config.parent.glob("data/haproxy/0/admin*"), key=os.path.getmtime)))
+        admin.sendall(";".join("set server web/%s weight 0" % name for name in kept).encode() + b"\n")
+        expect("HAProxy's response", admin.makefile().read().strip(), "")
+    with Load(at) as load:
+        os.kill(master, signal.SIGSTOP)
+        try:
+            peer.start()
+            wait("the reload begins", lambda: config.read_text() != before, 60)
+            peer.kith("scale", "web", "2")
+            wait("the others answer", lambda: set(kept) & set(who(at)), 15)
+        finally:
+            os.kill(master, signal.SIGCONT)
+        wait("one ends", lambda: len(peer.ask("instances", "web")) == 2, 30)
+    load.expect_no_error()
+
+
 def steered_before_the_first_reload(lab):
     """A daemon is killed during a reload. The next one delays its own reload for an unknown service, but takes instances out"""
     at, master, peer = lab.at("web"), lab.haproxies()[0], lab.peers[0]
@@ -738,7 +764,7 @@ def main():
         return story(*on(lab, nothing_runs_for_nobody, what_is_missing_is_said, reached_at_its_own_address, who_speaks_first,
                          requests_have_ids, one_ends_under_load, who_fails_is_left_out, who_cannot_be_reached_is_left_out,
                          outlives_the_daemon, instances_outlast_a_slow_reload, steered_during_a_slow_reload,
-                         steered_before_the_first_reload,
+                         inherited_weights_cost_no_request, steered_before_the_first_reload,
                          finds_it_without_its_sockets, starts_again_at_once, new_services_and_programs,
                          kept_connections_find_who_came_later, connections_are_reused, quiet_connections_begin,
                          the_first_call_waits, somebody_answers_for_it,
