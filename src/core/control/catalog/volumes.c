@@ -192,7 +192,7 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
         const struct service_spec *spec =
             s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
 
-        if (spec_uses_volumes(&c->volumes, spec)) {
+        if (spec && spec_uses_volumes(&c->volumes, spec)) {
             users[users_n++] = (struct user){s, spec, false};
             mounts_n += spec->container.mounts_n + 1;
         }
