@@ -130,6 +130,9 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
                                "the password does not open %s: set the secret to the one that "
                                "the repository was created with",
                                r->repository);
+    /* restic may exit before it has passed on more of ssh's warning than the frame around it. */
+    if (strstr(p->errors, "subprocess ssh: @@@") && !strstr(p->errors, "UNPROTECTED PRIVATE KEY"))
+        return backup_job_fail(r->job, "restic: Host key verification failed.");
     /* After errors in single files, the last line only counts them. */
     const char *first = find_last_line(p->errors, "ignoring error for ", mem);
 
