@@ -3,6 +3,7 @@
 #include "core/network/network_range.h"
 #include "daemon/network/network_tool.h"
 #include "daemon/network/wireguard.h"
+#include "lib/os/clock.h"
 #include "lib/os/log.h"
 #include "workload/runtime/netdev.h"
 #include "workload/runtime/rundir.h"
@@ -16,6 +17,10 @@
 
 #define SETUP_FILE   "tunnel"
 #define DISCARD_PORT 9
+
+#define HANDSHAKE_PERIOD (240 * KITH_MS)
+#define HANDSHAKE_WINDOW (40 * KITH_MS)
+#define HANDSHAKE_WAITS  4 /* a busy host can sleep through its window */
 
 void tunnel_init(struct tunnel *t, const char *dir, const struct ulid *node)
 {
@@ -144,6 +149,25 @@ static void trigger_handshake(const struct tunnel_peer *peer)
     close(fd);
 }
 
+kith_time tunnel_handshake_delay_us(uint32_t own_block, uint32_t peer_block, kith_time wall_us)
+{
+    kith_time offset_us = own_block < peer_block ? 0 : HANDSHAKE_PERIOD / 2;
+    kith_time phase_us = (wall_us + offset_us) % HANDSHAKE_PERIOD;
+
+    return phase_us < HANDSHAKE_WINDOW ? 0 : HANDSHAKE_PERIOD - phase_us;
+}
+
+static void await_handshake_window(uint32_t own_block, uint32_t peer_block)
+{
+    for (int i = 0; i < HANDSHAKE_WAITS; i++) {
+        kith_time delay_us = tunnel_handshake_delay_us(own_block, peer_block, clock_wall_us());
+
+        if (!delay_us)
+            return;
+        usleep((useconds_t)delay_us);
+    }
+}
+
 static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *changed)
 {
     uint32_t at = 0;
@@ -158,6 +182,7 @@ static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *ch
             continue;
         remove_record(t);
         *changed = true;
+        await_handshake_window(plan->block, peer->block);
         error = wireguard_apply(&(struct wireguard_change){
             .link = t->name, .peer = peer, .keepalive = plan->behind_nat});
         if (!error)

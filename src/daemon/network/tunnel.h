@@ -9,6 +9,7 @@
  */
 #include "core/wire/gen/network.h"
 #include "lib/base/arena.h"
+#include "lib/base/time.h"
 #include "lib/base/ulid.h"
 #include "workload/runtime/netlink.h"
 
@@ -33,5 +34,9 @@ int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_
                  uint32_t mtu, struct buf *why);
 /* Discards the recorded configuration. Call after the link was deleted. */
 void tunnel_forget(struct tunnel *t);
+
+/* How long this host waits before it adds a peer. WireGuard discards two handshakes that cross, and retries only after
+ * 5 s. Hosts learn of each other at the same moment, so the two ends take turns by the wall clock. */
+kith_time tunnel_handshake_delay_us(uint32_t own_block, uint32_t peer_block, kith_time wall_us);
 
 #endif

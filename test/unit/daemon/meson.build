@@ -1,4 +1,5 @@
 unit_modules = [
+    'network/tunnel',
     'net/listen_addresses',
     'lineage',
     'log_throttle',
