@@ -35,11 +35,12 @@ struct members;
  *   1  release 0.1
  *   2  stores and forwards rows that it cannot decode (core/state/merge.h)
  *   3  secrets, roles, the audit log, the message bus, feature flags, key rotation, standby clusters
- *   4  stacks, private networks, volumes, and everything else added before the next release
+ *   4  stacks, private networks, volumes
+ *   5  releases of stacks, and everything else added since version 0.3.0
  *
  * The fields of a service specification declare their levels in proto/service.toml.
  */
-#define FEATURE_LEVEL      4
+#define FEATURE_LEVEL      5
 #define FEATURE_VERSIONS   2 /* version history of services */
 #define FEATURE_HOST_QUERY 2 /* a slot moves only after its previous host was queried */
 #define FEATURE_DOLLAR     2 /* the escape ${$} in service variables */
