@@ -1289,6 +1289,41 @@ components:
         notes: {type: array, items: {type: string}, description: 'Warnings, such as unset variables, and services that cannot fail over.'}
       required: [plan, notes]
       additionalProperties: false
+    Release:
+      type: object
+      description: One deploy of a stack.
+      properties:
+        release: {type: string, description: 'Its number, with a suffix such as .2 if a partition has repeated it.'}
+        id: {$ref: '#/components/schemas/Ulid'}
+        state: {type: string, enum: [migrating, rolling, live, replaced, superseded, failing, failed, cancelled]}
+        created: {type: string, format: date-time}
+        ended: {type: [string, 'null'], format: date-time}
+        by: {type: string}
+        commit: {type: string}
+        description: {type: string}
+        drift: {type: array, items: {type: string}, description: The services that differ from the live release.}
+        failure: {type: [string, 'null']}
+        services:
+          type: array
+          description: Empty in a list of releases.
+          items:
+            type: object
+            properties:
+              name: {type: string, description: The name within the stack.}
+              service: {type: string, description: The full name of the service.}
+              role: {type: string, enum: [deployed, migration, skipped, untouched, removed]}
+              changed: {type: boolean}
+              version: {$ref: '#/components/schemas/Ulid'}
+              image: {type: string}
+              digest: {type: string}
+              replicas: {type: integer}
+              drift: {type: string}
+    ReleaseRollback:
+      type: object
+      properties:
+        release: {type: string, description: A number or an ID. The default is the last successful release before the newest change.}
+        keep: {type: array, items: {type: string}, description: Services that stay as they are.}
+        downgrade: {type: boolean, description: Data services may return to an earlier image.}
     Stack:
       type: object
       description: A named set of services that are deployed together.
@@ -1297,6 +1332,7 @@ components:
         id: {$ref: '#/components/schemas/Ulid'}
         deployed: {type: string, format: date-time}
         by: {type: string, description: Who deployed it last.}
+        release: {type: integer, description: The number of its newest release. 0 if it has none.}
         origin: {type: string, description: The repository or directory that it was deployed from.}
         volumes: {type: array, items: {type: string}, description: The named volumes that it owns.}
         services:
@@ -1310,7 +1346,7 @@ components:
               digest: {type: string}
               state:
                 type: string
-                enum: [healthy, running, starting, updating, degraded, completed, scheduled, failed, stopped, removing]
+                enum: [healthy, running, starting, updating, degraded, down, completed, skipped, scheduled, failed, stopped, removing]
               ready: {type: integer}
               wanted: {type: integer}
               settled: {type: boolean}

@@ -59,6 +59,7 @@ kith_files = files(
     'kith/deploy/flags_report.c',
     'kith/deploy/import.c',
     'kith/deploy/push.c',
+    'kith/deploy/releases.c',
     'kith/deploy/stacks.c',
     'kith/groups.c',
     'kith/help.c',

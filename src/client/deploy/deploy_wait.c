@@ -1,6 +1,7 @@
 #include "client/deploy/deploy_wait.h"
 
 #include "client/deploy/deploy_progress.h"
+#include "core/wire/gen/release.h"
 
 #include <unistd.h>
 
@@ -11,6 +12,8 @@
 #define CRASH_LOOP_EXITS 9
 /* Long enough for another host to be tried, and for a stopping instance to free its resources. */
 #define BLOCKED_US (10 * KITH_SEC)
+/* How long the outcome of a release may lag behind the failure of its service. */
+#define OUTCOME_US (3 * KITH_SEC)
 
 struct service_progress {
     struct ulid instance; /* `initial_exits` is its exit count when first seen */
@@ -24,6 +27,8 @@ struct wait_state {
     const struct deploy_watch *watch;
     struct service_progress *watched; /* one for each service */
     struct deploy_progress *progress;
+    const struct release_info *release; /* of the last poll; NULL if the deploy has none */
+    kith_time failing_since_us;
     const struct stack_info *settled;
 };
 
@@ -61,6 +66,21 @@ static bool is_removing(const struct stack_info *stack)
     return false;
 }
 
+static void print_release_state(const struct release_info *r)
+{
+    if (r->stage == RELEASE_STAGE_ROLLING)
+        kith_progress("release " BYTES_FMT " is still in progress: `kith release cancel` ends it",
+                      BYTES_ARG(r->name));
+    else if (r->stage != RELEASE_STAGE_LIVE && r->fallback)
+        kith_progress("release " BYTES_FMT " failed: the stack returns to release %u%s",
+                      BYTES_ARG(r->name), r->fallback,
+                      r->stage == RELEASE_STAGE_FAILING ? " once no migration runs" : "");
+    else if (r->stage != RELEASE_STAGE_LIVE)
+        kith_progress("release " BYTES_FMT " failed, and nothing is reverted", BYTES_ARG(r->name));
+    for (uint32_t i = 0; i < r->kept_n; i++)
+        kith_progress("note: " BYTES_FMT " stays on its new version", BYTES_ARG(r->kept[i]));
+}
+
 static int fail_with_output(const struct wait_state *w, const char *code,
                             const struct stack_service *s, const char *what, struct bytes why)
 {
@@ -68,8 +88,32 @@ static int fail_with_output(const struct wait_state *w, const char *code,
         w->watch->show_output(w->watch->user, &s->instance, s->name);
         kith_progress("more output: kith logs %s", ulid_text(&s->instance).s);
     }
+    if (w->release)
+        print_release_state(w->release);
     return kith_failed_with(code, BYTES_FMT " %s" BYTES_FMT "; see `kith why " BYTES_FMT "`",
                             BYTES_ARG(s->name), what, BYTES_ARG(why), BYTES_ARG(s->service));
+}
+
+static int check_release(const struct wait_state *w)
+{
+    const struct release_info *r = w->release;
+
+    if (r->stage == RELEASE_STAGE_ROLLING && r->superseded_by.len)
+        return kith_failed("release " BYTES_FMT " was superseded by release " BYTES_FMT
+                           " before it took effect: see `kith releases`",
+                           BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
+    if (r->stage < RELEASE_STAGE_FAILING)
+        return KITH_DONE;
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        struct stack_service s = {.service = r->services[i].service,
+                                  .name = r->services[i].name,
+                                  .instance = r->failed_instance};
+
+        if (bytes_equal(s.service, r->failed_service))
+            return fail_with_output(w, "service_failed", &s, "", r->failure);
+    }
+    print_release_state(r);
+    return kith_failed("the deploy was " BYTES_FMT, BYTES_ARG(r->failure));
 }
 
 static const struct stack_service *find_service(const struct stack_info *stack, struct bytes name)
@@ -81,35 +125,87 @@ static const struct stack_service *find_service(const struct stack_info *stack, 
     return NULL;
 }
 
+static bool is_outcome_due(struct wait_state *w)
+{
+    if (!w->failing_since_us)
+        w->failing_since_us = clock_now_us();
+    return w->release && w->release->stage == RELEASE_STAGE_ROLLING &&
+           clock_now_us() < w->failing_since_us + OUTCOME_US;
+}
+
 /* Sets *ret_pending to a service that has not settled, or NULL. */
-static int check_services(const struct wait_state *w, const struct stack_info *stack,
+static int check_services(struct wait_state *w, const struct stack_info *stack,
                           const struct stack_service **ret_pending)
 {
     bool removing = is_removing(stack);
 
     *ret_pending = NULL;
     for (uint32_t i = 0; i < w->watch->count; i++) {
-        const struct stack_service *s = find_service(stack, w->watch->specs[i].name);
+        const struct stack_service *s = find_service(stack, w->watch->services[i].name);
 
         if (!s)
             return kith_failed(BYTES_FMT " was removed during the deploy",
-                               BYTES_ARG(w->watch->specs[i].name));
-        if (s->failure.len)
+                               BYTES_ARG(w->watch->services[i].name));
+        if (s->failure.len && !is_outcome_due(w))
             return fail_with_output(w, "service_failed", s, "", s->failure);
-        if (is_crash_looping(&w->watched[i], s))
+        if (is_crash_looping(&w->watched[i], s) && !is_outcome_due(w))
             return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waiting_for);
         if (is_blocked_too_long(&w->watched[i], s, removing))
-            return kith_failed_with(
-                "service_failed",
-                BYTES_FMT " cannot start: " BYTES_FMT "; see `kith why " BYTES_FMT "`",
-                BYTES_ARG(s->name), BYTES_ARG(s->blocked), BYTES_ARG(s->service));
+            return fail_with_output(w, "service_failed",
+                                    &(struct stack_service){.service = s->service, .name = s->name},
+                                    "cannot start: ", s->blocked);
         deploy_progress_update(w->progress, i, s, clock_now_us());
         /* Prefer a service without dependencies, which is more likely the cause. */
-        if (!s->settled && (!*ret_pending || !w->watch->specs[i].depends_on_n))
+        if (!s->settled && (!*ret_pending || !w->watch->services[i].has_dependencies))
             *ret_pending = s;
     }
     deploy_progress_draw(w->progress);
     return KITH_DONE;
+}
+
+/* Returns NULL if the host does not respond. The release is read last, so it explains what the services show. */
+static const struct stack_list *poll_host(struct connection *conn, struct wait_state *w)
+{
+    struct ulid_text id = ulid_text(&w->watch->command);
+    struct conn_result res =
+        connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){w->watch->stack}, REQUEST_MS);
+    const struct stack_list *all =
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_STACK_LIST ? res.response : NULL;
+
+    if (all && all->stacks_n && all->stacks->release)
+        res = connection_try(conn, WIRE_GET_RELEASES,
+                             &(struct get_releases){w->watch->stack, bytes_str(id.s)}, REQUEST_MS);
+    if (res.result == KITH_CLIENT_UNREACHABLE)
+        connection_close(conn);
+    const struct release_list *found =
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_RELEASE_LIST ? res.response : NULL;
+
+    w->release = found && found->releases_n ? found->releases : NULL;
+    return res.result == KITH_CLIENT_OK ? all : NULL;
+}
+
+/* After an undo the stack settles too, but not on what was deployed. A token may lack the permission to see that. */
+static int fail_if_reverted(struct connection *conn, const struct ulid *id)
+{
+    struct conn_result res = connection_try(
+        conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, CONN_TIMEOUT_MS);
+    const struct commands *all = res.response;
+
+    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_COMMANDS || !all->commands_n ||
+        all->commands->state <= COMMAND_STATE_DONE)
+        return KITH_DONE;
+    return kith_failed("the deploy was reverted before it took effect: see `kith commands %s`",
+                       ulid_text(id).s);
+}
+
+static int fail_at_timeout(const struct wait_state *w, const struct stack_service *pending)
+{
+    if (pending)
+        return fail_with_output(w, "wait_timeout", pending,
+                                "is not ready within the timeout: ", pending->waiting_for);
+    return kith_failed_with(
+        "wait_timeout",
+        "these services are ready, but the release still waits for a migration or an earlier update: see `kith ps`");
 }
 
 static int poll_until_settled(struct connection *conn, struct wait_state *w)
@@ -118,14 +214,10 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
 
     for (;; usleep(POLL_US)) {
         arena_reset(conn->mem);
-        struct conn_result res = connection_try(conn, WIRE_GET_STACKS,
-                                                &(struct get_stacks){w->watch->stack}, REQUEST_MS);
-        const struct stack_list *all = res.response;
+        const struct stack_list *all = poll_host(conn, w);
         const struct stack_service *pending;
 
-        if (res.result == KITH_CLIENT_UNREACHABLE)
-            connection_close(conn);
-        if (res.result != KITH_CLIENT_OK || res.kind != WIRE_STACK_LIST) {
+        if (!all) {
             if (clock_now_us() >= deadline_us)
                 return kith_failed_with(
                     "wait_timeout",
@@ -134,15 +226,14 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
         }
         if (!all->stacks_n)
             return kith_failed("the stack was removed during the deploy, or you may not see it");
-        if (check_services(w, all->stacks, &pending))
+        if ((w->release && check_release(w)) || check_services(w, all->stacks, &pending))
             return KITH_FAILED;
-        if (pending && clock_now_us() >= deadline_us)
-            return fail_with_output(w, "wait_timeout", pending,
-                                    "is not ready within the timeout: ", pending->waiting_for);
-        if (!pending) {
+        if (!pending && (!w->release || w->release->stage == RELEASE_STAGE_LIVE)) {
             w->settled = all->stacks;
-            return KITH_DONE;
+            return fail_if_reverted(conn, &w->watch->command);
         }
+        if (clock_now_us() >= deadline_us)
+            return fail_at_timeout(w, pending);
     }
 }
 
@@ -152,8 +243,9 @@ const struct stack_info *deploy_wait(struct connection *conn, const struct deplo
     struct wait_state w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
 
     w.progress = deploy_progress_new(watch->count);
-    (void)poll_until_settled(conn, &w);
+    int status = poll_until_settled(conn, &w);
+
     deploy_progress_free(w.progress);
     arena_deinit(&mem);
-    return w.settled;
+    return status == KITH_DONE ? w.settled : NULL;
 }

@@ -123,7 +123,7 @@ static int kith_compose_keys(struct kith *k)
 }
 
 static const struct verb verbs[] = {
-    {"deploy", "", 0, 0,
+    {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(ADOPT) | F(REMOVE_ORPHANS) | F(PULL) |
          F(BUILD) | F(NO_BUILD) | F(BUILDER) | F(DETACH) | F(IMPORT_VOLUMES) | F(CLONE_FROM) |
          F(EMPTY) | F(SYNC) | F(ACK) | F(WAIT),
@@ -131,8 +131,24 @@ static const struct verb verbs[] = {
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one\n"
      "fails, it prints the reason and the last log lines, and exits with 1. The default of --timeout is\n"
      "10m. It needs skopeo to resolve images. As in Docker Compose, --wait overrides --detach. Services\n"
-     "with `build` are built with the local docker, podman or buildah, and pushed to the hosts.\n",
+     "with `build` are built with the local docker, podman or buildah, and pushed to the hosts.\n"
+     "With names, it deploys only those services and their dependencies. A release that fails is reverted.\n",
      "kith deploy -f compose.prod.yaml -p shop", kith_deploy},
+    {"releases", "[STACK]", 0, 1, COMPOSE_FLAGS, "list the releases of a stack",
+     "Each deploy, rollback and undo is a release. DRIFT names the services that differ from the live one.\n",
+     "kith releases shop", kith_releases},
+    {"release show", "[RELEASE]", 0, 1, COMPOSE_FLAGS,
+     "show a release with its services and images", "The default is the newest release.\n",
+     "kith release show -p shop 7", kith_release_show},
+    {"release rollback", "[RELEASE]", 0, 1, COMPOSE_FLAGS | F(KEEP) | F(DOWNGRADE) | F(DETACH),
+     "take a whole stack back to an earlier release",
+     "It makes a new release from the versions of that one, and waits as `kith deploy` does. The default is\n"
+     "the last successful release before the newest change. Migrations do not run, and data stay as they\n"
+     "are. Services that were added since are removed, and keep their volumes.\n",
+     "kith release rollback -p shop 6", kith_release_rollback},
+    {"release cancel", "", 0, 0, COMPOSE_FLAGS, "end the release that is in progress",
+     "The stack returns to the live release. A running migration is stopped, and may be left half done.\n",
+     "kith release cancel -p shop", kith_release_cancel},
     {"push", "IMAGE", 1, 1, F(STACK) | F(SERVICE) | F(AS) | F(BUILDER) | F(UNTAG),
      "send a local image to the cluster, without a registry",
      "IMAGE is an image of docker, podman or buildah, oci:PATH[:NAME], or docker-archive:PATH[:NAME]. Only\n"

@@ -10,6 +10,7 @@
 #include "core/control/bus/bus_start.h"
 #include "core/control/commands/cmd_tracker.h"
 #include "core/control/commands/executor.h"
+#include "core/control/commands/release_watch.h"
 #include "core/control/common/context.h"
 #include "core/control/control.h"
 #include "core/control/endpoints/endpoint_set.h"
@@ -52,6 +53,7 @@ struct control {
     struct key_store kv;
     struct cmd_tracker cmd_tracker;
     struct executor executor;
+    struct release_watch release_watch;
     struct host_queries pending_reads;
     struct control_metrics metrics;
     struct mesh_trust mesh_trust;

@@ -112,6 +112,9 @@ int state_delete(struct state *s, enum table_id table, struct bytes key, uint64_
  * that has not arrived yet. Only for tables ordered by timestamp. */
 int state_delete_unseen(struct state *s, enum table_id table, struct bytes key);
 
+/* Returns a timestamp between those of this host's last write and its next one. */
+uint64_t state_next_stamp(struct state *s);
+
 /* A blind write: like state_put(), or state_delete() for an empty value, on behalf of a writer that had not seen the
  * held row. Every replica keeps the replaced row as a conflict. Only for tables ordered by timestamp. */
 int state_replace(struct state *s, enum table_id table, struct bytes key, struct bytes value);

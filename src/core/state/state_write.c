@@ -16,6 +16,11 @@ static uint64_t next_stamp(struct state *s, const struct row *current)
     return stamp;
 }
 
+uint64_t state_next_stamp(struct state *s)
+{
+    return next_stamp(s, /* current= */ NULL);
+}
+
 /* A host whose clock is ahead stamps admissions with the majority's time. */
 static uint64_t next_admission_stamp(const struct state *s, const struct row *current)
 {

@@ -9,6 +9,7 @@
 #include "core/wire/gen/graph.h"
 #include "core/wire/gen/holder.h"
 #include "core/wire/gen/image.h"
+#include "core/wire/gen/release.h"
 #include "core/wire/gen/rotation.h"
 #include "core/wire/gen/secret.h"
 #include "core/wire/gen/snapshot.h"
@@ -102,6 +103,8 @@ static const struct table_schema schemas[TABLE_COUNT] = {
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_HTTPS),
     TABLE(STACK, &stack_row_struct, RULE_STAMP, 2, STATE_KEY_MAX,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING),
+    TABLE(RELEASE, &release_row_struct, RULE_MAJOR, 26, 89,
+          CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_CATALOG),
     TABLE(SEALING_KEY, &sealing_key_row_struct, RULE_STAMP, 65, 65,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_HTTPS),
     TABLE(PAST_EDGES, &past_edges_row_struct, RULE_STAMP, 16, 16,

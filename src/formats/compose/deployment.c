@@ -78,6 +78,20 @@ static const struct image_metadata *choose_image(struct compose_context *c,
     return NULL;
 }
 
+static bool has_inactive_user(const struct compose_project *project,
+                              const struct image_metadata *image)
+{
+    const struct tree *service;
+
+    TREE_EACH (service, project->inactive) {
+        const struct tree *name = tree_get(service, "image");
+
+        if (name && image->digest.len && bytes_equal_str(image->reference, name->text))
+            return true;
+    }
+    return false;
+}
+
 /* Lists each distinct image once. It is resolved again if any of its services requires that. */
 static struct image_metadata *list_images(struct translate_options *options,
                                           struct compose_context *c,
@@ -86,7 +100,9 @@ static struct image_metadata *list_images(struct translate_options *options,
                                           const struct compose_resolver *resolver)
 {
     const struct tree *models = tree_get(project->model, "services");
-    struct image_metadata *images = arena_array(c->mem, services->count, sizeof(*images));
+    struct image_metadata *images = arena_array(
+        c->mem, services->count + (resolver->deployed ? resolver->deployed->images_n : 0),
+        sizeof(*images));
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < services->count; i++) {
@@ -100,6 +116,16 @@ static struct image_metadata *list_images(struct translate_options *options,
         else if (at == count)
             wire_copy(c->mem, &image_metadata_struct, &images[at], chosen);
         count += at == count;
+    }
+    /* An inactive service must keep its digest for its next deploy. */
+    for (uint32_t i = 0; resolver->deployed && i < resolver->deployed->images_n &&
+                         count < DEPLOYMENT_IMAGES_MAX_ITEMS;
+         i++) {
+        const struct image_metadata *image = &resolver->deployed->images[i];
+
+        if (find_image(images, count, image->reference) == count &&
+            has_inactive_user(project, image))
+            wire_copy(c->mem, &image_metadata_struct, &images[count++], image);
     }
     options->images = images;
     options->images_n = count;
@@ -128,6 +154,22 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
     return compose_translate(services, c, project, options);
 }
 
+static const struct rollback_policy *list_policies(const struct compose_project *project,
+                                                   struct arena *mem)
+{
+    const struct tree *models = tree_get(project->model, "services");
+    struct rollback_policy *policies = arena_array(mem, models->count, sizeof(*policies));
+
+    for (uint32_t i = 0; i < models->count; i++) {
+        policies[i].built = tree_get(models->items[i], "build") != NULL;
+        if (tree_is(models->items[i], "x-kith.on_rollback", "keep"))
+            policies[i].on_rollback = ON_ROLLBACK_KEEP;
+        else if (tree_is(models->items[i], "x-kith.on_rollback", "revert"))
+            policies[i].on_rollback = ON_ROLLBACK_REVERT;
+    }
+    return policies;
+}
+
 bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                            const struct compose_project *project, const struct translated *services,
                            const struct translate_options *options)
@@ -145,7 +187,9 @@ bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                                             .bundles = services->bundles,
                                             .bundles_n = services->count,
                                             .images = options->images,
-                                            .images_n = options->images_n}};
+                                            .images_n = options->images_n,
+                                            .policies = list_policies(project, c->mem),
+                                            .policies_n = services->count}};
     wire_encode_unchecked(&encoded, &get_plan_struct, ret);
     bool fits = encoded.len + ENVELOPE_RESERVE <= FRAME_MAX_BYTES;
 

@@ -63,7 +63,7 @@ static bool is_active(const struct tree *service, const struct tree *active)
 }
 
 static void select_services(struct compose_context *c, struct compose_project *p,
-                            const struct tree *profiles)
+                            const struct tree *profiles, struct compose_list named)
 {
     struct tree *all = tree_get(p->model, "services"), *item;
     struct tree *active = tree_new(c, TREE_MAP, all->at);
@@ -76,6 +76,12 @@ static void select_services(struct compose_context *c, struct compose_project *p
     }
     if (!tree_count(profiles)) /* Compose then activates the profile with the empty name */
         tree_put(c, active, "", TREE_NULL, "");
+    for (uint32_t i = 0; i < named.count; i++) { /* naming a service activates its profiles */
+        if (!tree_get(all, named.items[i]))
+            compose_error(c, all->at, "there is no service %s", named.items[i]);
+        TREE_EACH (item, tree_get(tree_get(all, named.items[i]), "profiles"))
+            tree_put(c, active, item->text, TREE_NULL, "");
+    }
     p->inactive = tree_new(c, TREE_MAP, all->at);
     TREE_EACH (item, all)
         tree_set(c, is_active(item, active) ? services : p->inactive, item->key, item);
@@ -355,8 +361,24 @@ static void check_dependencies(struct compose_context *c, const struct compose_p
     tree_put(c, state, service->key, TREE_BOOL, "true");
 }
 
+/* The search for dependencies visits exactly the services that the named ones need. */
+static void keep_named_services(struct compose_context *c, struct compose_project *p,
+                                struct compose_list named, struct tree *visited)
+{
+    struct tree *all = tree_get(p->model, "services"), *item;
+
+    for (uint32_t i = 0; i < named.count; i++) {
+        if ((item = tree_get(all, named.items[i])) != NULL && !tree_get(visited, item->key))
+            check_dependencies(c, p, item, visited);
+    }
+    struct tree *services = tree_set(c, p->model, "services", tree_new(c, TREE_MAP, all->at));
+
+    TREE_EACH (item, all)
+        tree_set(c, tree_get(visited, item->key) ? services : p->inactive, item->key, item);
+}
+
 void normalize_project(struct compose_context *c, struct compose_project *project,
-                       const struct tree *profiles)
+                       const struct tree *profiles, struct compose_list named)
 {
     struct tree *model = project->model, *state = tree_new(c, TREE_MAP, model->at), *service;
 
@@ -373,9 +395,11 @@ void normalize_project(struct compose_context *c, struct compose_project *projec
     check_names(c, tree_get(model, "services"));
     if (c->errors_n)
         return;
-    select_services(c, project, profiles);
+    select_services(c, project, profiles, named);
     TREE_EACH (service, tree_get(model, "services"))
         complete_service(c, project, service);
+    if (named.count && !c->errors_n)
+        keep_named_services(c, project, named, state);
     keep_used_resources(c, project);
     TREE_EACH (service, tree_get(model, "services")) {
         if (!tree_get(state, service->key))

@@ -9,8 +9,8 @@
 
 #define COMPOSE_MAX_SERVICES 512u
 
-/* `profiles` lists the active profiles; "*" activates all. */
+/* `profiles` lists the active profiles; "*" activates all. `services` is as in struct compose_options. */
 void normalize_project(struct compose_context *c, struct compose_project *project,
-                       const struct tree *profiles);
+                       const struct tree *profiles, struct compose_list services);
 
 #endif

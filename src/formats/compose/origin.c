@@ -4,6 +4,9 @@
 
 #include <string.h>
 
+#define SHA1_DIGITS   40
+#define SHA256_DIGITS 64
+
 /* Returns "" if the file cannot be read. */
 static char *read_text(const struct compose_files *files, const char *directory, const char *name,
                        struct arena *mem)
@@ -24,14 +27,22 @@ static char *first_line(char *text)
 }
 
 /* In a worktree or submodule, .git is a file that names the real directory. */
-static char *read_config(const struct compose_files *files, const char *root, struct arena *mem)
+static const char *find_git_directory(const struct compose_files *files, const char *root,
+                                      struct arena *mem)
 {
     char *link = first_line(read_text(files, root, ".git", mem));
-    const char *git =
-        scalars_join_path(mem, root, strncmp(link, "gitdir: ", 8) == 0 ? link + 8 : ".git");
+
+    return scalars_join_path(mem, root, strncmp(link, "gitdir: ", 8) == 0 ? link + 8 : ".git");
+}
+
+/* Reads a file that all worktrees of the repository share. */
+static char *read_common(const struct compose_files *files, const char *root, const char *name,
+                         struct arena *mem)
+{
+    const char *git = find_git_directory(files, root, mem);
 
     git = scalars_join_path(mem, git, first_line(read_text(files, git, "commondir", mem)));
-    return read_text(files, git, "config", mem);
+    return read_text(files, git, name, mem);
 }
 
 /* https://user:token@host/a/b.git and git@host:a/b both become host/a/b. */
@@ -66,7 +77,7 @@ static const char *find_origin_url(char *config)
     return NULL;
 }
 
-const char *compose_origin(const struct compose_project *project, struct arena *mem)
+static const char *find_checkout(const struct compose_project *project, struct arena *mem)
 {
     const struct compose_files *files = &project->files;
     const char *root = project->directory;
@@ -74,10 +85,47 @@ const char *compose_origin(const struct compose_project *project, struct arena *
     while (strcmp(root, "/") != 0 &&
            files->type(files->arg, scalars_join_path(mem, root, ".git")) == COMPOSE_ABSENT)
         root = scalars_directory_of(mem, root);
-    const char *remote = find_origin_url(read_config(files, root, mem));
+    return root;
+}
+
+const char *compose_origin(const struct compose_project *project, struct arena *mem)
+{
+    const char *root = find_checkout(project, mem);
+    const char *remote = find_origin_url(read_common(&project->files, root, "config", mem));
     const char *path = project->directory + strlen(root);
 
     if (!remote)
         return project->directory;
     return *path ? arena_printf(mem, "%s#%s", remote, path + (*path == '/')) : remote;
+}
+
+/* Each line of packed-refs is "ID NAME". */
+static const char *find_packed_ref(char *refs, const char *name)
+{
+    for (char *line; (line = strsep(&refs, "\r\n")) != NULL;) {
+        const char *id = strsep(&line, " ");
+
+        if (line && strcmp(line, name) == 0)
+            return id;
+    }
+    return "";
+}
+
+const char *compose_commit(const struct compose_project *project, struct arena *mem)
+{
+    const struct compose_files *files = &project->files;
+    const char *root = find_checkout(project, mem);
+    const char *id =
+        first_line(read_text(files, find_git_directory(files, root, mem), "HEAD", mem));
+
+    if (strncmp(id, "ref: ", 5) == 0) {
+        const char *name = id + 5;
+
+        id = first_line(read_common(files, root, name, mem));
+        if (!*id)
+            id = find_packed_ref(read_common(files, root, "packed-refs", mem), name);
+    }
+    size_t digits = strspn(id, "0123456789abcdef");
+
+    return !id[digits] && (digits == SHA1_DIGITS || digits == SHA256_DIGITS) ? id : "";
 }

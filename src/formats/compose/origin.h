@@ -8,5 +8,7 @@
 
 /* HOST/REPOSITORY#PATH in a git checkout with the remote `origin`, without credentials; else the directory. */
 const char *compose_origin(const struct compose_project *project, struct arena *mem);
+/* The commit that is checked out, whether or not files differ from it; "" if it is not known. */
+const char *compose_commit(const struct compose_project *project, struct arena *mem);
 
 #endif

@@ -439,6 +439,7 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
         normalize_project(c, ret,
                           list_from_option(c, options->profiles,
                                            interpolate_lookup(&ret->scope, "COMPOSE_PROFILES"),
-                                           ','));
+                                           ','),
+                          options->services);
     return !c->errors_n;
 }

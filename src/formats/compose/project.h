@@ -41,6 +41,7 @@ struct compose_options {
     struct compose_list paths;
     struct compose_list env_files; /* --env-file; default: .env in the project directory */
     struct compose_list profiles;  /* --profile; default: COMPOSE_PROFILES */
+    struct compose_list services;  /* only these and their dependencies are active; default: all */
     const char *name;              /* -p, or NULL */
 };
 

@@ -77,6 +77,9 @@ static bool validate_extension(struct translation *t, const struct tree *extensi
             compose_error(t->c, item->key_at, "%s is set under environment too: remove one",
                           item->key);
     }
+    if ((item = tree_get(extension, "on_rollback")) != NULL &&
+        !tree_is(extension, "on_rollback", "keep") && !tree_is(extension, "on_rollback", "revert"))
+        compose_error(t->c, item->key_at, "on_rollback must be keep or revert");
     return t->c->errors_n == errors;
 }
 
@@ -90,6 +93,7 @@ void translate_extension(struct translation *t)
         return;
     struct tree *document = tree_copy(t->c, extension);
 
+    tree_remove(document, "on_rollback"); /* it belongs to the deployment */
     tree_put(t->c, document, "service", TREE_TEXT, arena_str(t->mem, t->spec->name));
     tree_put(t->c, tree_ensure(t->c, document, "run", TREE_MAP), "image", TREE_TEXT,
              arena_str(t->mem, t->spec->container.image));

@@ -53,6 +53,7 @@ static const struct {
     {"service/*/missing", METRIC_UNIT_COUNT},
     {"service/*/healthy", METRIC_UNIT_COUNT},
     {"service/*/wanted", METRIC_UNIT_COUNT},
+    {"service/*/release_failed", METRIC_UNIT_COUNT},
     {"service/*/trial_withdrawn", METRIC_UNIT_COUNT}, /* a canary was withdrawn */
     {"service/*/https_left", METRIC_UNIT_MS},         /* time until a certificate expires */
     {"service/*/https_used", METRIC_UNIT_PERCENT}, /* elapsed share of a certificate's lifetime */
@@ -85,16 +86,34 @@ static const struct {
 #define KNOWN_COUNT (sizeof(known_metrics) / sizeof(known_metrics[0]))
 
 /* The history does not record these series, so anomaly detection has no baseline for them. */
-static const char *const unrecorded_metrics[] = {
-    "host/disk_full_in",         "kith/unstored",           "kith/clock_off",
-    "kith/certificate_left",     "kith/mesh_out",           "kith/ingress_certificate_bad",
-    "service/*/missing",         "service/*/healthy",       "service/*/wanted",
-    "service/*/trial_withdrawn", "member/*/gone",           "realm/*/behind",
-    "kith/audit_unwritten",      "member/*/audit_broken",   "service/*/growing",
-    "kith/network_out",          "kith/ports_taken",        "kith/no_majority",
-    "service/*/https_left",      "service/*/https_used",    "service/*/shared_user",
-    "service/*/backup_age",      "service/*/backup_failed", "service/*/backup_overdue",
-    "volume/*/copy_age",         "volume/*/degraded",       "volume/*/unavailable"};
+static const char *const unrecorded_metrics[] = {"host/disk_full_in",
+                                                 "kith/unstored",
+                                                 "kith/clock_off",
+                                                 "kith/certificate_left",
+                                                 "kith/mesh_out",
+                                                 "kith/ingress_certificate_bad",
+                                                 "service/*/missing",
+                                                 "service/*/healthy",
+                                                 "service/*/wanted",
+                                                 "service/*/release_failed",
+                                                 "service/*/trial_withdrawn",
+                                                 "member/*/gone",
+                                                 "realm/*/behind",
+                                                 "kith/audit_unwritten",
+                                                 "member/*/audit_broken",
+                                                 "service/*/growing",
+                                                 "kith/network_out",
+                                                 "kith/ports_taken",
+                                                 "kith/no_majority",
+                                                 "service/*/https_left",
+                                                 "service/*/https_used",
+                                                 "service/*/shared_user",
+                                                 "service/*/backup_age",
+                                                 "service/*/backup_failed",
+                                                 "service/*/backup_overdue",
+                                                 "volume/*/copy_age",
+                                                 "volume/*/degraded",
+                                                 "volume/*/unavailable"};
 
 /* ---- tokens ---- */
 

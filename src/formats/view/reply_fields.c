@@ -419,6 +419,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_RESIDENCY_REPORT, .list_field = "items", .columns = &residency_item_columns},
     {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
     {.kind = WIRE_STACK_LIST, .list_field = "stacks", .columns = &stack_columns},
+    {.kind = WIRE_RELEASE_LIST, .list_field = "releases", .columns = &release_columns},
     {.kind = WIRE_DEPLOY_PLAN, .list_field = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list_field = "secrets", .columns = &secret_columns},
     {.kind = WIRE_VOLUME_LIST, .list_field = "volumes", .columns = &volume_columns},

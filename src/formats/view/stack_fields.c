@@ -1,8 +1,11 @@
 #include "formats/view/stack_fields.h"
 
+#include "core/wire/gen/release.h"
 #include "core/wire/gen/stack.h"
+#include "core/wire/text.h"
 
-#define UNREADY_SHOWN 3
+#define UNREADY_SHOWN    3
+#define SHORT_COMMIT_LEN 8
 
 static json_t *format_ready_replicas(const void *item)
 {
@@ -89,6 +92,7 @@ static const struct column stack_items[] = {
     {.title = "VOLUMES", .as = COLUMN_COMPUTED, .make = volume_count},
     {.name = "deployed", .title = "DEPLOYED", .field = "deployed_ms", .as = COLUMN_TIME},
     {.name = "by", .title = "BY", .field = "deployed_by"},
+    {.name = "release", .title = "RELEASE", .field = "release", .wide = true},
     {.name = "origin", .title = "ORIGIN", .field = "origin"},
     {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &stack_service_columns},
     {.name = "volumes", .field = "volumes"},
@@ -101,3 +105,60 @@ static const struct column plan_step_items[] = {
     {.name = "changes", .title = "CHANGES", .field = "changes"},
 };
 COLUMNS(plan_step, plan_step);
+
+static json_t *short_release_digest(const void *item)
+{
+    return column_short_digest(((const struct release_service_info *)item)->digest);
+}
+
+static const struct column release_service_items[] = {
+    {.name = "name", .title = "SERVICE", .field = "name"},
+    {.name = "service", .title = "FULL NAME", .field = "service", .wide = true},
+    {.name = "role", .title = "ROLE", .field = "role"},
+    {.name = "changed", .title = "CHANGED", .field = "changed"},
+    {.name = "version", .title = "VERSION", .field = "version", .wide = true},
+    {.name = "image", .title = "IMAGE", .field = "image"},
+    {.name = "digest", .field = "digest"},
+    {.title = "DIGEST", .as = COLUMN_COMPUTED, .make = short_release_digest},
+    {.name = "replicas", .title = "REPLICAS", .field = "count"},
+    {.name = "drift", .title = "DRIFT", .field = "drift", .optional = true},
+};
+COLUMNS(release_service, release_service_info);
+
+static json_t *short_commit(const void *item)
+{
+    struct bytes commit =
+        wire_text_clip(((const struct release_info *)item)->commit, SHORT_COMMIT_LEN);
+
+    return commit.len ? json_stringn((const char *)commit.data, commit.len) : json_null();
+}
+
+static json_t *describe_failure(const void *item)
+{
+    const struct release_info *r = item;
+
+    if (!r->failure.len)
+        return json_null();
+    return json_sprintf(BYTES_FMT "%s" BYTES_FMT, BYTES_ARG(r->failed_service),
+                        r->failed_service.len ? " " : "", BYTES_ARG(r->failure));
+}
+
+static const struct column release_items[] = {
+    {.name = "release", .title = "RELEASE", .field = "name"},
+    {.name = "id", .title = "ID", .field = "id", .wide = true},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "created", .title = "CREATED", .field = "created_ms", .as = COLUMN_TIME},
+    {.name = "ended", .title = "ENDED", .field = "ended_ms", .as = COLUMN_TIME, .wide = true},
+    {.name = "by", .title = "BY", .field = "author"},
+    {.name = "commit", .field = "commit"},
+    {.title = "COMMIT", .as = COLUMN_COMPUTED, .make = short_commit},
+    {.name = "description", .title = "DESCRIPTION", .field = "description"},
+    {.name = "drift", .title = "DRIFT", .field = "drifted", .optional = true},
+    {.name = "failure",
+     .title = "FAILURE",
+     .as = COLUMN_COMPUTED,
+     .make = describe_failure,
+     .optional = true},
+    {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &release_service_columns},
+};
+COLUMNS(release, release_info);

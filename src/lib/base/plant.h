@@ -25,6 +25,15 @@ enum kith_plant {
     PLANT_UNSTARTED_RUN_OVER,  /* a run that was granted and never started counts as finished */
     PLANT_DELETE_SKIPPED,      /* deleting a key that the host lacks writes no tombstone */
     PLANT_UNORDERED_ITERATION, /* a decision depends on the order of memory addresses */
+    /* The faults of releases, for test/unit/core/control/stacks/test_release_seeds.c. */
+    PLANT_NO_MIGRATION_LOCK,       /* a migration starts without its lock */
+    PLANT_START_BEFORE_MIGRATION,  /* a migration counts as completed once it has started */
+    PLANT_FAILED_MIGRATION_BLOCKS, /* the previous release waits for a migration that has failed */
+    PLANT_DEPLOYS_MIX,             /* rows of an older release survive a partition */
+    PLANT_WRITERS_OVERLAP,         /* a renamed service does not wait for its predecessor */
+    PLANT_ROLLBACK_DROPS_BACKUP,   /* an automatic rollback removes a backup */
+    PLANT_RELEASE_COLLECTED,       /* the versions of a protected release go with their service */
+    PLANT_NO_RELEASE_DEADLINE,     /* a release that makes no progress never ends */
 };
 
 #ifdef KITH_PLANT

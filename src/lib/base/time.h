@@ -22,4 +22,9 @@ static inline kith_time kith_time_min(kith_time a, kith_time b)
     return a < b ? a : b;
 }
 
+static inline kith_time kith_time_max(kith_time a, kith_time b)
+{
+    return a > b ? a : b;
+}
+
 #endif

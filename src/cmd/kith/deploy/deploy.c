@@ -1,5 +1,4 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
-#include "client/admin/log_feed.h"
 #include "client/admin/stack_clone.h"
 #include "client/admin/volume_changes.h"
 #include "client/deploy/deploy_images.h"
@@ -17,7 +16,6 @@
 #include "formats/compose/origin.h"
 
 #define NOT_DEPLOYED "nothing was deployed"
-#define LOG_LINES    20 /* shown for a failed service */
 
 struct deploy_state {
     struct arena mem; /* k->mem is reset between requests */
@@ -39,6 +37,7 @@ static int load_project(struct kith *k, struct deploy_state *d)
         return kith_usage(k, "--build and --no-build exclude each other");
     if (args_has(&k->args, FLAG_CLONE_FROM) && args_has(&k->args, FLAG_IMPORT_VOLUMES))
         return kith_usage(k, "--clone-from and --import-volumes exclude each other");
+    options.services = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
     d->options = compose_translate_options_of(k);
     d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
                           : args_has(&k->args, FLAG_NO_BUILD) ? BUILDING_NEVER
@@ -86,6 +85,7 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     (void)compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options);
     deployment->origin = wire_text_sanitize(
         &d->mem, bytes_str(compose_origin(&d->project, &d->mem)), DEPLOYMENT_ORIGIN_MAX);
+    deployment->commit = bytes_str(compose_commit(&d->project, &d->mem));
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);
@@ -176,25 +176,6 @@ static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
     return volume_sync(conn, volume, digest);
 }
 
-static void show_output(void *conn, const struct ulid *instance, struct bytes label)
-{
-    log_feed_report_last(conn, instance, label, LOG_LINES);
-}
-
-/* After an undo the stack settles too, but not on what was deployed. A token may lack the permission to see that. */
-static int fail_if_reverted(struct connection *conn, const struct ulid *id)
-{
-    struct conn_result res = connection_try(
-        conn, WIRE_GET_COMMANDS, &(struct get_commands){.id = *id, .limit = 1}, CONN_TIMEOUT_MS);
-    const struct commands *all = res.response;
-
-    if (res.result != KITH_CLIENT_OK || res.kind != WIRE_COMMANDS || !all->commands_n ||
-        all->commands->state <= COMMAND_STATE_DONE)
-        return KITH_DONE;
-    return kith_failed("the deploy was reverted before it took effect: see `kith commands %s`",
-                       ulid_text(id).s);
-}
-
 static int commit_deployment(struct kith *k, struct deploy_state *d)
 {
     struct apply request = {.id = connection_new_id(),
@@ -216,16 +197,15 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
-    const struct stack_info *stack =
-        deploy_wait(&k->conn, &(struct deploy_watch){d->request.deployment.stack, request.specs,
-                                                     request.specs_n, show_output, &k->conn});
+    struct awaited_service *awaited = arena_array(&d->mem, request.specs_n, sizeof(*awaited));
 
-    if (!stack)
-        return KITH_FAILED;
-    stacks_show_services(k, stack);
-    status = kith_print(k);
-    if (status == KITH_DONE)
-        status = fail_if_reverted(&k->conn, &request.id);
+    for (uint32_t i = 0; i < request.specs_n; i++)
+        awaited[i] =
+            (struct awaited_service){request.specs[i].name, request.specs[i].depends_on_n > 0};
+    status = stacks_await_release(k, (struct deploy_watch){.stack = d->request.deployment.stack,
+                                                           .command = request.id,
+                                                           .services = awaited,
+                                                           .count = request.specs_n});
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
     return status;

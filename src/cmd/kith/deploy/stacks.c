@@ -1,5 +1,6 @@
 #include "cmd/kith/deploy/stacks.h"
 
+#include "client/admin/log_feed.h"
 #include "client/connection/suggest.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
@@ -8,6 +9,8 @@
 #include "formats/compose/origin.h"
 #include "formats/view/stack_fields.h"
 #include "formats/view/view_table.h"
+
+#define LOG_LINES 20 /* shown for a failed service */
 
 static struct compose_list list_flag(const struct kith *k, enum flag_id id)
 {
@@ -96,4 +99,26 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack)
     for (uint32_t i = 0; i < stack->services_n; i++)
         json_array_append_new(all, columns_to_json(&stack_service_columns, &stack->services[i]));
     object_show(k, all);
+}
+
+static void show_output(void *conn, const struct ulid *instance, struct bytes label)
+{
+    log_feed_report_last(conn, instance, label, LOG_LINES);
+}
+
+int stacks_await_release(struct kith *k, struct deploy_watch watch)
+{
+    watch.show_output = show_output;
+    watch.user = &k->conn;
+    const struct stack_info *stack = deploy_wait(&k->conn, &watch);
+
+    if (!stack)
+        return KITH_FAILED;
+    stacks_show_services(k, stack);
+    int status = kith_print(k);
+
+    if (ulid_equal(&stack->release_id, &watch.command))
+        kith_progress("release %u of " BYTES_FMT " is live", stack->release,
+                      BYTES_ARG(stack->name));
+    return status;
 }

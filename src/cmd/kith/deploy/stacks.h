@@ -1,6 +1,7 @@
 #ifndef KITH_CMD_KITH_STACKS_H
 #define KITH_CMD_KITH_STACKS_H
 /* Selects a command's Compose project and stack from -f, -p, --env-file and --profile. */
+#include "client/deploy/deploy_wait.h"
 #include "client/deploy/local_project.h"
 #include "cmd/kith/kith.h"
 
@@ -29,8 +30,14 @@ const struct stack_info *stacks_require(struct kith *k, const char *name, int *r
 
 /* Appends the table, or array, of a stack's services to k->out. */
 void stacks_show_services(struct kith *k, const struct stack_info *stack);
+/* Follows a deploy or rollback to its end, and prints the result. Resets k->mem. */
+int stacks_await_release(struct kith *k, struct deploy_watch watch);
 
 int kith_deploy(struct kith *k);
+int kith_releases(struct kith *k);
+int kith_release_show(struct kith *k);
+int kith_release_rollback(struct kith *k);
+int kith_release_cancel(struct kith *k);
 int kith_push(struct kith *k);
 
 #endif

@@ -7,6 +7,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/batches.h"
 #include "core/control/commands/command_history.h"
+#include "core/control/commands/release_rollback.h"
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/requests/find_instance.h"
@@ -185,6 +186,16 @@ static void change(struct needs *n, const void *request)
     default: /* stop_all, undo, collect and migrate, which may affect any row */
         NEED_ALL(RUN, ANY);
     }
+}
+
+static void release_rollback(struct needs *n, const void *request)
+{
+    const struct roll_back_release *r = request;
+    struct release_rollback plan;
+
+    NEED(RUN, STACK, r->stack);
+    if (!release_rollback_prepare(&plan, &n->control->context, n->turn, r, &n->mem))
+        apply(n, &plan.request);
 }
 
 /* The service gets this name only during the batch, so the fields that the rollback would restore cannot be checked

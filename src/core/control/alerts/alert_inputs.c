@@ -15,6 +15,8 @@
 #include "core/control/placement/service_health.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
+#include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/stack_rows.h"
 #include "core/state/state.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
@@ -23,7 +25,7 @@
 
 #define FIXED_ONE 1000u /* the value 1; metric values are in thousandths */
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
-#define METRICS_PER_SERVICE   11u
+#define METRICS_PER_SERVICE   12u
 #define METRICS_PER_DAEMON    8u
 #define METRICS_PER_VOLUME    3u
 #define METRICS_PER_BUS       1u
@@ -36,6 +38,8 @@
 #define SERIES_MAJORITY       "kith/no_majority"
 #define SERIES_AUDIT          "kith/audit_unwritten"
 #define SERIES_INGRESS        "kith/ingress_certificate_bad"
+
+#define FAILED_RELEASE_TIME (60 * KITH_MIN) /* how long it is reported, unless a release follows */
 
 /* The zero id. Its coordinator evaluates the cluster-wide series. */
 static const struct ulid cluster_scope;
@@ -188,6 +192,35 @@ static void collect_services(struct metric_batch *out, const struct catalog *c,
             collect_canary(out, c, t->state, s);
             collect_certificates(out, c, t, s);
         }
+    }
+}
+
+/* The series belongs to a service, so that the stack's team may see it: the failed one, if that still exists. */
+static void collect_failed_releases(struct metric_batch *out, const struct catalog *c,
+                                    const struct turn *t)
+{
+    struct stack_names stacks =
+        stack_list_owned(t->state, STACK_ITSELF, (struct bytes){0}, out->mem);
+
+    for (uint32_t k = 0; k < stacks.count; k++) {
+        const struct release_row *r = release_read_newest(t->state, stacks.items[k], out->mem);
+
+        if (!r || !r->failed_service.len ||
+            r->ended_ms * KITH_MS + FAILED_RELEASE_TIME < t->wall_us)
+            continue;
+        const struct service *s = catalog_find_current(c, r->failed_service);
+
+        for (uint32_t j = 0; !s && j < r->services_n; j++)
+            s = catalog_find_current(c, r->services[j].name);
+        if (!s || !coordinator_is_self(c, &s->id))
+            continue;
+        add_metric(
+            out,
+            arena_printf(out->mem, "service/" BYTES_FMT "/release_failed", BYTES_ARG(s->row.name)),
+            FIXED_ONE, METRIC_UNIT_COUNT);
+        out->metrics[out->count - 1].why = bytes_str(arena_printf(
+            out->mem, "release %u of " BYTES_FMT ", in which " BYTES_FMT " " BYTES_FMT, r->number,
+            BYTES_ARG(r->stack), BYTES_ARG(r->failed_service), BYTES_ARG(r->failure)));
     }
 }
 
@@ -384,6 +417,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
                METRIC_UNIT_COUNT);
     collect_audit_breaks(&out, c, t);
     collect_services(&out, &c->catalog, t);
+    collect_failed_releases(&out, &c->catalog, t);
     collect_volumes(&out, &c->catalog, t);
     collect_shared_users(&out, c);
     collect_bus_growth(&out, &c->catalog, t->state);

@@ -53,6 +53,12 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("the last run of job {subject} failed"),
      .advice = TEXT(
          "`kith jobs {subject}` shows the result, and `kith logs RUN` the output. `kith run {subject}` runs it again.")},
+    {.name = TEXT("release-failed"),
+     .series = TEXT("service/*/release_failed"),
+     .condition = TEXT("service/*/release_failed > 0"),
+     .summary = TEXT("the last deploy of {subject} failed"),
+     .advice = TEXT(
+         "`kith releases` shows the cause, and which release is live. Fix it, and deploy again.")},
     {.name = TEXT("trial-withdrawn"),
      .series = TEXT("service/*/trial_withdrawn"),
      .condition = TEXT("service/*/trial_withdrawn > 0"),

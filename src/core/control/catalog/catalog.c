@@ -507,6 +507,9 @@ void catalog_apply_row(struct catalog *c, const struct state *state, const struc
         memcpy(id.b, row->key.data, sizeof(id.b));
         reload_service(c, state, &id);
         return;
+    case TABLE_ID_RELEASE:
+        c->placement_version++;
+        return;
     case TABLE_ID_NAME:
         apply_name_row(c, row);
         return;

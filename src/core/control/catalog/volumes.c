@@ -269,3 +269,14 @@ bool mounts_write_same_data(const struct mount_spec *a, const struct mount_spec 
                ? bytes_equal(a->volume, b->volume)
                : a->kind == MOUNT_KIND_HOST && bytes_equal(a->host, b->host);
 }
+
+bool containers_write_same_data(const struct container_spec *a, const struct container_spec *b)
+{
+    for (uint32_t k = 0; k < a->mounts_n; k++) {
+        for (uint32_t j = 0; j < b->mounts_n; j++) {
+            if (mounts_write_same_data(&a->mounts[k], &b->mounts[j]))
+                return true;
+        }
+    }
+    return false;
+}

@@ -119,6 +119,7 @@ bool volume_awaits_pool(const struct catalog *c, const struct service_spec *spec
 
 /* Whether both mounts are writable, and of the same volume or host path. */
 bool mounts_write_same_data(const struct mount_spec *a, const struct mount_spec *b);
+bool containers_write_same_data(const struct container_spec *a, const struct container_spec *b);
 
 /* Returns an existing volume that pins this specification to a host: a volume that it uses, or else another volume
  * of their group. Returns NULL if there is none. */

@@ -7,6 +7,7 @@
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "lib/base/mem.h"
 
@@ -169,6 +170,26 @@ static bool was_rolled_back(const struct context *c, const struct tracked_comman
     return false;
 }
 
+/* After a failed release the stack converges too, but on the previous one. */
+static bool was_release_reverted(const struct context *c, const struct state *state,
+                                 const struct tracked_command *cmd)
+{
+    const struct service_spec *spec = NULL;
+    struct arena mem = {0};
+
+    for (uint32_t k = 0; k < cmd->services_n && !spec; k++) {
+        const struct service *s = catalog_get(&c->catalog, &cmd->services[k]);
+
+        spec = s ? service_spec(&c->catalog, s) : NULL;
+    }
+    const struct release_row *r =
+        spec ? release_read(state, spec->stack.name, &cmd->id, &mem) : NULL;
+    bool reverted = r && release_is_withdrawn(r);
+
+    arena_deinit(&mem);
+    return reverted;
+}
+
 /* Whether a later command reverted this apply. Reaching the desired state is then no success of this command. */
 static bool was_reverted(const struct context *c, const struct state *state,
                          const struct tracked_command *cmd)
@@ -209,6 +230,10 @@ static enum command_state compute_outcome(const struct context *c, const struct 
     *ret_why = bytes_str("in effect, as seen from this host");
     if (!is_done(c, state, cmd))
         return COMMAND_STATE_RUNNING;
+    if (was_release_reverted(c, state, cmd)) {
+        *ret_why = bytes_str("its release has failed: see `kith releases`");
+        return COMMAND_STATE_FAILED;
+    }
     if (!was_reverted(c, state, cmd))
         return COMMAND_STATE_DONE;
     *ret_why = bytes_str("another command reverted it before it took effect");

@@ -87,6 +87,7 @@ void cmd_txn_put_service(struct cmd_txn *cmd, const struct ulid *id, const struc
     struct buf value = {0};
 
     copy.command = cmd->id;
+    copy.skipped = row->skipped && row->desired == DESIRED_STOPPED;
     undo_log_record_service(&cmd->undo_log, &cmd->control->context.catalog, id, row);
     service_row_encode(&value, &copy);
     put_row(cmd, TABLE_ID_SERVICE, ulid_bytes(id), &value);
@@ -106,7 +107,10 @@ void cmd_txn_put_count(struct cmd_txn *cmd, const struct ulid *id, uint32_t coun
 void cmd_txn_put_spec(struct cmd_txn *cmd, const struct ulid *id, const struct ulid *spec_id,
                       const struct service_spec *spec)
 {
-    struct spec_row row = {.spec = *spec, .command = cmd->id, .snapshot = cmd->snapshot};
+    struct spec_row row = {.spec = *spec,
+                           .command = cmd->id,
+                           .snapshot = cmd->snapshot,
+                           .awaited_release = cmd->awaited_release};
     struct buf key = {0}, value = {0};
 
     buf_append(&key, id->b, sizeof(id->b));
@@ -361,6 +365,8 @@ static bool respond_if_repeated(struct cmd_txn *cmd)
         return true;
     }
     (void)cmd_txn_find_verdict(state, &cmd->id, &cmd->mem, &verdict);
+    /* The repetition may name fewer services than the original. */
+    cmd->services = arena_array(&cmd->mem, original.services_n, sizeof(*cmd->services));
     cmd->services_n = 0;
     for (uint32_t k = 0; k < original.services_n; k++)
         cmd_txn_add_service(cmd, &original.services[k]);

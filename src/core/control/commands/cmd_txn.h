@@ -15,7 +15,14 @@ struct control;
 
 /* The kinds of object that a command creates. Their ids derive from the command's id, so every host computes the
  * same ones. */
-enum derived_id_kind { DERIVED_SERVICE = 1, DERIVED_SPEC = 2, DERIVED_STEP = 3, DERIVED_UNDO = 4 };
+enum derived_id_kind {
+    DERIVED_SERVICE = 1,
+    DERIVED_SPEC = 2,
+    DERIVED_STEP = 3,
+    DERIVED_UNDO = 4,
+    DERIVED_RELEASE = 5,
+    DERIVED_RESTORED = 6
+};
 struct ulid cmd_txn_derive_id(const struct ulid *command, enum derived_id_kind what,
                               uint32_t index);
 
@@ -26,6 +33,7 @@ struct cmd_txn {
     struct ulid id, trace;
     /* The volume snapshot that `kith rollback --with-data` restores. Stored with the new version. */
     struct ulid snapshot;
+    uint32_t awaited_release; /* Stored with new versions, as in spec_row. */
     enum command_kind kind;
     struct ack ack;
     struct command_meta meta;

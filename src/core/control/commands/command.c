@@ -151,8 +151,13 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         deploy_prepare(&d, &cmd->control->context, cmd->turn, cmd->in->permissions, request,
                        cmd->services, &cmd->mem, &why) &&
         deploy_write_stacks(cmd, &d, &why)) {
+        struct release_draft release = release_draft_begin(
+            cmd, request->deployment ? request->deployment->stack : (struct bytes){0}, &d.request);
+
+        buf_append(&cmd->text, cmd->meta.notes.data, cmd->meta.notes.len);
         apply_all(cmd, &d.request);
-        deploy_finish(cmd, &d);
+        deploy_finish(cmd, &d, &release);
+        release_draft_commit(&release);
         warn_of_references(cmd, request);
         cmd_txn_accept(cmd);
     } else {
@@ -293,6 +298,7 @@ static bool restart_service(struct cmd_txn *cmd, const struct service *s,
     row.spec = service_applied_version(s);
     row.healthy_baseline = new_version_health_baseline(cmd, s);
     row.restart_stamp = desired_state_restart_stamp(cmd, s);
+    row.forced = row.migrates_for != 0;
     cmd_txn_put_service(cmd, &id, &row);
     cmd_txn_report(cmd, "restarts", request->service);
     return true;

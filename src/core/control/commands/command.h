@@ -32,6 +32,8 @@ struct command_meta {
     /* PROPOSED: execute the command. Otherwise skip it, and record this final state. */
     enum command_state skip_state;
     struct bytes skip_reason;
+    struct bytes rollback_target; /* The name of the release that this deploy returns to. */
+    struct bytes notes;           /* Begins the response. */
 };
 
 /* Handle apply and change requests. */

@@ -487,7 +487,7 @@ static void remove_services(struct cmd_txn *cmd, struct stack_names names)
     for (uint32_t k = 0; k < names.count; k++) {
         struct ulid id = catalog_find_current(&cmd->control->context.catalog, names.items[k])->id;
 
-        if (cmd->kind == COMMAND_KIND_RM && cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
+        if (cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
             cmd_txn_add_service(cmd, &id);
         cmd_txn_report(cmd, "removes", names.items[k]);
         desired_state_set(cmd, &id, DESIRED_REMOVED);
@@ -543,7 +543,8 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
     }
 }
 
-void deploy_rejoin_stack(struct cmd_txn *cmd, const struct service_spec *spec)
+void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
+                         const struct service_spec *spec)
 {
     struct stack_row stack;
 
@@ -553,9 +554,11 @@ void deploy_rejoin_stack(struct cmd_txn *cmd, const struct service_spec *spec)
         stack_row_put(&cmd->control->context, cmd->turn, STACK_ITSELF, spec->stack.name,
                       &(struct stack_row){.name = spec->stack.name, .id = spec->stack.id});
     write_ownership(cmd, spec);
+    if (spec->data == DATA_KIND_PERSISTENT && !spec->every_host)
+        bind_slots_to_data(cmd, id, spec);
 }
 
-void deploy_finish(struct cmd_txn *cmd, const struct deploy *d)
+void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_draft *release)
 {
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service_spec *spec = &d->request.specs[k];
@@ -573,8 +576,11 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d)
         if (s && s->has_row && deploy_should_restart(s))
             restart_service(cmd, s);
     }
-    if (d->request.deployment->remove_orphans)
-        remove_services(cmd, d->orphans);
+    for (uint32_t k = 0; d->request.deployment->remove_orphans && k < d->orphans.count; k++) {
+        cmd_txn_report(cmd, "removes", d->orphans.items[k]);
+        release_draft_remove_orphan(
+            release, catalog_find_current(&cmd->control->context.catalog, d->orphans.items[k]));
+    }
 }
 
 /* ---- down ---- */
@@ -638,6 +644,7 @@ static void take_stack_down(struct cmd_txn *cmd, const struct stack_row *stack, 
         cmd_txn_reject(cmd, (struct bytes){0});
         return;
     }
+    releases_delete_all(c, cmd->turn, stack->name);
     remove_services(cmd, services);
     uint32_t slots = count_or_drop_data(cmd, &stack->id, drop_volumes);
     bool keeps_data = (slots && !drop_volumes) || has_volumes(&c->catalog, stack->name);

@@ -9,6 +9,7 @@
  * deploy` stops there.
  */
 #include "core/control/commands/cmd_txn.h"
+#include "core/control/commands/release_record.h"
 #include "core/control/commands/validate.h"
 #include "core/control/stacks/bundles.h"
 #include "core/control/stacks/stack_rows.h"
@@ -36,10 +37,11 @@ void deploy_deinit(struct deploy *d);
 bool deploy_write_stacks(struct cmd_txn *cmd, struct deploy *d, struct validate_error *err);
 /* Call after writing the services. Binds new slots to retained data, starts stopped or exited services, and removes
  * orphans. */
-void deploy_finish(struct cmd_txn *cmd, const struct deploy *d);
+void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_draft *release);
 
 /* For a service that an undo has created again: restores its stack's rows. */
-void deploy_rejoin_stack(struct cmd_txn *cmd, const struct service_spec *spec);
+void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
+                         const struct service_spec *spec);
 
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_should_restart(const struct service *s);

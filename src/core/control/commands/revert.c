@@ -18,6 +18,8 @@ struct revert_plan {
     bool force;
     bool skip_changed; /* Skip values that were changed again since the command. */
     const struct command_row *command;
+    const struct release_row *undone_release; /* NULL if the command made none. */
+    struct release_draft release;
 };
 
 /* The state of a value that the command changed: as the command set it, back at the old value, or neither. */
@@ -325,7 +327,7 @@ static void recreate_service(struct revert_plan *rv, const struct property_chang
     evict_name_owner(rv, spec.name, &id);
     cmd_txn_add_service(cmd, &id);
     desired_state_add_service(cmd, &spec, &id, &spec_id, (enum desired)a->from.number);
-    deploy_rejoin_stack(cmd, &spec);
+    deploy_rejoin_stack(cmd, &id, &spec);
 }
 
 static void reapply_version(struct cmd_txn *cmd, const struct service *s,
@@ -429,6 +431,10 @@ static void revert_one(struct revert_plan *rv, const struct property_change *a, 
         revert_desired_state(cmd, s, a, number);
         break;
     case PROPERTY_KIND_VERSION:
+        if (rv->release.row.fallback && s->row.migrates_for) {
+            cmd_txn_report(cmd, "skips the migration", s->row.name);
+            break;
+        }
         cmd_txn_report(cmd, "takes", s->row.name);
         buf_str(&cmd->text, " back to ");
         version_describe(&cmd->text, cmd->turn->state, &s->id, &a->from.id);
@@ -486,15 +492,21 @@ static bool revert_all(struct revert_plan *rv, const struct command_row *command
         else
             buf_printf(&rv->cmd->text, "this %s changed no count, version, name or state",
                        command_kind_name(command->kind));
-        return false;
+        /* A script may undo a failed deploy, which the cluster has done already. */
+        return rv->undone_release && rv->undone_release->stage == RELEASE_STAGE_FAILED;
     }
     if (!stays_acyclic(rv))
         return false;
     print_skipped(rv);
+    if (rv->undone_release) {
+        cmd_txn_add_arg(rv->cmd, "stack", rv->undone_release->stack);
+        rv->release = release_draft_begin(rv->cmd, rv->undone_release->stack, /* request= */ NULL);
+    }
     for (uint32_t k = rv->changes.count; k-- > 0;) {
         if (needs_revert(rv, &rv->changes.items[k]))
             revert_one(rv, &rv->changes.items[k], k);
     }
+    release_draft_commit(&rv->release);
     return true;
 }
 
@@ -511,6 +523,11 @@ void revert_command(struct cmd_txn *cmd, const struct ulid *id, bool force)
     }
     bool batch_running = state_get(cmd->turn->state, TABLE_ID_BATCH, ulid_bytes(id)) != NULL;
 
+    for (uint32_t k = 0; k < command.args_n; k++) {
+        if (bytes_equal_str(command.args[k].key, "stack"))
+            rv.undone_release =
+                release_read(cmd->turn->state, command.args[k].value, id, &cmd->mem);
+    }
     cmd->meta.cause = *id;
     if (batch_running)
         buf_str(&cmd->text,

@@ -4,6 +4,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
+#include "core/control/stacks/release_rows.h"
 #include "lib/base/mem.h"
 
 #include <stdlib.h>
@@ -140,6 +141,8 @@ static void check_version(struct stale_scan *s, const struct row *row)
     struct ulid id = id_at(row->key, 0), version = id_at(row->key, sizeof(id.b));
     const struct service *service = catalog_get(s->catalog, &id);
 
+    if (row->table == TABLE_ID_SPEC && release_protects_spec_row(s->turn->state, row))
+        return;
     if (!service || !service->has_row)
         check_orphaned_row(s, row);
     else if (service_has_spec(service) && is_older(s, row, STALE_MIN_AGE) &&

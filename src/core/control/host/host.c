@@ -12,6 +12,7 @@
 #include "core/control/host/lease.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/local_job.h"
+#include "core/control/host/local_migration.h"
 #include "core/control/host/local_secrets.h"
 #include "core/control/host/log_source.h"
 #include "core/control/host/mesh_use.h"
@@ -260,7 +261,7 @@ static void try_start_instance(struct scheduler *scheduler, struct local_instanc
         local_instance_publish(c, t, i);
         return;
     }
-    if (singleton_may_start(locals, c, t, i, at_us))
+    if (!local_migration_must_wait(locals, c, t, i) && singleton_may_start(locals, c, t, i, at_us))
         lifecycle_start(locals, c, t, i);
 }
 
@@ -443,7 +444,7 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
         i->lease.releasing || c->leaving ||
         (s && s->has_row &&
          (local_job_is_in_history(locals, i) || local_job_has_unused_grant(locals, c, t, i) ||
-          has_leftover_data(c, i))))
+          local_migration_was_last_holder(t, i) || has_leftover_data(c, i))))
         return false;
     /* After its volume has moved, its row tells the successor that depends_on was met (start_order_has_begun()). */
     bool keeps_record =

@@ -63,19 +63,6 @@ static bool check_depends_on(struct context *c, struct turn *t, struct local_ins
     return !d;
 }
 
-static bool awaits_previous_run(struct context *c, struct turn *t, struct local_instance *i)
-{
-    const struct instance *running =
-        start_order_running_migration(&c->catalog, catalog_get(&c->catalog, &i->service), &i->slot);
-
-    if (!running || ulid_equal(instance_id(running), &i->id))
-        return false;
-    local_instance_set_reason(i, "waits until its previous run on " BYTES_FMT " has exited",
-                              BYTES_ARG(node_name(&c->catalog, instance_node(running))));
-    local_instance_publish(c, t, i);
-    return true;
-}
-
 bool instance_deps_are_met(struct context *c, struct turn *t, struct local_instance *i,
                            kith_time *at_us)
 {
@@ -86,7 +73,7 @@ bool instance_deps_are_met(struct context *c, struct turn *t, struct local_insta
         set_wait_reason(i, "waits for");
         local_instance_publish(c, t, i);
     }
-    return i->waits_for_n == 0 && check_depends_on(c, t, i, at_us) && !awaits_previous_run(c, t, i);
+    return i->waits_for_n == 0 && check_depends_on(c, t, i, at_us);
 }
 
 enum need_status { NEED_AVAILABLE, NEED_UNCERTAIN, NEED_LOST };

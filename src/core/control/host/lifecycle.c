@@ -13,6 +13,7 @@
 #include "core/control/host/launch.h"
 #include "core/control/host/local_instance.h"
 #include "core/control/host/local_job.h"
+#include "core/control/host/local_migration.h"
 #include "core/control/host/local_secrets.h"
 #include "core/control/host/log_source.h"
 #include "core/control/host/net_attach.h"
@@ -50,6 +51,7 @@ void lifecycle_set_idle(struct local_instances *locals, struct context *c, struc
     i->waits_for_n = 0;
     i->will_restart = false;
     i->ended_us = t->now_us;
+    local_migration_unlock(i);
     local_instance_publish(c, t, i);
 }
 

@@ -6,7 +6,9 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
+#include "lib/base/plant.h"
 
 #include <string.h>
 
@@ -260,15 +262,14 @@ static bool awaits_directory(struct context *c, struct turn *t, struct local_ins
     return true;
 }
 
-static bool write_same_data(const struct container_spec *a, const struct container_spec *b)
+/* An orphan that still serves is removed once the migrations have completed, which is when its successor is due. */
+static bool is_outgoing(const struct context *c, const struct turn *t,
+                        const struct local_instance *other, const struct local_instance *incoming)
 {
-    for (uint32_t k = 0; k < a->mounts_n; k++) {
-        for (uint32_t j = 0; j < b->mounts_n; j++) {
-            if (mounts_write_same_data(&a->mounts[k], &b->mounts[j]))
-                return true;
-        }
-    }
-    return false;
+    const struct service *s = catalog_get(&c->catalog, &other->service);
+
+    return !s || (s->has_row ? s->row.desired == DESIRED_REMOVED : !s->undecodable) ||
+           release_replaces(t->state, other->spec, incoming->spec->name, &incoming->spec_id);
 }
 
 /* A renamed database is a new service, which must not open the data before the removed one has shut down. */
@@ -281,11 +282,9 @@ static bool awaits_removed_writer(const struct local_instances *locals, struct c
         return false;
     TREE_FOREACH_FROM(other, local_tree, local_instances_first(locals))
     {
-        const struct service *s = catalog_get(&c->catalog, &other->service);
-        bool removed = !s || (s->has_row ? s->row.desired == DESIRED_REMOVED : !s->undecodable);
-
-        if (!removed || other->phase == PHASE_IDLE || !other->spec ||
-            !write_same_data(&i->spec->container, &other->spec->container))
+        if (other->phase == PHASE_IDLE || !other->spec ||
+            !containers_write_same_data(&i->spec->container, &other->spec->container) ||
+            !is_outgoing(c, t, other, i) || PLANTED(PLANT_WRITERS_OVERLAP))
             continue;
         local_instance_set_reason(
             i, "waits until " BYTES_FMT ", which writes the same data, has exited",

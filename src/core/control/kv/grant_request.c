@@ -95,10 +95,12 @@ static void send_to_proposer(struct turn *t, const struct member *proposer, enum
 static void request_run(struct key_store *store, struct context *c, struct turn *t,
                         const struct local_instance *i)
 {
+    /* Anything but a job asks for its migration lock, whose time only has to be above the floor of the row. */
+    bool is_job = i->scheduled_run_ms != 0;
     struct claim_run claim = {.service = i->service,
-                              .run = {.id = i->id,
+                              .run = {.id = is_job ? i->id : i->service,
                                       .node = c->self,
-                                      .scheduled_ms = i->scheduled_run_ms,
+                                      .scheduled_ms = is_job ? i->scheduled_run_ms : INT64_MAX,
                                       .previous_node = i->run_previous_host,
                                       .attempt = i->run_attempt,
                                       .previous_attempt = i->run_previous_attempt}};

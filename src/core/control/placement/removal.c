@@ -3,8 +3,10 @@
 #include "core/control/catalog/service_names.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/services/edge_history.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/state/journal.h"
+#include "lib/base/plant.h"
 
 #include <string.h>
 
@@ -23,6 +25,9 @@ static void delete_rows(struct context *c, struct turn *t, enum table_id table, 
 
     for (const struct row *row = state_first(t->state, table, prefix); row;
          row = state_next(t->state, row, prefix)) {
+        if (table == TABLE_ID_SPEC && release_protects_spec_row(t->state, row) &&
+            !PLANTED(PLANT_RELEASE_COLLECTED))
+            continue;
         struct pending_delete *d = arena_array(&mem, 1, sizeof(*d));
 
         *d = (struct pending_delete){.key = arena_bytes(&mem, row->key),

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/migration_lock.h"
 #include "core/control/stacks/start_order.h"
 #include "lib/base/hlc.h"
 #include "lib/base/mem.h"
@@ -282,7 +283,9 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
     const struct member *host = members_get(c->members, &previous->row.node);
     const struct instance *i = catalog_placed_instance(c, previous);
 
-    if ((i && instance_is_done(i)) || start_order_is_lost_migration(c, i))
+    if ((i && instance_is_done(i)) || start_order_is_lost_migration(c, i) ||
+        (!node_is_alive(c, &previous->row.node) &&
+         migration_lock_pins_slot(c, t->state, eval->service)))
         return false;
     const struct volume *volume = sched->host_backoffs.count && c->volumes.count
                                       ? volumes_find_pinning(c, service_spec(c, eval->service))

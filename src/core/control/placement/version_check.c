@@ -62,8 +62,8 @@ static struct rollback_timer *ensure_timer(struct rollback_timers *timers, const
     return timer;
 }
 
-static void write_verdict(struct context *c, struct turn *t, const struct service *s,
-                          struct version_row row)
+bool version_check_put_verdict(struct context *c, struct turn *t, const struct service *s,
+                               struct version_row row)
 {
     struct buf key = {0}, value = {0};
 
@@ -71,27 +71,38 @@ static void write_verdict(struct context *c, struct turn *t, const struct servic
     row.at_ms = t->wall_us / KITH_MS;
     version_append_key(&key, &s->id, &s->row.spec);
     version_row_encode(&value, &row);
-    (void)context_put(c, t, TABLE_ID_VERSION, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
+    int error =
+        context_put(c, t, TABLE_ID_VERSION, buf_bytes(&key), buf_bytes(&value), /* major= */ 0);
+
     buf_deinit(&key);
     buf_deinit(&value);
+    return !error;
+}
+
+const char *version_check_describe_failure(const struct catalog *c, const struct instance *i,
+                                           struct arena *mem)
+{
+    char *why =
+        arena_printf(mem, "on " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(node_name(c, instance_node(i))),
+                     BYTES_ARG(instance_decode(i, mem)->reason));
+    char *restart = strstr(why, VERSION_CHECK_RESTART_TEXT);
+
+    if (restart)
+        *restart = '\0';
+    return why;
 }
 
 static void roll_back_version(struct context *c, struct turn *t, const struct service *s,
                               const struct instance *i)
 {
     struct arena mem = {0};
-    char *why = arena_printf(&mem, "on " BYTES_FMT ": " BYTES_FMT,
-                             BYTES_ARG(node_name(&c->catalog, instance_node(i))),
-                             BYTES_ARG(instance_decode(i, &mem)->reason));
-    char *restart = strstr(why, VERSION_CHECK_RESTART_TEXT);
+    const char *why = version_check_describe_failure(&c->catalog, i, &mem);
 
-    if (restart)
-        *restart = '\0';
-    write_verdict(c, t, s,
-                  (struct version_row){.bad = true,
-                                       .why = bytes_str(why),
-                                       .instance = *instance_id(i),
-                                       .node = *instance_node(i)});
+    (void)version_check_put_verdict(c, t, s,
+                                    (struct version_row){.bad = true,
+                                                         .why = bytes_str(why),
+                                                         .instance = *instance_id(i),
+                                                         .node = *instance_node(i)});
     arena_deinit(&mem);
 }
 
@@ -149,12 +160,12 @@ static kith_time rollback_deadline_us(const struct service_spec *spec, struct ro
 }
 
 /* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy
- * count. */
+ * count. A migration is left to its release, because its previous version must not run again. */
 static bool needs_verdict(const struct turn *t, const struct service *s)
 {
     struct ulid before;
 
-    return s->row.healthy_baseline && !s->has_verdict &&
+    return s->row.healthy_baseline && !s->has_verdict && !s->row.migrates_for &&
            version_find_previous(t->state, &s->id, &s->row.spec, &before);
 }
 
@@ -221,7 +232,7 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
     else if ((good || timer) && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         *at_us = kith_time_min(*at_us, t->now_us + RECHECK_INTERVAL);
     else if (good)
-        write_verdict(c, t, s, (struct version_row){.bad = false});
+        (void)version_check_put_verdict(c, t, s, (struct version_row){.bad = false});
     else if (timer)
         roll_back_version(c, t, s, p.unhealthy_new);
 }
@@ -292,7 +303,8 @@ static void handle_bad_version(const struct scheduler *scheduler, struct context
         (unsigned)info->bad_errors, (unsigned)info->bad_requests,
         BYTES_ARG(node_name(&c->catalog, &c->self)));
 
-    write_verdict(c, t, s, (struct version_row){.bad = true, .why = bytes_str(why)});
+    (void)version_check_put_verdict(c, t, s,
+                                    (struct version_row){.bad = true, .why = bytes_str(why)});
     arena_deinit(&mem);
 }
 

@@ -65,5 +65,11 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
 void version_check_on_mesh_status(const struct scheduler *scheduler, struct context *c,
                                   struct turn *t, const struct mesh_status *status);
+/* Writes the verdict on the version in effect. Returns false if this host cannot write now. */
+bool version_check_put_verdict(struct context *c, struct turn *t, const struct service *s,
+                               struct version_row row);
+/* Such as "on h2: exited with status 1". */
+const char *version_check_describe_failure(const struct catalog *c, const struct instance *i,
+                                           struct arena *mem);
 
 #endif

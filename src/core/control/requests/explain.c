@@ -216,7 +216,9 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
         slot_print(&slot, &p->slot);
         buf_printf(&text, "slot %s on " BYTES_FMT ": ", buf_cstr(&slot),
                    BYTES_ARG(node_display_name(&c->catalog, &p->row.node)));
-        if (start_order_is_lost_migration(&c->catalog, catalog_placed_instance(&c->catalog, p)))
+        if (start_order_is_lost_migration(&c->catalog, catalog_placed_instance(&c->catalog, p)) ||
+            (s->row.migrates_for && !node_is_alive(&c->catalog, &p->row.node) &&
+             !spec_is_stateful(service_spec(&c->catalog, s))))
             buf_printf(
                 &text,
                 "the host is unreachable, so the result is unknown; if it is really down, `kith restart " BYTES_FMT

@@ -13,6 +13,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/requests/rollout.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 
@@ -156,6 +157,8 @@ static const char *describe_state(const struct catalog *c, const struct service 
                                   const struct service_spec *spec, const struct progress *p,
                                   const struct stack_service *info)
 {
+    if (s->row.skipped)
+        return "skipped";
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
     if (!info->settled && info->failure.len)
@@ -271,6 +274,24 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     return info;
 }
 
+/* A stack that has returned to its previous release is settled. A client that knows only services must not take that
+ * for success. */
+static void report_failed_release(const struct release_row *r, struct stack_service *services,
+                                  uint32_t n)
+{
+    bool has_culprit = false;
+
+    for (uint32_t k = 0; k < n; k++)
+        has_culprit |= bytes_equal(services[k].service, r->failed_service);
+    for (uint32_t k = 0; k < n; k++) {
+        if (services[k].failure.len ||
+            (has_culprit && !bytes_equal(services[k].service, r->failed_service)))
+            continue;
+        services[k].failure = r->failure;
+        services[k].instance = r->failed_instance;
+    }
+}
+
 static struct stack_info describe_stack(const struct stack_listing *l, const struct stack_row *row)
 {
     struct stack_names names = stack_list_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
@@ -296,6 +317,14 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
         if (spec && bytes_equal(spec->stack.name, row->name))
             services[info.services_n++] = describe_service(l, s, spec);
     }
+    const struct release_row *release = release_read_newest(l->t->state, row->name, l->mem);
+
+    if (!release)
+        return info;
+    info.release = release->number;
+    info.release_id = release->id;
+    if (release_is_withdrawn(release))
+        report_failed_release(release, services, info.services_n);
     return info;
 }
 

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
+#include "lib/base/plant.h"
 
 static bool is_current(const struct instance *i, const struct instance_row *row,
                        const struct ulid *spec_id)
@@ -35,7 +36,7 @@ static struct dependency_state get_dependency_state(const struct catalog *c,
     return state;
 }
 
-static bool has_completed(const struct catalog *c, const struct service *s)
+bool start_order_has_completed(const struct catalog *c, const struct service *s)
 {
     struct ulid applied = service_applied_version(s);
 
@@ -43,6 +44,11 @@ static bool has_completed(const struct catalog *c, const struct service *s)
         return false;
     return s->is_job ? service_has_succeeded(s)
                      : service_count_done(s, /* succeeded= */ true) >= service_desired_count(c, s);
+}
+
+bool start_order_is_finished_task(const struct catalog *c, const struct service *s)
+{
+    return service_desired_count(c, s) && start_order_has_completed(c, s);
 }
 
 static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
@@ -70,10 +76,32 @@ static bool restarts_for_pool(const struct catalog *c, const struct service_spec
     return false;
 }
 
-static bool is_satisfied(const struct catalog *c, const struct start_dependency *d)
+/* Rows arrive in any order, so a version may be here before the migration that was deployed with it. */
+static bool is_ahead_of(const struct catalog *c, const struct service_spec *spec,
+                        const struct service *migration)
+{
+    const struct service *s = catalog_find(c, spec->name);
+    struct arena mem = {0};
+    struct spec_row row;
+    struct wire_error err;
+    bool ahead = s && service_has_spec(s) &&
+                 !spec_row_decode(&row, content_value(s->contents[1]), &mem, &err) &&
+                 row.awaited_release > migration->row.migrates_for;
+
+    arena_deinit(&mem);
+    return ahead;
+}
+
+static bool is_satisfied(const struct catalog *c, const struct service_spec *spec,
+                         const struct start_dependency *d)
 {
     const struct service *s = catalog_find(c, d->service);
 
+    if (s && s->row.migrates_for && d->condition == START_CONDITION_COMPLETED && !d->optional &&
+        is_ahead_of(c, spec, s))
+        return false;
+    if (s && s->row.skipped)
+        return true;
     if (!s || !service_is_active(c, s))
         return d->optional;
     if (!s->is_job && !service_desired_count(c, s))
@@ -83,7 +111,8 @@ static bool is_satisfied(const struct catalog *c, const struct start_dependency 
     if (d->optional && state.failed)
         return true;
     if (d->condition == START_CONDITION_COMPLETED)
-        return has_completed(c, s);
+        return start_order_has_completed(c, s) ||
+               (PLANTED(PLANT_START_BEFORE_MIGRATION) && state.started);
     bool is_up = d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started;
 
     return s->is_job || (is_up && !restarts_for_pool(c, service_spec(c, s)));
@@ -93,7 +122,7 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
                                                       const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->depends_on_n; k++) {
-        if (!is_satisfied(c, &spec->depends_on[k]))
+        if (!is_satisfied(c, spec, &spec->depends_on[k]))
             return &spec->depends_on[k];
     }
     return NULL;
@@ -105,7 +134,7 @@ const struct start_dependency *start_order_find_unmet_at_boot(const struct catal
     for (uint32_t k = 0; k < spec->depends_on_n; k++) {
         const struct start_dependency *d = &spec->depends_on[k];
 
-        if (d->condition != START_CONDITION_COMPLETED && !is_satisfied(c, d))
+        if (d->condition != START_CONDITION_COMPLETED && !is_satisfied(c, spec, d))
             return d;
     }
     return NULL;

@@ -29,6 +29,11 @@ struct ulid start_order_choose_version(const struct catalog *c, const struct sta
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
                            const struct ulid *self);
 
+/* Whether all its desired instances have exited successfully with the applied version. */
+bool start_order_has_completed(const struct catalog *c, const struct service *s);
+/* The same, but false for a job and for a service that is stopped. */
+bool start_order_is_finished_task(const struct catalog *c, const struct service *s);
+
 /* If the service is a migration, an instance of it that runs on a live host; otherwise NULL. `slot` NULL: any slot. */
 const struct instance *start_order_running_migration(const struct catalog *c,
                                                      const struct service *s,

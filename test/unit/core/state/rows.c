@@ -10,6 +10,7 @@
 #include "core/wire/gen/graph.h"
 #include "core/wire/gen/holder.h"
 #include "core/wire/gen/image.h"
+#include "core/wire/gen/release.h"
 #include "core/wire/gen/rotation.h"
 #include "core/wire/gen/secret.h"
 #include "core/wire/gen/snapshot.h"
@@ -139,6 +140,9 @@ static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_SNAPSHOT:
         snapshot_row_encode(out, &(struct snapshot_row){.generation = id_of(n)});
         break;
+    case TABLE_ID_RELEASE:
+        release_row_encode(out, &(struct release_row){.number = n});
+        break;
     case TABLE_ID_IMAGE:
         image_row_encode(out, &(struct image_row){.reference = bytes_of("abcdefgh", 1 + n % 8)});
         break;
@@ -181,6 +185,7 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_COPY:
     case TABLE_ID_SNAPSHOT:
     case TABLE_ID_IMAGE:
+    case TABLE_ID_RELEASE:
     case TABLE_ID_STACK:
         encode_of_stacks(out, table, n);
         break;

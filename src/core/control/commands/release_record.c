@@ -1,0 +1,359 @@
+#include "core/control/commands/release_record.h"
+
+#include "core/control/catalog/name_refs.h"
+#include "core/control/commands/desired_state.h"
+#include "core/control/commands/release_revert.h"
+#include "core/control/commands/spec_ownership.h"
+#include "core/control/control_internal.h"
+#include "core/control/services/progress.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/wire/text.h"
+#include "lib/base/plant.h"
+
+static const struct catalog *catalog_of(const struct release_draft *d)
+{
+    return &d->cmd->control->context.catalog;
+}
+
+static const struct service_spec *requested_spec(const struct release_draft *d, struct bytes name)
+{
+    return d->request ? spec_ownership_find_spec(d->request, name) : NULL;
+}
+
+static bool is_going_back(const struct release_draft *d)
+{
+    return !d->request || d->cmd->meta.rollback_target.len;
+}
+
+static struct release_service *find_entry(const struct release_draft *d, struct bytes name)
+{
+    const struct release_service *e = release_find_service(&d->row, name);
+
+    return e ? &d->services[e - d->services] : NULL;
+}
+
+/* Returns NULL for a service that releases do not cover, such as the container of `kith run`. */
+static const struct service *find_member(const struct release_draft *d, struct bytes name)
+{
+    const struct service *s = catalog_find_current(catalog_of(d), name);
+
+    if (!s || !service_exists(catalog_of(d), s))
+        return NULL;
+    const struct service_spec *spec = service_spec(catalog_of(d), s);
+
+    return bytes_equal(spec->stack.name, d->row.stack) &&
+                   (spec->job.kind != JOB_KIND_ONCE || requested_spec(d, name))
+               ? s
+               : NULL;
+}
+
+static void note_current_state(struct release_service *e, const struct service *s)
+{
+    e->id = s->id;
+    e->version = s->row.spec;
+    e->count = s->count.count;
+    e->restart_stamp = s->row.restart_stamp;
+}
+
+static void store_release(const struct release_draft *d, struct release_row *row)
+{
+    struct cmd_txn *cmd = d->cmd;
+    const struct release_row *last = release_read_newest(cmd->turn->state, row->stack, &cmd->mem);
+
+    row->hlc = state_next_stamp(cmd->turn->state);
+    row->order = last && last->order >= row->hlc ? last->order + 1 : row->hlc;
+    release_put(&cmd->control->context, cmd->turn, row);
+}
+
+/* ---- before the writes ---- */
+
+static void add_existing_service(struct release_draft *d, const struct service *s)
+{
+    struct release_service *e = &d->services[d->row.services_n++];
+    const struct release_service *last = release_find_service(d->predecessor, s->row.name);
+    const struct instance *i;
+
+    *e = (struct release_service){.name = arena_bytes(&d->cmd->mem, s->row.name),
+                                  .role = RELEASE_ROLE_UNTOUCHED,
+                                  .previous_version = s->row.spec,
+                                  .previous_count = s->count.count,
+                                  .was_stopped = s->row.desired == DESIRED_STOPPED,
+                                  .on_rollback = last ? last->on_rollback : ON_ROLLBACK_DEFAULT,
+                                  .built = last && last->built};
+    note_current_state(e, s);
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        uint32_t exits = instance_decode(i, &d->cmd->mem)->exits;
+
+        e->previous_exits = exits > e->previous_exits ? exits : e->previous_exits;
+    }
+    /* A standby cluster has the services without their releases, and the numbers must not go back. */
+    if (s->row.migrates_for >= d->row.number)
+        d->row.number = s->row.migrates_for + 1;
+}
+
+static bool have_all_converged(const struct release_draft *d)
+{
+    for (uint32_t k = 0; k < d->row.services_n; k++) {
+        const struct service *s = catalog_get(catalog_of(d), &d->services[k].id);
+        struct progress p;
+
+        progress_compute(catalog_of(d), s, &p);
+        if (!progress_has_converged(catalog_of(d), s, &p))
+            return false;
+    }
+    return true;
+}
+
+/* A stack from before releases, or one that has recovered from a failure, needs a release to return to. */
+static void adopt_running_stack(struct release_draft *d)
+{
+    struct cmd_txn *cmd = d->cmd;
+    struct release_row row = d->row;
+
+    row.id = cmd_txn_derive_id(&cmd->id, DERIVED_RELEASE, 0);
+    row.description = bytes_str("found running");
+    row.stage = RELEASE_STAGE_LIVE;
+    store_release(d, &row);
+    d->row.fallback = d->row.number++;
+}
+
+static void take_over_unfinished(struct release_draft *d)
+{
+    for (uint32_t k = 0; k < d->predecessor->services_n; k++) {
+        const struct release_service *last = &d->predecessor->services[k];
+        struct release_service *e = find_entry(d, last->name);
+        bool stays_removed =
+            last->role == RELEASE_ROLE_REMOVED && !requested_spec(d, last->name) && d->request;
+
+        if (!e && last->role == RELEASE_ROLE_REMOVED)
+            d->services[d->row.services_n++] = *last;
+        if (!e || !ulid_equal(&e->version, &last->version))
+            continue;
+        e->previous_version = last->previous_version;
+        e->previous_count = last->previous_count;
+        e->was_stopped = last->was_stopped;
+        if (stays_removed || (last->role != RELEASE_ROLE_REMOVED &&
+                              service_is_active(catalog_of(d), catalog_get(catalog_of(d), &e->id))))
+            e->role = last->role;
+    }
+}
+
+/* An automatic rollback goes to the version that was written before the bad one. So that it keeps the backups and
+ * copies that this deploy adds, that is the current version with them. */
+static void write_protected_fallback(struct release_draft *d, struct release_service *e,
+                                     const struct service_spec *next)
+{
+    struct service_spec fallback = *service_spec(catalog_of(d), catalog_get(catalog_of(d), &e->id));
+
+    if (PLANTED(PLANT_ROLLBACK_DROPS_BACKUP) || !release_keep_protection(&fallback, next))
+        return;
+    e->previous_version =
+        cmd_txn_derive_id(&d->cmd->id, DERIVED_RELEASE, 1 + (uint32_t)(e - d->services));
+    cmd_txn_put_spec(d->cmd, &e->id, &e->previous_version, &fallback);
+}
+
+/* Whether the request has every migration that its services require. */
+static bool has_own_migrations(const struct release_draft *d)
+{
+    for (uint32_t k = 0; k < d->request->specs_n; k++) {
+        const struct service_spec *spec = &d->request->specs[k];
+
+        for (uint32_t j = 0; j < spec->depends_on_n; j++) {
+            const struct start_dependency *on = &spec->depends_on[j];
+
+            if (on->condition == START_CONDITION_COMPLETED && !on->optional &&
+                !requested_spec(d, on->service))
+                return false;
+        }
+    }
+    return true;
+}
+
+static void prepare_versions(struct release_draft *d)
+{
+    for (uint32_t k = 0; k < d->row.services_n; k++) {
+        struct release_service *e = &d->services[k];
+        const struct service_spec *next = requested_spec(d, e->name);
+
+        if (next && e->role != RELEASE_ROLE_REMOVED && !release_service_is_changed(e))
+            write_protected_fallback(d, e, next);
+    }
+    if (has_own_migrations(d))
+        d->cmd->awaited_release = d->row.number;
+}
+
+static void read_history(struct release_draft *d)
+{
+    struct releases all = releases_read(d->cmd->turn->state, d->row.stack, &d->cmd->mem);
+
+    if (all.count) {
+        /* Its client may have seen the outcome before its coordinator. */
+        release_watch_decide(d->cmd->control, d->cmd->turn, all.items);
+        d->predecessor = all.items;
+    }
+    const struct release_row *live = releases_find_live(&all);
+
+    d->row.fallback = live ? live->number : 0;
+    d->row.number = 1;
+    for (uint32_t k = 0; k < all.count; k++) {
+        if (all.items[k].number >= d->row.number)
+            d->row.number = all.items[k].number + 1;
+    }
+}
+
+struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack,
+                                         const struct apply *request)
+{
+    struct release_draft d = {cmd, request, .row = {.id = cmd->id, .stack = stack}};
+
+    if (!stack.len || members_feature_level(catalog_of(&d)->members) < FEATURE_RELEASES)
+        return d;
+    read_history(&d);
+    const struct release_row *last = d.predecessor;
+    struct stack_names names = stack_list_owned(cmd->turn->state, STACK_SERVICE, stack, &cmd->mem);
+    uint32_t capacity = names.count + (last ? last->services_n : 0) +
+                        (request ? request->specs_n : COMMAND_ROW_CHANGES_MAX_ITEMS);
+
+    d.row.services = d.services = arena_array(&cmd->mem, capacity, sizeof(*d.services));
+    for (uint32_t k = 0; k < names.count; k++) {
+        const struct service *s = find_member(&d, names.items[k]);
+
+        if (s)
+            add_existing_service(&d, s);
+    }
+    bool was_left_failed = last && last->stage >= RELEASE_STAGE_FAILING && !last->fallback;
+
+    if (d.row.services_n && d.row.services_n <= RELEASE_ROW_SERVICES_MAX_ITEMS &&
+        (!last || (was_left_failed && have_all_converged(&d))))
+        adopt_running_stack(&d);
+    else if (last && (was_left_failed || release_is_open(last)))
+        take_over_unfinished(&d);
+    if (!is_going_back(&d))
+        prepare_versions(&d);
+    return d;
+}
+
+/* ---- orphans ---- */
+
+static bool may_serve_during_migrations(const struct release_draft *d, const struct service *s)
+{
+    const struct catalog *c = catalog_of(d);
+    const struct service_spec *orphan = service_spec(c, s);
+    bool migrates = false;
+
+    for (uint32_t k = 0; k < d->request->specs_n; k++) {
+        const struct service_spec *spec = &d->request->specs[k];
+
+        if (name_refs_is_migration(c, catalog_find_current(c, spec->name)))
+            migrates = true;
+        else if (!release_spec_awaits_migration(spec) &&
+                 (containers_write_same_data(&spec->container, &orphan->container) ||
+                  (spec->network.mode == NETWORK_MODE_HOST &&
+                   orphan->network.mode == NETWORK_MODE_HOST)))
+            return false;
+    }
+    return migrates && d->row.fallback;
+}
+
+void release_draft_remove_orphan(struct release_draft *d, const struct service *s)
+{
+    struct release_service *e = find_entry(d, s->row.name);
+    bool is_migrating = s->row.migrates_for && service_count_running(catalog_of(d), s);
+    struct service_row removed = s->row;
+    struct ulid id = s->id;
+
+    if (!e || !(is_migrating || may_serve_during_migrations(d, s))) {
+        desired_state_set(d->cmd, &id, DESIRED_REMOVED);
+        return;
+    }
+    e->role = RELEASE_ROLE_REMOVED;
+    removed.spec = service_applied_version(s);
+    removed.desired = DESIRED_REMOVED;
+    undo_log_record_service(&d->cmd->undo_log, catalog_of(d), &id, &removed);
+}
+
+/* ---- after the writes ---- */
+
+static void assign_role(struct release_draft *d, struct release_service *e, const struct service *s)
+{
+    const struct service_spec *spec = requested_spec(d, e->name);
+    const struct deployment *deployment = spec ? d->request->deployment : NULL;
+    bool is_migration = name_refs_is_migration(catalog_of(d), s);
+
+    if (deployment && deployment->policies_n == d->request->specs_n) {
+        e->on_rollback = deployment->policies[spec - d->request->specs].on_rollback;
+        e->built = deployment->policies[spec - d->request->specs].built;
+    }
+    if (!spec && is_migration && is_going_back(d) && d->row.fallback)
+        e->role = RELEASE_ROLE_SKIPPED;
+    else if (spec ||
+             (ulid_equal(&s->row.command, &d->cmd->id) && s->row.desired == DESIRED_RUNNING))
+        e->role = is_migration ? RELEASE_ROLE_MIGRATION : RELEASE_ROLE_DEPLOYED;
+}
+
+static void complete_entry(struct release_draft *d, struct release_service *e)
+{
+    const struct service *s = find_member(d, e->name);
+
+    if (!s || (e->role == RELEASE_ROLE_REMOVED && d->request && !requested_spec(d, e->name))) {
+        e->role = RELEASE_ROLE_REMOVED;
+        return;
+    }
+    if (e->role == RELEASE_ROLE_REMOVED)
+        e->role = RELEASE_ROLE_UNTOUCHED;
+    assign_role(d, e, s);
+    note_current_state(e, s);
+    if (e->role == RELEASE_ROLE_SKIPPED)
+        release_skip_migration(d->cmd, s, d->row.fallback);
+    else if (e->role == RELEASE_ROLE_MIGRATION ||
+             (e->role == RELEASE_ROLE_DEPLOYED && s->row.migrates_for))
+        release_restore_row(d->cmd, &d->row, e, s);
+}
+
+static bool repeats_live_release(const struct release_draft *d)
+{
+    const struct release_row *last = d->predecessor;
+
+    for (uint32_t k = 0; k < d->row.services_n; k++) {
+        const struct release_service *e = &d->services[k];
+        const struct release_service *before = release_find_service(last, e->name);
+
+        if (!before || e->role == RELEASE_ROLE_MIGRATION || e->role == RELEASE_ROLE_REMOVED ||
+            !ulid_equal(&before->version, &e->version) || before->on_rollback != e->on_rollback)
+            return false;
+    }
+    return last && last->stage == RELEASE_STAGE_LIVE && bytes_equal(last->commit, d->row.commit);
+}
+
+void release_draft_commit(struct release_draft *d)
+{
+    struct cmd_txn *cmd = d->cmd;
+    struct release_row *row = &d->row;
+
+    if (!row->number)
+        return;
+    struct stack_names names =
+        stack_list_owned(cmd->turn->state, STACK_SERVICE, row->stack, &cmd->mem);
+
+    for (uint32_t k = 0; k < names.count; k++) {
+        if (!find_entry(d, names.items[k]) && find_member(d, names.items[k]))
+            d->services[row->services_n++] =
+                (struct release_service){.name = names.items[k], .role = RELEASE_ROLE_UNTOUCHED};
+    }
+    for (uint32_t k = 0; k < row->services_n; k++)
+        complete_entry(d, &d->services[k]);
+    row->author = wire_text_clip(cmd->in->who.name, RELEASE_ROW_AUTHOR_MAX);
+    row->commit = d->request ? d->request->deployment->commit : (struct bytes){0};
+    row->description = bytes_str(d->request ? "deploy" : "undo");
+    if (cmd->meta.rollback_target.len)
+        row->description = bytes_str(arena_printf(&cmd->mem, "rollback to " BYTES_FMT,
+                                                  BYTES_ARG(cmd->meta.rollback_target)));
+    if (row->services_n > RELEASE_ROW_SERVICES_MAX_ITEMS) {
+        buf_printf(&cmd->text, "; warning: a stack of more than %u services has no releases",
+                   RELEASE_ROW_SERVICES_MAX_ITEMS);
+        releases_delete_all(&cmd->control->context, cmd->turn, row->stack);
+    } else if (!repeats_live_release(d)) {
+        store_release(d, row);
+        releases_prune(&cmd->control->context, cmd->turn, row->stack);
+    }
+}

@@ -1,0 +1,319 @@
+#include "core/control/commands/release_revert.h"
+
+#include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/deploy.h"
+#include "core/control/commands/desired_state.h"
+#include "core/control/commands/new_version.h"
+#include "core/control/control_internal.h"
+#include "core/control/stacks/start_order.h"
+#include "lib/base/plant.h"
+
+/* ---- what goes back ---- */
+
+bool release_spec_awaits_migration(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
+        if (spec->depends_on[k].condition == START_CONDITION_COMPLETED)
+            return true;
+    }
+    return false;
+}
+
+static bool writes_data(const struct service_spec *spec)
+{
+    return spec->data == DATA_KIND_PERSISTENT ||
+           containers_write_same_data(&spec->container, &spec->container);
+}
+
+static bool have_same_image(const struct container_spec *a, const struct container_spec *b)
+{
+    return a->digest.len ? bytes_equal(a->digest, b->digest) : bytes_equal(a->image, b->image);
+}
+
+static bool is_awaited(const struct service_spec *spec, const struct service_spec *by)
+{
+    for (uint32_t k = 0; k < by->depends_on_n; k++) {
+        if (bytes_equal(by->depends_on[k].service, spec->name))
+            return true;
+    }
+    return false;
+}
+
+/* A worker has the image of the site. A client with the image of its database does not count. */
+static bool shares_image_with_site(const struct state *state, const struct release_row *r,
+                                   const struct service_spec *spec)
+{
+    struct arena mem = {0};
+    bool shares = false;
+
+    for (uint32_t k = 0; k < r->services_n && !shares; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service_spec *other = version_spec(state, &e->id, &e->version, &mem);
+
+        shares = other && have_same_image(&other->container, &spec->container) &&
+                 !writes_data(other) && !is_awaited(spec, other) &&
+                 (other->network.publish_n || other->mesh.kind != MESH_KIND_NONE);
+    }
+    arena_deinit(&mem);
+    return shares;
+}
+
+bool release_is_downgrade(const struct state *state, const struct release_row *r,
+                          const struct service_spec *current, const struct service_spec *earlier)
+{
+    const struct release_service *e = release_find_service(r, current->name);
+
+    if (have_same_image(&current->container, &earlier->container))
+        return false;
+    if (e && e->on_rollback != ON_ROLLBACK_DEFAULT)
+        return e->on_rollback == ON_ROLLBACK_KEEP;
+    return writes_data(current) && !(e && e->built) && !release_spec_awaits_migration(current) &&
+           !shares_image_with_site(state, r, current);
+}
+
+static bool have_same_data(const struct service_spec *a, const struct service_spec *b)
+{
+    if (a->data != b->data || a->count != b->count ||
+        a->container.mounts_n != b->container.mounts_n)
+        return false;
+    for (uint32_t k = 0; k < a->container.mounts_n; k++) {
+        const struct mount_spec *m = &a->container.mounts[k], *other = &b->container.mounts[k];
+
+        if (m->kind != other->kind || m->read_only != other->read_only ||
+            !bytes_equal(m->volume, other->volume))
+            return false;
+    }
+    return true;
+}
+
+bool release_keep_protection(struct service_spec *spec, const struct service_spec *other)
+{
+    bool lacks_backup = other->backup && !spec->backup;
+    bool lacks_copies =
+        other->copies && (!spec->copies || other->copies->count > spec->copies->count ||
+                          (other->copies->count == spec->copies->count &&
+                           other->copies->snapshots > spec->copies->snapshots));
+
+    if (!have_same_data(spec, other))
+        return false;
+    if (lacks_backup)
+        spec->backup = other->backup;
+    if (lacks_copies)
+        spec->copies = other->copies;
+    return lacks_backup || lacks_copies;
+}
+
+/* ---- rows ---- */
+
+void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,
+                         const struct release_service *e, const struct service *s)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    if (!ulid_equal(&row.spec, &e->version))
+        row.healthy_baseline = new_version_health_baseline(cmd, s);
+    row.name = e->name;
+    row.spec = e->version;
+    row.desired = DESIRED_RUNNING;
+    row.restart_stamp = e->restart_stamp;
+    row.migrates_for = e->role == RELEASE_ROLE_MIGRATION ? r->number : 0;
+    row.forced = false;
+    cmd_txn_put_service(cmd, &id, &row);
+}
+
+void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number)
+{
+    struct service_row row = s->row;
+    struct ulid id = s->id;
+
+    row.name = arena_bytes(&cmd->mem, s->row.name);
+    row.desired = DESIRED_STOPPED;
+    row.skipped = number && !PLANTED(PLANT_FAILED_MIGRATION_BLOCKS);
+    row.migrates_for = number ? number : row.migrates_for;
+    cmd_txn_put_service(cmd, &id, &row);
+}
+
+void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+    bool is_settled =
+        s->row.skipped || (service_is_active(c, s) && start_order_has_completed(c, s));
+
+    if (!is_settled && !service_count_running(c, s))
+        release_stop_migration(cmd, s, number);
+}
+
+/* Creates a service again that was removed, or is being removed. */
+static void restore_service(struct cmd_txn *cmd, const struct release_row *r,
+                            const struct release_service *e)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct service_spec *spec =
+        version_spec(cmd->turn->state, &e->id, &e->previous_version, &cmd->mem);
+    const struct service *s = catalog_find_current(c, e->name);
+    struct ulid id = cmd_txn_derive_id(&r->id, DERIVED_RESTORED, (uint32_t)(e - r->services));
+
+    if (!spec || (s && s->row.desired != DESIRED_REMOVED))
+        return;
+    if (s)
+        desired_state_force_remove(cmd, s);
+    desired_state_add_service(cmd, spec, &id, &e->previous_version,
+                              e->was_stopped ? DESIRED_STOPPED : DESIRED_RUNNING);
+    cmd_txn_put_count(cmd, &id, e->previous_count, spec->every_host);
+    deploy_rejoin_stack(cmd, &id, spec);
+}
+
+/* ---- versions ---- */
+
+/* Whether a release has written the version, and no release has succeeded with it. */
+static bool is_unproven(struct cmd_txn *cmd, const struct release_row *r, const struct service *s)
+{
+    struct ulid command = version_command(cmd->turn->state, &s->id, &s->row.spec);
+
+    if (!release_read(cmd->turn->state, r->stack, &command, &cmd->mem))
+        return false;
+    struct releases all = releases_read(cmd->turn->state, r->stack, &cmd->mem);
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct release_service *e = release_find_service(&all.items[k], s->row.name);
+
+        if (e && all.items[k].stage == RELEASE_STAGE_LIVE && ulid_equal(&e->version, &s->row.spec))
+            return false;
+    }
+    return true;
+}
+
+static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
+                              const struct release_service *e, const struct service *s,
+                              const struct ulid *previous)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct service_spec *current = service_spec(c, s);
+    const struct service_spec *earlier =
+        version_spec(cmd->turn->state, &s->id, previous, &cmd->mem);
+
+    if (!current || !earlier)
+        return true;
+    if (e->on_rollback == ON_ROLLBACK_REVERT)
+        return false;
+    if (s->row.migrates_for)
+        return true;
+    if (bytes_equal(r->failed_service, e->name) ||
+        !(s->has_verdict || start_order_has_begun(s, &s->row.spec, /* self= */ NULL)))
+        return false;
+    return current->rollback_ms == UINT32_MAX || start_order_is_finished_task(c, s) ||
+           release_is_downgrade(cmd->turn->state, r, current, earlier);
+}
+
+void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
+{
+    struct context *c = &cmd->control->context;
+    struct version_row verdict = {
+        .bad = true,
+        .why = bytes_str(arena_printf(&cmd->mem, "release %u failed: " BYTES_FMT "%s" BYTES_FMT,
+                                      r->number, BYTES_ARG(r->failed_service),
+                                      r->failed_service.len ? " " : "", BYTES_ARG(r->failure)))};
+
+    for (uint32_t k = 0; k < r->services_n && r->fallback; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service *s = catalog_find_current(&c->catalog, e->name);
+        struct ulid previous;
+
+        /* Superseded releases may have left several versions. */
+        while (s && !ulid_equal(&s->row.spec, &e->previous_version) &&
+               version_find_previous(cmd->turn->state, &s->id, &s->row.spec, &previous) &&
+               !keeps_new_version(cmd, r, e, s, &previous) && is_unproven(cmd, r, s) &&
+               version_check_put_verdict(c, cmd->turn, s, verdict))
+            ;
+    }
+}
+
+/* ---- the whole release ---- */
+
+static bool removes_orphans(const struct release_row *r)
+{
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        if (r->services[k].role == RELEASE_ROLE_REMOVED)
+            return true;
+    }
+    return false;
+}
+
+static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
+                             const struct release_service *e, const struct service *s)
+{
+    struct ulid applied = service_applied_version(s);
+    struct release_service previous = *e;
+
+    previous.version = s->row.spec;
+    if (e->on_rollback == ON_ROLLBACK_REVERT && !ulid_equal(&applied, &s->row.spec))
+        release_restore_row(cmd, &(struct release_row){.number = r->fallback}, &previous, s);
+    else if (s->row.desired != DESIRED_RUNNING ||
+             !start_order_has_completed(&cmd->control->context.catalog, s))
+        release_stop_migration(cmd, s, r->fallback);
+}
+
+static void revert_service(struct cmd_txn *cmd, const struct release_row *r,
+                           const struct release_service *e, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
+    /* The other members of a stateful group may count on the added ones by now. */
+    bool keeps_count = s->autoscaled || s->count.count != e->count ||
+                       (spec->data == DATA_KIND_PERSISTENT && e->count > e->previous_count);
+    struct ulid id = s->id;
+
+    if (ulid_is_zero(&e->previous_version)) {
+        /* A stopped service can still be examined, but keeps the names that an orphan needs back. */
+        desired_state_set(cmd, &id, removes_orphans(r) ? DESIRED_REMOVED : DESIRED_STOPPED);
+        return;
+    }
+    if (!keeps_count && (e->count != e->previous_count || s->count.every_host != spec->every_host))
+        cmd_txn_put_count(cmd, &id, e->previous_count, spec->every_host);
+    if (e->was_stopped)
+        desired_state_set(cmd, &id, DESIRED_STOPPED);
+}
+
+static void restore_orphans(struct cmd_txn *cmd, const struct release_row *r)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct release_service *e = &r->services[k];
+
+        if (e->role == RELEASE_ROLE_REMOVED)
+            restore_service(cmd, r, e);
+    }
+    /* Only now is it known which of them others wait for. */
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct service *s = catalog_find_current(c, r->services[k].name);
+
+        if (r->services[k].role == RELEASE_ROLE_REMOVED && name_refs_is_migration(c, s))
+            release_skip_migration(cmd, s, r->fallback);
+    }
+}
+
+void release_revert(struct cmd_txn *cmd, struct release_row *r)
+{
+    struct context *c = &cmd->control->context;
+    bool is_cancelled = !r->failed_service.len;
+
+    r->stage = RELEASE_STAGE_FAILED;
+    release_put(c, cmd->turn, r);
+    release_revert_versions(cmd, r);
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service *s = catalog_find_current(&c->catalog, e->name);
+
+        if (!s || !service_exists(&c->catalog, s))
+            continue;
+        if (e->role != RELEASE_ROLE_UNTOUCHED && s->row.migrates_for &&
+            (r->fallback || is_cancelled))
+            revert_migration(cmd, r, e, s);
+        else if (e->role == RELEASE_ROLE_DEPLOYED && r->fallback)
+            revert_service(cmd, r, e, s);
+    }
+    if (r->fallback)
+        restore_orphans(cmd, r);
+}

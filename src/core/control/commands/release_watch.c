@@ -1,0 +1,406 @@
+#include "core/control/commands/release_watch.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/desired_state.h"
+#include "core/control/commands/new_version.h"
+#include "core/control/commands/release_revert.h"
+#include "core/control/control_internal.h"
+#include "core/control/placement/coordinator.h"
+#include "core/control/services/check_timing.h"
+#include "core/control/services/progress.h"
+#include "core/control/stacks/migration_lock.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/control/stacks/start_order.h"
+#include "core/state/journal.h"
+#include "core/wire/text.h"
+#include "lib/base/plant.h"
+
+#define PASS_INTERVAL (20 * KITH_MS)
+/* A row that differs from the release this long after it, and after the last join, is no longer on its way. */
+#define REPLICATION_TIME (5 * KITH_SEC)
+/* About 50 s with the backoff of Compose services, which leaves time for a dependency to come up. */
+#define CRASH_LOOP_EXITS 9u
+
+struct pass {
+    struct cmd_txn cmd;
+    const struct catalog *catalog;
+    struct release_row *release;
+    kith_time created_us; /* on this host's monotonic clock */
+    kith_time deadline_us;
+};
+
+static struct pass begin_pass(struct control *c, struct turn *t, struct release_row *r)
+{
+    return (struct pass){{.control = c, .turn = t, .id = r->id},
+                         &c->context.catalog,
+                         r,
+                         t->now_us - (t->wall_us - hlc_wall_us(r->hlc)),
+                         KITH_NEVER};
+}
+
+static bool is_due(struct pass *p, kith_time at_us)
+{
+    if (p->cmd.turn->now_us < at_us)
+        p->deadline_us = kith_time_min(p->deadline_us, at_us);
+    return p->cmd.turn->now_us >= at_us;
+}
+
+/* Since when this host has been able to see the whole release. */
+static kith_time watched_since_us(const struct pass *p)
+{
+    const struct control *c = p->cmd.control;
+
+    return kith_time_max(p->created_us,
+                         kith_time_max(c->context.started_us, c->scheduler.last_join_us));
+}
+
+static bool is_in_minority(const struct pass *p)
+{
+    return lost_hosts_count_since(&p->cmd.control->scheduler.lost_hosts, p->created_us) >
+           members_alive_count(p->catalog->members);
+}
+
+/* ---- rows that differ from the release ---- */
+
+enum row_status {
+    ROW_AS_RELEASED,
+    ROW_IN_TRANSIT,
+    ROW_OVERRIDDEN, /* by a user's command */
+    ROW_OUTDATED,   /* it is from another release */
+};
+
+static bool is_release(struct pass *p, const struct ulid *command)
+{
+    return release_read(p->cmd.turn->state, p->release->stack, command, &p->cmd.mem) != NULL;
+}
+
+static enum row_status service_row_status(struct pass *p, const struct release_service *e)
+{
+    const struct state *state = p->cmd.turn->state;
+    const struct service *s = catalog_find_current(p->catalog, e->name);
+
+    if (!s)
+        return state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&e->id)) ? ROW_OVERRIDDEN
+                                                                             : ROW_IN_TRANSIT;
+    struct ulid applied = service_applied_version(s);
+
+    if (ulid_equal(&applied, &e->version) && service_is_active(p->catalog, s) &&
+        (e->role != RELEASE_ROLE_MIGRATION || s->row.migrates_for == p->release->number))
+        return ROW_AS_RELEASED;
+    if (is_release(p, &s->row.command))
+        return ROW_OUTDATED;
+    return state_get(state, TABLE_ID_SERVICE, ulid_bytes(&s->id))->version.minor > p->release->hlc
+               ? ROW_OVERRIDDEN
+               : ROW_IN_TRANSIT;
+}
+
+static bool is_count_outdated(struct pass *p, const struct release_service *e,
+                              const struct service *s)
+{
+    struct count_row count;
+    struct wire_error err;
+    struct row row;
+
+    return !s->autoscaled && s->count.count != e->count &&
+           state_get_into(p->cmd.turn->state, TABLE_ID_COUNT, ulid_bytes(&s->id), &row) &&
+           !count_row_decode(&count, row.value, &p->cmd.mem, &err) && is_release(p, &count.command);
+}
+
+static void repair_service(struct pass *p, const struct release_service *e, const struct service *s)
+{
+    const struct state *state = p->cmd.turn->state;
+    enum row_status status = service_row_status(p, e);
+    struct ulid id = s->id;
+
+    if ((status != ROW_OUTDATED && !is_count_outdated(p, e, s)) ||
+        !is_due(p, watched_since_us(p) + REPLICATION_TIME) || PLANTED(PLANT_DEPLOYS_MIX))
+        return;
+    const struct service_spec *spec = version_spec(state, &e->id, &e->version, &p->cmd.mem);
+
+    if (!spec || s->row.desired == DESIRED_REMOVED)
+        return;
+    if (e->role == RELEASE_ROLE_MIGRATION && service_count_running(p->catalog, s))
+        return;
+    if (e->role == RELEASE_ROLE_MIGRATION && p->release->stage == RELEASE_STAGE_LIVE) {
+        /* It has completed, which the rows no longer show. */
+        release_stop_migration(&p->cmd, s, p->release->number);
+        return;
+    }
+    /* Both sides of a partition may have created the service. */
+    if (!version_spec(state, &id, &e->version, &p->cmd.mem)) {
+        struct service_spec inherited = new_version_inherit(&p->cmd, s, spec);
+
+        cmd_txn_put_spec(&p->cmd, &id, &e->version, &inherited);
+    }
+    if (is_count_outdated(p, e, s))
+        cmd_txn_put_count(&p->cmd, &id, e->count, spec->every_host);
+    if (status == ROW_OUTDATED)
+        release_restore_row(&p->cmd, p->release, e, s);
+}
+
+/* ---- the outcome ---- */
+
+static bool decides_outcome(const struct release_service *e)
+{
+    return e->role == RELEASE_ROLE_MIGRATION ||
+           (e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e));
+}
+
+static void end_release(struct pass *p, enum release_stage stage)
+{
+    struct turn *t = p->cmd.turn;
+    struct release_row *r = p->release;
+
+    r->stage = stage;
+    r->ended_ms = t->wall_us / KITH_MS;
+    release_put(&p->cmd.control->context, t, r);
+    journal_add(t->journal, r->ended_ms,
+                stage == RELEASE_STAGE_LIVE ? "release-live" : "release-failed", r->stack,
+                "release %u", r->number);
+}
+
+static void fail_release(struct pass *p, const struct release_service *e, const char *why,
+                         const struct ulid *instance)
+{
+    const struct service_spec *spec =
+        version_spec(p->cmd.turn->state, &e->id, &e->version, &p->cmd.mem);
+    struct release_row *r = p->release;
+
+    r->failed_service = e->name;
+    r->failed_instance = instance ? *instance : (struct ulid){0};
+    r->failure = wire_text_clip(bytes_str(why), RELEASE_ROW_FAILURE_MAX);
+    if (spec && spec->rollback_ms == UINT32_MAX)
+        r->fallback = 0;
+    end_release(p, RELEASE_STAGE_FAILING);
+}
+
+/* For the versions that version_check.h never marks bad. */
+static void check_instances(struct pass *p, const struct release_service *e,
+                            const struct service *s)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        const struct instance_row *row = instance_decode(i, &p->cmd.mem);
+        bool has_failed =
+            row->config_error || i->state == INSTANCE_STATE_FAILED || (i->done && !i->succeeded);
+        bool keeps_exiting = i->state == INSTANCE_STATE_PENDING &&
+                             row->exits >= e->previous_exits + CRASH_LOOP_EXITS;
+
+        if ((!has_failed && !keeps_exiting) || !ulid_equal(&row->spec, &e->version) ||
+            row->restart_stamp != s->row.restart_stamp || !instance_is_placed(p->catalog, i))
+            continue;
+        fail_release(p, e,
+                     arena_printf(&p->cmd.mem, "%s %s", has_failed ? "failed" : "keeps exiting",
+                                  version_check_describe_failure(p->catalog, i, &p->cmd.mem)),
+                     instance_id(i));
+        return;
+    }
+}
+
+static bool has_converged(const struct catalog *c, const struct service *s)
+{
+    struct progress progress;
+
+    progress_compute(c, s, &progress);
+    return progress_has_converged(c, s, &progress);
+}
+
+/* Whether the release still waits for this service. */
+static bool is_pending(struct pass *p, const struct release_service *e)
+{
+    const struct service *s = catalog_find_current(p->catalog, e->name);
+
+    if (e->role == RELEASE_ROLE_REMOVED)
+        return s && ulid_equal(&s->id, &e->id) && s->row.desired != DESIRED_REMOVED;
+    if (e->role == RELEASE_ROLE_SKIPPED)
+        return s && service_exists(p->catalog, s) && !has_converged(p->catalog, s);
+    if (!decides_outcome(e))
+        return false;
+    enum row_status status = service_row_status(p, e);
+
+    return s && status == ROW_AS_RELEASED ? !has_converged(p->catalog, s)
+                                          : status != ROW_OVERRIDDEN;
+}
+
+static void check_service(struct pass *p, const struct release_service *e)
+{
+    const struct service *s = catalog_find_current(p->catalog, e->name);
+    bool is_migration = e->role == RELEASE_ROLE_MIGRATION;
+    bool is_rolling = p->release->stage == RELEASE_STAGE_ROLLING;
+    enum row_status status = service_row_status(p, e);
+    struct version_row verdict;
+
+    if (status == ROW_OVERRIDDEN && is_migration && is_rolling)
+        fail_release(p, e, "was changed by another command", /* instance= */ NULL);
+    if (status != ROW_AS_RELEASED || !s)
+        return;
+    if (!ulid_equal(&s->row.spec, &e->version) &&
+        version_read_verdict(p->cmd.turn->state, &s->id, &e->version, &verdict, &p->cmd.mem))
+        fail_release(p, e,
+                     arena_printf(&p->cmd.mem, "rolled back: " BYTES_FMT, BYTES_ARG(verdict.why)),
+                     &verdict.instance);
+    else if (is_rolling && !is_in_minority(p) && !has_converged(p->catalog, s) &&
+             (is_migration || s->is_job || ulid_is_zero(&e->previous_version) ||
+              service_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
+        check_instances(p, e, s);
+}
+
+/* Whether a migration other than the failed one runs, or with `or_lost`, may be running on a lost host. */
+static bool is_migrating(const struct pass *p, bool or_lost)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct service *s = catalog_find_current(p->catalog, p->release->services[k].name);
+
+        if (s && s->row.migrates_for && !bytes_equal(s->row.name, p->release->failed_service) &&
+            (service_count_running(p->catalog, s) ||
+             (or_lost && migration_lock_is_lost(p->catalog, p->cmd.turn->state, s))))
+            return true;
+    }
+    return false;
+}
+
+static kith_time progress_deadline_us(const struct pass *p)
+{
+    kith_time since_us = watched_since_us(p), extra_us = 0;
+
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+        const struct service_spec *spec =
+            s && decides_outcome(e) ? service_spec(p->catalog, s) : NULL;
+
+        if (!spec)
+            continue;
+        kith_time monitor_us = spec->rollback_ms == UINT32_MAX ? 0 : spec->rollback_ms * KITH_MS;
+
+        since_us = kith_time_max(since_us, s->healthy_changed_us);
+        extra_us =
+            kith_time_max(extra_us, monitor_us + check_timing_delay_us(spec, /* uptime_us= */ 0));
+    }
+    return since_us + extra_us + RELEASE_PROGRESS_DEADLINE;
+}
+
+/* Prefers a service that does not merely wait for another one. */
+static const struct release_service *find_pending(struct pass *p)
+{
+    const struct release_service *found = NULL;
+
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+
+        if (!is_pending(p, e))
+            continue;
+        found = e;
+        if (decides_outcome(e) && s && service_has_spec(s) &&
+            !start_order_find_unmet(p->catalog, service_spec(p->catalog, s)))
+            break;
+    }
+    return found;
+}
+
+static void decide_outcome(struct pass *p)
+{
+    const struct release_row *r = p->release;
+
+    for (uint32_t k = 0; k < r->services_n && r->stage < RELEASE_STAGE_FAILING; k++) {
+        if (decides_outcome(&r->services[k]))
+            check_service(p, &r->services[k]);
+    }
+    if (r->stage != RELEASE_STAGE_ROLLING)
+        return;
+    const struct release_service *pending = find_pending(p);
+
+    if (!pending)
+        end_release(p, RELEASE_STAGE_LIVE);
+    else if (!is_migrating(p, /* or_lost= */ true) && !is_in_minority(p) &&
+             !PLANTED(PLANT_NO_RELEASE_DEADLINE) && is_due(p, progress_deadline_us(p)))
+        fail_release(p, pending, "has made no progress until the deadline", /* instance= */ NULL);
+}
+
+void release_watch_decide(struct control *c, struct turn *t, struct release_row *r)
+{
+    struct pass p = begin_pass(c, t, r);
+
+    decide_outcome(&p);
+    r->failure = (struct bytes){0}; /* it was in the memory of the pass */
+    cmd_txn_deinit(&p.cmd);
+}
+
+/* ---- the pass ---- */
+
+static bool have_migrations_completed(struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+
+        if (e->role == RELEASE_ROLE_MIGRATION && is_pending(p, e))
+            return false;
+    }
+    return !is_migrating(p, /* or_lost= */ false);
+}
+
+static void advance_services(struct pass *p)
+{
+    const struct release_row *r = p->release;
+    bool is_rolling = r->stage == RELEASE_STAGE_ROLLING;
+    bool orphans_are_due = is_rolling && have_migrations_completed(p);
+
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+
+        if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION))
+            repair_service(p, e, s);
+        else if (s && e->role == RELEASE_ROLE_SKIPPED && is_rolling && is_pending(p, e))
+            release_skip_migration(&p->cmd, s, r->fallback);
+        else if (e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e))
+            desired_state_set(&p->cmd, &e->id, DESIRED_REMOVED);
+    }
+}
+
+static kith_time advance_release(struct control *c, struct turn *t, struct release_row *r)
+{
+    struct pass p = begin_pass(c, t, r);
+
+    decide_outcome(&p);
+    if (r->stage < RELEASE_STAGE_FAILING)
+        advance_services(&p);
+    else if (r->stage == RELEASE_STAGE_FAILED)
+        release_revert_versions(&p.cmd, r);
+    else if (!is_migrating(&p, /* or_lost= */ false))
+        release_revert(&p.cmd, r);
+    cmd_txn_deinit(&p.cmd);
+    return p.deadline_us;
+}
+
+kith_time release_watch_reconcile(struct control *c, struct turn *t)
+{
+    struct release_watch *w = &c->release_watch;
+    const struct catalog *catalog = &c->context.catalog;
+
+    /* Instances matter only to an open release. */
+    if (!w->has_open && w->placement_version == catalog->placement_version &&
+        t->now_us < w->deadline_us)
+        return w->deadline_us;
+    if (t->now_us < w->not_before_us)
+        return w->not_before_us;
+    *w = (struct release_watch){catalog->placement_version, .deadline_us = KITH_NEVER};
+    if (c->context.halting || !state_first(t->state, TABLE_ID_RELEASE, (struct bytes){0}))
+        return KITH_NEVER;
+    struct arena mem = {0};
+    struct stack_names stacks = stack_list_owned(t->state, STACK_ITSELF, (struct bytes){0}, &mem);
+
+    for (uint32_t k = 0; k < stacks.count; k++) {
+        struct release_row *r = release_read_newest(t->state, stacks.items[k], &mem);
+
+        if (!r || !coordinator_is_self(catalog, &r->id))
+            continue;
+        w->deadline_us = kith_time_min(w->deadline_us, advance_release(c, t, r));
+        w->has_open |= release_is_open(r);
+    }
+    w->not_before_us = t->now_us + PASS_INTERVAL;
+    arena_deinit(&mem);
+    return w->deadline_us;
+}

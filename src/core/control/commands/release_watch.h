@@ -1,0 +1,33 @@
+#ifndef KITH_CONTROL_RELEASE_WATCH_H
+#define KITH_CONTROL_RELEASE_WATCH_H
+/*
+ * Takes the newest release of each stack to its end, on the coordinator of the release's id. Everything follows from
+ * rows, so another host can take over at any time.
+ *
+ *   live     its migrations have completed, and the services that it changes have converged
+ *   failed   one of its versions is marked bad, also after it was live; or a migration or new service cannot run; or
+ *            nothing has made progress for RELEASE_PROGRESS_DEADLINE
+ *
+ * A migration has no deadline, and is not interrupted when another service fails. The smaller side of a partition never
+ * fails a release. After a partition, rows that an older release has left are set to the newest release. A command
+ * on a single service stands, and shows as drift.
+ */
+#include "core/state/turn.h"
+#include "core/wire/gen/release.h"
+
+#define RELEASE_PROGRESS_DEADLINE (15 * KITH_MIN)
+
+struct control;
+
+struct release_watch {          /* zero-initialize before use */
+    uint64_t placement_version; /* of the catalog at the last pass */
+    kith_time not_before_us, deadline_us;
+    bool has_open;
+};
+
+/* Returns the next deadline. */
+kith_time release_watch_reconcile(struct control *c, struct turn *t);
+/* Stores the outcome of `r`, if this host can see it. Changes no service. */
+void release_watch_decide(struct control *c, struct turn *t, struct release_row *r);
+
+#endif

@@ -1,0 +1,95 @@
+#include "core/control/host/local_migration.h"
+
+#include "core/control/services/run_grants.h"
+#include "core/control/stacks/migration_lock.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/control/stacks/start_order.h"
+
+static bool awaits_previous_run(const struct catalog *c, const struct service *s,
+                                struct local_instance *i)
+{
+    const struct instance *running = start_order_running_migration(c, s, &i->slot);
+
+    if (!running || ulid_equal(instance_id(running), &i->id))
+        return false;
+    local_instance_set_reason(i, "waits until its previous run on " BYTES_FMT " has exited",
+                              BYTES_ARG(node_name(c, instance_node(running))));
+    return true;
+}
+
+/* A renamed migration is another service, with a lock of its own. */
+static bool awaits_earlier_release(const struct catalog *c, const struct turn *t,
+                                   const struct service *s, struct local_instance *i)
+{
+    struct arena mem = {0};
+    struct stack_names names = stack_list_owned(t->state, STACK_SERVICE, i->spec->stack.name, &mem);
+    bool waits = false;
+
+    for (uint32_t k = 0; k < names.count && !waits; k++) {
+        const struct service *other = catalog_find_current(c, names.items[k]);
+
+        waits = other && other->row.migrates_for && other->row.migrates_for < s->row.migrates_for &&
+                service_count_running(c, other);
+        if (waits)
+            local_instance_set_reason(i, "waits until the migration " BYTES_FMT " has exited",
+                                      BYTES_ARG(names.items[k]));
+    }
+    arena_deinit(&mem);
+    return waits;
+}
+
+static bool awaits_lock(struct local_instances *locals, const struct catalog *c, struct turn *t,
+                        const struct service *s, struct local_instance *i)
+{
+    struct job_run lock = migration_lock_read(t->state, &s->id);
+
+    if (!i->run_attempt)
+        i->run_attempt = run_grants_new_series(t->rng);
+    if (lock.attempt == i->run_attempt)
+        return false;
+    if (!ulid_equal(&lock.node, &c->self) && migration_lock_is_held(c, s, &lock)) {
+        local_instance_set_reason(i,
+                                  "waits for the result of its run on " BYTES_FMT
+                                  "; if that host is down, `kith restart " BYTES_FMT
+                                  "` runs it anyway",
+                                  BYTES_ARG(node_name(c, &lock.node)), BYTES_ARG(s->row.name));
+        return true;
+    }
+    if (migration_lock_is_waived(c, s))
+        return false;
+    i->run_previous_host = lock.node;
+    i->run_previous_attempt = lock.attempt;
+    locals->has_requests = i->awaits_grant = true;
+    local_instance_set_reason(
+        i,
+        "waits for a majority of the voters; if they are down, `kith restart " BYTES_FMT
+        "` runs it anyway",
+        BYTES_ARG(s->row.name));
+    return true;
+}
+
+bool local_migration_must_wait(struct local_instances *locals, struct context *c, struct turn *t,
+                               struct local_instance *i)
+{
+    const struct service *s = catalog_get(&c->catalog, &i->service);
+    bool waits = awaits_previous_run(&c->catalog, s, i) ||
+                 (migration_lock_applies(s) && (awaits_earlier_release(&c->catalog, t, s, i) ||
+                                                awaits_lock(locals, &c->catalog, t, s, i)));
+
+    if (waits)
+        local_instance_publish(c, t, i);
+    return waits;
+}
+
+void local_migration_unlock(struct local_instance *i)
+{
+    if (i->run_attempt && !i->scheduled_run_ms)
+        i->run_attempt++;
+}
+
+bool local_migration_was_last_holder(const struct turn *t, const struct local_instance *i)
+{
+    return i->run_attempt && !i->scheduled_run_ms &&
+           run_grants_same_series(migration_lock_read(t->state, &i->service).attempt,
+                                  i->run_attempt);
+}

@@ -1,0 +1,253 @@
+#include "core/control/stacks/release_rows.h"
+
+#include <string.h>
+
+#define TOMBSTONE_MAJOR 255u /* above every stage */
+
+static struct bytes prefix_of(struct bytes stack, struct arena *mem)
+{
+    return bytes_of(arena_str(mem, stack), stack.len + 1);
+}
+
+static void append_key(struct buf *out, const struct release_row *r)
+{
+    buf_append(out, r->stack.data, r->stack.len);
+    buf_byte(out, 0);
+    for (int shift = 56; shift >= 0; shift -= 8)
+        buf_byte(out, (uint8_t)(~r->order >> shift));
+    buf_append(out, r->id.b, sizeof(r->id.b));
+}
+
+static struct release_row *decode_release(const struct row *row, struct arena *mem)
+{
+    struct release_row *ret = arena_alloc(mem, sizeof(*ret));
+    struct wire_error err;
+
+    return row && !release_row_decode(ret, arena_bytes(mem, row->value), mem, &err) ? ret : NULL;
+}
+
+struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem)
+{
+    struct bytes prefix = prefix_of(stack, mem);
+    const struct row *row;
+    uint32_t rows = 0;
+
+    for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
+         row = state_next(state, row, prefix))
+        rows++;
+    struct releases ret = {arena_array(mem, rows, sizeof(*ret.items)), 0};
+
+    for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
+         row = state_next(state, row, prefix)) {
+        const struct release_row *r = decode_release(row, mem);
+
+        if (r)
+            ret.items[ret.count++] = *r;
+    }
+    return ret;
+}
+
+struct release_row *release_read_newest(const struct state *state, struct bytes stack,
+                                        struct arena *mem)
+{
+    return decode_release(state_first(state, TABLE_ID_RELEASE, prefix_of(stack, mem)), mem);
+}
+
+struct release_row *release_read(const struct state *state, struct bytes stack,
+                                 const struct ulid *command, struct arena *mem)
+{
+    struct bytes prefix = prefix_of(stack, mem), id = ulid_bytes(command);
+    const struct row *row = state_first(state, TABLE_ID_RELEASE, prefix);
+
+    while (row && memcmp(row->key.data + row->key.len - id.len, id.data, id.len) != 0)
+        row = state_next(state, row, prefix);
+    return decode_release(row, mem);
+}
+
+const struct release_row *releases_find_live(const struct releases *all)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (all->items[k].stage == RELEASE_STAGE_LIVE)
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+const char *releases_name(const struct releases *all, const struct release_row *r,
+                          struct arena *mem)
+{
+    uint32_t uses = 0;
+
+    for (const struct release_row *older = r; older < all->items + all->count; older++)
+        uses += older->number == r->number;
+    return uses > 1 ? arena_printf(mem, "%u.%u", r->number, uses)
+                    : arena_printf(mem, "%u", r->number);
+}
+
+const struct release_row *releases_resolve(const struct releases *all, struct bytes word,
+                                           struct arena *mem)
+{
+    struct ulid id;
+    bool is_id = ulid_parse(&id, word) == 0;
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct release_row *r = &all->items[k];
+
+        if (is_id ? ulid_equal(&r->id, &id) : bytes_equal_str(word, releases_name(all, r, mem)))
+            return r;
+    }
+    return NULL;
+}
+
+const struct release_service *release_find_service(const struct release_row *r, struct bytes name)
+{
+    for (uint32_t k = 0; r && k < r->services_n; k++) {
+        if (bytes_equal(r->services[k].name, name))
+            return &r->services[k];
+    }
+    return NULL;
+}
+
+bool release_replaces(const struct state *state, const struct service_spec *orphan,
+                      struct bytes service, const struct ulid *version)
+{
+    struct arena mem = {0};
+    const struct release_row *r = release_read_newest(state, orphan->stack.name, &mem);
+    const struct release_service *from = release_find_service(r, orphan->name);
+    const struct release_service *to = release_find_service(r, service);
+    bool replaces = r && release_is_open(r) && from && from->role == RELEASE_ROLE_REMOVED && to &&
+                    to->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(to) &&
+                    ulid_equal(&to->version, version);
+
+    arena_deinit(&mem);
+    return replaces;
+}
+
+void release_put(struct context *c, struct turn *t, const struct release_row *r)
+{
+    struct buf key = {0}, value = {0};
+
+    append_key(&key, r);
+    release_row_encode(&value, r);
+    (void)context_put(c, t, TABLE_ID_RELEASE, buf_bytes(&key), buf_bytes(&value),
+                      /* major= */ 1 + (uint64_t)r->stage);
+    buf_deinit(&key);
+    buf_deinit(&value);
+}
+
+/* ---- retention ---- */
+
+struct retention {
+    uint32_t seen, live, failed;
+};
+
+/* Call for each release in order, the newest first. */
+static bool is_next_protected(struct retention *count, const struct release_row *r)
+{
+    bool is_newest = count->seen++ == 0;
+
+    if (r->stage == RELEASE_STAGE_LIVE)
+        return count->live++ < RELEASES_PROTECTED;
+    return r->stage == RELEASE_STAGE_ROLLING ? is_newest : count->failed++ == 0;
+}
+
+bool releases_protect(const struct releases *all, const struct ulid *version)
+{
+    struct retention count = {0};
+
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct release_row *r = &all->items[k];
+        bool may_revert = k == 0;
+
+        if (!is_next_protected(&count, r))
+            continue;
+        for (uint32_t j = 0; j < r->services_n; j++) {
+            const struct release_service *e = &r->services[j];
+
+            if ((e->role != RELEASE_ROLE_REMOVED && ulid_equal(&e->version, version)) ||
+                (may_revert && ulid_equal(&e->previous_version, version)))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool release_protects_spec_row(const struct state *state, const struct row *row)
+{
+    struct arena mem = {0};
+    struct releases all = {0};
+    struct spec_row decoded;
+    struct wire_error err;
+    struct ulid version;
+
+    memcpy(version.b, row->key.data + sizeof(version.b), sizeof(version.b));
+    if (!spec_row_decode(&decoded, row->value, &mem, &err) && decoded.spec.stack.name.len)
+        all = releases_read(state, decoded.spec.stack.name, &mem);
+    bool is_protected = releases_protect(&all, &version);
+
+    arena_deinit(&mem);
+    return is_protected;
+}
+
+static void delete_unused_version(struct context *c, struct turn *t, const struct releases *kept,
+                                  const struct ulid *service, const struct ulid *version)
+{
+    struct ulid key[2] = {*service, *version};
+    struct row row;
+
+    if (!state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(service)) &&
+        state_get_into(t->state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+        !releases_protect(kept, version))
+        (void)context_delete(c, t, TABLE_ID_SPEC, bytes_of(key, sizeof(key)),
+                             row.version.major + 1);
+}
+
+static void delete_unused_versions(struct context *c, struct turn *t, const struct releases *kept,
+                                   const struct release_row *r)
+{
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct release_service *e = &r->services[k];
+
+        delete_unused_version(c, t, kept, &e->id, &e->version);
+        delete_unused_version(c, t, kept, &e->id, &e->previous_version);
+    }
+}
+
+static void delete_release(struct context *c, struct turn *t, const struct release_row *r)
+{
+    struct buf key = {0};
+
+    append_key(&key, r);
+    (void)context_delete(c, t, TABLE_ID_RELEASE, buf_bytes(&key), TOMBSTONE_MAJOR);
+    buf_deinit(&key);
+}
+
+void releases_prune(struct context *c, struct turn *t, struct bytes stack)
+{
+    struct arena mem = {0};
+    struct releases all = releases_read(t->state, stack, &mem);
+    struct retention count = {0};
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct release_row *r = &all.items[k];
+
+        if (is_next_protected(&count, r))
+            continue;
+        delete_unused_versions(c, t, &all, r);
+        if (k >= RELEASES_MAX || hlc_wall_us(r->hlc) + RELEASE_KEEP_TIME < t->wall_us)
+            delete_release(c, t, r);
+    }
+    arena_deinit(&mem);
+}
+
+void releases_delete_all(struct context *c, struct turn *t, struct bytes stack)
+{
+    struct arena mem = {0};
+    struct releases all = releases_read(t->state, stack, &mem);
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        delete_unused_versions(c, t, &(struct releases){0}, &all.items[k]);
+        delete_release(c, t, &all.items[k]);
+    }
+    arena_deinit(&mem);
+}
