@@ -93,6 +93,8 @@ unit_modules = [
     'scaling/autoscaler',
     'secrets/sealing',
     'stacks/migrations',
+    'stacks/release_seeds',
+    'stacks/releases',
     'stacks/start_order',
     'storage/copies',
     'storage/copy_seeds',

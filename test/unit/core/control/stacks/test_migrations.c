@@ -1,12 +1,11 @@
 #include "core/control/services/progress.h"
 #include "lib/base/name_syntax.h"
 
-#include "../commands/command_helpers.h"
+#include "shop.h"
 
 #include <stdlib.h>
 
 #define HOSTS 3
-#define SOON  (30 * KITH_SEC)
 #define SEEDS 10 /* KITH_SEEDS overrides it */
 #define STEPS 12
 
@@ -15,7 +14,7 @@ static struct service_spec make_spec(struct world *w, const char *name, unsigned
     struct service_spec spec = world_spec(name, 1, NULL);
     struct pair *env = arena_alloc(&w->kept, sizeof(*env));
 
-    *env = (struct pair){bytes_str("MODE"), bytes_str(arena_printf(&w->kept, "v%u.", version))};
+    *env = (struct pair){bytes_str("VERSION"), bytes_str(arena_printf(&w->kept, "%u", version))};
     spec.env = env;
     spec.env_n = 1;
     spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str(name)};
@@ -44,29 +43,6 @@ static void deploy_with(struct world *w, unsigned migration, unsigned web,
 static void deploy(struct world *w, unsigned migration, unsigned web)
 {
     deploy_with(w, migration, web, /* web_mount= */ NULL);
-}
-
-static bool runs(struct world *w, const char *service, unsigned version)
-{
-    return world_with(w, service, arena_printf(&w->kept, "MODE=v%u.", version)) > 0;
-}
-
-static void end_processes(struct world *w, const char *service, int status)
-{
-    for (struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
-        for (struct process *p = n->processes; p; p = p->next) {
-            if (p->running && strcmp(p->service, service) == 0)
-                shell_exit(n, p, status);
-        }
-    }
-}
-
-static void run_migration(struct world *w, unsigned version, int status)
-{
-    world_until(w, runs(w, "shop-migrate", version), SOON);
-    world_pass(w, 10 * KITH_SEC);
-    end_processes(w, "shop-migrate", status);
-    world_pass(w, SOON);
 }
 
 static bool has_converged(struct world *w, const char *service)

@@ -1,0 +1,299 @@
+#include "core/control/alerts/alert_inputs.h"
+
+#include "shop.h"
+
+#define SHOP(...) ((struct shop){__VA_ARGS__})
+#define ROLL_BACK(w, ...)                                                                          \
+    ask(w, 0, WIRE_ROLL_BACK_RELEASE,                                                              \
+        &(struct roll_back_release){.stack = bytes_str("shop"), __VA_ARGS__})
+
+static const struct release_list *list_releases(struct world *w)
+{
+    return world_question(w, 0, WIRE_GET_RELEASES,
+                          &(struct get_releases){.stack = bytes_str("shop")});
+}
+
+/* Such as "2 failed, 1 live". */
+static const char *history(struct world *w)
+{
+    const struct release_list *all = list_releases(w);
+    const char *text = "";
+
+    for (uint32_t k = 0; k < all->releases_n; k++)
+        text = arena_printf(&w->kept, "%s%s" BYTES_FMT " " BYTES_FMT, text, k ? ", " : "",
+                            BYTES_ARG(all->releases[k].name), BYTES_ARG(all->releases[k].state));
+    return text;
+}
+
+static bool reports(struct world *w, const char *series)
+{
+    bool found = false;
+
+    for (struct node *n = w->nodes; n < w->nodes + w->nodes_n; n++) {
+        struct turn t = world_begin(n);
+        uint32_t count;
+        const struct metric_value *all = alert_inputs_collect(
+            &(struct alert_inputs){0}, &n->control->context, &t, &w->kept, &count);
+
+        for (uint32_t k = 0; k < count; k++)
+            found |= bytes_equal_str(all[k].series, series);
+        world_finish(n, &t);
+    }
+    return found;
+}
+
+static struct world *start(unsigned hosts, struct shop shop)
+{
+    struct world *w = world_new(hosts);
+
+    shop_release(w, shop);
+    assert_string_equal(history(w), "1 live");
+    return w;
+}
+
+static void a_crash_reverts_every_service_and_alerts(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1, .worker = 1));
+    struct ulid id = shop_release(
+        w, SHOP(.web = 2, .worker = 2, .extra_workers = 2, .cache = 2, .crashes = true));
+
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_true(runs(w, "shop-web", 1) && runs(w, "shop-worker", 1));
+    assert_int_equal(world_running(w, "shop-worker") + world_running(w, "shop-cache"), 1);
+    assert_int_equal(state_of(w, 0, id), COMMAND_STATE_FAILED);
+    assert_true(reports(w, "service/shop-web/release_failed"));
+    shop_release(w, SHOP(.web = 3, .worker = 3, .cache = 2));
+    shop_release(w, SHOP(.web = 3, .worker = 3, .cache = 2));
+    assert_string_equal(history(w), "3 live, 2 failed, 1 replaced");
+    assert_true(runs(w, "shop-cache", 2) && !reports(w, "service/shop-web/release_failed"));
+    world_free(w);
+}
+
+static void failure_action_pause_reverts_nothing(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .worker = 1));
+
+    shop_release(w, SHOP(.web = 2, .worker = 2, .crashes = true, .pauses = true));
+    world_pass(w, RELEASE_PROGRESS_DEADLINE);
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_true(runs(w, "shop-worker", 2));
+    world_free(w);
+}
+
+static void a_failed_migration_is_visible_to_clients_without_releases(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1));
+    struct ulid id = shop_deploy(w, SHOP(.migration = 2, .web = 1));
+
+    run_migration(w, 2, 1);
+    const struct stack_list *all =
+        world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
+
+    assert_has(all->stacks->services[0].failure, "exited with status 1");
+    assert_int_equal(state_of(w, 0, id), COMMAND_STATE_FAILED);
+    struct ulid restart = change(w, CHANGE(RESTART, "shop-web", ));
+
+    world_until(w, state_of(w, 0, restart) == COMMAND_STATE_DONE, SOON);
+    assert_int_equal(times_logged(w, "start shop-migrate"), 2);
+    world_free(w);
+}
+
+static void a_rollback_of_the_migration_alone_fails_the_release(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1));
+
+    shop_deploy(w, SHOP(.migration = 2, .web = 2));
+    world_pass(w, SOON);
+    change(w, CHANGE(ROLLBACK, "shop-migrate", ));
+    world_pass(w, SOON);
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_true(runs(w, "shop-web", 1));
+    world_free(w);
+}
+
+static void a_renamed_service_serves_until_its_successor_is_due(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1, .worker = 1, .uploads = true));
+    struct shop next = {.migration = 2, .web = 2, .worker = 1, .uploads = true, .renamed = true};
+
+    shop_deploy(w, next);
+    run_migration(w, 2, 1);
+    assert_true(runs(w, "shop-web", 1) && times_logged(w, "start shop-web") == 1);
+    next.crashes = true;
+    shop_release(w, next);
+    world_pass(w, 10 * KITH_MIN);
+    assert_true(runs(w, "shop-web", 1) && !world_service(w, 0, "shop-site"));
+    next.crashes = false;
+    shop_release(w, next);
+    assert_true(runs(w, "shop-site", 2) && !world_service(w, 0, "shop-web"));
+    ROLL_BACK(w, );
+    accepted(w, "rolls back to release 1, migrate does not run again");
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1) && !world_service(w, 0, "shop-site"));
+    assert_string_equal(history(w), "5 live, 4 replaced, 3 failed, 2 failed, 1 replaced");
+    world_free(w);
+}
+
+static void a_database_is_downgraded_only_on_request(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.db = 15, .web = 1));
+    struct bytes keep[] = {bytes_str("db"), bytes_str("bd")};
+
+    shop_release(w, SHOP(.db = 16, .web = 2, .crashes = true));
+    assert_true(runs(w, "shop-db", 16) && runs(w, "shop-web", 1));
+    assert_int_equal(list_releases(w)->releases[0].kept_n, 1);
+    assert_int_equal(list_releases(w)->releases[1].drifted_n, 1);
+    shop_release(w, SHOP(.db = 16, .web = 3));
+    ROLL_BACK(w, .release = bytes_str("2"));
+    assert_true(world_refused(w, "never succeeded"));
+    ROLL_BACK(w, );
+    assert_true(world_refused(w, "--keep db"));
+    ROLL_BACK(w, .keep = keep, .keep_n = 2);
+    assert_true(world_refused(w, "no service bd"));
+    ROLL_BACK(w, .keep = keep, .keep_n = 1);
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-db", 16) && runs(w, "shop-web", 1));
+    ROLL_BACK(w, .release = bytes_str("1"), .downgrade = true);
+    world_until(w, runs(w, "shop-db", 15), SOON);
+    world_free(w);
+}
+
+static void an_undo_skips_the_migration(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1));
+    struct ulid id = shop_release(w, SHOP(.migration = 2, .web = 2));
+
+    change(w, CHANGE(UNDO, "", .command = id));
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1));
+    assert_int_equal(times_logged(w, "start shop-migrate"), 2);
+    assert_string_equal(history(w), "3 live, 2 replaced, 1 replaced");
+    world_free(w);
+}
+
+static void cancel_ends_a_migration_that_hangs(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1, .worker = 1));
+    struct cancel_release cancel = {.stack = bytes_str("shop")};
+
+    shop_deploy(w, SHOP(.migration = 2, .web = 2, .worker = 2));
+    world_pass(w, SOON);
+    shop_deploy(w, SHOP(.migration = 3, .web = 3, .worker = 2));
+    world_pass(w, RELEASE_PROGRESS_DEADLINE + KITH_MIN);
+    assert_string_equal(history(w), "3 migrating, 2 superseded, 1 live");
+    ask(w, 1, WIRE_CANCEL_RELEASE, &cancel);
+    accepted(w, "returns to release 1");
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1) && runs(w, "shop-worker", 1) &&
+                !world_running(w, "shop-migrate"));
+    ask(w, 1, WIRE_CANCEL_RELEASE, &cancel);
+    assert_true(world_refused(w, "no release is in progress"));
+    world_free(w);
+}
+
+static void the_later_of_two_deploys_in_a_partition_wins_whole(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1, .worker = 1));
+
+    world_isolate(w, 2);
+    shop_release(w, SHOP(.web = 2, .worker = 1));
+    shop_send(w, 2, SHOP(.web = 1, .worker = 3));
+    world_pass(w, SOON);
+    heal_partition(w);
+    world_pass(w, 2 * SOON);
+    assert_true(runs(w, "shop-web", 1) && !runs(w, "shop-web", 2) && runs(w, "shop-worker", 3));
+    assert_string_equal(history(w), "2.2 live, 2 replaced, 1 replaced");
+    change(w, CHANGE(STOP, "shop-web", ));
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, "shop-web"), 0);
+    assert_int_equal(list_releases(w)->releases[0].drifted_n, 1);
+    world_free(w);
+}
+
+static void one_of_two_hosts_migrates_and_one_of_three_needs_force(void **state)
+{
+    (void)state;
+    for (unsigned hosts = 2; hosts <= 3; hosts++) {
+        struct world *w = start(hosts, SHOP(.migration = 1, .web = 1));
+
+        for (unsigned k = 1; k < hosts; k++)
+            world_power_off(w, k);
+        shop_deploy(w, SHOP(.migration = 2, .web = 2));
+        world_pass(w, 2 * SOON);
+        assert_int_equal(world_running(w, "shop-migrate"), hosts == 2);
+        if (hosts == 3)
+            change(w, CHANGE(RESTART, "shop-migrate", ));
+        run_migration(w, 2, 0);
+        assert_string_equal(history(w), "2 live, 1 replaced");
+        world_free(w);
+    }
+}
+
+static void what_runs_after_an_upgrade_becomes_release_1(void **state)
+{
+    (void)state;
+    struct world *w = world_new(2);
+
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_RELEASES + 1;
+    world_restart(w, 1);
+    world_pass(w, SOON);
+    shop_release(w, SHOP(.migration = 1, .web = 1, .worker = 1));
+    assert_string_equal(history(w), "");
+    w->nodes[1].older = 0;
+    world_restart(w, 1);
+    world_pass(w, SOON);
+    shop_deploy(w, SHOP(.migration = 2, .web = 2, .worker = 2));
+    run_migration(w, 2, 1);
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_true(runs(w, "shop-worker", 1) && times_logged(w, "start shop-web") == 1);
+    world_free(w);
+}
+
+static void old_releases_and_their_removed_services_are_deleted(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .cache = 1));
+    struct ulid cache = world_service(w, 0, "shop-cache")->id;
+
+    for (unsigned number = 2; number <= RELEASES_MAX + 2; number++) {
+        shop_deploy(w, SHOP(.web = number, .worker = number == RELEASES_MAX));
+        world_pass(w, 10 * KITH_SEC);
+        assert_int_equal(state_first(w->nodes[0].state, TABLE_ID_SPEC, ulid_bytes(&cache)) != NULL,
+                         number <= RELEASES_PROTECTED + 1);
+    }
+    assert_int_equal(list_releases(w)->releases_n, RELEASES_MAX);
+    ask(w, 0, WIRE_REMOVE_STACK, &(struct remove_stack){.stack = bytes_str("shop")});
+    world_pass(w, SOON);
+    assert_null(state_first(w->nodes[0].state, TABLE_ID_SPEC, (struct bytes){0}));
+    assert_null(state_first(w->nodes[0].state, TABLE_ID_RELEASE, (struct bytes){0}));
+    world_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
+        cmocka_unit_test(failure_action_pause_reverts_nothing),
+        cmocka_unit_test(a_failed_migration_is_visible_to_clients_without_releases),
+        cmocka_unit_test(a_rollback_of_the_migration_alone_fails_the_release),
+        cmocka_unit_test(a_renamed_service_serves_until_its_successor_is_due),
+        cmocka_unit_test(a_database_is_downgraded_only_on_request),
+        cmocka_unit_test(an_undo_skips_the_migration),
+        cmocka_unit_test(cancel_ends_a_migration_that_hangs),
+        cmocka_unit_test(the_later_of_two_deploys_in_a_partition_wins_whole),
+        cmocka_unit_test(one_of_two_hosts_migrates_and_one_of_three_needs_force),
+        cmocka_unit_test(what_runs_after_an_upgrade_becomes_release_1),
+        cmocka_unit_test(old_releases_and_their_removed_services_are_deleted),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
