@@ -731,6 +731,10 @@ def stacks_are_listed_and_removed(cluster):
     expect("applied", call(peer, "PUT", "/services", service)[0], 202)
     expect("all stacks", [s["name"] for s in get(peer, "/stacks")], ["blog"])
     expect("its services", [s["service"] for s in get(peer, "/stacks/blog")["services"]], ["blog-worker"])
+    expect("its releases", get(peer, "/stacks/blog/releases"), [])
+    expect("one of them", call(peer, "GET", "/stacks/blog/releases/1")[0], 404)
+    for action in ("rollback", "cancel"):
+        expect("a %s without a release" % action, call(peer, "POST", "/stacks/blog/" + action)[0], 409)
     expect("its services are removed", call(peer, "DELETE", "/stacks/blog")[0], 202)
     wait("them to go", lambda: not get(peer, "/stacks/blog")["services"], 30)
     expect("it is removed", call(peer, "DELETE", "/stacks/blog?volumes=true")[0], 202)

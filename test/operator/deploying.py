@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import re
 
+from lab import wait
 from project import Checkout, Project
 from world import Outcome, World
 
@@ -21,6 +22,10 @@ def differences(world: World, project: Project, only_role: str = "") -> str:
             if (actual := (c.release, c.variables["APP_GREETING"], c.settings, c.variables["APP_DATABASE"])) != wanted:
                 found.append(f"{role} runs {actual} instead of {wanted}")
     return "; ".join(found)
+
+
+def has_releases(world: World) -> bool:
+    return all(server.build == world.build for server in world.servers)
 
 
 def push_and_deploy(world: World, checkout: Checkout, project: Project, *flags: str, kill_after_s: float = 0,
@@ -65,5 +70,7 @@ def deploy_bad_release(world: World, project: Project) -> None:
     outcome = push_and_deploy(world, world.checkout, project, may_fail=True)
     if outcome.ok:
         world.violate("no-effect", "deploy", "it succeeded, although " + ("web crashes" if project.crashes else "the migration fails"))
-    elif was_in_effect and outcome.undisturbed and (text := differences(world, world.project, "worker")):
-        world.violate("split-release", "worker", text)
+    elif was_in_effect and outcome.undisturbed and has_releases(world):
+        disturbances = world.disturbances
+        if not wait(lambda: not differences(world, world.project), 60) and disturbances == world.disturbances:
+            world.violate("split-release", "worker", differences(world, world.project))

@@ -11,6 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
+from api_client import owner_token, request  # noqa: E402
 from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 BASE = """x-base: &base {image: "${IMAGES}:plain", network_mode: host, stop_grace_period: 200ms, x-kith: {stop: {after: "off"}}}
@@ -170,8 +171,11 @@ services:
     has(p.kith("deploy", status=1), "migrate failed on", "status 9", "migrate | migrate 3")
     expect("the old app", [i["pid"] for i in p.running("app")], [pid])
     expect("what a further deploy does", p.plan()["migrate"], ("start", []))
-    has(p.kith("run", "--timeout", "5s", "app", "true", status=1), "not started yet: waits for order-migrate to complete")
-    expect("a run without dependencies", p.kith("run", "--no-deps", "-T", "app", "echo", "ran"), "ran\n")
+    wait("the release to be reverted", lambda: p.states()["migrate"] == "skipped", 60)
+    expect("a run with the live release", p.kith("run", "-T", "app", "echo", "ran"), "ran\n")
+    p.kith("stop", "db", "--wait")
+    has(p.kith("run", "--timeout", "5s", "migrate", "true", status=1), "not started yet: waits for order-db to become healthy")
+    expect("a run without dependencies", p.kith("run", "--no-deps", "-T", "migrate", "echo", "ran"), "ran\n")
     wait("the one-off containers to go", lambda: len(p.states()) == 3, 60)
 
     p.set(LOG=log, VERSION=4)
@@ -226,7 +230,51 @@ def a_deploy_that_is_undone_fails(cluster):
         deploy = executor.submit(p.kith, "deploy", status=1)
         wait("the deploy", lambda: last_command(cluster) != before, 60)
         p.kith("undo", last_command(cluster))
-        has(deploy.result(), "was reverted")
+        has(deploy.result(), "release 2 was superseded by release 3")
+    p.kith("down")
+
+
+def releases_are_listed_and_rolled_back(cluster):
+    """A part is deployed, a hanging migration is cancelled, and a rollback over HTTP restores the sealed environment."""
+    p = Project(cluster, "news", """x-app: &app {<<: *base, environment: {V: "${V}"}, healthcheck: {test: "true", interval: 200ms}}
+services:
+  web: {<<: *app, depends_on: {migrate: {condition: service_completed_successfully}}}
+  worker: {<<: *app, x-kith: {on_rollback: revert}}
+  migrate: {<<: *base, command: "sleep ${PAUSE:-0}"}
+""", V=1)
+    commit = "0123456789" * 4
+    (p.path / ".git").mkdir()
+    (p.path / ".git/HEAD").write_text("ref: refs/heads/main\n")
+    (p.path / ".git/packed-refs").write_text("# pack-refs with: peeled\n%s refs/heads/main\n" % commit)
+
+    def versions():
+        return [p.inside(service, "echo $V") for service in ("web", "worker")]
+
+    def history():
+        return [release["state"] for release in json.loads(p.kith("releases", "-o", "json"))]
+
+    p.kith("deploy")
+    p.set(V=2)
+    has(p.kith("deploy", "wbe", status=1), "there is no service wbe")
+    p.kith("deploy", "web", "--remove-orphans")
+    expect("after a part", versions(), ["2", "1"])
+    has(p.kith("release", "show"), commit[:8], "untouched")
+    p.set(V=3, PAUSE=1000)
+    has(p.kith("deploy", "--timeout", "5s", status=1), "`kith release cancel`")
+    has(p.kith("release", "cancel"), "returns to release 2")
+    p.kith("release", "rollback")
+    expect("after the cancel", versions(), ["2", "1"])
+    expect("the releases", history(), ["live", "cancelled", "replaced", "replaced"])
+    has(p.kith("release", "rollback", "9", status=1), "no such release")
+
+    peer, path = cluster.peers[0], "/api/v1/stacks/news/"
+    token = owner_token(peer)
+    status, accepted, _ = request(peer, "POST", path + "rollback", token, b'{"release": "1", "keep": ["worker"]}')
+    expect("the rollback", status, 202)
+    wait("it to be live", lambda: history()[:2] == ["live", "replaced"], 60)
+    shown = json.loads(request(peer, "GET", path + "releases/" + json.loads(accepted)["command"], token)[1])
+    expect("its release", [shown[key] for key in ("release", "commit", "description")], ["5", commit, "rollback to 1"])
+    expect("after it", versions(), ["1", "1"])
     p.kith("down")
 
 
@@ -371,6 +419,9 @@ def roles_are_per_stack(cluster):
     for token, service in ((team, "shop-staging-web"), (old, "shop-staging-web"), (old, "shop-web")):
         has(p.kith("restart", service, token=token, status=1), "Permission denied")
     expect("the stacks that it sees", [s["name"] for s in json.loads(p.kith("stacks", "-o", "json", token=team))], ["shop"])
+    peer = cluster.peers[0]
+    for method, action in (("GET", "releases"), ("POST", "rollback"), ("POST", "cancel")):
+        expect(action + " of another stack", request(peer, method, "/api/v1/stacks/shop-staging/" + action, token=team)[0], 403)
     p.kith("down", "shop", token=team)
     p.kith("down", "shop-staging")
 
@@ -410,7 +461,7 @@ def main():
         cluster.wait_alive(60)
         return story(*on(cluster, passwords_are_sealed_with_the_version, start_errors_hide_passwords, depends_on_orders_deploys,
                          a_renamed_database_replaces_the_old_one, an_undo_returns_a_service_to_its_stack,
-                         a_deploy_that_is_undone_fails, a_deploy_prints_little, projects_stay_apart,
+                         a_deploy_that_is_undone_fails, releases_are_listed_and_rolled_back, a_deploy_prints_little, projects_stay_apart,
                          local_files_are_shipped_and_directories_seed_volumes, volumes_of_the_local_docker_are_not_overlooked,
                          a_tag_keeps_its_digest, roles_are_per_stack, imports_do_not_replace_each_other, a_constraint_names_a_host))
 

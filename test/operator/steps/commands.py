@@ -2,7 +2,7 @@
 from dataclasses import replace
 
 from convergence import persists
-from deploying import deploy, differences
+from deploying import deploy, differences, has_releases
 from project import STACK
 from steps.kinds import SERVERS, step
 from world import NotApplicable, World, require
@@ -28,6 +28,17 @@ def undo(world: World) -> None:
     world.expect_effect("undo", outcome, lambda: differences(world, previous))
     if outcome.ok:
         world.project, world.in_effect = previous, True
+
+
+@step("revert", needs=("code",), changes_stack=True)
+def release_rollback(world: World) -> None:
+    previous = world.previous or world.project
+    require(previous.release != world.project.release and has_releases(world))
+    world.previous, world.in_effect = None, False
+    outcome = world.kith("release rollback", "-p", STACK)
+    world.expect_effect("release-rollback", outcome, lambda: differences(world, previous))
+    shown = world.query("release", "show", "-p", STACK) or {}
+    world.expect_effect("release-show", outcome, lambda: str(shown) * (shown.get("state") != "live"), within_s=0)
 
 
 @step("lifecycle", ("db", "web", "worker"), changes_stack=True)

@@ -2,8 +2,9 @@
 from dataclasses import replace
 from typing import Any
 
-from deploying import deploy, deploy_bad_release
-from project import UPLOADS_MOUNTS
+from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
+from lab import wait
+from project import STACK, UPLOADS_MOUNTS
 from steps.kinds import step
 from world import World, require
 
@@ -82,6 +83,27 @@ def crashing_release(world: World) -> None:
 @step("releases", ("0.1", "0.5", "2"), changes_stack=True)
 def killed_deploy(world: World, seconds: str) -> None:
     deploy(world, replace(world.project, release=next(world.numbers)), kill_after_s=float(seconds))
+
+
+@step("releases", changes_stack=True)
+def cancelled_release(world: World) -> None:
+    require(world.in_effect and has_releases(world))
+    number = next(world.numbers)
+    world.previous, world.in_effect = None, False
+    if push_and_deploy(world, world.checkout, replace(world.project, migration=f"slow-{number}", release=number), "--detach").ok:
+        wait(lambda: world.running("migrate"), 10)
+        outcome = world.kith("release cancel", "-p", STACK)
+        world.expect_effect("release-cancel", outcome, within_s=30,
+                            missing=lambda: "the migration runs" if world.running("migrate") else differences(world, world.project))
+
+
+@step("releases", changes_stack=True)
+def partial_deploy(world: World) -> None:
+    require(world.in_effect and has_releases(world))
+    project = replace(world.project, release=next(world.numbers))
+    world.previous, world.in_effect = None, False
+    outcome = push_and_deploy(world, world.checkout, project, project.web)
+    world.expect_effect("deploy", outcome, lambda: differences(world, project, "web") or differences(world, world.project, "worker"))
 
 
 @step("protection", ("automatic", "automatic", "manual", "off"), changes_stack=True)

@@ -82,7 +82,7 @@ struct service {
     kith_time healthy_changed_us; /* when the set of healthy instances last changed, as seen here */
 };
 
-_Static_assert(sizeof(struct service) <= 200, "there are tens of thousands");
+_Static_assert(sizeof(struct service) <= 208, "there are tens of thousands");
 
 static inline int name_ref_compare(const struct name_ref *a, const struct name_ref *b)
 {

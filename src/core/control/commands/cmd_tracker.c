@@ -1,5 +1,6 @@
 #include "core/control/commands/cmd_tracker.h"
 
+#include "core/control/catalog/versions.h"
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/move_command.h"
@@ -155,7 +156,8 @@ static bool is_done(const struct context *c, const struct state *state,
 }
 
 /* Whether a version that the command applied was rolled back automatically. */
-static bool was_rolled_back(const struct context *c, const struct tracked_command *cmd)
+static bool was_rolled_back(const struct context *c, const struct state *state,
+                            const struct tracked_command *cmd)
 {
     for (uint32_t k = 0; k < cmd->services_n; k++) {
         const struct service *s = catalog_get(&c->catalog, &cmd->services[k]);
@@ -164,7 +166,12 @@ static bool was_rolled_back(const struct context *c, const struct tracked_comman
             continue;
         struct ulid applied = service_applied_version(s);
 
-        if (!ulid_equal(&applied, &s->row.spec))
+        if (ulid_equal(&applied, &s->row.spec))
+            continue;
+        /* A later restart writes the row too. */
+        struct ulid author = version_command(state, &s->id, &applied);
+
+        if (ulid_equal(&author, &cmd->id))
             return true;
     }
     return false;
@@ -222,7 +229,7 @@ static bool was_reverted(const struct context *c, const struct state *state,
 static enum command_state compute_outcome(const struct context *c, const struct state *state,
                                           const struct tracked_command *cmd, struct bytes *ret_why)
 {
-    if (was_rolled_back(c, cmd)) {
+    if (was_rolled_back(c, state, cmd)) {
         *ret_why =
             bytes_str("the new version did not become healthy: the previous version is running");
         return COMMAND_STATE_FAILED;

@@ -145,8 +145,8 @@ void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint32
         release_stop_migration(cmd, s, number);
 }
 
-/* Creates a service again that was removed, or is being removed. */
-static void restore_service(struct cmd_txn *cmd, const struct release_row *r,
+/* Creates a service again that was removed, or is being removed. Returns whether it did. */
+static bool restore_service(struct cmd_txn *cmd, const struct release_row *r,
                             const struct release_service *e)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -155,14 +155,16 @@ static void restore_service(struct cmd_txn *cmd, const struct release_row *r,
     const struct service *s = catalog_find_current(c, e->name);
     struct ulid id = cmd_txn_derive_id(&r->id, DERIVED_RESTORED, (uint32_t)(e - r->services));
 
-    if (!spec || (s && s->row.desired != DESIRED_REMOVED))
-        return;
+    if (!spec || (s && (s->row.desired != DESIRED_REMOVED || ulid_equal(&s->id, &id))) ||
+        state_is_deleted(cmd->turn->state, TABLE_ID_SERVICE, ulid_bytes(&id)))
+        return false;
     if (s)
         desired_state_force_remove(cmd, s);
     desired_state_add_service(cmd, spec, &id, &e->previous_version,
                               e->was_stopped ? DESIRED_STOPPED : DESIRED_RUNNING);
     cmd_txn_put_count(cmd, &id, e->previous_count, spec->every_host);
     deploy_rejoin_stack(cmd, &id, spec);
+    return true;
 }
 
 /* ---- versions ---- */
@@ -275,18 +277,19 @@ static void revert_service(struct cmd_txn *cmd, const struct release_row *r,
         desired_state_set(cmd, &id, DESIRED_STOPPED);
 }
 
-static void restore_orphans(struct cmd_txn *cmd, const struct release_row *r)
+void release_restore_orphans(struct cmd_txn *cmd, const struct release_row *r)
 {
     const struct catalog *c = &cmd->control->context.catalog;
+    bool restored = false;
 
-    for (uint32_t k = 0; k < r->services_n; k++) {
+    for (uint32_t k = 0; k < r->services_n && r->fallback; k++) {
         const struct release_service *e = &r->services[k];
 
         if (e->role == RELEASE_ROLE_REMOVED)
-            restore_service(cmd, r, e);
+            restored |= restore_service(cmd, r, e);
     }
     /* Only now is it known which of them others wait for. */
-    for (uint32_t k = 0; k < r->services_n; k++) {
+    for (uint32_t k = 0; k < r->services_n && restored; k++) {
         const struct service *s = catalog_find_current(c, r->services[k].name);
 
         if (r->services[k].role == RELEASE_ROLE_REMOVED && name_refs_is_migration(c, s))
@@ -314,6 +317,5 @@ void release_revert(struct cmd_txn *cmd, struct release_row *r)
         else if (e->role == RELEASE_ROLE_DEPLOYED && r->fallback)
             revert_service(cmd, r, e, s);
     }
-    if (r->fallback)
-        restore_orphans(cmd, r);
+    release_restore_orphans(cmd, r);
 }

@@ -169,7 +169,8 @@ static void fail_release(struct pass *p, const struct release_service *e, const 
     r->failed_service = e->name;
     r->failed_instance = instance ? *instance : (struct ulid){0};
     r->failure = wire_text_clip(bytes_str(why), RELEASE_ROW_FAILURE_MAX);
-    if (spec && spec->rollback_ms == UINT32_MAX)
+    /* Compose turns the rollback of every migration off, so there it is no choice of the user. */
+    if (spec && spec->rollback_ms == UINT32_MAX && e->role == RELEASE_ROLE_DEPLOYED)
         r->fallback = 0;
     end_release(p, RELEASE_STAGE_FAILING);
 }
@@ -365,12 +366,15 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     struct pass p = begin_pass(c, t, r);
 
     decide_outcome(&p);
-    if (r->stage < RELEASE_STAGE_FAILING)
+    if (r->stage < RELEASE_STAGE_FAILING) {
         advance_services(&p);
-    else if (r->stage == RELEASE_STAGE_FAILED)
-        release_revert_versions(&p.cmd, r);
-    else if (!is_migrating(&p, /* or_lost= */ false))
+    } else if (r->stage == RELEASE_STAGE_FAILING && !is_migrating(&p, /* or_lost= */ false)) {
         release_revert(&p.cmd, r);
+    } else if (r->stage == RELEASE_STAGE_FAILED &&
+               is_due(&p, watched_since_us(&p) + REPLICATION_TIME)) {
+        release_revert_versions(&p.cmd, r);
+        release_restore_orphans(&p.cmd, r);
+    }
     cmd_txn_deinit(&p.cmd);
     return p.deadline_us;
 }

@@ -127,6 +127,8 @@ bool rolling_fallback_version(const struct context *c, const struct turn *t,
         !version_find_previous(t->state, &s->id, &s->row.spec, ret) ||
         is_added_slot(c, t, s, i, ret) || has_predecessor(&c->catalog, s, i))
         return false;
+    if (s->migration_refs_n) /* the previous version may never have had its migration */
+        *ret = start_order_find_last_run(t->state, s, *ret);
     progress_compute(&c->catalog, s, &p);
     return p.unhealthy_new && !p.updated_count && !ulid_equal(instance_id(p.unhealthy_new), &i->id);
 }

@@ -286,6 +286,7 @@ static bool awaits_removed_writer(const struct local_instances *locals, struct c
             !containers_write_same_data(&i->spec->container, &other->spec->container) ||
             !is_outgoing(c, t, other, i) || PLANTED(PLANT_WRITERS_OVERLAP))
             continue;
+        local_instance_set_waits(i, &other->spec->name, 1);
         local_instance_set_reason(
             i, "waits until " BYTES_FMT ", which writes the same data, has exited",
             BYTES_ARG(other->spec->name));

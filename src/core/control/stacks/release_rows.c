@@ -135,6 +135,23 @@ void release_put(struct context *c, struct turn *t, const struct release_row *r)
     buf_deinit(&value);
 }
 
+void release_forget_orphan(struct context *c, struct turn *t, const struct service_spec *spec)
+{
+    struct arena mem = {0};
+    struct release_row *r = release_read_newest(t->state, spec->stack.name, &mem);
+    const struct release_service *e = release_find_service(r, spec->name);
+
+    if (r && e && e->role == RELEASE_ROLE_REMOVED) {
+        struct release_service *services = arena_array(&mem, r->services_n, sizeof(*services));
+
+        memcpy(services, r->services, r->services_n * sizeof(*services));
+        services[e - r->services].previous_version = (struct ulid){0};
+        r->services = services;
+        release_put(c, t, r);
+    }
+    arena_deinit(&mem);
+}
+
 /* ---- retention ---- */
 
 struct retention {

@@ -69,6 +69,8 @@ bool releases_protect(const struct releases *all, const struct ulid *version);
 bool release_protects_spec_row(const struct state *state, const struct row *row);
 
 void release_put(struct context *c, struct turn *t, const struct release_row *r);
+/* Call when a user removes the service, so that a failed release does not bring it back. */
+void release_forget_orphan(struct context *c, struct turn *t, const struct service_spec *spec);
 /* Deletes the unprotected releases beyond RELEASES_MAX or RELEASE_KEEP_TIME, and the versions of deleted services that
  * are no longer protected. */
 void releases_prune(struct context *c, struct turn *t, struct bytes stack);

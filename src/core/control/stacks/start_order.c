@@ -159,11 +159,11 @@ static bool has_started(const struct service *s, const struct ulid *version)
     return started;
 }
 
-/* The newest version that has run and was not rolled back. Rows of instances expire, so verdicts count too. The first
- * version gets none. */
-static struct ulid find_last_version(const struct state *state, const struct service *s)
+/* Rows of instances expire, so verdicts count too. The first version gets none. */
+struct ulid start_order_find_last_run(const struct state *state, const struct service *s,
+                                      struct ulid version)
 {
-    struct ulid version = s->row.spec, previous;
+    struct ulid previous;
     struct version_row verdict;
     struct arena mem = {0};
 
@@ -186,7 +186,7 @@ struct ulid start_order_choose_version(const struct catalog *c, const struct sta
     /* A service that was stopped for the deploy stays down. The baseline is 1 + the slots that were healthy then. */
     bool was_running = s->row.healthy_baseline > 1 || has_started(s, /* version= */ NULL);
 
-    return was_running ? find_last_version(state, s) : s->row.spec;
+    return was_running ? start_order_find_last_run(state, s, s->row.spec) : s->row.spec;
 }
 
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,

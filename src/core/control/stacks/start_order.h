@@ -25,6 +25,10 @@ const struct start_dependency *start_order_find_unmet_at_boot(const struct catal
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s);
 
+/* The newest version up to this one that has run and was not rolled back. */
+struct ulid start_order_find_last_run(const struct state *state, const struct service *s,
+                                      struct ulid version);
+
 /* Whether an instance other than `self` (may be NULL) has started with this version since the last restart command. */
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
                            const struct ulid *self);

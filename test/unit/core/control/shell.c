@@ -4,6 +4,7 @@
 #include "volume_disks.h"
 #include "world.h"
 
+#include "core/network/network_range.h"
 #include "lib/base/mem.h"
 
 #include <assert.h>
@@ -219,6 +220,15 @@ static bool listens(const struct node *n, struct bytes addr, uint16_t port)
     return false;
 }
 
+static const struct process *find_container(const struct node *n, struct bytes addr)
+{
+    const struct process *p = n->processes;
+
+    while (p && !(p->address && bytes_equal_str(addr, ipv4_text(p->address).s)))
+        p = p->next;
+    return p;
+}
+
 /* A connection to a port of another host. */
 static void knock(struct node *n, const struct effect_check *e)
 {
@@ -226,11 +236,11 @@ static void knock(struct node *n, const struct effect_check *e)
     struct world *w = n->world;
     struct node *to = w->nodes;
 
-    while (to < w->nodes + w->nodes_n && !bytes_equal_str(e->addr, to->host))
+    while (to < w->nodes + w->nodes_n && !bytes_equal_str(e->addr, to->host) &&
+           !find_container(to, e->addr))
         to++;
-    assert(to < w->nodes + w->nodes_n);
-    bool silent = to->dark || to->cut_from[n->index] || n->cut_from[to->index] ||
-                  (n->mute_to && strcmp(n->mute_to, to->host) == 0);
+    bool silent = to == w->nodes + w->nodes_n || to->dark || to->cut_from[n->index] ||
+                  n->cut_from[to->index] || (n->mute_to && strcmp(n->mute_to, to->host) == 0);
 
     answer.event.checked.number = e->number;
     answer.event.checked.ok = !silent && listens(to, e->addr, e->port);

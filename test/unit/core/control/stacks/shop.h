@@ -22,13 +22,16 @@ struct shop {
 static inline struct service_spec shop_spec(struct world *w, const char *name, unsigned version,
                                             bool crashes)
 {
+    static const uint32_t backoff_ms[] = {100, 1000, 3000};
     struct service_spec spec = world_spec(name, 1, NULL);
     struct pair *env = arena_array(&w->kept, 2, sizeof(*env));
 
     env[0] = (struct pair){bytes_str("MODE"), bytes_str(crashes ? "crash" : "good")};
     env[1] = (struct pair){bytes_str("VERSION"), bytes_str(arena_printf(&w->kept, "%u", version))};
+    spec.restart = (struct restart_policy){.backoff_ms = backoff_ms, .backoff_ms_n = 3};
     spec.env = env;
     spec.env_n = 2;
+    spec.check.interval_ms = 3000;
     spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str(name)};
     spec.name = stack_full_name(&w->kept, spec.stack.name, spec.stack.service);
     spec.container.image = bytes_str("app");
@@ -66,6 +69,7 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
         shop_mount(w, &specs[0], "shop_uploads");
     if (shop.migration) {
         specs[n] = shop_spec(w, "migrate", shop.migration, false);
+        specs[n].rollback_ms = UINT32_MAX;
         specs[n++].on_exit = ON_EXIT_NEVER;
     }
     if (shop.worker) {

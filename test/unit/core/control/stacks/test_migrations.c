@@ -197,7 +197,7 @@ static void a_volume_of_the_running_version_cannot_be_removed(void **state)
     deploy_with(w, 2, 2, &mount);
     run_migration(w, 2, 0);
     deploy(w, 3, 3);
-    run_migration(w, 3, 1);
+    world_pass(w, SOON);
     assert_null(world_question(w, 0, WIRE_CHANGE_VOLUME, &removal));
     assert_true(world_refused(w, "a previous version of shop-web"));
     change(w, CHANGE(STOP, "shop-web", ));

@@ -4,6 +4,7 @@
  */
 #include "lib/base/plant.h"
 
+#include "core/wire/gen/secret.h"
 #include "shop.h"
 
 #include <stdlib.h>
@@ -29,7 +30,7 @@ static const char *const invariant_texts[INVARIANTS] = {
     "migrations never overlap, and none succeeds twice for one deploy",
     "no version starts before its migration has succeeded",
     "an unfinished or failed release does not keep the site from restarting",
-    "after the faults, the live release runs, apart from reported drift after a failure",
+    "after the faults, the live release runs",
     "a service and its renamed successor never write together",
     "an automatic rollback keeps the backups",
     "the last successful releases can be rolled back to",
@@ -80,6 +81,8 @@ static void check_processes(struct story *s)
             if (p->running &&
                 (strcmp(p->service, "shop-web") == 0 || strcmp(p->service, "shop-site") == 0)) {
                 writers++;
+                if (!s->may_start[version_in(p->env)])
+                    world_say(s->w, "%s runs with %s", p->service, p->env);
                 expect(s, MIGRATION_FIRST, s->may_start[version_in(p->env)]);
             }
             migrations += p->running && strcmp(p->service, "shop-migrate") == 0;
@@ -109,7 +112,9 @@ static void complete_migrations(struct story *s)
     for (unsigned version = 1; version <= s->newest; version++) {
         if (!runs(s->w, "shop-migrate", version))
             continue;
-        s->may_start[s->web_of[version]] = true;
+        world_say(s->w, "MIGRATED %u", version);
+        for (unsigned earlier = 1; earlier <= version; earlier++) /* migrations are cumulative */
+            s->may_start[s->web_of[earlier]] = true;
         expect(s, ONE_MIGRATION, ++s->successes[version] == 1 || is_lock_waived(s));
     }
     end_processes(s->w, "shop-migrate", 0);
@@ -239,6 +244,18 @@ static void check_live_release(struct story *s)
     }
 }
 
+static void add_backup_password(struct world *w)
+{
+    struct turn t = world_begin(w->nodes);
+    struct buf value = {0};
+
+    secret_row_encode(&value, &(struct secret_row){.set_ms = 1});
+    assert_int_equal(
+        state_put(t.state, TABLE_ID_SECRET, bytes_str("backup"), buf_bytes(&value), 1, 0), 0);
+    buf_deinit(&value);
+    world_finish(w->nodes, &t);
+}
+
 /* A last deploy adds a backup and fails. The site has to survive a crash during it, and a restart after it. */
 static void check_failed_deploy(struct story *s)
 {
@@ -248,6 +265,7 @@ static void check_failed_deploy(struct story *s)
     unsigned version = ++s->newest;
 
     world_say(w, "LAST DEPLOY");
+    add_backup_password(w);
     shop_deploy(w, (struct shop){.migration = version,
                                  .web = version,
                                  .worker = version,
@@ -265,6 +283,26 @@ static void check_failed_deploy(struct story *s)
     watch_for(s, SOON);
     expect(s, SITE_RECOVERS, s->broken || state_of(w, 0, restart) == COMMAND_STATE_DONE);
     expect(s, BACKUP_STAYS, world_service(w, 0, site)->has_backup == s->file.uploads);
+}
+
+static void print_story(const struct story *s)
+{
+    const struct stack_list *stacks =
+        world_question(s->w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
+    struct releases all = read_releases(s);
+
+    printf("%s%u hosts, migration %u, uploads %d\n", buf_cstr(&s->w->log), s->w->nodes_n,
+           s->file.migration, s->file.uploads);
+    for (const struct release_row *r = all.items; r < all.items + all.count; r++)
+        printf("release %u (" BYTES_FMT ") %s " BYTES_FMT " " BYTES_FMT "\n", r->number,
+               BYTES_ARG(r->description), release_stage_name(r->stage),
+               BYTES_ARG(r->failed_service), BYTES_ARG(r->failure));
+    for (uint32_t k = 0; k < stacks->stacks->services_n; k++) {
+        const struct stack_service *one = &stacks->stacks->services[k];
+
+        printf(BYTES_FMT " %u/%u " BYTES_FMT " " BYTES_FMT "\n", BYTES_ARG(one->name), one->ready,
+               one->desired, BYTES_ARG(one->state), BYTES_ARG(one->waiting_for));
+    }
 }
 
 /* Returns the broken invariants. */
@@ -287,7 +325,7 @@ static unsigned run_seed(uint64_t seed, bool explain)
     if (!s.broken)
         check_failed_deploy(&s);
     if (s.broken && explain)
-        world_complain(s.w, "the invariants hold");
+        print_story(&s);
     world_free(s.w);
     return s.broken;
 }

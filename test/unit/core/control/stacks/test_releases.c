@@ -139,6 +139,19 @@ static void a_renamed_service_serves_until_its_successor_is_due(void **state)
     world_free(w);
 }
 
+static void a_failed_release_does_not_undo_the_removal_of_its_orphan(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1, .cache = 1));
+
+    shop_deploy(w, SHOP(.migration = 2, .web = 2));
+    run_migration(w, 2, 1);
+    change(w, CHANGE(RM, "shop-cache", ));
+    world_pass(w, SOON);
+    assert_null(world_service(w, 0, "shop-cache"));
+    world_free(w);
+}
+
 static void a_database_is_downgraded_only_on_request(void **state)
 {
     (void)state;
@@ -286,6 +299,7 @@ int main(void)
         cmocka_unit_test(a_failed_migration_is_visible_to_clients_without_releases),
         cmocka_unit_test(a_rollback_of_the_migration_alone_fails_the_release),
         cmocka_unit_test(a_renamed_service_serves_until_its_successor_is_due),
+        cmocka_unit_test(a_failed_release_does_not_undo_the_removal_of_its_orphan),
         cmocka_unit_test(a_database_is_downgraded_only_on_request),
         cmocka_unit_test(an_undo_skips_the_migration),
         cmocka_unit_test(cancel_ends_a_migration_that_hangs),
