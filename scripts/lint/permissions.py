@@ -17,6 +17,7 @@ KINDS = {
     "host_image": HOST + " for an `oci:` image",
     "host_capability": HOST + " beyond Docker's default set, and for `NET_RAW` on the host's network",
     "host_score": HOST + " below 0",
+    "host_weight": HOST + " above 1024",
     "host_limit": HOST + " for `rtprio` and `nice`",
     "host_url": HOST + " for `file:`, and for a URL with `localhost` or a loopback, link-local or private-network address",
     "host_address": HOST + " for a loopback, link-local or private-network address",
@@ -62,6 +63,7 @@ KEYS = {
     "stack_member.name": "stack",
     "start_dependency.service": "depends_on",
     "ulimit_spec.name": "container.ulimits",
+    "usage_limits.cpu_shares": "resources.limits.cpu_shares",
 }
 PREFIXES = {"service_spec": "", "mesh_spec": "", "container_spec": "container.", "network_spec": "network.", "mount_spec": "mounts.",
             "volume_spec": "volumes.", "backup_spec": "backup."}

@@ -5,6 +5,7 @@
 #include "core/pki/keys.h"
 
 static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
+static const struct older_daemon release_0_3 = {"0.3.0", 4};
 
 static bool has_token(const struct connection *conn)
 {
@@ -16,7 +17,7 @@ static bool has_token(const struct connection *conn)
     return has;
 }
 
-const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms)
+static const struct older_daemon *find_release(struct connection *conn, int timeout_ms)
 {
     /* Release 0.1 ignores requests that carry a token, and a later daemon may refuse this one and log the refusal. */
     if (has_token(conn))
@@ -29,7 +30,15 @@ const struct older_daemon *older_daemon_find(struct connection *conn, int timeou
                          bytes_str(arena_printf(conn->mem, "%s.", releases[i].version))))
             return &releases[i];
     }
-    return NULL;
+    /* Later builds have this version too, but with a suffix. */
+    return info && bytes_equal_str(info->version, release_0_3.version) ? &release_0_3 : NULL;
+}
+
+const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms)
+{
+    const struct older_daemon *older = find_release(conn, timeout_ms);
+
+    return older == &release_0_3 ? NULL : older;
 }
 
 static const char *find_unsupported(uint32_t feature, enum wire_kind kind, const void *request,
@@ -56,7 +65,7 @@ const char *older_daemon_check_request(struct connection *conn, enum wire_kind k
 {
     const struct older_daemon *older =
         find_unsupported(releases[0].feature, kind, request, conn->mem)
-            ? older_daemon_find(conn, timeout_ms)
+            ? find_release(conn, timeout_ms)
             : NULL;
 
     return older ? find_unsupported(older->feature, kind, request, conn->mem) : NULL;

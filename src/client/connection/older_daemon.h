@@ -9,7 +9,7 @@ struct older_daemon {
     uint32_t feature;    /* feature level (core/state/members.h) */
 };
 
-/* Returns NULL if the connected daemon is not older, or its version cannot be determined. Costs one request. */
+/* Returns NULL if the connected daemon is not older than 0.3.0, or its version is unknown. Costs one request. */
 const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms);
 
 /* If the connected daemon would ignore part of the request, returns a phrase such as "do not support X". Otherwise

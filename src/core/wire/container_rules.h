@@ -7,6 +7,11 @@
  */
 #include "core/wire/gen/service.h"
 
+/* The kernel's range for usage_limits.cpu_shares. */
+#define CPU_SHARES_MIN     2u
+#define CPU_SHARES_DEFAULT 1024u
+#define CPU_SHARES_MAX     262144u
+
 /* Each returns false and appends the reason to *why if the value is invalid. */
 bool container_rules_check_mount(const struct mount_spec *mount, struct buf *why);
 /* Also checks all mounts. */

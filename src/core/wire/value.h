@@ -70,6 +70,7 @@ struct wire_rule {
         WIRE_NEEDS_HOST_IMAGE,      /* the same for an image layout on the host */
         WIRE_NEEDS_HOST_CAPABILITY, /* the same for a capability that reaches the host */
         WIRE_NEEDS_HOST_SCORE,      /* the same for a negative number */
+        WIRE_NEEDS_HOST_WEIGHT,     /* the same for more than the default CPU shares */
         WIRE_NEEDS_HOST_LIMIT,      /* the same for a ulimit that raises the scheduling priority */
         WIRE_NEEDS_HOST_URL,        /* the same, unless it is HTTP to another machine */
         WIRE_NEEDS_HOST_ADDRESS,    /* the same, unless it is the address of another machine */

@@ -10,7 +10,6 @@
 #define FIXED_ADDRESS "Kith assigns addresses, so that instances can move; use the service's name"
 #define WINDOWS_ONLY  "it applies to Windows only"
 #define METADATA      "only Docker's own tools read it"
-#define NO_SWAP       "Kith does not control swap"
 
 #define NO_PLUGINS "Kith has no Docker plugins"
 
@@ -280,7 +279,7 @@ static const struct compose_key service[] = {
     {KEY("cpu_quota", INT)},
     {KEY("cpu_rt_period", ANY), REFUSED("Kith has no real-time scheduling")},
     {KEY("cpu_rt_runtime", ANY), REFUSED("Kith has no real-time scheduling")},
-    {KEY("cpu_shares", INT), REFUSED("use `cpus` or `deploy.resources`")},
+    {KEY("cpu_shares", INT)},
     {KEY("cpus", FLOAT)},
     {KEY("cpuset", TEXT), REFUSED("CPU numbers differ between hosts; use `cpus`")},
     {KEY("credential_spec", ANY), NO_EFFECT(WINDOWS_ONLY)},
@@ -315,8 +314,8 @@ static const struct compose_key service[] = {
     {KEY("mac_address", TEXT), REFUSED(FIXED_ADDRESS)},
     {KEY("mem_limit", BYTES)},
     {KEY("mem_reservation", BYTES), .note = "counts in placement"},
-    {KEY("mem_swappiness", BYTES), REFUSED(NO_SWAP)},
-    {KEY("memswap_limit", BYTES), REFUSED(NO_SWAP)},
+    {KEY("mem_swappiness", BYTES), REFUSED("cgroups v2 have no such setting; use `memswap_limit`")},
+    {KEY("memswap_limit", BYTES), .note = "without it, a service with a memory limit gets no swap"},
     {KEY("models", ANY), REFUSED("it needs Docker Model Runner")},
     {KEY("network_mode", TEXT), .note = "`host`, `none`, `bridge` and `service:NAME`"},
     {SUB("networks", NAMED, attachment), .syntax = SYNTAX_NAMES},

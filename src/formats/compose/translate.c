@@ -22,6 +22,16 @@ bool translation_is_ignored(const struct translation *t, const char *key)
     return false;
 }
 
+const struct tree *translation_get_unless_ignored(struct translation *t, const char *key)
+{
+    const struct tree *node = tree_get(t->service, key);
+
+    if (!node || !translation_is_ignored(t, key))
+        return node;
+    translation_note(t, "%s is ignored, although Kith supports it", key);
+    return NULL;
+}
+
 void translation_refuse(struct translation *t, const struct tree *node, const char *key,
                         const char *format, ...)
 {

@@ -1,4 +1,5 @@
 /* How many instances run, where, in which order, and what happens when one exits. */
+#include "core/wire/container_rules.h"
 #include "formats/compose/translation.h"
 #include "lib/base/name_syntax.h"
 
@@ -11,6 +12,7 @@
 #define MIN_UP_MS       1000u  /* Docker counts a container as up when it runs */
 #define ROLLBACK_MS     300000u
 #define RETRY_WINDOW_MS (7u * 24 * 3600 * 1000) /* Docker counts retries without a window */
+#define UNLIMITED_SWAP  (UINT64_C(1) << 46)     /* more than any host has */
 
 /* Docker's restart backoff, which doubles from 100 ms up to a minute. */
 static const uint32_t backoff_ms[] = {100,  200,   400,   800,   1600, 3200,
@@ -52,6 +54,34 @@ void translate_resources(const struct tree *service, struct service_spec *spec)
     spec->resources.memory_bytes = scaled_value(
         find_either(service, "deploy.resources.reservations.memory", "mem_reservation"), 1,
         INT64_MAX);
+}
+
+/* memswap_limit is the sum of memory and swap, or -1. */
+static void translate_swap(struct translation *t)
+{
+    const struct tree *node = translation_get_unless_ignored(t, "memswap_limit");
+    struct usage_limits *limits = &t->spec->limits;
+    int64_t total = node ? tree_int(t->service, node->key, 0) : 0;
+
+    if (!node || !total)
+        return;
+    if (total < 0)
+        limits->swap_bytes = limits->memory_bytes ? UNLIMITED_SWAP : 0;
+    else if (limits->memory_bytes && (uint64_t)total >= limits->memory_bytes)
+        limits->swap_bytes = (uint64_t)total - limits->memory_bytes;
+    else
+        compose_error(t->c, node->key_at,
+                      "memswap_limit counts memory and swap: set a mem_limit that is not larger");
+}
+
+static void translate_cpu_shares(struct translation *t)
+{
+    const struct tree *node = translation_get_unless_ignored(t, "cpu_shares");
+    uint32_t shares = (uint32_t)scaled_value(node, 1, CPU_SHARES_MAX);
+
+    if (node && tree_int(t->service, node->key, 0) < 0)
+        compose_error(t->c, node->at, "cpu_shares must not be negative");
+    t->spec->limits.cpu_shares = shares && shares < CPU_SHARES_MIN ? CPU_SHARES_MIN : shares;
 }
 
 static void translate_restart(struct translation *t)
@@ -199,6 +229,8 @@ void translate_scheduling(struct translation *t)
         translation_refuse(t, mode, "deploy.mode", "use replicated, global or replicated-job");
     if (endpoints && strcmp(endpoints->text, "vip") != 0)
         translation_refuse(t, endpoints, "deploy.endpoint_mode", "a name resolves to one address");
+    translate_swap(t);
+    translate_cpu_shares(t);
     translate_restart(t);
     translate_placement(t, tree_get(deploy, "placement"));
     translate_update(t, tree_get(deploy, "update_config"));

@@ -23,6 +23,9 @@ struct translation {
 
 /* Whether --ignore names this key, or one above it. */
 bool translation_is_ignored(const struct translation *t, const char *key);
+/* The current service's value of a key that version 0.3.0 refused, or NULL. --ignore still omits such a key, so that
+ * an existing deploy command restarts nothing. */
+const struct tree *translation_get_unless_ignored(struct translation *t, const char *key);
 /* Reports that `node`, the value of `key`, cannot be honoured: an error, or a note if the key is ignored. */
 void translation_refuse(struct translation *t, const struct tree *node, const char *key,
                         const char *format, ...) __attribute__((format(printf, 4, 5), nonnull(4)));

@@ -298,6 +298,15 @@ static void check_size(struct schema_context *c, const struct service_spec *spec
     buf_deinit(&encoded);
 }
 
+static void check_limits(struct schema_context *c, const struct usage_limits *limits,
+                         const struct yaml_node *resources)
+{
+    if (resources && !limits->memory_bytes &&
+        (limits->swap_bytes || limits->oom_kill != OOM_KILL_DEFAULT))
+        spec_error(c->errors, resources->key_at,
+                   "resources.limits: swap and oom_kill need a memory limit: add one");
+}
+
 void service_check(struct schema_context *c, struct service_spec *spec,
                    const struct yaml_node *document)
 {
@@ -313,6 +322,7 @@ void service_check(struct schema_context *c, struct service_spec *spec,
     check_program(c, pre_stop, "before_stop");
     check_program(c, dump, "backup.before");
     check_env(c, document);
+    check_limits(c, &spec->limits, yaml_get(document, "resources"));
     secret_keys_check(c, document);
     check_health_check(c, spec, document, "check", &spec->check);
     check_health_check(c, spec, document, "startup", (struct check_spec *)(uintptr_t)spec->startup);

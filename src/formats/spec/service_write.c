@@ -244,6 +244,12 @@ static void write_resources(struct buf *out, const struct service_spec *s)
         units_print_size(add_key(&inner, "disk"), u->disk_bytes);
     if (u->numa_nodes)
         buf_printf(add_key(&inner, "numa"), "%u", u->numa_nodes);
+    if (u->swap_bytes)
+        units_print_size(add_key(&inner, "swap"), u->swap_bytes);
+    if (u->oom_kill != OOM_KILL_DEFAULT)
+        buf_str(add_key(&inner, "oom_kill"), oom_kill_name(u->oom_kill));
+    if (u->cpu_shares)
+        buf_printf(add_key(&inner, "cpu_shares"), "%u", u->cpu_shares);
     if (inner.begun) /* skip the inner map's key, which add_key() writes */
         buf_printf(add_key(&map, "limits"), "%s}", buf_cstr(&limits) + strlen("limits: "));
     end_map(&map);

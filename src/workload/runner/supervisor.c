@@ -368,7 +368,8 @@ static int start_instance(struct run *r, char *why, size_t why_size)
         confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
                      why_size) != 0)
         return CHILD_HOST_ERROR;
-    r->memory_fd = confine_watch_oom(&r->confined);
+    if (r->intent.limits.oom_kill != OOM_KILL_PROCESS)
+        r->memory_fd = confine_watch_oom(&r->confined);
     if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
         snprintf(why, why_size, "cannot watch its lease: %s", strerror(errno));
         return CHILD_HOST_ERROR;
@@ -389,6 +390,15 @@ static int start_instance(struct run *r, char *why, size_t why_size)
     if (rc != 0)
         return rc;
     return child_start(&r->intent, &r->confined, &r->stopper.first, &r->pipes, why, why_size);
+}
+
+/* An instance that has survived the loss of a worker may exit for another reason. An init or a shell reports its
+ * child's signal as 128 + N. */
+static bool ended_by_oom(const struct run *r)
+{
+    bool was_killed = r->status == -SIGKILL || r->status == 128 + SIGKILL;
+    return (was_killed || r->intent.limits.oom_kill != OOM_KILL_PROCESS) &&
+           confine_was_oom_killed(&r->confined);
 }
 
 int supervisor_run(const char *dir)
@@ -427,7 +437,7 @@ int supervisor_run(const char *dir)
     r.up = rc == 0;
     if (r.stopper.first > 0)
         supervise_children(&r);
-    r.oom_killed = confine_was_oom_killed(&r.confined);
+    r.oom_killed = ended_by_oom(&r);
     container_destroy(&r.container, &r.status);
     secrets_remove_files(&r.secrets);
     confine_remove(&r.confined);

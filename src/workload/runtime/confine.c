@@ -1,4 +1,5 @@
 #include "workload/runtime/confine.h"
+#include "core/wire/container_rules.h"
 #include "lib/os/spawn.h"
 #include "workload/runtime/cgroup.h"
 #include <dirent.h>
@@ -16,16 +17,18 @@
 #include <time.h>
 #include <unistd.h>
 
-#define PARENT_GROUP "kith-instances"
-#define SCOPE        "/system.slice/" PARENT_GROUP ".scope"
-#define RUNNER_GROUP "hold"
-#define PERIOD_US    100000u /* the kernel's default CFS period */
+#define PARENT_GROUP   "kith-instances"
+#define SCOPE          "/system.slice/" PARENT_GROUP ".scope"
+#define RUNNER_GROUP   "hold"
+#define PERIOD_US      100000u /* the kernel's default CFS period */
+#define WEIGHT_DEFAULT 100u    /* of cpu.weight */
+#define WEIGHT_MAX     10000u
 
 static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
 
 bool confine_has_limits(const struct usage_limits *l)
 {
-    return l->cpu_millis > 0 || l->memory_bytes > 0 || l->processes > 0;
+    return l->cpu_millis > 0 || l->cpu_shares > 0 || l->memory_bytes > 0 || l->processes > 0;
 }
 
 /* ---- files ---- */
@@ -239,7 +242,7 @@ static void clear_parent_idle(const char *root)
 static bool has_limit(const struct usage_limits *l, int kind)
 {
     const uint64_t values[CONFINE_KINDS] = {l->cpu_millis, l->memory_bytes, l->processes};
-    return values[kind] > 0;
+    return values[kind] > 0 || (kind == CONFINE_CPU && l->cpu_shares > 0);
 }
 
 /* Finds the hierarchy that has the controller. In hybrid mode, v2 may be mounted without any. */
@@ -263,33 +266,51 @@ static const struct cgroup_mount *find_mount(const char *root, const struct cgro
     return NULL;
 }
 
-/* Sets the CPU quota with v1. EINVAL means that an ancestor has a lower quota, which then applies. */
-static int limit_quota(const char *dir, uint64_t quota_us)
+static int limit_quota(const char *dir, bool v2, uint64_t cpu_millis)
 {
+    char quota[48];
+    uint64_t quota_us = cpu_millis * PERIOD_US / 1000;
+    snprintf(quota, sizeof quota, "%" PRIu64 " %u", quota_us, PERIOD_US);
+    if (v2)
+        return write_control(dir, "cpu.max", quota);
+    /* EINVAL means that an ancestor has a lower quota, which then applies. */
     return write_number(dir, "cpu.cfs_period_us", PERIOD_US) != 0 ||
            (write_number(dir, "cpu.cfs_quota_us", quota_us) != 0 && errno != EINVAL);
+}
+
+/* The weight is proportional to the shares, so that both cgroup versions divide the CPUs alike. */
+static int set_shares(const char *dir, bool v2, uint32_t shares)
+{
+    uint32_t weight = (shares * WEIGHT_DEFAULT + CPU_SHARES_DEFAULT - 1) / CPU_SHARES_DEFAULT;
+    return v2 ? write_number(dir, "cpu.weight", weight < WEIGHT_MAX ? weight : WEIGHT_MAX)
+              : write_number(dir, "cpu.shares", shares);
+}
+
+static int limit_memory(const char *dir, bool v2, const struct usage_limits *l)
+{
+    if (write_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
+        return 1;
+    /* Without swap accounting the files for swap are missing. v1 can then still avoid swapping. */
+    if (v2) {
+        (void)write_number(dir, "memory.swap.max", l->swap_bytes);
+        (void)write_number(dir, "memory.oom.group", l->oom_kill != OOM_KILL_PROCESS);
+    } else if (write_number(dir, "memory.memsw.limit_in_bytes", l->memory_bytes + l->swap_bytes) !=
+                   0 &&
+               l->swap_bytes == 0) {
+        (void)write_control(dir, "memory.swappiness", "0");
+    }
+    return 0;
 }
 
 /* Returns 0, or 1 with errno. */
 static int apply_limit(const char *dir, bool v2, const struct usage_limits *l, int kind)
 {
-    char quota[48];
-    uint64_t quota_us = l->cpu_millis * PERIOD_US / 1000;
     switch (kind) {
     case CONFINE_CPU:
-        snprintf(quota, sizeof quota, "%" PRIu64 " %u", quota_us, PERIOD_US);
-        return v2 ? write_control(dir, "cpu.max", quota) : limit_quota(dir, quota_us);
+        return (l->cpu_millis > 0 && limit_quota(dir, v2, l->cpu_millis) != 0) ||
+               (l->cpu_shares > 0 && set_shares(dir, v2, l->cpu_shares) != 0);
     case CONFINE_MEMORY:
-        if (write_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", l->memory_bytes) != 0)
-            return 1;
-        /* Without swap accounting these files are missing. v1 then falls back to a swappiness of 0. */
-        if (v2) {
-            (void)write_control(dir, "memory.swap.max", "0");
-            (void)write_control(dir, "memory.oom.group", "1");
-        } else if (write_number(dir, "memory.memsw.limit_in_bytes", l->memory_bytes) != 0) {
-            (void)write_control(dir, "memory.swappiness", "0");
-        }
-        return 0;
+        return limit_memory(dir, v2, l);
     default:
         return write_number(dir, "pids.max", l->processes);
     }

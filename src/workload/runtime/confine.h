@@ -5,7 +5,7 @@
  * group is below this process's group. With v2 it is below a scope that systemd delegates (kith-instances.scope, which
  * outlives kithd's unit and ends with its last process), or below /kith-instances without systemd.
  *
- * An instance that exceeds its memory limit is killed. None of its memory is swapped out first, and all its processes
+ * An instance that exceeds its memory limit and its swap is killed. Unless it has OOM_KILL_PROCESS, all its processes
  * are killed together where the kernel supports that (v2). Formats: cgroup-v2.rst, cgroup-v1/memory.rst,
  * cgroup-v1/pids.rst and scheduler/sched-bwc.rst of the kernel's documentation.
  */

@@ -49,13 +49,23 @@ def an_exit_does_not_replace_a_server(cluster):
         expect("the same process", deploy_wrong_command(cluster, "restart: 'no'", "echo the-cause; exit %d" % status), True)
 
 
+def a_container_survives_a_process_that_runs_out_of_memory(cluster):
+    """Only the large process is killed, as in Docker."""
+    project = Project(cluster, "memory", "services: {app: {<<: *base, mem_limit: 32m, memswap_limit: 40m, cpu_shares: 512}}")
+    project.kith("deploy")
+    expect("the status", project.inside("app", "dd if=/dev/zero of=/dev/null count=1 bs=200M; s=$?; sleep 1; echo $s"), "137")
+    expect("the plan", project.plan(), {"app": ("unchanged", [])})
+    project.kith("down")
+
+
 def main():
     with NetworkedCluster(1) as cluster:
         cluster.probe_image()
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
-                         a_crash_loop_does_not_replace_a_server))
+                         a_crash_loop_does_not_replace_a_server,
+                         a_container_survives_a_process_that_runs_out_of_memory))
 
 
 if __name__ == "__main__":

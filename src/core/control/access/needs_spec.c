@@ -16,6 +16,7 @@
 #include "core/control/requests/find_instance.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/stacks/stack_rows.h"
+#include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
 #include "lib/base/capabilities.h"
 #include "lib/base/name_syntax.h"
@@ -117,6 +118,8 @@ static bool gives_host_access(const struct service_spec *spec, const struct spec
                 ~capabilities_safe_set(spec->network.mode != NETWORK_MODE_HOST)) != 0;
     case WIRE_NEEDS_HOST_SCORE: /* A negative OOM score makes the kernel kill others first. */
         return spec->container.oom_score_adj < 0;
+    case WIRE_NEEDS_HOST_WEIGHT:
+        return spec->limits.cpu_shares > CPU_SHARES_DEFAULT;
     case WIRE_NEEDS_HOST_LIMIT:
         return (bytes_equal_str(text, "rtprio") || bytes_equal_str(text, "nice")) &&
                ((const struct ulimit_spec *)value->owner)->hard != 0;
@@ -176,6 +179,7 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
     case WIRE_NEEDS_HOST_USER:
     case WIRE_NEEDS_HOST_CAPABILITY:
     case WIRE_NEEDS_HOST_SCORE:
+    case WIRE_NEEDS_HOST_WEIGHT:
     case WIRE_NEEDS_HOST_LIMIT:
         if (gives_host_access(check->spec, value, text))
             NEED_ALL(RUN, NODE);

@@ -150,6 +150,15 @@ static bool fits_in_row(const struct wire_struct *type, const void *value)
     return fits;
 }
 
+/* A service keeps the defaults that it was created with, so that an upgrade changes nothing for it. */
+static void choose_defaults(const struct catalog *c, struct service_spec *spec,
+                            const struct service_spec *current)
+{
+    spec->stack.docker_defaults =
+        current ? current->stack.docker_defaults
+                : spec->container.image.len && members_feature_level(c->members) >= FEATURE_DOCKER;
+}
+
 static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
                        const struct service_spec *current, const struct bundle *bundle)
 {
@@ -163,6 +172,7 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
 
     spec->stack.id = current ? current->stack.id : stack->id;
     spec->dir_name = stack_data_name(spec->name, &spec->stack.id, p->mem);
+    choose_defaults(&p->c->catalog, spec, current);
     if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
     if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */

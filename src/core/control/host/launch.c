@@ -140,6 +140,8 @@ void launch_resolve(struct context *c, struct local_instance *i)
         .network = net_attach_get_settings(c, i),
     };
     i->launch.container.in_stack = spec->stack.name.len > 0;
+    if (spec->limits.oom_kill == OOM_KILL_DEFAULT && spec->stack.docker_defaults)
+        i->launch.limits.oom_kill = OOM_KILL_PROCESS;
     if (net_attach_has_namespace(spec) && !spec->container.hostname.len)
         i->launch.container.hostname = attachment_hostname(
             i->network.netns_pid ? &i->network.netns_instance : &i->id, &i->launch_mem);

@@ -1,5 +1,6 @@
 #include "formats/spec/keys/service_keys.h"
 
+#include "core/wire/container_rules.h"
 #include "formats/spec/container_settings.h"
 #include "formats/spec/keys/artifact_keys.h"
 #include "formats/spec/keys/backup_keys.h"
@@ -233,6 +234,9 @@ static void read_devices(struct schema_context *c, const struct schema_key *key,
         schema_refuse(c, key, node->at, "must be a fraction of one device, or a whole number");
 }
 
+static const struct schema_choice oom_kills[] = {
+    {"instance", OOM_KILL_INSTANCE, false}, {"process", OOM_KILL_PROCESS, false}, {NULL, 0, false}};
+
 /* The kernel's smallest CPU quota is 1 %, and a process needs some pages of memory to start. */
 static const struct schema_key limits_keys[] = {
     {"cpu", "cpu: 1", SCHEMA_MILLIS, FIELD(usage_limits, cpu_millis), .min = 10},
@@ -241,6 +245,11 @@ static const struct schema_key limits_keys[] = {
      .max = 4194304},
     {"disk", "disk: 1GiB", SCHEMA_SIZE, FIELD(usage_limits, disk_bytes), .min = 1 << 20},
     {"numa", "numa: 1", SCHEMA_U32, FIELD(usage_limits, numa_nodes), .min = 1, .max = 64},
+    {"swap", "swap: 1GiB", SCHEMA_SIZE, FIELD(usage_limits, swap_bytes)},
+    {"oom_kill", "oom_kill: instance, or process", SCHEMA_CHOICE, FIELD(usage_limits, oom_kill),
+     .choices = oom_kills},
+    {"cpu_shares", "cpu_shares: 512", SCHEMA_U32, FIELD(usage_limits, cpu_shares),
+     .min = CPU_SHARES_MIN, .max = CPU_SHARES_MAX},
 };
 static const struct schema limits_schema = {"limits", "resources.limits.", TABLE(limits_keys)};
 

@@ -35,7 +35,7 @@ for keys in ({"privileged": True}, {"pid": "host"}, {"ipc": "host"}, {"cap_add":
              {"deploy": {"resources": {"reservations": {"devices": [{**GPU, "count": 1}, {**GPU, "device_ids": ["1"]}]}}}},
              {"volumes": [{"type": "bind", "source": "@ROOT_DIR@", "target": "/x", "read_only": True,
                            "bind": {"create_host_path": True, "propagation": "rslave"}}]},
-             {"image": "oci:@LAYOUT@:probe"}, {"ports": ["5486:80"]}):
+             {"image": "oci:@LAYOUT@:probe"}, {"ports": ["5486:80"]}, {"cpu_shares": 1025}):
     refused(HOST, keys)
 refused(HOST, {"volumes": ["x:/x"]}, volumes={"x": {"driver": "local", "driver_opts": {"type": "none", "o": "bind", "device": "@B_DIR@"}}})
 refused("sysctl", {"sysctls": {"kernel.domainname": "a"}})
@@ -102,7 +102,7 @@ refused("subpath", {"volumes": [{"type": "volume", "source": "x", "target": "/x"
 # ---- more than the host has: these wait, and displace nothing ----
 
 HUGE = [
-    {"cpus": 1000, "mem_limit": "1000g", "mem_reservation": "1000g", "pids_limit": 4194304},
+    {"cpus": 1000, "mem_limit": "1000g", "memswap_limit": -1, "mem_reservation": "1000g", "pids_limit": 4194304},
     {"cpu_period": 1000, "cpu_quota": 1000000, "mem_reservation": "1000g"},
     {"deploy": {"mode": "replicated", "replicas": 100, "endpoint_mode": "vip", "labels": {"team": "b"},
                 "placement": {"constraints": ["node.hostname == h1"], "preferences": [{"spread": "node.labels.team"}],

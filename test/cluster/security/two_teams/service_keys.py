@@ -70,6 +70,7 @@ for capability in ("SYS_ADMIN", "cap_dac_read_search", "ALL"):
 refused("container_spec: cap_add", HOST, "cold", container={"cap_add": ["NET_RAW"]}, network={"mode": "host"})
 refused("container_spec: oom_score_adj", HOST, "cold", container={"oom_score_adj": -1000})
 refused("ulimit_spec: name", HOST, "cold", container={"ulimits": {"rtprio": 99}})
+refused("usage_limits: cpu_shares", HOST, "cold", resources={"limits": {"cpu_shares": 1025}})
 refused("container_spec: sysctls", "belongs to no namespace", "cold", container={"sysctls": {"kernel.domainname": "a"}})
 refused("network_spec: dns", HOST, "cold", network={"dns": ["@B_ADDRESS@"]})
 refused("port_spec: port", HOST, "plain", ports={"mesh": 5481})
@@ -130,6 +131,7 @@ refused("container_spec: login", "login", "cold", container={"login": "b-passwor
 refused("container_spec: architectures", "architectures", "cold", container={"architectures": ["s390x"]})
 refused("service_spec: own_user", "own_user", "plain", own_user=65534)
 refused("stack_member: id", "stack", "cold", stack={"name": "a", "id": "0" * 26})
+refused("stack_member: docker_defaults", "stack", "cold", stack={"name": "a", "docker_defaults": True})
 refused("network_spec: confined", "confined", "hostbox", network={"mode": "host", "confined": False})
 refused("mesh_spec: name_claim path_claim", "name_claim", "web", ingress={"host": "a.example", "name_claim": "0" * 26})
 refused("mesh_share: tag_only", "traffic", "web", traffic={"b-later": {"tag_only": False}})
@@ -181,8 +183,9 @@ accepted("service_spec: `abroad`; abroad_spec: to ports failover busy", "empty",
 
 accepted("service_spec: resources; resources: cpu_millis memory_bytes disk_bytes device devices models", "huge",
          resources={"cpu": 1000, "memory": "1000GiB", "disk": "1000GiB", "devices": {"gpu": 16, "model": "b-shop"}})
-accepted("service_spec: limits; usage_limits: cpu_millis memory_bytes processes disk_bytes numa_nodes", "huge",
-         resources={"limits": {"cpu": 1000, "memory": "1000GiB", "processes": 4194304, "disk": "1000GiB", "numa": 64}})
+accepted("service_spec: limits; usage_limits: cpu_millis memory_bytes processes disk_bytes numa_nodes swap_bytes oom_kill", "huge",
+         resources={"limits": {"cpu": 1000, "memory": "1000GiB", "processes": 4194304, "disk": "1000GiB", "numa": 64, "swap": "1000GiB",
+                               "oom_kill": "process"}})
 accepted("service_spec: strategy require prefer over apart partition", "huge", partition="quorum",
          place={"strategy": "pack", "require": {"node.hostname": "h1"}, "prefer": {"team": "b"}, "over": "team", "apart": True})
 accepted("service_spec: scale; scale_spec: min max by strict at_once cpu_min cpu_max memory_min memory_max", "huge",

@@ -521,10 +521,33 @@ static void empty_values_and_platform_aliases_are_accepted(void **state)
     refuse("services: {db: {image: db, platform: linux/aarch64}}", options, "does not exist for");
 }
 
+static void swap_and_cpu_shares_are_limits(void **state)
+{
+    (void)state;
+    static const char text[] =
+        "services:\n"
+        "  a: {image: a, mem_limit: 64m, memswap_limit: 96m, cpu_shares: 512}\n"
+        "  b: {image: a, mem_limit: 64m, memswap_limit: -1, cpu_shares: 1}\n"
+        "  c: {image: a, mem_limit: 64m, x-kith: {resources: {limits: {oom_kill: instance}}}}\n";
+    static const char *const keys[] = {"memswap_limit", "cpu_shares"};
+    const struct service_spec *s = plain(text);
+
+    assert_true(s[0].limits.swap_bytes == 32 << 20 && s[0].limits.cpu_shares == 512);
+    assert_true(s[1].limits.swap_bytes > UINT64_C(1) << 40 && s[1].limits.cpu_shares == 2);
+    assert_true(s[2].limits.memory_bytes == 64 << 20 && s[2].limits.oom_kill == OOM_KILL_INSTANCE);
+    s = translate(text, (struct translate_options){.ignore = {keys, 2}});
+    assert_true(!s->limits.swap_bytes && !s->limits.cpu_shares);
+    refuse("services: {a: {image: a, mem_limit: 2g, memswap_limit: 1g}}",
+           (struct translate_options){0}, "set a mem_limit");
+    refuse("services: {a: {image: a, x-kith: {resources: {limits: {swap: 1GiB}}}}}",
+           (struct translate_options){0}, "need a memory limit");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(passwords_are_only_in_the_bundle),
+        cmocka_unit_test(swap_and_cpu_shares_are_limits),
         cmocka_unit_test(local_paths_become_content_or_volumes),
         cmocka_unit_test(volumes_are_named_as_in_docker),
         cmocka_unit_test(the_image_gives_defaults),

@@ -88,6 +88,13 @@ static void v2_has_one_group_for_all(void **state)
     assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.max", "67108864");
     assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.swap.max", "0");
     assert_file(root, "/sys/fs/cgroup/kith-instances/a/pids.max", "20");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/a/memory.oom.group", "1");
+    const struct usage_limits docker = {
+        .memory_bytes = 8192, .swap_bytes = 4096, .cpu_shares = 512, .oom_kill = OOM_KILL_PROCESS};
+    assert_int_equal(confine_make(&(struct confined){0}, root, &docker, "b", why, sizeof why), 0);
+    assert_file(root, "/sys/fs/cgroup/kith-instances/b/memory.swap.max", "4096");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/b/memory.oom.group", "0");
+    assert_file(root, "/sys/fs/cgroup/kith-instances/b/cpu.weight", "50");
     put(root, "/sys/fs/cgroup/kith-instances/a/memory.events", "max 7\noom 1\noom_kill 1\n");
     assert_true(confine_was_oom_killed(&c));
     rig_remove(root);
