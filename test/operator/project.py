@@ -109,7 +109,8 @@ class Checkout:
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
                              "x-kith": {"ingress": DOMAIN} if project.ingress else {}})
         if project.cache:
-            roles["cache"] = {**self.container(project, "cache", []), "mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512}
+            roles["cache"] = {**self.container(project, "cache", []), "mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512,
+                              "pre_stop": [{"command": ["python3", "-c", "pass"], "working_dir": "/app"}]}
         for role in filter(project.protects, ("db", "worker")):
             if project.copies != "off":
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}

@@ -232,6 +232,8 @@ bool container_rules_check(const struct service_spec *spec, struct buf *why)
         (!bytes_starts(c->digest, sha256) ||
          !blob_digest_is_valid(bytes_of(c->digest.data + sha256.len, c->digest.len - sha256.len))))
         return fail_with(why, "a digest must be sha256: and 64 hexadecimal digits");
+    if (ok && c->before_stop_workdir.len && c->before_stop_workdir.data[0] != '/')
+        return fail_with(why, "the working directory of a hook must be an absolute path");
     if (ok && (!is_host_name(c->hostname) || !is_host_name(c->domainname)))
         return fail_with(why,
                          "a host name or domain name has at most 64 letters, digits, _, . and -");

@@ -186,10 +186,10 @@ static const struct compose_key healthcheck[] = {
 
 static const struct compose_key hook[] = {
     {KEY("command", COMMAND)},
-    {KEY("environment", ENVIRONMENT)},
-    {KEY("image", TEXT)},
-    {KEY("per_replica", BOOL)},
-    {KEY("privileged", BOOL)},
+    {KEY("environment", ENVIRONMENT), REFUSED("start the command with `env NAME=VALUE`")},
+    {KEY("image", TEXT), REFUSED("the hook runs in the service's container")},
+    {KEY("per_replica", BOOL), NO_EFFECT("the hook runs in every replica")},
+    {KEY("privileged", BOOL), REFUSED("the hook has the container's capabilities; use `user: root` or `cap_add`")},
     {KEY("user", TEXT)},
     {KEY("working_dir", TEXT)},
     {0},
@@ -327,7 +327,7 @@ static const struct compose_key service[] = {
     {SUB("ports", OBJECTS, port), .syntax = SYNTAX_PORT},
     {SUB("post_start", OBJECTS, hook), REFUSED("run the command from the entrypoint, or as a service of its own")},
     {SUB("pre_start", OBJECTS, hook), REFUSED("use a service with `condition: service_completed_successfully`")},
-    {SUB("pre_stop", OBJECTS, hook), REFUSED("use `x-kith: {before_stop: {exec: [...]}}`")},
+    {SUB("pre_stop", OBJECTS, hook), .note = "one hook, which is killed after 30 s or a longer `stop_grace_period`"},
     {KEY("privileged", BOOL)},
     {KEY("profiles", TEXTS)},
     {KEY("provider", ANY), REFUSED(NO_PLUGINS)},

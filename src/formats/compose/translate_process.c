@@ -14,6 +14,8 @@
 #define CHECK_RETRIES     3u
 /* For updates and failovers. A first start has Docker's timing (core/control/services/check_timing.h). */
 #define CHECK_START_MS 500u
+/* Docker waits for a hook without limit, which would block a drain. */
+#define PRE_STOP_MIN_MS 30000u
 
 static int compare_entries(const void *a, const void *b)
 {
@@ -165,6 +167,32 @@ static void translate_stop(struct translation *t)
         translation_ms(t->service, "stop_grace_period", t->spec->stop.grace_ms), 0, 1);
 }
 
+static void translate_pre_stop(struct translation *t)
+{
+    const struct tree *hooks = translation_get_unless_ignored(t, "pre_stop"),
+                      *hook = tree_item(hooks, 0);
+    uint32_t grace_ms = t->spec->stop.grace_ms;
+
+    if (!hooks || !hook)
+        return;
+    t->bundle->pre_stop =
+        translation_texts(t->mem, tree_get(hook, "command"), &t->bundle->pre_stop_n);
+    if (hooks->count > 1 || tree_find(t->service, "x-kith.before_stop"))
+        translation_refuse(t, hooks, "pre_stop",
+                           "Kith runs one hook before a stop: join the commands with `sh -c`");
+    else if (!t->bundle->pre_stop_n)
+        compose_error(t->c, hooks->key_at, "pre_stop needs a command");
+    struct bytes *argv = arena_alloc(t->mem, sizeof(*argv));
+
+    argv[0] = bytes_str(SEALED_PRE_STOP);
+    t->spec->before_stop =
+        (struct hook_spec){.argv = argv,
+                           .argv_n = 1,
+                           .timeout_ms = grace_ms > PRE_STOP_MIN_MS ? grace_ms : PRE_STOP_MIN_MS};
+    t->spec->container.before_stop_user = bytes_str(tree_text(hook, "user"));
+    t->spec->container.before_stop_workdir = bytes_str(tree_text(hook, "working_dir"));
+}
+
 void translate_process(struct translation *t)
 {
     t->spec->user = bytes_str(tree_text(t->service, "user"));
@@ -173,4 +201,5 @@ void translate_process(struct translation *t)
     translate_arguments(t);
     translate_healthcheck(t);
     translate_stop(t);
+    translate_pre_stop(t);
 }

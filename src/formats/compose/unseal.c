@@ -16,7 +16,8 @@ static void expand_placeholders(struct arena *mem, const struct bundle *b,
                                 const struct bytes **argv, uint32_t *argv_n)
 {
     struct bytes *words = arena_array(
-        mem, *argv_n + b->entrypoint_n + b->command_n + b->healthcheck_n, sizeof(*words));
+        mem, *argv_n + b->entrypoint_n + b->command_n + b->healthcheck_n + b->pre_stop_n,
+        sizeof(*words));
     uint32_t count = 0;
 
     for (uint32_t i = 0; i < *argv_n; i++) {
@@ -28,6 +29,8 @@ static void expand_placeholders(struct arena *mem, const struct bundle *b,
             append_literals(mem, words, &count, b->command, b->command_n);
         else if (*argv_n == 1 && bytes_equal_str(word, SEALED_HEALTHCHECK))
             append_literals(mem, words, &count, b->healthcheck, b->healthcheck_n);
+        else if (*argv_n == 1 && bytes_equal_str(word, SEALED_PRE_STOP))
+            append_literals(mem, words, &count, b->pre_stop, b->pre_stop_n);
         else
             words[count++] = word;
     }
@@ -89,6 +92,8 @@ const struct tree *compose_unseal(struct translated *services, struct compose_co
 
         expand_placeholders(c->mem, &services->bundles[i], &spec->argv, &spec->argv_n);
         expand_placeholders(c->mem, &services->bundles[i], &spec->check.argv, &spec->check.argv_n);
+        expand_placeholders(c->mem, &services->bundles[i], &spec->before_stop.argv,
+                            &spec->before_stop.argv_n);
         add_variables(c->mem, &services->bundles[i], spec);
         name_secrets(c, spec, notes);
     }

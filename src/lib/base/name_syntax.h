@@ -31,6 +31,7 @@ bool relpath_is_valid(struct bytes path);
 #define SEALED_ENTRYPOINT  "<sealed entrypoint>"
 #define SEALED_COMMAND     "<sealed command>"
 #define SEALED_HEALTHCHECK "<sealed healthcheck>"
+#define SEALED_PRE_STOP    "<sealed pre_stop>"
 /* A mount of kind secret with this prefix names a file of the bundle. No secret of the cluster can have such a name. */
 #define SEALED_FILE_PREFIX "bundle."
 

@@ -1,8 +1,8 @@
 #ifndef KITH_CMD_KITH_RUN_HOOK_H
 #define KITH_CMD_KITH_RUN_HOOK_H
 /*
- * Runs the before_stop hook with the instance's user, directory and groups. kithd's stop signal is delayed until the
- * hook exits or times out.
+ * Runs the before_stop hook, by default with the instance's user, directory and groups. kithd's stop signal is delayed
+ * until the hook exits or times out.
  */
 #include "workload/runner/child.h"
 #include "workload/runner/stopper.h"

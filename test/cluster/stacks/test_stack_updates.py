@@ -58,6 +58,20 @@ def a_container_survives_a_process_that_runs_out_of_memory(cluster):
     project.kith("down")
 
 
+def pre_stop_runs_in_the_container(cluster):
+    """It has the service's variables, and its own user and directory if it names them."""
+    project = Project(cluster, "hooks", """x-say: &say [sh, -c, 'echo "$$WORD from $$(id -u) in $$(pwd)."']
+services:
+  same: {<<: *base, user: "7", working_dir: /bin, environment: {WORD: bye}, pre_stop: [{command: *say}]}
+  other: {<<: *base, user: "7", environment: {WORD: bye}, pre_stop: [{command: *say, user: "0", working_dir: /etc}]}
+""")
+    project.kith("deploy")
+    project.kith("stop", "same", "other")
+    wait("the first hook", lambda: "bye from 7 in /bin." in project.kith("logs", "same"), 60)
+    wait("the second hook", lambda: "bye from 0 in /etc." in project.kith("logs", "other"), 60)
+    project.kith("down")
+
+
 def main():
     with NetworkedCluster(1) as cluster:
         cluster.probe_image()
@@ -65,7 +79,8 @@ def main():
         cluster.wait_alive(60)
         return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
                          a_crash_loop_does_not_replace_a_server,
-                         a_container_survives_a_process_that_runs_out_of_memory))
+                         a_container_survives_a_process_that_runs_out_of_memory,
+                         pre_stop_runs_in_the_container))
 
 
 if __name__ == "__main__":

@@ -30,6 +30,7 @@ static void add_bundle(struct run_secret *all, uint32_t *n, const struct bundle 
     add_secret_args(all, n, SEALED_ENTRYPOINT, b->entrypoint, b->entrypoint_n);
     add_secret_args(all, n, SEALED_COMMAND, b->command, b->command_n);
     add_secret_args(all, n, SEALED_HEALTHCHECK, b->healthcheck, b->healthcheck_n);
+    add_secret_args(all, n, SEALED_PRE_STOP, b->pre_stop, b->pre_stop_n);
 }
 
 static bool add_secret(const struct context *c, const struct turn *t, struct local_instance *i,
@@ -56,7 +57,7 @@ bool local_secrets_decrypt(struct context *c, struct turn *t, struct local_insta
     struct run_secret *all =
         arena_array(mem,
                     1 + spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +
-                        b.entrypoint_n + b.command_n + b.healthcheck_n,
+                        b.entrypoint_n + b.command_n + b.healthcheck_n + b.pre_stop_n,
                     sizeof(*all));
     bool decrypted = !why;
 

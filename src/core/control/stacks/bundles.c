@@ -137,4 +137,6 @@ void bundles_wipe(const struct bundle *bundle)
         wipe_value(bundle->command[k]);
     for (uint32_t k = 0; k < bundle->healthcheck_n; k++)
         wipe_value(bundle->healthcheck[k]);
+    for (uint32_t k = 0; k < bundle->pre_stop_n; k++)
+        wipe_value(bundle->pre_stop[k]);
 }

@@ -89,6 +89,7 @@ accepted({"container_name": "b-db", "hostname": "b-db", "domainname": "b", "extr
           "networks": {"default": {"aliases": ["db", "b-shop"]}}},
          networks={"default": {"driver": "overlay", "enable_ipv4": True, "enable_ipv6": False, "internal": False,
                                "ipam": {"driver": "default"}}})
+accepted({"pre_stop": [{"command": ["true"], "user": "0", "working_dir": "@B_DIR@"}]})
 accepted({"healthcheck": {"test": ["CMD", "true"], "disable": False, "interval": "24h", "retries": 1000, "start_interval": "100ms",
                           "start_period": "24h", "timeout": "24h"}})
 accepted({"secrets": [{"source": "b-password", **FILE, "target": "/run/secrets/b"}],

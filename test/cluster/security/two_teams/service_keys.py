@@ -194,6 +194,8 @@ accepted("service_spec: scale; scale_spec: min max by strict at_once cpu_min cpu
 
 # ---- containers ----
 
+accepted("container_spec: before_stop_user before_stop_workdir", "box",
+         container={"before_stop_user": "0", "before_stop_workdir": "@ROOT_DIR@"})
 accepted("container_spec: workdir hosts hostname domainname init read_only shm_bytes tty stdin_open", "box",
          run={"workdir": "@ROOT_DIR@", "hosts": {"b-db": "@B_ADDRESS@"}}, user="0:0",
          container={"hostname": "b-db", "domainname": "b", "init": True, "read_only": False, "shm_size": "1000GiB", "tty": True,

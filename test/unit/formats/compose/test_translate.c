@@ -69,6 +69,7 @@ static void passwords_are_only_in_the_bundle(void **state)
                                             "    command: [--password, hunter2]\n"
                                             "    environment: {Z: hunter2, A: '', UNSET: }\n"
                                             "    healthcheck: {test: ping hunter2}\n"
+                                            "    pre_stop: [{command: flush hunter2}]\n"
                                             "    secrets: [{source: s, uid: '7', mode: 0400}]\n"
                                             "    configs: [c]\n"
                                             "secrets: {s: {file: a.conf}}\n"
@@ -240,6 +241,8 @@ static void refusals_name_the_key_and_can_be_ignored(void **state)
     (void)state;
     static const char *const cases[][2] = {
         {"build: .", "build"},
+        {"pre_stop: [{command: a}, {command: b}]", "pre_stop"},
+        {"pre_stop: [{command: a, privileged: true}]", "pre_stop.privileged"},
         {"volumes: [/var/run/docker.sock:/s]", "volumes.source"},
         {"networks: {default: {ipv4_address: 10.0.0.1}}", "networks.ipv4_address"},
         {"logging: {driver: gelf}", "logging.driver"},
