@@ -251,6 +251,14 @@ static void check_bounds(struct translation *t)
     buf_deinit(&why);
 }
 
+/* Docker never runs two containers of one name, and a scheduler may rely on that. A service with a port still starts
+ * first, to avoid downtime. The ingress needs a port too. */
+static bool is_singleton(const struct tree *service, const struct service_spec *spec)
+{
+    return tree_get(service, "container_name") && spec->order == UPDATE_ORDER_DEFAULT &&
+           !spec->ports_n && !spec->network.publish_n && !tree_count(tree_get(service, "expose"));
+}
+
 static void translate_service(struct translation *t, const struct tree *services, const char *name)
 {
     const struct tree *service = tree_get(services, name), *item;
@@ -277,6 +285,7 @@ static void translate_service(struct translation *t, const struct tree *services
     translate_mounts(t);
     if (spec->container.image.len)
         translate_extension(t);
+    spec->stack.singleton = is_singleton(service, spec);
     check_bounds(t);
 }
 

@@ -96,6 +96,8 @@ const struct tree *compose_unseal(struct translated *services, struct compose_co
                             &spec->before_stop.argv_n);
         add_variables(c->mem, &services->bundles[i], spec);
         name_secrets(c, spec, notes);
+        if (spec->stack.singleton)
+            spec->order = UPDATE_ORDER_STOP_FIRST;
     }
     return notes;
 }

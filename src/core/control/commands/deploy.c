@@ -157,6 +157,9 @@ static void choose_defaults(const struct catalog *c, struct service_spec *spec,
     spec->stack.docker_defaults =
         current ? current->stack.docker_defaults
                 : spec->container.image.len && members_feature_level(c->members) >= FEATURE_DOCKER;
+    if (spec->stack.singleton && spec->stack.docker_defaults)
+        spec->order = UPDATE_ORDER_STOP_FIRST;
+    spec->stack.singleton = false;
 }
 
 static bool join_stack(const struct prepare_args *p, struct service_spec *spec,

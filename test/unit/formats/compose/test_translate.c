@@ -546,10 +546,26 @@ static void swap_and_cpu_shares_are_limits(void **state)
            (struct translate_options){0}, "need a memory limit");
 }
 
+static void a_named_container_without_ports_is_a_singleton(void **state)
+{
+    (void)state;
+    const struct service_spec *s =
+        plain("services:\n"
+              "  a: {image: a, container_name: a}\n"
+              "  b: {image: a, container_name: b, expose: [80]}\n"
+              "  c: {image: a, container_name: c, ports: ['53:53/udp']}\n"
+              "  d: {image: a, container_name: d, deploy: {update_config: {order: start-first}}}\n"
+              "  e: {image: a}\n");
+
+    for (uint32_t i = 0; i < result.count; i++)
+        assert_int_equal(s[i].stack.singleton, i == 0);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(passwords_are_only_in_the_bundle),
+        cmocka_unit_test(a_named_container_without_ports_is_a_singleton),
         cmocka_unit_test(swap_and_cpu_shares_are_limits),
         cmocka_unit_test(local_paths_become_content_or_volumes),
         cmocka_unit_test(volumes_are_named_as_in_docker),

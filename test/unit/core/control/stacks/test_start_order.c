@@ -127,10 +127,30 @@ static void a_version_that_exits_with_an_error_is_rolled_back(void **state)
     world_free(w);
 }
 
+static void only_a_new_singleton_stops_first(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec specs[] = {in_shop(w, "old", "one"), in_shop(w, "new", "one")};
+
+    (void)state;
+    world_apply(w, 0, specs, 1); /* without an image it gets the defaults of version 0.3.0 */
+    specs[0].container.image = specs[1].container.image = bytes_str("cron");
+    specs[0].stack.singleton = specs[1].stack.singleton = true;
+    world_apply(w, 0, specs, 2);
+    assert_true(world_done(w));
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+
+    assert_int_equal(service_spec(c, world_service(w, 0, "shop-old"))->order, UPDATE_ORDER_DEFAULT);
+    assert_int_equal(service_spec(c, world_service(w, 0, "shop-new"))->order,
+                     UPDATE_ORDER_STOP_FIRST);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_first_start_waits_without_limit),
+        cmocka_unit_test(only_a_new_singleton_stops_first),
         cmocka_unit_test(an_update_waits_while_the_old_version_runs),
         cmocka_unit_test(an_optional_dependency_may_be_stopped),
         cmocka_unit_test(a_failover_does_not_wait),
