@@ -165,7 +165,7 @@ static void print_edge(const struct drawing *d, unsigned depth)
         buf_str(d->out, "  missing");
     }
     if (l->edge->optional)
-        buf_str(d->out, "  optional");
+        buf_str(d->out, l->edge->start_only ? "  depends_on" : "  optional");
     if (l->edge->on_loss != ON_LOSS_IGNORE)
         buf_printf(d->out, "  on loss: %s", on_loss_name(l->edge->on_loss));
     if (l->edge->cyclic) {

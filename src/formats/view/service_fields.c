@@ -66,7 +66,9 @@ static json_t *edge_state(const void *item)
 
 static json_t *edge_kind(const void *item)
 {
-    return json_string(((const struct edge_info *)item)->optional ? "wants" : "needs");
+    const struct edge_info *e = item;
+
+    return json_string(e->start_only ? "depends_on" : e->optional ? "wants" : "needs");
 }
 
 static json_t *endpoint_load_age(const void *item)

@@ -111,7 +111,7 @@ export function page(_, query) {
                         if (!seen(x, Math.min(y, to_y), to_x, Math.max(y, to_y)))
                             return null;
                         const lit = of && (e.to === of || fallen.has(e.to)) && fallen.has(e.from);
-                        return h("path", {key: `${e.from} ${e.to}`, class: `edge ${e.kind} ${lit ? "lit" : ""}`, d: `M${x} ${y}C${x + GAP_X / 2} ${y} ${to_x - GAP_X / 2} ${to_y} ${to_x} ${to_y}`});
+                        return h("path", {key: `${e.from} ${e.kind} ${e.to}`, class: `edge ${e.kind} ${lit ? "lit" : ""}`, d: `M${x} ${y}C${x + GAP_X / 2} ${y} ${to_x - GAP_X / 2} ${to_y} ${to_x} ${to_y}`});
                     })),
                     boxes.map((n) => {
                         const place = /** @type {Place} */ (at.get(n.name));

@@ -10,6 +10,7 @@ struct reverse_edge { /* a reverse edge, from a dependency to its dependent */
     struct impact_node *dependent;
     enum on_loss on_loss;
     bool optional;
+    const char *verb;
 };
 
 struct impact_node { /* a service and its result in the current query */
@@ -58,7 +59,8 @@ static void add_reverse_edges(struct impact *graph, struct impact_node *dependen
         struct impact_node *to = find_impact_node(graph, e.to);
         struct reverse_edge *edge = arena_alloc(mem, sizeof(*edge));
 
-        *edge = (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional};
+        *edge =
+            (struct reverse_edge){to->dependents, dependent, e.on_loss, e.optional, edges_verb(&e)};
         to->dependents = edge;
     }
 }
@@ -156,7 +158,7 @@ static const char *explain_indirect(const struct impact_node *node, struct arena
         [IMPACT_EFFECT_UNREADY] = "is excluded from lookups until that is back",
         [IMPACT_EFFECT_STOPS] = "starts again when that is back",
         [IMPACT_EFFECT_DOWN] = "cannot start without it"};
-    const char *verb = node->via_edge->optional ? "wants" : "needs";
+    const char *verb = node->via_edge->verb;
     struct bytes name = node->cause->service->row.name;
 
     if (!is_unavailable(node->cause))

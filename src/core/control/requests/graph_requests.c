@@ -38,11 +38,46 @@ static const struct node_layer *list_layers(const struct graph *g, struct arena 
     return all;
 }
 
-static struct node_info describe_node(const struct catalog *c, const struct service *s,
-                                      const struct node_layer *layers)
+static struct graph *copy_active_edges(const struct graph *original, struct arena *mem)
 {
-    const struct node_layer *at =
-        bsearch(&s->id, layers, graph_node_count(c->graph), sizeof(*layers), compare_ids);
+    struct graph_edges all = graph_edges(original, mem);
+    struct graph *g = graph_new();
+
+    for (size_t k = 0; k < all.count; k++) {
+        if (!all.edges[k].held)
+            (void)graph_set_edge(g, &all.edges[k].from, &all.edges[k].to,
+                                 (struct graph_rank){.minor = k});
+    }
+    return g;
+}
+
+/* Returns a new graph of `needs` and depends_on, or NULL if that would equal the catalog's graph. */
+static struct graph *build_start_graph(const struct catalog *c, struct arena *mem)
+{
+    struct graph *g = NULL;
+    struct graph_rank rank = {.major = 1};
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
+
+        for (uint32_t k = 0; spec && k < spec->depends_on_n; k++, rank.minor++) {
+            const struct service *to = catalog_find(c, spec->depends_on[k].service);
+
+            if (!g)
+                g = copy_active_edges(c->graph, mem);
+            if (to && to != s && graph_edge_state(g, &s->id, &to->id) == GRAPH_ABSENT)
+                (void)graph_set_edge(g, &s->id, &to->id, rank);
+        }
+    }
+    return g;
+}
+
+static struct node_info describe_node(const struct catalog *c, const struct service *s,
+                                      const struct node_layer *layers, size_t layers_n)
+{
+    const struct node_layer *at = bsearch(&s->id, layers, layers_n, sizeof(*layers), compare_ids);
 
     return (struct node_info){.name = s->row.name,
                               .layer = at ? at->layer : 0,
@@ -58,6 +93,7 @@ static struct edge_info describe_edge(const struct catalog *c, const struct serv
     struct edge_info info = {.from = s->row.name,
                              .to = e.to ? e.to->row.name : e.name,
                              .optional = e.optional,
+                             .start_only = e.start != NULL,
                              .cyclic = e.ignored,
                              .missing = !e.to,
                              .on_loss = e.on_loss};
@@ -73,7 +109,9 @@ static struct edge_info describe_edge(const struct catalog *c, const struct serv
 
 static void list_graph(const struct catalog *c, struct service_graph *ret, struct arena *mem)
 {
-    const struct node_layer *layers = list_layers(c->graph, mem);
+    struct graph *start_graph = build_start_graph(c, mem);
+    const struct graph *g = start_graph ? start_graph : c->graph;
+    const struct node_layer *layers = list_layers(g, mem);
     struct node_info *nodes = arena_array(mem, ret->nodes_n, sizeof(*nodes));
     struct edge_info *edges = arena_array(mem, ret->edges_n, sizeof(*edges));
     const struct content *n;
@@ -85,10 +123,11 @@ static void list_graph(const struct catalog *c, struct service_graph *ret, struc
 
         if (!s || !service_has_spec(s) || !bytes_equal(s->row.name, content_key(n)))
             continue;
-        nodes[ret->nodes_n++] = describe_node(c, s, layers);
+        nodes[ret->nodes_n++] = describe_node(c, s, layers, graph_node_count(g));
         for (uint32_t k = 0; k < edges_count(service_spec(c, s)); k++)
             edges[ret->edges_n++] = describe_edge(c, s, k, mem);
     }
+    graph_free(start_graph);
 }
 
 static void handle_get_graph(struct context *c, struct turn *t, const struct incoming *in)

@@ -106,7 +106,7 @@ static bool is_dependency_up(const struct catalog *c, const struct service *s)
                                                  : service_is_active(c, s));
 }
 
-/* `needs` weigh twice as much as `wants`. An ignored edge counts as unavailable. */
+/* `needs` and a required depends_on weigh twice as much as the others. An ignored edge counts as unavailable. */
 static void add_dependencies(const struct score_inputs *inputs, struct score *ret,
                              const struct service *s)
 {
@@ -117,14 +117,16 @@ static void add_dependencies(const struct score_inputs *inputs, struct score *re
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(c, s, spec, k);
-        uint32_t weight = e.optional ? 1 : 2;
+        uint32_t weight = (e.start ? e.start->optional : e.optional) ? 1 : 2;
 
+        if (e.start && e.start->optional && !e.to) /* such as a service of an inactive profile */
+            continue;
         ratio.total += weight;
         if (!e.ignored && is_dependency_up(c, e.to))
             ratio.count += weight;
         else
-            buf_printf(&why, "%sit %s " BYTES_FMT ", %s", why.len ? "; " : "",
-                       e.optional ? "wants" : "needs", BYTES_ARG(e.name),
+            buf_printf(&why, "%sit %s " BYTES_FMT ", %s", why.len ? "; " : "", edges_verb(&e),
+                       BYTES_ARG(e.name),
                        e.ignored ? "and that dependency is ignored"
                        : e.to    ? "which is not serving"
                                  : "which does not exist");

@@ -17,6 +17,12 @@ static void add_change(struct edge_history *h, struct edge_change change)
 
 /* ---- diff of two specifications, either of which may be NULL ---- */
 
+/* depends_on is left out, so that all releases of Kith number the versions of the graph alike. */
+static uint32_t count_recorded(const struct service_spec *spec)
+{
+    return spec ? spec->needs_n + spec->wants_n : 0;
+}
+
 static struct bytes name_at(const struct service_spec *spec, uint32_t k)
 {
     return k < spec->needs_n ? spec->needs[k] : spec->wants[k - spec->needs_n];
@@ -29,7 +35,7 @@ static enum edge_kind kind_of(const struct service_spec *spec, struct bytes name
                                            [ON_LOSS_RESTART] = EDGE_KIND_NEEDS_RESTART,
                                            [ON_LOSS_STOP] = EDGE_KIND_NEEDS_STOP};
 
-    for (uint32_t k = 0; k < edges_count(spec); k++) {
+    for (uint32_t k = 0; k < count_recorded(spec); k++) {
         if (bytes_equal(name_at(spec, k), name))
             return k < spec->needs_n ? kinds[edges_loss_policy(spec, k)] : EDGE_KIND_WANTS;
     }
@@ -40,9 +46,9 @@ static enum edge_kind kind_of(const struct service_spec *spec, struct bytes name
 static void add_spec_diff(struct edge_history *h, struct edge_change change,
                           const struct service_spec *before, const struct service_spec *after)
 {
-    uint32_t before_n = edges_count(before);
+    uint32_t before_n = count_recorded(before);
 
-    for (uint32_t k = 0; k < before_n + edges_count(after); k++) {
+    for (uint32_t k = 0; k < before_n + count_recorded(after); k++) {
         change.to = k < before_n ? name_at(before, k) : name_at(after, k - before_n);
         change.before = kind_of(before, change.to);
         change.after = kind_of(after, change.to);

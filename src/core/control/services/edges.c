@@ -23,13 +23,23 @@ struct edge_view edges_at(const struct catalog *c, const struct service *from,
 {
     struct edge_view e = {.optional = k >= spec->needs_n};
 
-    e.name = e.optional ? spec->wants[k - spec->needs_n] : spec->needs[k];
+    if (k < spec->needs_n + spec->wants_n) {
+        e.name = e.optional ? spec->wants[k - spec->needs_n] : spec->needs[k];
+    } else {
+        e.start = &spec->depends_on[k - spec->needs_n - spec->wants_n];
+        e.name = e.start->service;
+    }
     e.to = catalog_find(c, e.name);
     if (e.optional)
         return e;
     e.on_loss = edges_loss_policy(spec, k);
     e.ignored = e.to && graph_edge_state(c->graph, &from->id, &e.to->id) == GRAPH_HELD;
     return e;
+}
+
+const char *edges_verb(const struct edge_view *e)
+{
+    return e->start ? "depends on" : e->optional ? "wants" : "needs";
 }
 
 void edges_explain_ignored(struct buf *out, const struct catalog *c, const struct service *from,

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_EDGES_H
 /*
  * The dependency edges in a service's specification, joined with the catalog: to the services that it needs, and to
- * those that it only wants. The latter are optional: they impose no order and may form cycles, so they are not part of
- * the catalog's graph.
+ * those that it only wants or names in depends_on. The latter are optional: an instance runs and restarts without them,
+ * and they may form cycles, so they are not part of the catalog's graph.
  */
 #include "core/control/catalog/catalog.h"
 
@@ -12,20 +12,24 @@ struct edge_view {
     const struct service *to; /* NULL if no service has that name */
     enum on_loss on_loss;
     bool optional;
-    bool ignored; /* ignored, because it would close a cycle */
+    const struct start_dependency *start; /* its entry in depends_on, or NULL */
+    bool ignored;                         /* ignored, because it would close a cycle */
 };
 
 static inline uint32_t edges_count(const struct service_spec *spec) /* `spec` may be NULL */
 {
-    return spec ? spec->needs_n + spec->wants_n : 0;
+    return spec ? spec->needs_n + spec->wants_n + spec->depends_on_n : 0;
 }
 
-/* Edge k of `spec`, which is any version of `from`. Needs come first, then wants. */
+/* Edge k of `spec`, which is any version of `from`. Needs come first, then wants, then depends_on. */
 struct edge_view edges_at(const struct catalog *c, const struct service *from,
                           const struct service_spec *spec, uint32_t k);
 enum on_loss edges_loss_policy(const struct service_spec *spec, uint32_t k); /* by index */
 /* by name */
 enum on_loss edges_find_loss_policy(const struct service_spec *spec, struct bytes need);
+
+/* "needs", "wants" or "depends on". */
+const char *edges_verb(const struct edge_view *e);
 
 /* Explains to the user why an edge is ignored: prints the cycle that it would close. */
 void edges_explain_ignored(struct buf *out, const struct catalog *c, const struct service *from,

@@ -146,10 +146,34 @@ static void only_a_new_singleton_stops_first(void **state)
     world_free(w);
 }
 
+static void graph_impact_and_score_know_the_dependency(void **state)
+{
+    struct world *w = running_shop(1);
+    const struct service_graph *g = world_question(w, 0, WIRE_GET_GRAPH, &(struct get_graph){0});
+
+    (void)state;
+    assert_true(g->edges_n == 1 && g->edges->start_only &&
+                bytes_equal_str(g->edges->to, "shop-db"));
+    for (uint32_t k = 0; k < g->nodes_n; k++)
+        assert_int_equal(g->nodes[k].layer, bytes_equal_str(g->nodes[k].name, "shop-app"));
+    const struct impact_list *impact =
+        world_question(w, 0, WIRE_GET_IMPACT, &(struct get_impact){.name = bytes_str("shop-db")});
+
+    assert_true(impact->services_n == 2 && impact->services[1].effect == IMPACT_EFFECT_DEGRADES);
+    make_db_unhealthy(w);
+    const struct health_report *health = world_question(
+        w, 0, WIRE_GET_HEALTH, &(struct get_health){.subject = bytes_str("shop-app")});
+
+    assert_true(
+        bytes_equal_str(health->parts[2].why, "it depends on shop-db, which is not serving"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_first_start_waits_without_limit),
+        cmocka_unit_test(graph_impact_and_score_know_the_dependency),
         cmocka_unit_test(only_a_new_singleton_stops_first),
         cmocka_unit_test(an_update_waits_while_the_old_version_runs),
         cmocka_unit_test(an_optional_dependency_may_be_stopped),
