@@ -235,7 +235,8 @@ static void try_start_instance(struct scheduler *scheduler, struct local_instanc
         i->on_fallback = true;
     }
     if (!i->spec || volume_mounts_must_wait(locals, c, t, i) ||
-        !instance_deps_are_met(c, t, i, at_us) || mesh_use_must_wait(c, t, i, at_us))
+        !instance_deps_are_met(&scheduler->lost_hosts, c, t, i, at_us) ||
+        mesh_use_must_wait(c, t, i, at_us))
         return;
     if (awaits_cluster_state(c, t, i, at_us))
         return;

@@ -19,10 +19,60 @@ static void set_wait_reason(struct local_instance *i, const char *prefix)
     buf_deinit(&names);
 }
 
+/* Whether the daemon of any host with a running instance of the service responds. */
+static enum port_reach probe_hosts(struct lost_hosts *lost, const struct catalog *c, struct turn *t,
+                                   const struct service *s, kith_time *at_us)
+{
+    enum port_reach best = REACH_ACCEPTED; /* without an instance there is no row to doubt */
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_is_running(c, i))
+            continue;
+        if (ulid_equal(instance_node(i), &c->self))
+            return REACH_ACCEPTED;
+        enum port_reach reach =
+            lost_hosts_probe_port(lost, t, members_get(c->members, instance_node(i)),
+                                  (struct bytes){0}, /* port= */ 0, at_us);
+
+        if (reach == REACH_ACCEPTED)
+            return reach;
+        if (best != REACH_PENDING)
+            best = reach;
+    }
+    return best;
+}
+
+/* After a power failure, the stored rows call a dependency healthy until its host is declared dead or corrects them. So
+ * that host must respond, and a late one gets time to report. */
+static const struct start_dependency *
+find_unconfirmed_dependency(struct lost_hosts *lost, const struct catalog *c, struct turn *t,
+                            struct local_instance *i, kith_time *at_us)
+{
+    const struct start_dependency *last = NULL;
+
+    for (uint32_t k = 0; k < i->spec->depends_on_n; k++) {
+        if (i->spec->depends_on[k].condition == START_CONDITION_COMPLETED)
+            continue;
+        last = &i->spec->depends_on[k];
+        enum port_reach reach = probe_hosts(lost, c, t, catalog_find(c, last->service), at_us);
+
+        if (reach == REACH_ACCEPTED)
+            continue;
+        if (reach != REACH_PENDING)
+            i->deps_stale_until_us = t->now_us + LOST_RETURN_GRACE;
+        return last;
+    }
+    if (t->now_us >= i->deps_stale_until_us)
+        return NULL;
+    *at_us = kith_time_min(*at_us, i->deps_stale_until_us);
+    return last;
+}
+
 /* The dependency (depends_on) that this start has to wait for; NULL: none. */
-static const struct start_dependency *find_unmet_dependency(const struct context *c,
-                                                            const struct turn *t,
-                                                            const struct local_instance *i,
+static const struct start_dependency *find_unmet_dependency(struct lost_hosts *lost,
+                                                            const struct context *c, struct turn *t,
+                                                            struct local_instance *i,
                                                             kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
@@ -42,13 +92,15 @@ static const struct start_dependency *find_unmet_dependency(const struct context
     if (t->now_us >= boot_wait_end_us)
         return NULL;
     *at_us = kith_time_min(*at_us, boot_wait_end_us);
-    return start_order_find_unmet_at_boot(&c->catalog, i->spec);
+    const struct start_dependency *unmet = start_order_find_unmet_at_boot(&c->catalog, i->spec);
+
+    return unmet ? unmet : find_unconfirmed_dependency(lost, &c->catalog, t, i, at_us);
 }
 
-static bool check_depends_on(struct context *c, struct turn *t, struct local_instance *i,
-                             kith_time *at_us)
+static bool check_depends_on(struct lost_hosts *lost, struct context *c, struct turn *t,
+                             struct local_instance *i, kith_time *at_us)
 {
-    const struct start_dependency *d = find_unmet_dependency(c, t, i, at_us);
+    const struct start_dependency *d = find_unmet_dependency(lost, c, t, i, at_us);
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
     if (d) {
@@ -63,8 +115,8 @@ static bool check_depends_on(struct context *c, struct turn *t, struct local_ins
     return !d;
 }
 
-bool instance_deps_are_met(struct context *c, struct turn *t, struct local_instance *i,
-                           kith_time *at_us)
+bool instance_deps_are_met(struct lost_hosts *lost, struct context *c, struct turn *t,
+                           struct local_instance *i, kith_time *at_us)
 {
     arena_reset(&i->waits_mem);
     i->waits_for_n =
@@ -73,7 +125,7 @@ bool instance_deps_are_met(struct context *c, struct turn *t, struct local_insta
         set_wait_reason(i, "waits for");
         local_instance_publish(c, t, i);
     }
-    return i->waits_for_n == 0 && check_depends_on(c, t, i, at_us);
+    return i->waits_for_n == 0 && check_depends_on(lost, c, t, i, at_us);
 }
 
 enum need_status { NEED_AVAILABLE, NEED_UNCERTAIN, NEED_LOST };

@@ -11,14 +11,15 @@
  *
  * The instance's row lists the awaited services, so a restarted daemon can continue.
  */
+#include "core/control/catalog/lost_hosts.h"
 #include "core/control/common/context.h"
 
 struct local_instance;
 
 /* For PHASE_IDLE. Returns true if all dependencies are available; otherwise the row shows which are missing. Both
  * functions lower *at_us to when the result may change without an event. */
-bool instance_deps_are_met(struct context *c, struct turn *t, struct local_instance *i,
-                           kith_time *at_us);
+bool instance_deps_are_met(struct lost_hosts *lost, struct context *c, struct turn *t,
+                           struct local_instance *i, kith_time *at_us);
 /* For PHASE_UP. Applies `on_loss`. Returns false if it has begun to stop the instance. */
 bool instance_deps_enforce(struct context *c, struct turn *t, struct local_instance *i,
                            kith_time *at_us);

@@ -162,6 +162,8 @@ struct local_instance {
     /* the version, and restart stamp, whose depends_on it has waited for */
     struct ulid deps_met_spec;
     uint64_t deps_met_stamp;
+    kith_time
+        deps_stale_until_us; /* after a boot: a dependency's rows may be outdated until then */
     const struct bound_port *ports; /* in ports_mem */
     uint32_t ports_n;
     char *previous_addr; /* owned: the address given to its process; NULL: the host's current one */

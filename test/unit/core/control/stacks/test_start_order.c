@@ -169,10 +169,30 @@ static void graph_impact_and_score_know_the_dependency(void **state)
     world_free(w);
 }
 
+static void a_cold_start_waits_for_a_host_that_boots_late(void **state)
+{
+    struct world *w = running_shop(2);
+    unsigned app = world_host_of(w, "shop-app"), db = world_host_of(w, "shop-db");
+
+    (void)state;
+    assert_int_not_equal(app, db);
+    world_crash(w, app); /* so that it does not learn of the other failure */
+    world_power_off(w, db);
+    world_power_off(w, app);
+    world_restart_empty(w, app);
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, "shop-app"), 0);
+    world_restart_empty(w, db);
+    world_until(w, world_running(w, "shop-app") == 1, SOON);
+    assert_int_equal(world_healthy(w, db, "shop-db"), 1);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_first_start_waits_without_limit),
+        cmocka_unit_test(a_cold_start_waits_for_a_host_that_boots_late),
         cmocka_unit_test(graph_impact_and_score_know_the_dependency),
         cmocka_unit_test(only_a_new_singleton_stops_first),
         cmocka_unit_test(an_update_waits_while_the_old_version_runs),
