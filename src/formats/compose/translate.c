@@ -50,18 +50,50 @@ void translation_refuse(struct translation *t, const struct tree *node, const ch
     buf_deinit(&why);
 }
 
+void translation_note_item(struct translation *t, struct bytes item, const char *text)
+{
+    struct tree *services = tree_ensure(t->c, t->notes, text, TREE_MAP);
+
+    if (!t->service)
+        return;
+    struct tree *items = tree_ensure(t->c, services, t->service->key, TREE_MAP);
+
+    if (item.len)
+        tree_put(t->c, items, arena_str(t->mem, item), TREE_NULL, "");
+}
+
 void translation_note(struct translation *t, const char *format, ...)
 {
-    struct buf line = {0};
+    struct buf text = {0};
     va_list args;
 
-    if (t->service)
-        buf_printf(&line, "%s: ", t->service->key);
     va_start(args, format);
-    buf_vprintf(&line, format, args);
+    buf_vprintf(&text, format, args);
     va_end(args);
-    tree_put(t->c, t->notes, arena_str(t->mem, buf_bytes(&line)), TREE_NULL, "");
-    buf_deinit(&line);
+    translation_note_item(t, (struct bytes){0}, arena_str(t->mem, buf_bytes(&text)));
+    buf_deinit(&text);
+}
+
+static const struct tree *format_notes(const struct translation *t)
+{
+    struct tree *lines = tree_new(t->c, TREE_MAP, t->notes->at);
+    const struct tree *note, *service, *item;
+
+    TREE_EACH (note, t->notes) {
+        struct buf line = {0};
+
+        TREE_EACH (service, note) {
+            buf_printf(&line, "%s%s", service_i ? ", " : "", service->key);
+            TREE_EACH (item, service)
+                buf_printf(&line, "%s%s", item_i ? ", " : " (", item->key);
+            if (service->count)
+                buf_byte(&line, ')');
+        }
+        buf_printf(&line, "%s%s", line.len ? ": " : "", note->key);
+        tree_put(t->c, lines, arena_str(t->mem, buf_bytes(&line)), TREE_NULL, "");
+        buf_deinit(&line);
+    }
+    return lines;
 }
 
 struct bytes translation_full_name(const struct translation *t, const char *service)
@@ -360,8 +392,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     *ret =
         (struct translated){.specs = arena_array(c->mem, services->count, sizeof(*ret->specs)),
                             .bundles = arena_array(c->mem, services->count, sizeof(*ret->bundles)),
-                            .count = services->count,
-                            .notes = t.notes};
+                            .count = services->count};
     if (!services->count)
         compose_error(c, services->at, "no service is active: use --profile");
     translate_find_volume_dirs(&t);
@@ -376,5 +407,6 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     note_no_effect_keys(&t, no_effect);
     check_relations(&t, services);
     check_options(&t);
+    ret->notes = format_notes(&t);
     return !c->errors_n;
 }

@@ -143,9 +143,10 @@ static void mount_local(struct translation *t, struct mount_spec *mount, const s
     mount->no_copy = true;
     if (exists)
         add_local_mount(t, mount, directory->text);
-    translation_note(t, "%s is the volume %s, %s", directory->text, name,
-                     exists ? "filled from the directory once, and again by each --sync"
-                            : "which starts empty because the path does not exist");
+    translation_note_item(
+        t, mount->volume,
+        exists ? "the volume is filled from its local directory once, and again by each --sync"
+               : "the volume starts empty, because its local path does not exist");
 }
 
 static bool is_engine_socket(const char *path)
@@ -184,8 +185,9 @@ static void mount_bind(struct mount_builder *m, const struct tree *item)
     mount->host = bytes_str(scalars_join_path(t->mem, source->text, "."));
     mount->options = bytes_str(tree_text(item, "bind.propagation"));
     if (relative_to(t->project->directory, source->text))
-        translation_note(t, "%s is a path on its host; a relative path would ship the local files",
-                         source->text);
+        translation_note_item(
+            t, mount->host,
+            "this is a path on its host; a relative path would ship the local files");
 }
 
 /* ---- volumes ---- */
@@ -453,19 +455,16 @@ static void classify_persistence(struct translation *t)
         const struct mount_spec *mount = &t->spec->container.mounts[i];
 
         if (mount->kind == MOUNT_KIND_VOLUME)
-            translation_note(t,
-                             "cannot fail over: it runs on the host of the volume " BYTES_FMT
-                             "; `x-kith: {data: {copies: 1}}` adds a standby",
-                             BYTES_ARG(mount->volume));
+            translation_note_item(t, mount->volume,
+                                  "cannot fail over: it runs on the host of its volume; "
+                                  "`x-kith: {data: {copies: 1}}` adds a standby");
         if (cache || (mount->kind != MOUNT_KIND_SLOT &&
                       (mount->kind != MOUNT_KIND_HOST || mount->read_only)))
             continue;
         t->spec->data = DATA_KIND_PERSISTENT;
-        translation_note(
-            t,
-            "cannot fail over: " BYTES_FMT
-            " keeps data on its host; if the data may be lost, add `x-kith: {data: cache}`",
-            BYTES_ARG(mount->target));
+        translation_note_item(t, mount->target,
+                              "cannot fail over: the mount keeps data on its host; "
+                              "if the data may be lost, add `x-kith: {data: cache}`");
     }
 }
 

@@ -9,7 +9,7 @@ struct translation {
     const struct compose_project *project;
     const struct translate_options *options;
     struct translated *result;
-    struct tree *notes;
+    struct tree *notes; /* nested maps: by text, by service, by item */
     /* Local bind sources that become volumes: writable directories and absent paths. */
     struct tree *directories;
     bool *remapped; /* for each of options->publish: it has matched a port */
@@ -29,9 +29,11 @@ const struct tree *translation_get_unless_ignored(struct translation *t, const c
 /* Reports that `node`, the value of `key`, cannot be honoured: an error, or a note if the key is ignored. */
 void translation_refuse(struct translation *t, const struct tree *node, const char *key,
                         const char *format, ...) __attribute__((format(printf, 4, 5), nonnull(4)));
-/* Adds a note about the current service to the deploy's plan. */
+/* Adds a note about the current service to the deploy's plan. Services with the same note share its line. */
 void translation_note(struct translation *t, const char *format, ...)
     __attribute__((format(printf, 2, 3), nonnull(2)));
+/* The same for one of several items, such as mounts. The line is "db (ITEM, ITEM), web (ITEM): TEXT". */
+void translation_note_item(struct translation *t, struct bytes item, const char *text);
 
 struct bytes translation_full_name(const struct translation *t, const char *service);
 /* The specification of a service of the project; NULL: it is not active. */

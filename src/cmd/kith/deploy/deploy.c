@@ -100,6 +100,27 @@ static bool changes_reservations(const struct plan_step *step)
     return false;
 }
 
+static bool is_orphan(const struct plan_step *step)
+{
+    return step->action == PLAN_ACTION_ORPHAN;
+}
+
+/* Prints one line for all matching services. */
+static void report_steps(const struct deploy_plan *plan, bool (*matches)(const struct plan_step *),
+                         const char *level, const char *text)
+{
+    struct buf names = {0};
+
+    for (uint32_t i = 0; i < plan->steps_n; i++) {
+        if (matches(&plan->steps[i]))
+            buf_printf(&names, "%s" BYTES_FMT, names.len ? ", " : "",
+                       BYTES_ARG(plan->steps[i].service));
+    }
+    if (names.len)
+        kith_progress("%s: %s: %s", level, buf_cstr(&names), text);
+    buf_deinit(&names);
+}
+
 /* With -o json, a real deploy prints only its result. */
 static int show_plan(struct kith *k, const struct deploy_state *d)
 {
@@ -115,17 +136,10 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
         kith_progress("note: %s", note->key);
-    for (uint32_t i = 0; i < plan->steps_n; i++) {
-        if (changes_reservations(&plan->steps[i]))
-            kith_progress(
-                "note: " BYTES_FMT ": running replicas may stay on their hosts, even if the new "
-                "reservation does not fit there; `kith why` warns of overcommitted memory",
-                BYTES_ARG(plan->steps[i].service));
-        if (plan->steps[i].action == PLAN_ACTION_ORPHAN)
-            kith_progress("warning: " BYTES_FMT
-                          " is no longer in the file; --remove-orphans removes it",
-                          BYTES_ARG(plan->steps[i].service));
-    }
+    report_steps(plan, changes_reservations, "note",
+                 "running replicas may stay on their hosts, even if the new reservation "
+                 "does not fit there; `kith why` warns of overcommitted memory");
+    report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");
     return status;
 }
 

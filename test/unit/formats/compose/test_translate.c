@@ -561,10 +561,23 @@ static void a_named_container_without_ports_is_a_singleton(void **state)
         assert_int_equal(s[i].stack.singleton, i == 0);
 }
 
+static void services_share_the_line_of_a_note(void **state)
+{
+    (void)state;
+    plain("services:\n"
+          "  a: {image: a, volumes: ['x:/x', 'y:/y'], logging: {driver: journald}}\n"
+          "  b: {image: a, volumes: ['y:/y'], logging: {driver: journald}}\n"
+          "volumes: {x: , y: }\n");
+    assert_int_equal(result.notes->count, 2);
+    assert_note("a (app_x, app_y), b (app_y): cannot fail over");
+    assert_note("a, b: logs reach journald");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(passwords_are_only_in_the_bundle),
+        cmocka_unit_test(services_share_the_line_of_a_note),
         cmocka_unit_test(a_named_container_without_ports_is_a_singleton),
         cmocka_unit_test(swap_and_cpu_shares_are_limits),
         cmocka_unit_test(local_paths_become_content_or_volumes),
