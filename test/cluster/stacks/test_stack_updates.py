@@ -72,6 +72,16 @@ services:
     project.kith("down")
 
 
+def an_exit_before_the_first_check_fails_the_deploy(cluster):
+    """Status 0 is no success for a server, unlike for a migration."""
+    text = "services:\n  boot: {<<: *base, entrypoint: ['true'], healthcheck: {test: 'false'}}\n"
+    project = Project(cluster, "early", text)
+    has(project.kith("deploy", status=1), "status 0 before its health check passed")
+    project.write(text + "  app: {<<: *base, depends_on: {boot: {condition: service_completed_successfully}}}\n")
+    project.kith("deploy")
+    project.kith("down")
+
+
 def main():
     with NetworkedCluster(1) as cluster:
         cluster.probe_image()
@@ -80,7 +90,8 @@ def main():
         return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
                          a_crash_loop_does_not_replace_a_server,
                          a_container_survives_a_process_that_runs_out_of_memory,
-                         pre_stop_runs_in_the_container))
+                         pre_stop_runs_in_the_container,
+                         an_exit_before_the_first_check_fails_the_deploy))
 
 
 if __name__ == "__main__":

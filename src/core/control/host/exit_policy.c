@@ -1,5 +1,6 @@
 #include "core/control/host/exit_policy.h"
 
+#include "core/control/catalog/name_refs.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/local_instance.h"
@@ -66,6 +67,15 @@ static bool is_final_exit(const struct local_instance *i)
                        (i->spec->on_exit == ON_EXIT_ON_FAILURE && i->exit_status == 0));
 }
 
+/* Some servers exit with status 0 after a failed boot. Jobs and migrations may inherit a check that never passes. */
+static bool is_failed_boot(const struct catalog *c, const struct local_instance *i)
+{
+    return i->exit_status == 0 && i->spec->stack.docker_defaults &&
+           i->spec->check.kind != CHECK_KIND_NONE && !i->started_ok &&
+           !ulid_equal(&i->healthy_spec, &i->spec_id) && !i->scheduled_run_ms &&
+           !name_refs_is_migration(c, catalog_get(c, &i->service));
+}
+
 void exit_policy_apply(struct local_instances *locals, struct context *c, struct turn *t,
                        struct local_instance *i, const char *how)
 {
@@ -73,7 +83,13 @@ void exit_policy_apply(struct local_instances *locals, struct context *c, struct
         exit_policy_restart(locals, c, t, i, how);
         return;
     }
-    local_instance_set_reason(i, "%s", how);
+    if (is_failed_boot(&c->catalog, i)) {
+        local_instance_set_reason(
+            i, "%s before its health check passed; disable the check if it is meant to exit", how);
+        i->exit_status = 1; /* hosts and clients read 0 as success */
+    } else {
+        local_instance_set_reason(i, "%s", how);
+    }
     mark_done(locals, c, t, i);
 }
 
