@@ -31,6 +31,7 @@ kith_runner = static_library(
         'reload.c',
         'rsh.c',
         'secrets.c',
+        'share.c',
         'supervisor.c',
         'tool.c',
         'volume.c',

@@ -4,6 +4,7 @@
 #include "lib/base/volume_names.h"
 #include "workload/runner/child.h"
 #include "workload/runner/handover.h"
+#include "workload/runner/share.h"
 #include "workload/runner/tool.h"
 #include "workload/runner/volume.h"
 #include "workload/runtime/beneath.h"
@@ -304,6 +305,15 @@ static int prepare_secret(struct preparation *p, const struct mount_spec *spec,
     return 0;
 }
 
+static int resolve_server(const struct preparation *p, struct container_mount *m)
+{
+    const char *unknown = share_resolve_server(m, p->mem);
+    errno = ENXIO;
+    return unknown != NULL
+               ? fail_mount(p, CHILD_HOST_ERROR, "cannot resolve the file server", unknown)
+               : 0;
+}
+
 static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
                          struct container_mount *m)
 {
@@ -334,7 +344,7 @@ static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
     case MOUNT_KIND_DEVICE:
         *m = (struct container_mount){spec->target, arena_str(p->mem, spec->type),
                                       arena_str(p->mem, spec->host), options};
-        return 0;
+        return resolve_server(p, m);
     }
     if (rc == 0 && spec->subpath.len > 0)
         rc = narrow_to_subpath(p, m, spec->subpath);

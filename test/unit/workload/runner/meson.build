@@ -1,1 +1,1 @@
-unit_modules = ['stopper', 'lease', 'user']
+unit_modules = ['stopper', 'lease', 'share', 'user']
