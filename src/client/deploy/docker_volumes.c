@@ -76,3 +76,58 @@ int docker_volumes_find(struct connection *conn, const struct service_spec *spec
     buf_deinit(&names);
     return status;
 }
+
+/* ---- export ---- */
+
+/* Returns the ID that the command prints, or NULL. */
+static const char *create_object(struct image_work *w, const char *const *argv)
+{
+    struct image_command c = {.argv = argv};
+
+    return image_work_run(w, &c) ? arena_str(&w->mem, bytes_of(c.printed, strcspn(c.printed, "\n")))
+                                 : NULL;
+}
+
+static void remove_object(const char *kind, const char *id)
+{
+    struct spawn_plan plan = {.argv = (const char *const[]){"docker", kind, "rm", id, NULL},
+                              .fds = {SPAWN_NULL, SPAWN_NULL},
+                              .fds_n = 2};
+
+    (void)spawn_run(&plan);
+}
+
+static bool copy_from_container(struct image_work *w, const char *image, const char *volume,
+                                const char *archive)
+{
+    const char *mount = arena_printf(&w->mem, "--volume=%s:/volume:ro,nocopy", volume);
+    const char *id = create_object(
+        w, (const char *[]){"docker", "create", "--network=none", mount, image, "unused", NULL});
+
+    if (!id)
+        return false;
+    const char *argv[] = {"docker", "cp", arena_printf(&w->mem, "%s:/volume/.", id), "-", NULL};
+    bool ok = image_work_run(w, &(struct image_command){.argv = argv, .output = archive});
+
+    remove_object("container", id);
+    return ok;
+}
+
+/* The engine reads files only from containers. This one never starts, so an empty image will do. */
+const char *docker_volumes_export(struct image_work *w, const char *name)
+{
+    const char *empty = image_work_new_path(w), *archive = image_work_new_path(w);
+    const char *tar[] = {"tar", "--create", "--file=-", "--files-from=/dev/null", NULL};
+
+    if (!empty || !archive ||
+        !image_work_run(w, &(struct image_command){.argv = tar, .output = empty}))
+        return NULL;
+    const char *image = create_object(w, (const char *[]){"docker", "import", empty, NULL});
+
+    if (!image)
+        return NULL;
+    bool ok = copy_from_container(w, image, name, archive);
+
+    remove_object("image", image);
+    return ok ? archive : NULL;
+}

@@ -374,6 +374,11 @@ def volumes_of_the_local_docker_are_not_overlooked(cluster):
     p.kith("deploy", "--import-volumes")
     expect("its data", p.inside("db", "cat /rows/table"), "from docker")
     p.kith("deploy")
+    docker.write_text('#!/bin/sh\ncase $1 in volume) echo "local 0 /absent";; import|create) echo id;; cp) tar -C old -c .;; esac\n')
+    p.kith("down", "--volumes")
+    p.kith("volume", "import", "moved_rows", "--from-docker", "--stack", "moved")
+    p.kith("deploy")
+    expect("its data through the engine", p.inside("db", "cat /rows/table"), "from docker")
     p.kith("down", "--volumes")
 
 

@@ -1,6 +1,7 @@
 #include "cmd/kith/data/volumes.h"
 
 #include "client/connection/wait.h"
+#include "client/deploy/docker_volumes.h"
 #include "client/deploy/local_program.h"
 #include "client/deploy/upload.h"
 #include "cmd/kith/cli_request.h"
@@ -8,6 +9,7 @@
 #include "lib/base/volume_names.h"
 
 #include <string.h>
+#include <unistd.h>
 
 static struct bytes bytes_or_empty(const char *text)
 {
@@ -57,8 +59,23 @@ static int import_volume(struct kith *k, const char *source, struct change_volum
     return status == KITH_DONE ? volume_create(&k->conn, request) : status;
 }
 
-int volume_import_from_docker(struct kith *k, const char *docker_volume, struct bytes name,
-                              struct bytes stack, struct bytes host)
+/* Only root on the engine's machine can read the directory. */
+static int import_docker_volume(struct kith *k, struct image_work *work, const char *docker_volume,
+                                const char *directory, struct change_volume request)
+{
+    if (access(directory, R_OK | X_OK) == 0)
+        return import_volume(k, directory, request);
+    kith_progress("note: reading %s through Docker, which omits ACLs and most extended attributes",
+                  docker_volume);
+    const char *archive = docker_volumes_export(work, docker_volume);
+
+    return archive ? import_volume(k, archive, request)
+                   : kith_failed("cannot read Docker's volume %s: %s", docker_volume,
+                                 buf_cstr(&work->why));
+}
+
+int volume_import_from_docker(struct kith *k, struct image_work *work, const char *docker_volume,
+                              struct bytes name, struct bytes stack, struct bytes host)
 {
     const char *filter = arena_printf(&k->mem, "--filter=volume=%s", docker_volume);
     struct buf found = {0}, users = {0};
@@ -80,8 +97,9 @@ int volume_import_from_docker(struct kith *k, const char *docker_volume, struct 
             "Docker's volume %s has a driver or options of its own: mount it, and import that directory",
             docker_volume);
     else if (status == KITH_DONE)
-        status = import_volume(k, buf_cstr(&found) + strlen(plain),
-                               (struct change_volume){.name = name, .stack = stack, .host = host});
+        status = import_docker_volume(
+            k, work, docker_volume, buf_cstr(&found) + strlen(plain),
+            (struct change_volume){.name = name, .stack = stack, .host = host});
     buf_deinit(&found);
     buf_deinit(&users);
     return status;
@@ -108,18 +126,20 @@ int kith_volume_import(struct kith *k)
 {
     struct change_volume request = make_create_request(k);
     const char *source = kith_word(k, 1);
+    struct image_work work = {0};
     int status = check_name(k, kith_word(k, 0));
 
     if (status != KITH_DONE)
         return status;
     if (args_has(&k->args, FLAG_FROM_DOCKER))
-        status = volume_import_from_docker(k, source ? source : kith_word(k, 0), request.name,
-                                           request.stack, request.host);
+        status = volume_import_from_docker(k, &work, source ? source : kith_word(k, 0),
+                                           request.name, request.stack, request.host);
     else if (source)
         status = import_volume(k, source, request);
     else
         status = kith_usage(
             k, "name a directory, a tar archive, - for standard input, or --from-docker");
+    image_work_deinit(&work);
     return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 

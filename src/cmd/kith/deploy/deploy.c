@@ -156,7 +156,7 @@ static int handle_docker_volumes(struct kith *k, struct deploy_state *d)
             kith_progress(
                 "note: Docker has the volume %s; a deploy needs --import-volumes or --empty", name);
         else if (args_has(&k->args, FLAG_IMPORT_VOLUMES))
-            status = volume_import_from_docker(k, name, bytes_str(name),
+            status = volume_import_from_docker(k, &d->images.work, name, bytes_str(name),
                                                d->services.specs->stack.name, (struct bytes){0});
         else
             status = kith_failed(
