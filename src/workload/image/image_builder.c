@@ -286,14 +286,31 @@ static bool write_placeholders(struct image_work *w, const char *directory,
            image_work_fail(w, "cannot write in %s: %s; set TMPDIR", blobs, strerror(error));
 }
 
-static bool save_from_docker(struct image_work *w, const char *id, const char *directory)
+/* With the containerd store, an index that lacks the engine's own variant needs --platform. Docker has that flag only
+ * since version 28. */
+static bool run_docker_save(struct image_work *w, const char *id, const char *architecture,
+                            const char *archive)
+{
+    const char *platform = arena_printf(&w->mem, "--platform=linux/%s", architecture);
+    const char *const plain[] = {"docker", "save", "--", id, NULL};
+    const char *const variant[] = {"docker", "save", platform, "--", id, NULL};
+
+    if (image_work_run(w, &(struct image_command){.argv = plain, .output = archive}))
+        return true;
+    const char *why = arena_str(&w->mem, buf_bytes(&w->why));
+
+    unlink(archive);
+    return (strstr(why, "content digest") &&
+            image_work_run(w, &(struct image_command){.argv = variant, .output = archive})) ||
+           image_work_fail(w, "%s", why);
+}
+
+static bool save_from_docker(struct image_work *w, const char *id, const char *architecture,
+                             const char *directory)
 {
     const char *archive = image_work_new_path(w);
     bool ok =
-        archive &&
-        image_work_run(
-            w, &(struct image_command){.argv = (const char *[]){"docker", "save", "--", id, NULL},
-                                       .output = archive}) &&
+        archive && run_docker_save(w, id, architecture, archive) &&
         image_work_run(w, &(struct image_command){.argv = (const char *[]){"tar", "-xf", archive,
                                                                            "--no-same-owner", "-C",
                                                                            directory, NULL}});
@@ -304,7 +321,8 @@ static bool save_from_docker(struct image_work *w, const char *id, const char *d
 }
 
 bool image_builder_export(enum builder_kind kind, struct image_work *w, const char *id,
-                          const char *directory, const char *const *skipped)
+                          const char *architecture, const char *directory,
+                          const char *const *skipped)
 {
     const char *const podman[] = {
         "podman", "save", "--quiet", "--format=oci-dir", "--uncompressed", "--output", directory,
@@ -319,7 +337,7 @@ bool image_builder_export(enum builder_kind kind, struct image_work *w, const ch
                                    NULL};
 
     if (kind == BUILDER_DOCKER)
-        return save_from_docker(w, id, directory);
+        return save_from_docker(w, id, architecture, directory);
     return write_placeholders(w, directory, skipped) &&
            image_work_run(
                w, &(struct image_command){.argv = kind == BUILDER_PODMAN ? podman : buildah});

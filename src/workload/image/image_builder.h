@@ -40,6 +40,7 @@ json_t *image_builder_inspect(enum builder_kind kind, struct image_work *w, cons
 /* Writes an image into the empty `directory`: as an OCI layout, or for docker as the files of `docker save`. Docker
  * writes all layers. The others skip the diff IDs in the NULL-terminated list `skipped`. */
 bool image_builder_export(enum builder_kind kind, struct image_work *w, const char *id,
-                          const char *directory, const char *const *skipped);
+                          const char *architecture, const char *directory,
+                          const char *const *skipped);
 
 #endif

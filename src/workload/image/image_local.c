@@ -217,7 +217,7 @@ bool image_local_pack(struct image_local *image, struct image_work *w, const uin
     const char *directory = make_directory(w);
 
     if (!directory ||
-        !image_builder_export(image->builder, w, image->id, directory,
+        !image_builder_export(image->builder, w, image->id, d->architecture, directory,
                               list_unwanted(d, &wanted, &w->mem)) ||
         !image_files_read(&exported, w, directory, /* name= */ NULL, d->architecture))
         return false;
