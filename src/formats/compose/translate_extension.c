@@ -83,6 +83,23 @@ static bool validate_extension(struct translation *t, const struct tree *extensi
     return t->c->errors_n == errors;
 }
 
+static bool is_at(struct compose_at position, struct spec_at at)
+{
+    return position.at.line == at.line && position.at.column == at.column;
+}
+
+/* The schema's errors have no file, and x-kith may have been merged from several. Returns NULL if nothing is there. */
+static const struct compose_at *find_position(const struct tree *node, struct spec_at at)
+{
+    const struct compose_at *found = NULL;
+
+    for (uint32_t i = node->count; !found && i > 0; i--)
+        found = find_position(node->items[i - 1], at);
+    if (found)
+        return found;
+    return is_at(node->key_at, at) ? &node->key_at : is_at(node->at, at) ? &node->at : NULL;
+}
+
 void translate_extension(struct translation *t)
 {
     const struct tree *extension = tree_get(t->service, "x-kith");
@@ -109,7 +126,10 @@ void translate_extension(struct translation *t)
     schema_read(&context, &service_schema, yaml, t->spec);
     if (!t->c->errors_n)
         service_check(&context, t->spec, yaml);
-    for (uint32_t i = 0; i < errors.count; i++)
-        compose_error(t->c, (struct compose_at){extension->at.source, errors.list[i].at},
+    for (uint32_t i = 0; i < errors.count; i++) {
+        const struct compose_at *at = find_position(extension, errors.list[i].at);
+
+        compose_error(t->c, at ? *at : (struct compose_at){extension->at.source, errors.list[i].at},
                       "x-kith: %s", errors.list[i].message);
+    }
 }

@@ -27,6 +27,29 @@ static const struct column part_items[] = {
 };
 static COLUMNS(part, command_part);
 
+static json_t *all_args(const void *item)
+{
+    return column_value(&(struct column){.field = "args", .as = COLUMN_MAP}, &command_info_struct,
+                        item);
+}
+
+/* The digests of a stack's images would fill several lines of a terminal. */
+static json_t *args_without_images(const void *item)
+{
+    json_t *args = all_args(item);
+
+    json_object_del(args, "image");
+    return args;
+}
+
+static json_t *command_images(const void *item)
+{
+    json_t *args = all_args(item), *images = json_incref(json_object_get(args, "image"));
+
+    json_decref(args);
+    return images ? images : json_null();
+}
+
 static const struct column command_items[] = {
     {.name = "id", .title = "ID", .field = "id"},
     {.name = "kind", .title = "KIND", .field = "kind"},
@@ -36,7 +59,9 @@ static const struct column command_items[] = {
     {.name = "cause", .title = "CAUSE", .wide = true, .field = "cause"},
     {.name = "depends", .field = "depends"},
     {.name = "trace", .field = "trace", .as = COLUMN_TRACE},
-    {.name = "args", .title = "ARGS", .field = "args", .as = COLUMN_MAP},
+    {.name = "args", .field = "args", .as = COLUMN_MAP},
+    {.title = "ARGS", .as = COLUMN_COMPUTED, .make = args_without_images},
+    {.title = "IMAGES", .wide = true, .as = COLUMN_COMPUTED, .make = command_images},
     {.name = "steps", .field = "steps", .as = COLUMN_ROWS, .rows = &part_columns},
     {.name = "history", .field = "history", .as = COLUMN_ROWS, .rows = &step_columns},
 };

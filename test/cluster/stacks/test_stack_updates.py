@@ -55,6 +55,8 @@ def a_container_survives_a_process_that_runs_out_of_memory(cluster):
     project.kith("deploy")
     expect("the status", project.inside("app", "dd if=/dev/zero of=/dev/null count=1 bs=200M; s=$?; sleep 1; echo $s"), "137")
     expect("the plan", project.plan(), {"app": ("unchanged", [])})
+    expect_not_in("the short table", "sha256:", project.kith("commands"))
+    has(project.kith("commands", "-o", "wide"), "sha256:")
     project.kith("down")
 
 

@@ -119,12 +119,13 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
         return true;
     }
     if (volume && ulid_equal(&volume->home, &data_host)) {
-        buf_printf(text,
-                   "the volume " BYTES_FMT " is on " BYTES_FMT
-                   ", which is down: it waits for that host. `kith volume move " BYTES_FMT
-                   " --empty` starts it elsewhere with an empty volume",
-                   BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
-                   BYTES_ARG(volume->name));
+        buf_printf(
+            text,
+            "the volume " BYTES_FMT " is on " BYTES_FMT
+            ", which is down: it waits for that host. `kith volume move " BYTES_FMT
+            " --empty` starts it elsewhere with an empty volume, and `kith restore` then brings back a backup",
+            BYTES_ARG(volume->name), BYTES_ARG(node_display_name(&c->catalog, &data_host)),
+            BYTES_ARG(volume->name));
         return true;
     }
     if (service_spec(&c->catalog, s)->data != DATA_KIND_PERSISTENT) {

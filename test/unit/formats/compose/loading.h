@@ -19,6 +19,8 @@ static inline const char *loading_file(const struct loading *l, const char *path
 {
     if (strcmp(path, "/app/compose.yaml") == 0)
         return l->text;
+    if (strcmp(path, "/app/base.yaml") == 0)
+        return "services: {a: {image: a, x-kith: {priority: 1}}}";
     if (strcmp(path, "/app/web.env") == 0)
         return "# of web\nexport COLOUR='dark $BLUE'\nSIZE=\"${TAG}\" \nSHAPE=round # or so\nALONE\n";
     return strcmp(path, "/app/a.conf") == 0 || strcmp(path, "/app/data/b.conf") == 0 ? "text"

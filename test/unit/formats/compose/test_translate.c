@@ -263,6 +263,8 @@ static void refusals_name_the_key_and_can_be_ignored(void **state)
            "both be called");
     refuse("services: {a: {image: a, x-kith: {cuont: 2}}}", (struct translate_options){0},
            ":1:35: x-kith:");
+    refuse("services:\n  a: {x-kith: {cuont: 2}, extends: {file: base.yaml, service: a}}",
+           (struct translate_options){0}, "compose.yaml:2:16: x-kith:");
     assert_int_equal(plain("services: {a: {image: a, x-kith: {priority: 7}}}")->priority, 7);
     (void)plain("services: {a: {image: a, x-kiht: {priority: 7}, x-logging: {}}}");
     assert_non_null(strstr(buf_cstr(&l.c.warnings), "x-kiht is ignored; did you mean x-kith?"));
