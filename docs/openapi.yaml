@@ -5371,7 +5371,7 @@ components:
               from: {type: string}
               kind:
                 type: string
-                enum: [needs, wants]
+                enum: [needs, wants, depends_on]
               to: {type: string}
               held: {type: boolean, description: 'The edge is ignored, because it would create a cycle.'}
               missing: {type: boolean}

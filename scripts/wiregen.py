@@ -59,9 +59,8 @@ RULED_AS_A_WHOLE = {"pair"}
 RULES = {
     "change": ("live", "restart", "conditional"),
     "needs": ("none", "host", "host_user", "host_image", "host_capability", "host_score", "host_limit", "host_url",
-              "host_weight",
-              "host_address", "secret", "publish", "subscribe", "stream", "function", "volume", "network", "stack", "see",
-              "service", "share", "all_services", "ingress", "port"),
+              "host_weight", "host_address", "secret", "publish", "subscribe", "stream", "function", "volume", "network",
+              "stack", "see", "service", "share", "all_services", "ingress", "port"),
     "names": ("nothing", "service", "service_or_tag", "variables", "host"),
 }
 

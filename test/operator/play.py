@@ -41,7 +41,8 @@ class Player:
 
     def start_cluster(self) -> None:
         world, start = self.world, self.sequence.start
-        build = self.setup.previous_build if self.sequence.has("upgrade") else self.setup.build
+        world.may_be_mixed = self.sequence.has("upgrade")
+        build = self.setup.previous_build if world.may_be_mixed else self.setup.build
         make_network(world.directory)
         subprocess.run([f"{build}/kith", "cluster", "init"], env=world.environment, capture_output=True, check=True)
         world.servers += [Server(world.directory, n + 1, build, int(start["disks"])) for n in range(int(start["hosts"]))]

@@ -17,6 +17,8 @@ NOTES_MOUNTS = {"volume": "notes:/state", "anonymous": "/state", "directory": ".
 UPLOADS_MOUNTS: dict[str, list[str]] = {"none": [], "volume": ["uploads:/uploads"],
                                         "shared": ["orders:/uploads:ro"], "content": ["./assets:/uploads:ro"]}
 LISTENS = {"test": ["CMD", "bash", "-c", "</dev/tcp/127.0.0.1/8000"], "interval": "5s", "start_period": "1m"}
+TUNING = {"mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512,
+          "pre_stop": [{"command": ["python3", "-c", "pass"], "working_dir": "/app"}]}
 
 
 @dataclasses.dataclass(frozen=True)
@@ -36,6 +38,7 @@ class Project:
     port: int = 8080
     ingress: bool = False
     cache: bool = False
+    tuned: bool = False  # the cache has TUNING, which version 0.3.0 refuses
     db: str = "db"
     web: str = "web"
 
@@ -109,8 +112,7 @@ class Checkout:
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
                              "x-kith": {"ingress": DOMAIN} if project.ingress else {}})
         if project.cache:
-            roles["cache"] = {**self.container(project, "cache", []), "mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512,
-                              "pre_stop": [{"command": ["python3", "-c", "pass"], "working_dir": "/app"}]}
+            roles["cache"] = {**self.container(project, "cache", []), **(TUNING if project.tuned else {})}
         for role in filter(project.protects, ("db", "worker")):
             if project.copies != "off":
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}

@@ -259,9 +259,9 @@ static void translate_image(struct translation *t)
         translation_refuse(t, platform, "platform", "the image does not exist for %s",
                            platform->text);
     else if (t->image && platform && t->image->platforms_n > 1)
-        translation_note(
-            t,
-            "despite `platform`, a host prefers the image's variant for its own CPU; to force one, name that variant's digest");
+        translation_note(t,
+                         "despite `platform`, a host prefers the image's variant for its own CPU; "
+                         "to force one, name that variant's digest");
 }
 
 /* The cluster validates the mounts, because mounts of local paths are not complete yet. */

@@ -42,6 +42,7 @@ FILES = [
      "network": {"mode": "private", "networks": {"front": {"aliases": ["db"]}}, "dns_search": ["example.com"], "dns_options": ["ndots:2"]},
      "container": {"digest": "sha256:" + "0" * 64, "hostname": "db", "domainname": "example.com", "sysctls": {"net.core.somaxconn": "9"},
                    "cap_add": ["NET_ADMIN"], "groups": ["audio"], "ulimits": {"nofile": 100},
+                   "before_stop_user": "root", "before_stop_workdir": "/app",
                    "devices": [{"host": "/dev/zero", "at": "/dev/z"}]}},
 ]
 RUNS = {"service": "runs", "run": {"exec": ["sh", "-c", 'echo "$0"; exec sleep 1000', CONTROLS]},

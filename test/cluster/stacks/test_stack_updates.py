@@ -6,6 +6,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+import images  # noqa: E402
 from cluster import expect, expect_not_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 from test_stacks import Project, has  # noqa: E402
@@ -87,6 +88,7 @@ def an_exit_before_the_first_check_fails_the_deploy(cluster):
 def main():
     with NetworkedCluster(1) as cluster:
         cluster.probe_image()
+        images.write_image(cluster.layout, "plain", [images.layer({})], {"Cmd": ["sleep", "1000"], "Env": ["PATH=/bin"]})
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,

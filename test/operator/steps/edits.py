@@ -50,7 +50,7 @@ def ingress(world: World, state: str) -> None:
 
 @step("services", changes_stack=True)
 def add_service(world: World) -> None:
-    edit(world, cache=True)
+    edit(world, cache=True, tuned=not world.may_be_mixed)
 
 
 @step("services", needs=("add-service",), changes_stack=True)

@@ -229,6 +229,23 @@ static void fill_count(struct rng *rng, struct service_spec *s)
     fill_scale(rng, s);
 }
 
+static struct usage_limits any_limits(struct rng *rng)
+{
+    struct usage_limits limits = {0};
+
+    limits.cpu_millis = rng_below(rng, 2) * 1500;
+    limits.cpu_shares = (uint32_t)rng_below(rng, 2) * 512;
+    limits.processes = (uint32_t)rng_below(rng, 50);
+    limits.disk_bytes = rng_below(rng, 2) << 30;
+    limits.numa_nodes = (uint32_t)rng_below(rng, 3);
+    if (rng_below(rng, 2)) {
+        limits.memory_bytes = 1 << 30;
+        limits.swap_bytes = rng_below(rng, 2) << 46;
+        limits.oom_kill = (enum oom_kill)rng_below(rng, 3);
+    }
+    return limits;
+}
+
 static struct service_spec make(struct rng *rng, struct lists *l)
 {
     struct service_spec s = service_defaults;
@@ -271,9 +288,7 @@ static struct service_spec make(struct rng *rng, struct lists *l)
         s.resources.models = l->tags;
         s.resources.models_n = (uint32_t)rng_below(rng, 3);
     }
-    s.limits = (struct usage_limits){rng_below(rng, 2) * 1500, rng_below(rng, 2) << 30,
-                                     (uint32_t)rng_below(rng, 50), rng_below(rng, 2) << 30,
-                                     (uint32_t)rng_below(rng, 3)};
+    s.limits = any_limits(rng);
     s.strategy = (enum strategy)rng_below(rng, 2);
     if (rng_below(rng, 2))
         s.restart = (struct restart_policy){l->backoff, 2, (uint32_t)rng_below(rng, 9), any_ms(rng),

@@ -1,5 +1,6 @@
 #include "core/control/stacks/start_order.h"
 
+#include "core/wire/gen/graph.h"
 #include "lib/base/name_syntax.h"
 #include "world.h"
 
@@ -178,7 +179,6 @@ static void a_cold_start_waits_for_a_host_that_boots_late(void **state)
     assert_int_not_equal(app, db);
     world_crash(w, app); /* so that it does not learn of the other failure */
     world_power_off(w, db);
-    world_power_off(w, app);
     world_restart_empty(w, app);
     world_pass(w, SOON);
     assert_int_equal(world_running(w, "shop-app"), 0);
