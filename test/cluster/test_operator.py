@@ -162,10 +162,13 @@ def leaving_and_stopping():
         path = os.path.join(cluster.folder, "keeper.yaml")
         with open(path, "w", encoding="utf-8") as f:
             f.write("service: keeper\ncount: 3\nrun: {exec: [sleep, 7655]}\ndata: state\n")
+            f.write("---\nservice: cache\ncount: 3\nrun: {exec: [sleep, 7655]}\nenv: {DIR: '${data}'}\ndata: cache\n")
         last.kith("apply", path, "--wait", timeout=60)
         wait("the data of all", lambda: len([d for d in last.ask("data", "keeper") if d["current"]]) == 3, 30)
+        wait("the caches", lambda: len([d for d in last.ask("data", "cache") if d["current"]]) == 3, 30)
         left = cluster.kith("leave", addr=last.socket, timeout=60, check=False)
         must("leave: " + left.stderr, left.returncode == 0 and "are on h3, and the slot waits for that host" in left.stderr)
+        must("a cache does not wait: " + left.stderr, "cache/" not in left.stderr)
         last.wait_end(10)
         wait("h3 has left", lambda: "left" in [m["state"] for m in cluster.peers[0].ask("members", "--all")], 30)
         stopped = cluster.kith("stop", "--all", addr=cluster.peers[0].addr, timeout=90, check=False)

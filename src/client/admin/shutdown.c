@@ -174,6 +174,17 @@ static uint32_t warn_of_volumes(struct connection *conn, const char *host)
     return count;
 }
 
+/* A slot with `data: cache` starts elsewhere without its data. */
+static bool is_cache(struct connection *conn, struct bytes service)
+{
+    const struct services *found =
+        connection_query(conn, WIRE_GET_SERVICES, &(struct get_services){.service = service},
+                         WIRE_SERVICES, QUERY_TIMEOUT_MS);
+
+    return found && found->services_n && found->services->spec &&
+           found->services->spec->data == DATA_KIND_CACHE;
+}
+
 uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
 {
     uint32_t waiting = warn_of_volumes(conn, host);
@@ -188,6 +199,8 @@ uint32_t shutdown_warn_of_data(struct connection *conn, const char *host)
 
         if (!d->current || (!bytes_equal_str(d->node_name, host) &&
                             (ulid_parse(&id, bytes_str(host)) != 0 || !ulid_equal(&id, &d->node))))
+            continue;
+        if (is_cache(conn, d->service))
             continue;
         waiting++;
         kith_progress(

@@ -23,7 +23,7 @@ static void warn_of_stranded_data(struct kith *k)
     struct ulid_text id = ulid_text(&((const struct info *)reply.response)->id);
 
     if (shutdown_warn_of_data(&k->conn, id.s))
-        kith_progress("run `kith drain` before a host leaves, to move its data to other hosts");
+        kith_progress("these data stay on the host, because it leaves without a `kith drain`");
 }
 
 int kith_leave(struct kith *k)
