@@ -1,6 +1,7 @@
 #include "core/control/commands/release_record.h"
 
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
@@ -58,14 +59,25 @@ static void note_current_state(struct release_service *e, const struct service *
 static void store_release(const struct release_draft *d, struct release_row *row)
 {
     struct cmd_txn *cmd = d->cmd;
-    const struct release_row *last = release_read_newest(cmd->turn->state, row->stack, &cmd->mem);
 
     row->hlc = state_next_stamp(cmd->turn->state);
-    row->order = last && last->order >= row->hlc ? last->order + 1 : row->hlc;
     release_put(&cmd->control->context, cmd->turn, row);
 }
 
 /* ---- before the writes ---- */
+
+/* Whether a release has added the service, and has not succeeded. */
+static bool is_unreleased(const struct release_draft *d, const struct service *s)
+{
+    const struct state *state = d->cmd->turn->state;
+    const struct release_service *live = release_find_service(d->live, s->row.name);
+
+    if (!d->live || (live && live->role != RELEASE_ROLE_REMOVED))
+        return false;
+    struct ulid command = version_command(state, &s->id, &s->row.spec);
+
+    return release_read(state, d->row.stack, &command, &d->cmd->mem) != NULL;
+}
 
 static void add_existing_service(struct release_draft *d, const struct service *s)
 {
@@ -86,9 +98,11 @@ static void add_existing_service(struct release_draft *d, const struct service *
 
         e->previous_exits = exits > e->previous_exits ? exits : e->previous_exits;
     }
-    /* A standby cluster has the services without their releases, and the numbers must not go back. */
-    if (s->row.migrates_for >= d->row.number)
-        d->row.number = s->row.migrates_for + 1;
+    /* A standby cluster has the services without their releases. */
+    if (s->row.migrates_for >= d->row.order)
+        d->row.order = s->row.migrates_for + 1;
+    if (is_unreleased(d, s))
+        e->previous_version = (struct ulid){0};
 }
 
 static bool have_all_converged(const struct release_draft *d)
@@ -115,6 +129,9 @@ static void adopt_running_stack(struct release_draft *d)
     row.stage = RELEASE_STAGE_LIVE;
     store_release(d, &row);
     d->row.fallback = d->row.number++;
+    d->row.fallback_order = d->row.order++;
+    for (uint32_t k = 0; k < row.services_n; k++)
+        d->services[k].previous_version = d->services[k].version;
 }
 
 static void take_over_unfinished(struct release_draft *d)
@@ -179,7 +196,7 @@ static void prepare_versions(struct release_draft *d)
             write_protected_fallback(d, e, next);
     }
     if (has_own_migrations(d))
-        d->cmd->awaited_release = d->row.number;
+        d->cmd->awaited_release = d->row.order;
 }
 
 static void read_history(struct release_draft *d)
@@ -191,9 +208,13 @@ static void read_history(struct release_draft *d)
         release_watch_decide(d->cmd->control, d->cmd->turn, all.items);
         d->predecessor = all.items;
     }
-    const struct release_row *live = releases_find_live(&all);
-
-    d->row.fallback = live ? live->number : 0;
+    d->live = releases_find_live(&all);
+    d->row.fallback = d->live ? d->live->number : 0;
+    d->row.fallback_order = d->live ? d->live->order : 0;
+    /* The lowest bits tell the releases of two hosts apart, even if their clocks agree. */
+    d->row.order = state_next_stamp(d->cmd->turn->state) + d->row.id.b[sizeof(d->row.id.b) - 1];
+    if (all.count && all.items->order >= d->row.order)
+        d->row.order = all.items->order + 1;
     d->row.number = 1;
     for (uint32_t k = 0; k < all.count; k++) {
         if (all.items[k].number >= d->row.number)
@@ -304,7 +325,7 @@ static void complete_entry(struct release_draft *d, struct release_service *e)
     assign_role(d, e, s);
     note_current_state(e, s);
     if (e->role == RELEASE_ROLE_SKIPPED)
-        release_skip_migration(d->cmd, s, d->row.fallback);
+        release_skip_migration(d->cmd, s, d->row.fallback_order);
     else if (e->role == RELEASE_ROLE_MIGRATION ||
              (e->role == RELEASE_ROLE_DEPLOYED && s->row.migrates_for))
         release_restore_row(d->cmd, &d->row, e, s);

@@ -11,10 +11,10 @@
 
 struct release_draft {
     struct cmd_txn *cmd;
-    const struct apply *request;           /* NULL for an undo */
-    struct release_row row;                /* its number is 0 if nothing will be recorded */
-    struct release_service *services;      /* those of `row` */
-    const struct release_row *predecessor; /* may be NULL */
+    const struct apply *request;                  /* NULL for an undo */
+    struct release_row row;                       /* its number is 0 if nothing will be recorded */
+    struct release_service *services;             /* those of `row` */
+    const struct release_row *predecessor, *live; /* may be NULL */
 };
 
 /* Call after validation, before the services are written. The draft is allocated in cmd->mem. `stack` is empty for a

@@ -118,31 +118,31 @@ void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,
     row.spec = e->version;
     row.desired = DESIRED_RUNNING;
     row.restart_stamp = e->restart_stamp;
-    row.migrates_for = e->role == RELEASE_ROLE_MIGRATION ? r->number : 0;
+    row.migrates_for = e->role == RELEASE_ROLE_MIGRATION ? r->order : 0;
     row.forced = false;
     cmd_txn_put_service(cmd, &id, &row);
 }
 
-void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number)
+void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order)
 {
     struct service_row row = s->row;
     struct ulid id = s->id;
 
     row.name = arena_bytes(&cmd->mem, s->row.name);
     row.desired = DESIRED_STOPPED;
-    row.skipped = number && !PLANTED(PLANT_FAILED_MIGRATION_BLOCKS);
-    row.migrates_for = number ? number : row.migrates_for;
+    row.skipped = order && !PLANTED(PLANT_FAILED_MIGRATION_BLOCKS);
+    row.migrates_for = order ? order : row.migrates_for;
     cmd_txn_put_service(cmd, &id, &row);
 }
 
-void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number)
+void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     bool is_settled =
         s->row.skipped || (service_is_active(c, s) && start_order_has_completed(c, s));
 
     if (!is_settled && !service_count_running(c, s))
-        release_stop_migration(cmd, s, number);
+        release_stop_migration(cmd, s, order);
 }
 
 /* Creates a service again that was removed, or is being removed. Returns whether it did. */
@@ -251,10 +251,10 @@ static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
 
     previous.version = s->row.spec;
     if (e->on_rollback == ON_ROLLBACK_REVERT && !ulid_equal(&applied, &s->row.spec))
-        release_restore_row(cmd, &(struct release_row){.number = r->fallback}, &previous, s);
+        release_restore_row(cmd, &(struct release_row){.order = r->fallback_order}, &previous, s);
     else if (s->row.desired != DESIRED_RUNNING ||
              !start_order_has_completed(&cmd->control->context.catalog, s))
-        release_stop_migration(cmd, s, r->fallback);
+        release_stop_migration(cmd, s, r->fallback_order);
 }
 
 static void revert_service(struct cmd_txn *cmd, const struct release_row *r,
@@ -266,18 +266,30 @@ static void revert_service(struct cmd_txn *cmd, const struct release_row *r,
                        (spec->data == DATA_KIND_PERSISTENT && e->count > e->previous_count);
     struct ulid id = s->id;
 
-    if (ulid_is_zero(&e->previous_version)) {
-        /* A stopped service can still be examined, but keeps the names that an orphan needs back. */
-        desired_state_set(cmd, &id, removes_orphans(r) ? DESIRED_REMOVED : DESIRED_STOPPED);
-        return;
-    }
     if (!keeps_count && (e->count != e->previous_count || s->count.every_host != spec->every_host))
         cmd_txn_put_count(cmd, &id, e->previous_count, spec->every_host);
     if (e->was_stopped)
         desired_state_set(cmd, &id, DESIRED_STOPPED);
 }
 
-void release_restore_orphans(struct cmd_txn *cmd, const struct release_row *r)
+/* A stopped service can still be examined, but it keeps the names that an orphan needs back. One that a user has
+ * started since the failure stays. */
+static void withdraw_new_service(struct cmd_txn *cmd, const struct release_row *r,
+                                 const struct release_service *e)
+{
+    const struct service *s = catalog_find_current(&cmd->control->context.catalog, e->name);
+    enum desired desired = removes_orphans(r) ? DESIRED_REMOVED : DESIRED_STOPPED;
+
+    if (!s || s->row.desired != DESIRED_RUNNING)
+        return;
+    struct ulid id = s->id;
+
+    if (r->stage != RELEASE_STAGE_FAILED ||
+        release_read(cmd->turn->state, r->stack, &s->row.command, &cmd->mem))
+        desired_state_set(cmd, &id, desired);
+}
+
+void release_revert_membership(struct cmd_txn *cmd, const struct release_row *r)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     bool restored = false;
@@ -287,13 +299,15 @@ void release_restore_orphans(struct cmd_txn *cmd, const struct release_row *r)
 
         if (e->role == RELEASE_ROLE_REMOVED)
             restored |= restore_service(cmd, r, e);
+        else if (e->role == RELEASE_ROLE_DEPLOYED && ulid_is_zero(&e->previous_version))
+            withdraw_new_service(cmd, r, e);
     }
     /* Only now is it known which of them others wait for. */
     for (uint32_t k = 0; k < r->services_n && restored; k++) {
         const struct service *s = catalog_find_current(c, r->services[k].name);
 
         if (r->services[k].role == RELEASE_ROLE_REMOVED && name_refs_is_migration(c, s))
-            release_skip_migration(cmd, s, r->fallback);
+            release_skip_migration(cmd, s, r->fallback_order);
     }
 }
 
@@ -302,8 +316,6 @@ void release_revert(struct cmd_txn *cmd, struct release_row *r)
     struct context *c = &cmd->control->context;
     bool is_cancelled = !r->failed_service.len;
 
-    r->stage = RELEASE_STAGE_FAILED;
-    release_put(c, cmd->turn, r);
     release_revert_versions(cmd, r);
     for (uint32_t k = 0; k < r->services_n; k++) {
         const struct release_service *e = &r->services[k];
@@ -314,8 +326,11 @@ void release_revert(struct cmd_txn *cmd, struct release_row *r)
         if (e->role != RELEASE_ROLE_UNTOUCHED && s->row.migrates_for &&
             (r->fallback || is_cancelled))
             revert_migration(cmd, r, e, s);
-        else if (e->role == RELEASE_ROLE_DEPLOYED && r->fallback)
+        else if (e->role == RELEASE_ROLE_DEPLOYED && r->fallback &&
+                 !ulid_is_zero(&e->previous_version))
             revert_service(cmd, r, e, s);
     }
-    release_restore_orphans(cmd, r);
+    release_revert_membership(cmd, r);
+    r->stage = RELEASE_STAGE_FAILED;
+    release_put(c, cmd->turn, r);
 }

@@ -15,15 +15,16 @@
 void release_revert(struct cmd_txn *cmd, struct release_row *r);
 /* Repeat these two parts for a failed release: across a partition, another host may have gone on with it. */
 void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r);
-void release_restore_orphans(struct cmd_txn *cmd, const struct release_row *r);
+/* Stops the services that the release has added, and restores those that it has removed. */
+void release_revert_membership(struct cmd_txn *cmd, const struct release_row *r);
 
 /* Writes the service's row as the release has it. */
 void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,
                          const struct release_service *e, const struct service *s);
-/* Stops a migration, and lets the versions of the releases up to `number` start without it. 0: none. */
-void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number);
+/* Stops a migration, and lets the versions of the releases up to `order` start without it. 0: none. */
+void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order);
 /* The same, unless it runs or has completed. */
-void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint32_t number);
+void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order);
 
 bool release_spec_awaits_migration(const struct service_spec *spec);
 /* Whether `earlier` would take a data service, such as a database, back to another image. That is a service with

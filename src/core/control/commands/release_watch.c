@@ -85,7 +85,7 @@ static enum row_status service_row_status(struct pass *p, const struct release_s
     struct ulid applied = service_applied_version(s);
 
     if (ulid_equal(&applied, &e->version) && service_is_active(p->catalog, s) &&
-        (e->role != RELEASE_ROLE_MIGRATION || s->row.migrates_for == p->release->number))
+        (e->role != RELEASE_ROLE_MIGRATION || s->row.migrates_for == p->release->order))
         return ROW_AS_RELEASED;
     if (is_release(p, &s->row.command))
         return ROW_OUTDATED;
@@ -123,7 +123,7 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
         return;
     if (e->role == RELEASE_ROLE_MIGRATION && p->release->stage == RELEASE_STAGE_LIVE) {
         /* It has completed, which the rows no longer show. */
-        release_stop_migration(&p->cmd, s, p->release->number);
+        release_stop_migration(&p->cmd, s, p->release->order);
         return;
     }
     /* Both sides of a partition may have created the service. */
@@ -171,7 +171,7 @@ static void fail_release(struct pass *p, const struct release_service *e, const 
     r->failure = wire_text_clip(bytes_str(why), RELEASE_ROW_FAILURE_MAX);
     /* Compose turns the rollback of every migration off, so there it is no choice of the user. */
     if (spec && spec->rollback_ms == UINT32_MAX && e->role == RELEASE_ROLE_DEPLOYED)
-        r->fallback = 0;
+        r->fallback_order = r->fallback = 0;
     end_release(p, RELEASE_STAGE_FAILING);
 }
 
@@ -213,7 +213,7 @@ static bool is_pending(struct pass *p, const struct release_service *e)
     const struct service *s = catalog_find_current(p->catalog, e->name);
 
     if (e->role == RELEASE_ROLE_REMOVED)
-        return s && ulid_equal(&s->id, &e->id) && s->row.desired != DESIRED_REMOVED;
+        return s && s->row.desired != DESIRED_REMOVED;
     if (e->role == RELEASE_ROLE_SKIPPED)
         return s && service_exists(p->catalog, s) && !has_converged(p->catalog, s);
     if (!decides_outcome(e))
@@ -229,11 +229,14 @@ static void check_service(struct pass *p, const struct release_service *e)
     const struct service *s = catalog_find_current(p->catalog, e->name);
     bool is_migration = e->role == RELEASE_ROLE_MIGRATION;
     bool is_rolling = p->release->stage == RELEASE_STAGE_ROLLING;
+    bool is_removed = !s || s->row.desired == DESIRED_REMOVED;
     enum row_status status = service_row_status(p, e);
     struct version_row verdict;
 
-    if (status == ROW_OVERRIDDEN && is_migration && is_rolling)
-        fail_release(p, e, "was changed by another command", /* instance= */ NULL);
+    if (status == ROW_OVERRIDDEN && is_rolling && (is_migration || is_removed))
+        fail_release(
+            p, e, is_removed ? "was removed by another command" : "was changed by another command",
+            /* instance= */ NULL);
     if (status != ROW_AS_RELEASED || !s)
         return;
     if (!ulid_equal(&s->row.spec, &e->version) &&
@@ -355,9 +358,10 @@ static void advance_services(struct pass *p)
         if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION))
             repair_service(p, e, s);
         else if (s && e->role == RELEASE_ROLE_SKIPPED && is_rolling && is_pending(p, e))
-            release_skip_migration(&p->cmd, s, r->fallback);
-        else if (e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e))
-            desired_state_set(&p->cmd, &e->id, DESIRED_REMOVED);
+            release_skip_migration(&p->cmd, s, r->fallback_order);
+        else if (s && e->role == RELEASE_ROLE_REMOVED && is_pending(p, e) &&
+                 (is_rolling ? orphans_are_due : is_release(p, &s->row.command)))
+            desired_state_set(&p->cmd, &s->id, DESIRED_REMOVED);
     }
 }
 
@@ -373,7 +377,7 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     } else if (r->stage == RELEASE_STAGE_FAILED &&
                is_due(&p, watched_since_us(&p) + REPLICATION_TIME)) {
         release_revert_versions(&p.cmd, r);
-        release_restore_orphans(&p.cmd, r);
+        release_revert_membership(&p.cmd, r);
     }
     cmd_txn_deinit(&p.cmd);
     return p.deadline_us;

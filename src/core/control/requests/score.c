@@ -101,6 +101,8 @@ static const char *unsteady_reason(const struct score_inputs *inputs, const stru
 
 static bool is_dependency_up(const struct catalog *c, const struct service *s)
 {
+    if (s && s->row.skipped)
+        return true;
     return s && (service_must_keep_serving(c, s) ? service_count_serving(c, s) > 0
                  : s->is_job                     ? service_has_succeeded(s)
                                                  : service_is_active(c, s));

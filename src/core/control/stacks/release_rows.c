@@ -108,19 +108,28 @@ const struct release_service *release_find_service(const struct release_row *r, 
     return NULL;
 }
 
-bool release_replaces(const struct state *state, const struct service_spec *orphan,
-                      struct bytes service, const struct ulid *version)
+static bool is_successor(const struct release_row *r, const struct release_service *orphan,
+                         const struct release_service *e, const struct ulid *version)
+{
+    return orphan->role == RELEASE_ROLE_REMOVED && e->role == RELEASE_ROLE_DEPLOYED &&
+           (ulid_is_zero(&e->previous_version) ||
+            (version && release_is_open(r) && release_service_is_changed(e) &&
+             ulid_equal(&e->version, version)));
+}
+
+bool release_separates(const struct state *state, const struct service_spec *running,
+                       struct bytes starting, const struct ulid *version)
 {
     struct arena mem = {0};
-    const struct release_row *r = release_read_newest(state, orphan->stack.name, &mem);
-    const struct release_service *from = release_find_service(r, orphan->name);
-    const struct release_service *to = release_find_service(r, service);
-    bool replaces = r && release_is_open(r) && from && from->role == RELEASE_ROLE_REMOVED && to &&
-                    to->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(to) &&
-                    ulid_equal(&to->version, version);
+    const struct release_row *r = release_read_newest(state, running->stack.name, &mem);
+    const struct release_service *from = release_find_service(r, running->name);
+    const struct release_service *to = release_find_service(r, starting);
+    bool separates =
+        r && from && to &&
+        (is_successor(r, from, to, version) || is_successor(r, to, from, /* version= */ NULL));
 
     arena_deinit(&mem);
-    return replaces;
+    return separates;
 }
 
 void release_put(struct context *c, struct turn *t, const struct release_row *r)

@@ -58,9 +58,10 @@ static inline bool release_service_is_changed(const struct release_service *e)
     return !ulid_equal(&e->version, &e->previous_version);
 }
 
-/* Whether the release in progress removes `orphan`, and introduces this version of another service. */
-bool release_replaces(const struct state *state, const struct service_spec *orphan,
-                      struct bytes service, const struct ulid *version);
+/* Whether the newest release replaces one of the two services with the other, so that they must not write the same
+ * data together. `version` is that of `starting`. */
+bool release_separates(const struct state *state, const struct service_spec *running,
+                       struct bytes starting, const struct ulid *version);
 
 /* Whether the version belongs to a protected release: the newest one, the last failed one, or one of the last
  * RELEASES_PROTECTED successful ones. Such a version outlives its service. */
