@@ -61,7 +61,7 @@ RULES = {
     "needs": ("none", "host", "host_user", "host_image", "host_capability", "host_score", "host_limit", "host_url",
               "host_weight", "host_address", "secret", "publish", "subscribe", "stream", "function", "volume", "network",
               "stack", "see", "service", "share", "all_services", "ingress", "port"),
-    "names": ("nothing", "service", "service_or_tag", "variables", "host"),
+    "names": ("nothing", "service", "service_or_tag", "variables", "host", "secret", "blob", "resource"),
 }
 
 

@@ -1,6 +1,7 @@
 #include "client/admin/stack_clone.h"
 
 #include "client/admin/volume_changes.h"
+#include "core/control/catalog/spec_items.h"
 
 #include <string.h>
 
@@ -79,11 +80,13 @@ static int plan_clones(struct cloning *c, const struct service_spec *specs, uint
     wire_copy(&c->mem, &volume_list_struct, &c->all, all);
     c->items = arena_array(&c->mem, all->volumes_n + 1, sizeof(*c->items));
     for (uint32_t i = 0; i < count; i++) {
-        for (uint32_t j = 0; status == KITH_DONE && j < specs[i].container.mounts_n; j++) {
-            const struct mount_spec *m = &specs[i].container.mounts[j];
+        struct spec_items list = spec_items_list(&specs[i], &c->mem);
 
-            if (m->kind == MOUNT_KIND_VOLUME && (!m->must_exist || !m->read_only))
-                status = add_clone(c, m->volume, specs[i].copies != NULL);
+        for (uint32_t j = 0; status == KITH_DONE && j < list.count; j++) {
+            const struct spec_item *item = &list.items[j];
+
+            if (item->kind == SPEC_ITEM_VOLUME && (!item->external || !item->mount->read_only))
+                status = add_clone(c, item->id, specs[i].copies != NULL);
         }
     }
     return status != KITH_DONE || c->count

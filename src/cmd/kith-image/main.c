@@ -10,6 +10,7 @@
  *     kith-image get URL FILE                     helper of a fetch: downloads an artifact
  *     kith-image unzstd FROM TO                   helper of a fetch: decompresses a zstd layer
  *     kith-image sweep STORE LOGS                 removes unused images, see workload/runner/disk_space.h
+ *     kith-image reclaim STORE                    removes old images while the disk is under pressure
  *     kith-image seccomp STORE CAPABILITIES       writes the seccomp filter for this set, given in hexadecimal
  *
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
@@ -41,6 +42,13 @@ static int sweep_all(const char *store, const char *logs)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     unsigned images = image_sweep(store, 0);
     fprintf(stderr, "removed %s rotated logs and %u images that nothing used\n", logs, images);
+    return 0;
+}
+
+static int reclaim_space(const char *store)
+{
+    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    image_sweep_reclaim(store);
     return 0;
 }
 
@@ -104,6 +112,8 @@ int main(int argc, char **argv)
         return image_zstd_decompress(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sweep") == 0)
         return sweep_all(argv[2], argv[3]);
+    if (argc == 3 && strcmp(argv[1], "reclaim") == 0)
+        return reclaim_space(argv[2]);
     if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
         return image_store_write_seccomp(argv[2], strtoull(argv[3], NULL, 16));
     if (argc == 5 && strcmp(argv[1], "copy") == 0)

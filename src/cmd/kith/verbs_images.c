@@ -76,8 +76,8 @@ static const struct verb verbs[] = {
      "secret rm` removes it.\n",
      "kith images login registry.example.com ada", cmd_images_login},
     {"images", "", 0, 0, 0, "list the images in the cluster",
-     "SIZE counts layers that are shared with other images too. KEPT: a service, its rollback or a pushed\n"
-     "tag names it.\n",
+     "SIZE counts layers that are shared with other images too. KEPT: one of the last five versions of a\n"
+     "service names it, or a pushed tag that is not superseded. Hosts remove other images when they need space.\n",
      "kith images", cmd_images},
 };
 

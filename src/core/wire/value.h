@@ -96,6 +96,9 @@ struct wire_rule {
         WIRE_NAMES_SERVICE_OR_TAG,
         WIRE_NAMES_VARIABLES, /* ${...} is expanded in it, which can name services */
         WIRE_NAMES_HOST,      /* a path, user or device of the host */
+        WIRE_NAMES_SECRET,
+        WIRE_NAMES_BLOB,
+        WIRE_NAMES_RESOURCE, /* a volume or a network */
     } names;
     /* The feature level that all hosts need before the field may be set; 0 if the field has no rule. */
     uint8_t level;

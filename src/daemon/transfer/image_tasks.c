@@ -2,6 +2,7 @@
 
 #include "core/wire/gen/image.h"
 #include "daemon/transfer/layer_uploads.h"
+#include "lib/os/disk_usage.h"
 #include "workload/runtime/images.h"
 #include "workload/runtime/rundir.h"
 
@@ -17,7 +18,8 @@ static void encode_inventory(struct buf *out, const char *store, struct arena *m
     uint32_t n;
     const struct bytes *references = images_list_references(store, &n, mem);
     struct image_row *rows = arena_array(mem, n, sizeof(*rows));
-    struct image_inventory inventory = {.images = rows};
+    struct image_inventory inventory = {
+        .images = rows, .disk_pressure = disk_is_under_pressure(disk_measure(store))};
     struct image image;
 
     for (uint32_t i = 0; i < n && inventory.images_n < IMAGE_INVENTORY_IMAGES_MAX_ITEMS; i++) {
@@ -65,6 +67,8 @@ static void start_kith_image(struct image_tasks *tasks, const struct effect_imag
         plan.argv[1] = "sweep";
         plan.argv[3] = "0";
     }
+    if (e->task == IMAGES_TASK_RECLAIM)
+        plan.argv[1] = "reclaim";
     if (e->task == IMAGES_TASK_PUSH) {
         plan.argv[1] = "accept";
         plan.argv[3] = c->image_bytes;

@@ -25,10 +25,11 @@ static uint64_t append_part(int fd, const char *path, const struct put_layer *pa
     struct disk_space disk = disk_measure(path);
 
     if (stored < part->size && !disk_has_space(disk, part->size - stored)) {
-        buf_printf(why,
-                   "this host has no disk space for a layer of %" PRIu64 " MiB (%" PRIu64
-                   " MiB are available): free some space, or use another host with -a",
-                   part->size >> 20, disk.usable >> 20);
+        buf_printf(
+            why,
+            "this host has no disk space for a layer of %" PRIu64 " MiB (%" PRIu64
+            " MiB are available): free some space with `kith images prune`, or use another host with -a",
+            part->size >> 20, disk.usable >> 20);
         return 0;
     }
     if (stored != part->offset || !part->data.len)

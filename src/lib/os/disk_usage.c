@@ -27,6 +27,11 @@ bool disk_has_space(struct disk_space disk, uint64_t bytes)
     return disk.error || (disk.free >= disk.reserve && disk.usable >= bytes);
 }
 
+bool disk_is_under_pressure(struct disk_space disk)
+{
+    return disk.free < disk.total / DISK_PRESSURE_DIVISOR;
+}
+
 static _Thread_local struct tree_size measured; /* nftw() has no context argument */
 
 static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)

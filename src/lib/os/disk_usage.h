@@ -7,8 +7,9 @@
 #include <stdbool.h>
 #include <stdint.h>
 
-#define DISK_RESERVE_DIVISOR 20 /* 5 % of the disk */
-#define DISK_RESERVE_MAX     (UINT64_C(1) << 30)
+#define DISK_RESERVE_DIVISOR  20 /* 5 % of the disk */
+#define DISK_RESERVE_MAX      (UINT64_C(1) << 30)
+#define DISK_PRESSURE_DIVISOR 5 /* 20 % of the disk */
 
 /* In bytes. All sizes are 0 on an error. */
 struct disk_space {
@@ -24,6 +25,9 @@ struct disk_space disk_measure(const char *path);
 
 /* Whether the reserve stays free if `bytes` are added. True after an error, which the write then reports. */
 bool disk_has_space(struct disk_space disk, uint64_t bytes);
+
+/* Whether so little is free that dispensable data should be removed. False after an error. */
+bool disk_is_under_pressure(struct disk_space disk);
 
 struct tree_size {
     uint64_t allocated; /* as du(1) counts. It can miss data that is being written back */

@@ -1,5 +1,6 @@
 #include "workload/image/image_sweep.h"
 
+#include "lib/os/disk_usage.h"
 #include "workload/image/image_blobs.h"
 #include "workload/image/image_layers.h"
 #include "workload/image/image_peers.h"
@@ -16,10 +17,15 @@
 #include <unistd.h>
 
 #define TRASH "old-"
+/* An image that the catalog does not list may belong to a push or a deploy in progress. */
+#define UNLISTED_KEPT_S 3600
+#define UPLOADS_KEPT_S  INT32_MAX /* no shorter than usual */
 
 struct sweep {
     const char *store;
     time_t unused_since;
+    /* The directories of the images in the catalog, one per line. */
+    struct buf protected_dirs, reclaimable_dirs;
     struct arena mem;
 };
 
@@ -76,32 +82,37 @@ static bool discard_unused(struct sweep *s, const char *dir, const char *lock_pa
     return discarded;
 }
 
-/* Lists the directories of the images that services use, one per line. Returns false if the catalog is unreadable. */
-static bool list_referenced(struct sweep *s, struct buf *ret)
+/* Returns false if the catalog is unreadable. */
+static bool read_catalog(struct sweep *s)
 {
     struct image_catalog catalog;
     bool has_catalog = image_catalog_file_read(&catalog, s->store, &s->mem);
     for (uint32_t i = 0; i < catalog.images_n; i++)
-        buf_printf(ret, BYTES_FMT "\n",
+        buf_printf(catalog.images[i].reclaimable ? &s->reclaimable_dirs : &s->protected_dirs,
+                   BYTES_FMT "\n",
                    BYTES_ARG(images_directory(s->store, catalog.images[i].reference, &s->mem)));
     return has_catalog;
 }
 
+static bool is_listed(struct sweep *s, struct buf *dirs, const char *name)
+{
+    return strstr(buf_cstr(dirs), arena_printf(&s->mem, "%s\n", name)) != NULL;
+}
+
 /* kith-run locks the configuration of the image that it runs, and each start sets that file's time. */
-static unsigned discard_images(struct sweep *s)
+static unsigned discard_images(struct sweep *s, bool keep_reclaimable)
 {
     unsigned images = 0;
     DIR *d = opendir(s->store);
     if (d == NULL)
         return 0;
-    struct buf referenced = {0};
-    bool has_catalog = list_referenced(s, &referenced);
+    bool has_catalog = read_catalog(s);
     for (struct dirent *e; (e = readdir(d)) != NULL;) {
         const char *dir = path_of(s, e->d_name);
         if (has_prefix(e->d_name, "sha256-")) {
             const char *config = arena_printf(&s->mem, "%s/config", dir);
-            if (has_catalog &&
-                strstr(buf_cstr(&referenced), arena_printf(&s->mem, "%s\n", e->d_name)) == NULL)
+            if (has_catalog && !is_listed(s, &s->protected_dirs, e->d_name) &&
+                !(keep_reclaimable && is_listed(s, &s->reclaimable_dirs, e->d_name)))
                 images += discard_unused(s, dir, config, config);
         } else if (has_prefix(e->d_name, "new-")) {
             const char *key = e->d_name + strlen("new-");
@@ -109,8 +120,33 @@ static unsigned discard_images(struct sweep *s)
         }
     }
     closedir(d);
-    buf_deinit(&referenced);
     return images;
+}
+
+static bool is_dangling(struct sweep *s, const char *record)
+{
+    const char *line = strrchr(arena_str(&s->mem, rundir_read(s->store, record, &s->mem)), '\n');
+    return line != NULL && access(path_of(s, line + 1), F_OK) != 0 && errno == ENOENT;
+}
+
+/* Removes the records of references whose images are gone, because every inventory reads all records. */
+static void discard_references(struct sweep *s)
+{
+    DIR *d = opendir(s->store);
+    if (d == NULL)
+        return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (!has_prefix(e->d_name, "ref-") || strchr(e->d_name, '.') || !is_dangling(s, e->d_name))
+            continue;
+        int lock =
+            openat(dirfd(d), arena_printf(&s->mem, "%s.lock", e->d_name), O_RDONLY | O_CLOEXEC);
+        if (lock < 0)
+            continue;
+        if (flock(lock, LOCK_EX | LOCK_NB) == 0 && is_dangling(s, e->d_name))
+            unlinkat(dirfd(d), e->d_name, 0);
+        close(lock);
+    }
+    closedir(d);
 }
 
 /* ---- layers ---- */
@@ -177,15 +213,82 @@ static void discard_layers(struct sweep *s)
     buf_deinit(&ids);
 }
 
+/* ---- sweeps ---- */
+
+/* Deletes the discarded images, and everything that only they referred to. */
+static void free_discarded(struct sweep *s, time_t uploads_kept_s)
+{
+    empty_trash(s);
+    discard_layers(s);
+    empty_trash(s);
+    image_blobs_sweep(s->store, uploads_kept_s);
+}
+
+static void finish_sweep(struct sweep *s)
+{
+    discard_references(s);
+    buf_deinit(&s->protected_dirs);
+    buf_deinit(&s->reclaimable_dirs);
+    arena_deinit(&s->mem);
+}
+
 unsigned image_sweep(const char *store, time_t kept_s)
 {
     /* File times may be slightly ahead of time(). */
     struct sweep s = {.store = store, .unused_since = time(NULL) + 1 - kept_s};
-    unsigned images = discard_images(&s);
-    empty_trash(&s);
-    discard_layers(&s);
-    empty_trash(&s);
-    image_blobs_sweep(store, kept_s);
-    arena_deinit(&s.mem);
+    unsigned images = discard_images(&s, /* keep_reclaimable= */ kept_s > 0);
+    free_discarded(&s, kept_s);
+    finish_sweep(&s);
     return images;
+}
+
+struct candidate {
+    const char *dir, *config;
+    time_t used;
+};
+
+static int compare_candidates(const void *a, const void *b)
+{
+    const struct candidate *x = a, *y = b;
+    return (x->used > y->used) - (x->used < y->used);
+}
+
+/* An image that was pushed or started since the catalog was written may be protected again. */
+static void list_candidates(struct sweep *s, struct buf *ret)
+{
+    struct stat catalog, st;
+    DIR *d = stat(path_of(s, IMAGES_CATALOG), &catalog) == 0 && read_catalog(s) ? opendir(s->store)
+                                                                                : NULL;
+    if (d == NULL)
+        return;
+    for (struct dirent *e; (e = readdir(d)) != NULL;) {
+        if (!has_prefix(e->d_name, "sha256-") || images_is_artifact_directory(e->d_name) ||
+            is_listed(s, &s->protected_dirs, e->d_name))
+            continue;
+        const char *dir = path_of(s, e->d_name), *config = arena_printf(&s->mem, "%s/config", dir);
+        time_t limit = is_listed(s, &s->reclaimable_dirs, e->d_name) ? catalog.st_mtime
+                                                                     : time(NULL) - UNLISTED_KEPT_S;
+        if (stat(config, &st) == 0 && st.st_mtime < limit)
+            buf_append(ret, &(struct candidate){dir, config, st.st_mtime},
+                       sizeof(struct candidate));
+    }
+    closedir(d);
+}
+
+void image_sweep_reclaim(const char *store)
+{
+    struct sweep s = {.store = store};
+    struct buf list = {0};
+    list_candidates(&s, &list);
+    struct candidate *all = (struct candidate *)list.data;
+    size_t n = list.len / sizeof *all;
+    if (n > 0)
+        qsort(all, n, sizeof *all, compare_candidates);
+    for (size_t i = 0; i < n && disk_is_under_pressure(disk_measure(store)); i++) {
+        s.unused_since = all[i].used;
+        if (discard_unused(&s, all[i].dir, all[i].config, all[i].config))
+            free_discarded(&s, UPLOADS_KEPT_S);
+    }
+    buf_deinit(&list);
+    finish_sweep(&s);
 }

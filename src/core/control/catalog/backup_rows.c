@@ -1,6 +1,7 @@
 #include "core/control/catalog/backup_rows.h"
 
 #include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/spec_items.h"
 #include "core/state/hash.h"
 
 #include <string.h>
@@ -25,16 +26,22 @@ bool backup_has_directory(const struct service_spec *spec)
 
 uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
 {
+    struct arena mem = {0};
+    struct spec_items list = spec ? spec_items_list(spec, &mem) : (struct spec_items){0};
     uint32_t n = 0;
 
-    VOLUME_MOUNTS_FOREACH (m, spec) {
+    for (uint32_t j = 0; j < list.count && n < BACKUP_PARTS_MAX; j++) {
+        const struct spec_item *item = &list.items[j];
         uint32_t k = 0;
 
-        while (k < n && !bytes_equal(ret[k], m->volume))
+        if (item->kind != SPEC_ITEM_VOLUME || item->mount->read_only)
+            continue;
+        while (k < n && !bytes_equal(ret[k], item->id))
             k++;
-        if (k == n && n < BACKUP_PARTS_MAX && !m->read_only)
-            ret[n++] = m->volume;
+        if (k == n)
+            ret[n++] = item->id;
     }
+    arena_deinit(&mem);
     return n;
 }
 

@@ -4,6 +4,8 @@
 #include "core/control/catalog/catalog.h"
 #include "core/wire/gen/batch.h"
 
+#include <string.h>
+
 void volumes_deinit(struct volumes *all)
 {
     arena_deinit(&all->mem);
@@ -68,6 +70,16 @@ const struct volume *volumes_get(const struct volumes *all, const struct ulid *i
             return &all->items[k];
     }
     return NULL;
+}
+
+struct bytes stored_row_make_key(const struct ulid *node, struct bytes what, struct arena *mem)
+{
+    uint8_t *key = arena_alloc(mem, sizeof(node->b) + what.len);
+
+    memcpy(key, node->b, sizeof(node->b));
+    if (what.len)
+        memcpy(key + sizeof(node->b), what.data, what.len);
+    return bytes_of(key, sizeof(node->b) + what.len);
 }
 
 bool volume_has_leftover_on(const struct volume *v, const struct ulid *node)

@@ -42,6 +42,9 @@ const struct volume *volumes_find(const struct volumes *all, struct bytes name);
 
 const struct volume *volumes_get(const struct volumes *all, const struct ulid *id);
 
+/* The key of a host's row in table stored, for a blob's digest or a volume's id. In mem. */
+struct bytes stored_row_make_key(const struct ulid *node, struct bytes what, struct arena *mem);
+
 /* Returns whether `node` has a leftover copy to delete. */
 bool volume_has_leftover_on(const struct volume *v, const struct ulid *node);
 

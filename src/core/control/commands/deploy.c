@@ -1,5 +1,6 @@
 #include "core/control/commands/deploy.h"
 
+#include "core/control/catalog/spec_items.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/spec_ownership.h"
@@ -435,17 +436,14 @@ static void write_ownership(struct cmd_txn *cmd, const struct service_spec *spec
         return;
     }
     stack_row_put(c, cmd->turn, STACK_SERVICE, spec->name, &owner);
-    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
-        const struct mount_spec *m = &spec->container.mounts[k];
+    struct spec_items list = spec_items_list(spec, &cmd->mem);
 
-        if (m->kind == MOUNT_KIND_VOLUME && !m->must_exist)
-            stack_row_put(c, cmd->turn, STACK_VOLUME, m->volume, &owner);
-    }
-    for (uint32_t k = 0; k < spec->network.networks_n; k++) {
-        if (!spec->network.networks[k].external &&
-            !stack_owner(cmd->turn->state, STACK_NETWORK, spec->network.networks[k].name, &cmd->mem)
-                 .len)
-            stack_row_put(c, cmd->turn, STACK_NETWORK, spec->network.networks[k].name, &owner);
+    for (const struct spec_item *item = list.items; item < list.items + list.count; item++) {
+        if (item->kind == SPEC_ITEM_VOLUME && !item->external)
+            stack_row_put(c, cmd->turn, STACK_VOLUME, item->id, &owner);
+        if (item->kind == SPEC_ITEM_NETWORK && !item->external &&
+            !stack_owner(cmd->turn->state, STACK_NETWORK, item->id, &cmd->mem).len)
+            stack_row_put(c, cmd->turn, STACK_NETWORK, item->id, &owner);
     }
 }
 

@@ -48,9 +48,10 @@ static void index_copied_rows(struct dry_run *r)
 
 void dry_run_init(struct dry_run *r, const struct context *real, const struct turn *t)
 {
-    static const enum table_id tables[] = {
-        TABLE_ID_SERVICE, TABLE_ID_SPEC,  TABLE_ID_VERSION, TABLE_ID_COUNT, TABLE_ID_REALM,
-        TABLE_ID_DATA,    TABLE_ID_BATCH, TABLE_ID_SECRET,  TABLE_ID_ROLE,  TABLE_ID_STACK};
+    static const enum table_id tables[] = {TABLE_ID_SERVICE, TABLE_ID_SPEC,   TABLE_ID_VERSION,
+                                           TABLE_ID_COUNT,   TABLE_ID_REALM,  TABLE_ID_DATA,
+                                           TABLE_ID_BATCH,   TABLE_ID_SECRET, TABLE_ID_ROLE,
+                                           TABLE_ID_STACK,   TABLE_ID_IMAGE,  TABLE_ID_STORED};
     struct state_config config = {.cluster = t->post->cluster,
                                   .self = real->self,
                                   .incarnation = state_incarnation(t->state)};
@@ -70,6 +71,7 @@ void dry_run_init(struct dry_run *r, const struct context *real, const struct tu
     copy_with_tombstones(r, TABLE_ID_CLUSTER, DRAINED_PREFIX);
     copy_with_tombstones(r, TABLE_ID_ALERT, QUARANTINE_PREFIX);
     index_copied_rows(r);
+    (void)volumes_load(&r->control->context.catalog.volumes, t->state);
 }
 
 void dry_run_deinit(struct dry_run *r)

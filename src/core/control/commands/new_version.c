@@ -10,6 +10,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/stack_contents.h"
 
 bool new_version_specs_equal(const struct service_spec *a, const struct service_spec *b)
 {
@@ -210,7 +211,9 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
         buf_str(&cmd->text, VALIDATE_BECOMES_JOB_TEXT);
         return false;
     }
-    if (!new_version_is_acyclic(cmd, &next, &s->id, 1) || !reclaim_names_and_ports(cmd, &next) ||
+    if (stack_contents_describe_missing(&cmd->control->context.catalog, cmd->turn->state, &next,
+                                        &cmd->text) ||
+        !new_version_is_acyclic(cmd, &next, &s->id, 1) || !reclaim_names_and_ports(cmd, &next) ||
         (with_data && !rollback_data_find_snapshot(cmd, s, &target, &next, &cmd->snapshot)))
         return false;
     buf_printf(&cmd->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));

@@ -10,6 +10,7 @@
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
+#include "core/control/stacks/stack_contents.h"
 
 struct revert_plan {
     struct cmd_txn *cmd;
@@ -271,6 +272,22 @@ static bool may_revert(const struct revert_plan *rv, const struct property_chang
            may_stop_or_remove(rv, s, /* remove= */ false);
 }
 
+/* Whether the cluster still has all that the restored version needs. Always true with `force`. */
+static bool has_contents(const struct revert_plan *rv, const struct property_change *a)
+{
+    struct cmd_txn *cmd = rv->cmd;
+    const struct service_spec *spec = NULL;
+    struct service_spec removed;
+    struct wire_error err;
+
+    if (a->property == PROPERTY_KIND_VERSION)
+        spec = version_spec(cmd->turn->state, &a->subject, &a->from.id, &cmd->mem);
+    else if (is_removal(a) && service_spec_decode(&removed, a->removed, &cmd->mem, &err) == 0)
+        spec = &removed;
+    return rv->force || !spec ||
+           !stack_contents_describe_missing(rv->catalog, cmd->turn->state, spec, &cmd->text);
+}
+
 /* Whether the dependency graph has no cycle once the previous versions are restored. Always true with `force`. */
 static bool stays_acyclic(const struct revert_plan *rv)
 {
@@ -481,7 +498,7 @@ static bool revert_all(struct revert_plan *rv, const struct command_row *command
     for (uint32_t k = 0; k < rv->changes.count; k++) {
         if (!needs_revert(rv, &rv->changes.items[k]))
             continue;
-        if (!may_revert(rv, &rv->changes.items[k]))
+        if (!may_revert(rv, &rv->changes.items[k]) || !has_contents(rv, &rv->changes.items[k]))
             return false;
         pending_n++;
     }

@@ -5,6 +5,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/services/references.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/stack_contents.h"
 #include "lib/base/mem.h"
 
 #include <stdlib.h>
@@ -112,29 +113,6 @@ static void check_orphaned_row(struct stale_scan *s, const struct row *row)
         report_stale(s, row, format_id(s, &id), "its service does not exist", NULL);
 }
 
-static bool is_version_in_use(const struct stale_scan *s, const struct service *service,
-                              const struct ulid *version)
-{
-    struct ulid at = service->row.spec, applied = service_applied_version(service);
-    const struct instance *i;
-
-    if (ulid_equal(version, &applied) || is_referenced(s, version))
-        return true;
-    INSTANCES_FOREACH (i, service_instances(service)) {
-        if (ulid_equal(instance_spec(i), version))
-            return true;
-    }
-    for (unsigned k = 0; k < STALE_KEEP_VERSIONS; k++) {
-        struct ulid later = at;
-
-        if (ulid_equal(version, &at))
-            return true;
-        if (!version_find_previous(s->turn->state, &service->id, &later, &at))
-            break;
-    }
-    return false;
-}
-
 /* Rows of the tables spec and version. */
 static void check_version(struct stale_scan *s, const struct row *row)
 {
@@ -146,7 +124,8 @@ static void check_version(struct stale_scan *s, const struct row *row)
     if (!service || !service->has_row)
         check_orphaned_row(s, row);
     else if (service_has_spec(service) && is_older(s, row, STALE_MIN_AGE) &&
-             !is_version_in_use(s, service, &version))
+             !is_referenced(s, &version) &&
+             !stack_contents_is_protected(s->catalog, s->turn->state, &id, &version))
         report_stale(s, row, service->row.name, "old versions that nothing refers to", NULL);
 }
 

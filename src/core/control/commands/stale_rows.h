@@ -4,7 +4,7 @@
  * Rows that are no longer maintained or used, and `kith registry collect`, which deletes those that no name, command or
  * instance refers to:
  *
- *   versions        except the newest STALE_KEEP_VERSIONS good ones of each service, which `kith rollback` uses
+ *   versions        except the protected ones (stacks/stack_contents.h), which `kith rollback` uses
  *   previous names  that no specification and no retained command uses
  *   remains         names, counts, versions and slots of a service that has no row, after STALE_MIN_AGE
  *
@@ -14,7 +14,6 @@
  */
 #include "core/control/commands/cmd_txn.h"
 
-#define STALE_KEEP_VERSIONS 5u
 /* Until then, the other rows of a service may still be in transit. */
 #define STALE_MIN_AGE         (1 * KITH_HOUR)
 #define STALE_REMOVAL_TIMEOUT (10 * KITH_MIN)

@@ -12,16 +12,6 @@
 
 #include <string.h>
 
-struct bytes stored_row_make_key(const struct ulid *node, struct bytes what, struct arena *mem)
-{
-    uint8_t *key = arena_alloc(mem, sizeof(node->b) + what.len);
-
-    memcpy(key, node->b, sizeof(node->b));
-    if (what.len)
-        memcpy(key + sizeof(node->b), what.data, what.len);
-    return bytes_of(key, sizeof(node->b) + what.len);
-}
-
 static bool has_blob(const struct context *c, const struct turn *t, struct bytes digest)
 {
     struct arena mem = {0};

@@ -10,9 +10,6 @@
 struct context;
 struct data_lock;
 
-/* The key of this host's row in table stored, for a blob's digest or a volume's id. In mem. */
-struct bytes stored_row_make_key(const struct ulid *node, struct bytes what, struct arena *mem);
-
 /* For PHASE_IDLE. Returns true if the instance cannot start now, with the reason in its row. It is refused if its
  * volumes are on another host. */
 bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, struct turn *t,

@@ -1,6 +1,7 @@
 #include "core/control/secrets/secret_requests.h"
 
 #include "core/control/catalog/certificate_rows.h"
+#include "core/control/catalog/spec_items.h"
 #include "core/control/catalog/telemetry_rows.h"
 #include "core/control/common/reply.h"
 #include "lib/base/name_syntax.h"
@@ -22,15 +23,8 @@ static void find_users(struct secret_users *ret, const struct context *c, struct
     {
         const struct service_spec *spec =
             s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
-        bool uses = spec && bytes_equal(spec->mesh.certificate, name);
+        bool uses = spec && spec_items_contain(spec, SPEC_ITEM_SECRET, name);
 
-        if (spec && spec->backup)
-            uses = uses || bytes_equal(spec->backup->password, name) ||
-                   bytes_equal(spec->backup->credentials, name);
-        for (uint32_t k = 0; spec && k < spec->secrets_n; k++)
-            uses = uses || bytes_equal(spec->secrets[k].name, name);
-        for (uint32_t k = 0; spec && k < spec->container.mounts_n; k++)
-            uses = uses || bytes_equal(spec->container.mounts[k].secret, name);
         if (uses && ret->n < SECRET_INFO_SERVICES_MAX_ITEMS)
             ret->names[ret->n++] = s->row.name;
     }

@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/ranking.h"
+#include "core/control/stacks/stack_contents.h"
 #include "core/control/storage/stored_rows.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
@@ -60,6 +61,81 @@ static bool is_live_copy(const struct context *c, const struct turn *t, const st
 #define MEMBERS_FOREACH(m, c)                                                                      \
     for (const struct member *m = members_first((c)->catalog.members); m;                          \
          m = members_next((c)->catalog.members, m))
+
+/* ---- references ---- */
+
+/* Sorted arrays of digests, one for each retention. They are loaded on first use, which decodes all versions. */
+struct blob_references {
+    const struct catalog *catalog;
+    const struct turn *turn;
+    bool loaded;
+    struct buf digests[RETENTION_PROTECTED + 1];
+};
+
+static int compare_digests(const void *a, const void *b)
+{
+    return memcmp(a, b, BLOB_DIGEST_LEN);
+}
+
+static void add_digest(struct buf *all, struct bytes digest)
+{
+    if (digest.len == BLOB_DIGEST_LEN)
+        buf_append(all, digest.data, digest.len);
+}
+
+static void add_item(void *arg, const struct stack_item *use)
+{
+    struct blob_references *refs = arg;
+    const struct spec_item *item = &use->item;
+
+    if (item->kind == SPEC_ITEM_FILES ||
+        (item->kind == SPEC_ITEM_SEED &&
+         !volumes_find(&refs->catalog->volumes, item->mount->volume)))
+        add_digest(&refs->digests[use->retention], item->id);
+}
+
+static void load_references(struct blob_references *refs)
+{
+    const struct volumes *volumes = &refs->catalog->volumes;
+
+    for (uint32_t k = 0; k < volumes->count; k++) {
+        if (volumes->items[k].state == VOLUME_STATE_CREATING)
+            add_digest(&refs->digests[RETENTION_PROTECTED], volumes->items[k].seed);
+        add_digest(&refs->digests[RETENTION_PROTECTED], volumes->items[k].incoming);
+    }
+    stack_contents_walk(refs->catalog, refs->turn, /* stack= */ (struct bytes){0}, add_item, refs);
+    for (struct buf *all = refs->digests; all <= &refs->digests[RETENTION_PROTECTED]; all++) {
+        if (all->len)
+            qsort(all->data, all->len / BLOB_DIGEST_LEN, BLOB_DIGEST_LEN, compare_digests);
+    }
+    refs->loaded = true;
+}
+
+static void free_references(struct blob_references *refs)
+{
+    for (size_t k = 0; k <= RETENTION_PROTECTED; k++)
+        buf_deinit(&refs->digests[k]);
+}
+
+static bool has_reference(struct blob_references *refs, enum retention retention,
+                          struct bytes digest)
+{
+    const struct buf *all = &refs->digests[retention];
+
+    if (!refs->loaded)
+        load_references(refs);
+    return all->len && digest.len == BLOB_DIGEST_LEN &&
+           bsearch(digest.data, all->data, all->len / BLOB_DIGEST_LEN, BLOB_DIGEST_LEN,
+                   compare_digests);
+}
+
+/* Whether only unprotected versions refer to the blob. A new upload has no references yet, so it is not obsolete. */
+static bool is_obsolete(struct blob_references *refs, struct bytes digest)
+{
+    return !has_reference(refs, RETENTION_PROTECTED, digest) &&
+           (has_reference(refs, RETENTION_RECLAIMABLE, digest) ||
+            has_reference(refs, RETENTION_EXPIRED, digest));
+}
 
 /* ---- fetching from another host ---- */
 
@@ -149,7 +225,13 @@ void blobs_get(const struct context *c, struct turn *t, const struct incoming *i
         reply_malformed(t, in, &err);
     } else {
         struct blob_copies response = blobs_count_copies(c, t, request.digest);
+        struct blob_references refs = {.catalog = &c->catalog, .turn = t};
 
+        /* Further copies follow only after the deploy, so the client must not wait for them. */
+        if (response.copies && response.copies < response.wanted &&
+            is_obsolete(&refs, request.digest))
+            response.wanted = response.copies;
+        free_references(&refs);
         blob_copies_encode(&out, &response);
         reply_send(t, in, WIRE_BLOB_COPIES, &out);
     }
@@ -278,6 +360,7 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
 {
     struct row row = {0};
     struct stored_row own;
+    struct blob_references refs = {.catalog = &c->catalog, .turn = t};
 
     while (state_walk(t->state, TABLE_ID_STORED, &row)) {
         struct bytes digest = digest_from_key(&row);
@@ -287,69 +370,33 @@ static void replicate_blobs(struct blobs *b, struct context *c, struct turn *t)
             continue;
         struct blob_copies status = blobs_count_copies(c, t, digest);
 
-        if (status.durable && status.copies < status.wanted && is_next_holder(c, t, digest))
+        if (status.durable && status.copies < status.wanted && is_next_holder(c, t, digest) &&
+            !is_obsolete(&refs, digest))
             fetch_blob(b, c, t, digest, /* transient= */ false);
     }
+    free_references(&refs);
 }
 
 /* ---- garbage collection ---- */
 
-static int compare_digests(const void *a, const void *b)
-{
-    return memcmp(a, b, BLOB_DIGEST_LEN);
-}
-
-static void add_reference(struct buf *all, struct bytes digest)
-{
-    if (digest.len == BLOB_DIGEST_LEN)
-        buf_append(all, digest.data, digest.len);
-}
-
-/* Collects the referenced digests, sorted. Includes earlier versions, because a rollback needs their files. */
-static void list_references(struct buf *all, const struct context *c, const struct turn *t)
-{
-    const struct volumes *volumes = &c->catalog.volumes;
-    struct row row = {0};
-
-    for (uint32_t k = 0; k < volumes->count; k++) {
-        if (volumes->items[k].state == VOLUME_STATE_CREATING)
-            add_reference(all, volumes->items[k].seed);
-        add_reference(all, volumes->items[k].incoming);
-    }
-    while (state_walk(t->state, TABLE_ID_SPEC, &row)) {
-        struct spec_row version;
-        struct arena mem = {0};
-        struct wire_error err;
-        bool readable = spec_row_decode(&version, row.value, &mem, &err) == 0;
-
-        for (uint32_t k = 0; readable && k < version.spec.container.mounts_n; k++) {
-            const struct mount_spec *m = &version.spec.container.mounts[k];
-
-            add_reference(all, m->content);
-            if (!volumes_find(volumes, m->volume))
-                add_reference(all, m->seed);
-        }
-        arena_deinit(&mem);
-    }
-    if (all->len)
-        qsort(all->data, all->len / BLOB_DIGEST_LEN, BLOB_DIGEST_LEN, compare_digests);
-}
-
+/* A blob is first marked unused, so that a client uploads it again instead of relying on it. */
 static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
-                       const struct buf *references)
+                       struct blob_references *refs, bool disk_pressure)
 {
     int64_t now_ms = t->wall_us / KITH_MS;
     struct stored_row row;
 
     if (!stored_rows_read(t, &c->self, digest, &row))
         return;
-    if (references->len && bsearch(digest.data, references->data, references->len / BLOB_DIGEST_LEN,
-                                   BLOB_DIGEST_LEN, compare_digests))
+    if (has_reference(refs, RETENTION_PROTECTED, digest) ||
+        (!disk_pressure && has_reference(refs, RETENTION_RECLAIMABLE, digest)))
         row.unused_ms = 0;
     else if (!row.unused_ms)
         row.unused_ms = now_ms;
-    bool expired = row.unused_ms && (now_ms - row.unused_ms) * KITH_MS >=
-                                        (row.transient ? BLOBS_KEEP_TRANSIENT : BLOBS_KEEP);
+    kith_time keep_us = disk_pressure && is_obsolete(refs, digest) ? BLOBS_GC_INTERVAL
+                        : row.transient                            ? BLOBS_KEEP_TRANSIENT
+                                                                   : BLOBS_KEEP;
+    bool expired = row.unused_ms && (now_ms - row.unused_ms) * KITH_MS >= keep_us;
 
     stored_rows_write(c, t, digest, expired ? NULL : &row);
     if (expired)
@@ -359,23 +406,22 @@ static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
                                                              .lineage = blob_lineage(digest)});
 }
 
-static void sweep_blobs(struct context *c, struct turn *t)
+static void sweep_blobs(struct context *c, struct turn *t, bool disk_pressure)
 {
     struct bytes self = ulid_bytes(&c->self);
-    struct buf local_digests = {0}, references = {0};
+    struct buf local_digests = {0};
+    struct blob_references refs = {.catalog = &c->catalog, .turn = t};
 
     for (const struct row *row = state_first(t->state, TABLE_ID_STORED, self); row;
          row = state_next(t->state, row, self))
-        add_reference(&local_digests, digest_from_key(row));
-    if (local_digests.len)
-        list_references(&references, c, t);
+        add_digest(&local_digests, digest_from_key(row));
     for (size_t at = 0; at < local_digests.len; at += BLOB_DIGEST_LEN)
-        sweep_blob(c, t, bytes_of(local_digests.data + at, BLOB_DIGEST_LEN), &references);
+        sweep_blob(c, t, bytes_of(local_digests.data + at, BLOB_DIGEST_LEN), &refs, disk_pressure);
     buf_deinit(&local_digests);
-    buf_deinit(&references);
+    free_references(&refs);
 }
 
-kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t)
+kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t, bool disk_pressure)
 {
     kith_time at_us = KITH_NEVER;
 
@@ -392,7 +438,7 @@ kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t)
         replicate_blobs(b, c, t);
     b->copies_checked = true;
     if (b->next_sweep_us && t->now_us >= b->next_sweep_us) {
-        sweep_blobs(c, t);
+        sweep_blobs(c, t, disk_pressure);
         b->next_sweep_us = 0;
     }
     if (!b->next_sweep_us && state_first(t->state, TABLE_ID_STORED, ulid_bytes(&c->self)))

@@ -7,6 +7,9 @@
  * Shipped files have BLOBS_COPIES copies on live hosts, so that a service can fail over with them. A transient blob
  * only seeds a volume, and has a single copy. A host deletes its copy after it has been unreferenced for BLOBS_KEEP, or
  * BLOBS_KEEP_TRANSIENT.
+ *
+ * Files that only unprotected versions ship (stacks/stack_contents.h) get no new copies. They count as unreferenced
+ * once those versions have expired. Under disk pressure, a host deletes them within two BLOBS_GC_INTERVAL.
  */
 #include "core/control/common/reply.h"
 #include "core/wire/gen/service.h"
@@ -48,6 +51,6 @@ void blobs_get(const struct context *c, struct turn *t, const struct incoming *i
 bool blobs_on_result(struct blobs *b, struct context *c, struct turn *t,
                      const struct event_data_moved *e);
 /* Retries, replicates and collects garbage. Returns the next deadline. */
-kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t);
+kith_time blobs_reconcile(struct blobs *b, struct context *c, struct turn *t, bool disk_pressure);
 
 #endif

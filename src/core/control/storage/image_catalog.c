@@ -1,12 +1,12 @@
 #include "core/control/storage/image_catalog.h"
 
 #include "core/control/catalog/service_status.h"
-#include "core/control/catalog/versions.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
 
 #include <stdlib.h>
+#include <string.h>
 
 bool image_catalog_row_has_image(const struct row *spec)
 {
@@ -60,32 +60,43 @@ uint32_t image_catalog_list_peers(const struct context *c, struct image_host *re
 struct listing {
     const struct turn *turn;
     struct image_usage *items;
-    uint32_t count;
+    uint32_t count, capacity;
     struct arena *mem;
 };
 
-static void add_version(struct listing *l, const struct service *s, const struct ulid *version)
+static struct listing begin_listing(const struct turn *t, struct arena *mem)
 {
-    struct arena mem = {0};
-    const struct service_spec *spec = version_spec(l->turn->state, &s->id, version, &mem);
-
-    if (spec && spec->container.image.len)
-        l->items[l->count++] =
-            (struct image_usage){.reference = image_reference_of(&spec->container, l->mem),
-                                 .is_current = ulid_equal(version, &s->row.spec),
-                                 .service = s};
-    arena_deinit(&mem);
+    return (struct listing){.turn = t,
+                            .items = arena_alloc(mem, sizeof(struct image_usage)),
+                            .capacity = 1,
+                            .mem = mem};
 }
 
-static void add_service(struct listing *l, const struct service *s)
+static void add_image(struct listing *l, struct image_usage image)
 {
-    struct ulid applied = service_applied_version(s), previous;
+    if (l->count == l->capacity) {
+        l->capacity *= 2;
+        l->items = memcpy(arena_array(l->mem, l->capacity, sizeof(image)), l->items,
+                          l->count * sizeof(image));
+    }
+    l->items[l->count++] = image;
+}
 
-    add_version(l, s, &s->row.spec);
-    if (!ulid_equal(&applied, &s->row.spec))
-        add_version(l, s, &applied);
-    if (version_find_previous(l->turn->state, &s->id, &s->row.spec, &previous))
-        add_version(l, s, &previous);
+static void add_item(void *arg, const struct stack_item *use)
+{
+    struct listing *l = arg;
+
+    /* The image of an old version can be pulled again, unless it was pushed. */
+    if (use->item.kind != SPEC_ITEM_IMAGE ||
+        (use->item.external && (use->retention != RETENTION_PROTECTED || !use->service)))
+        return;
+    add_image(l,
+              (struct image_usage){.reference = arena_bytes(l->mem, use->item.id),
+                                   .retention = use->retention,
+                                   .used_hlc = use->version_hlc,
+                                   .is_current = use->service &&
+                                                 ulid_equal(&use->version, &use->service->row.spec),
+                                   .service = use->service});
 }
 
 /* Among equal references, a current image sorts first. */
@@ -102,20 +113,99 @@ static void sort_unique(struct listing *l)
     uint32_t n = 0;
 
     qsort(l->items, l->count, sizeof(*l->items), compare_images);
-    for (uint32_t k = 0; k < l->count && n < IMAGE_CATALOG_IMAGES_MAX_ITEMS; k++) {
-        if (!n || !bytes_equal(l->items[n - 1].reference, l->items[k].reference))
-            l->items[n++] = l->items[k];
+    for (const struct image_usage *image = l->items; image < l->items + l->count; image++) {
+        if (!n || !bytes_equal(l->items[n - 1].reference, image->reference))
+            l->items[n++] = *image;
+        struct image_usage *merged = &l->items[n - 1];
+
+        if (image->retention > merged->retention)
+            merged->retention = image->retention;
+        if (image->used_hlc > merged->used_hlc)
+            merged->used_hlc = image->used_hlc;
     }
     l->count = n;
 }
 
-/* ---- holders ---- */
+static void drop_expired(struct listing *l)
+{
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < l->count && n < IMAGE_CATALOG_IMAGES_MAX_ITEMS; k++) {
+        if (l->items[k].retention != RETENTION_EXPIRED)
+            l->items[n++] = l->items[k];
+    }
+    l->count = n;
+}
 
 static int compare_to_reference(const void *reference, const void *image)
 {
     return bytes_compare(*(const struct bytes *)reference,
                          ((const struct image_usage *)image)->reference);
 }
+
+/* The listing must be sorted. */
+static struct image_usage *find_image(const struct listing *l, struct bytes reference)
+{
+    return bsearch(&reference, l->items, l->count, sizeof(*l->items), compare_to_reference);
+}
+
+/* ---- tags ---- */
+
+/* Whether the tag is superseded, and no version protects its image. */
+static bool is_obsolete(const struct listing *used, const struct pushed_tag *tag)
+{
+    const struct image_usage *image = find_image(used, tag->image);
+
+    return !tag->is_newest && image && image->used_hlc > tag->pushed_hlc &&
+           image->retention != RETENTION_PROTECTED;
+}
+
+static void add_tags(struct listing *l)
+{
+    struct pushed_tag_list tags = pushed_tags_list(l->turn->state, l->mem);
+
+    sort_unique(l);
+    const struct listing used = *l;
+
+    for (const struct pushed_tag *tag = tags.items; tag < tags.items + tags.count; tag++) {
+        if (!is_obsolete(&used, tag))
+            add_image(
+                l, (struct image_usage){.reference = tag->image, .retention = RETENTION_PROTECTED});
+    }
+    sort_unique(l);
+}
+
+static bool has_same_owner(struct bytes a, struct bytes b)
+{
+    struct image_owner x = image_reference_owner(a), y = image_reference_owner(b);
+
+    return x.kind == y.kind && bytes_equal(x.name, y.name);
+}
+
+void image_catalog_collect_tags(struct context *c, struct turn *t, struct bytes reference)
+{
+    struct arena mem = {0};
+    struct listing used = begin_listing(t, &mem);
+    struct pushed_tag_list tags = pushed_tags_list(t->state, &mem);
+    const struct pushed_tag *oldest = NULL;
+    struct image_row row;
+
+    stack_contents_walk(&c->catalog, t, /* stack= */ (struct bytes){0}, add_item, &used);
+    sort_unique(&used);
+    for (const struct pushed_tag *tag = tags.items; tag < tags.items + tags.count; tag++) {
+        if (!has_same_owner(tag->image, reference) || !is_obsolete(&used, tag))
+            continue;
+        if (!image_rows_find(&c->catalog, t, tag->image, &row, &mem))
+            (void)pushed_tags_delete(c, t, image_reference_name(tag->image));
+        else if (!oldest || tag->pushed_hlc < oldest->pushed_hlc)
+            oldest = tag;
+    }
+    if (oldest && !pushed_tags_can_put(t->state, reference))
+        (void)pushed_tags_delete(c, t, image_reference_name(oldest->image));
+    arena_deinit(&mem);
+}
+
+/* ---- holders ---- */
 
 /* Returns NULL if the row's image is not in the listing. */
 static struct image_usage *image_of(const struct listing *l, const struct row *row)
@@ -125,8 +215,7 @@ static struct image_usage *image_of(const struct listing *l, const struct row *r
     struct wire_error err;
     struct image_usage *ret = image_row_decode(&decoded, row->value, &mem, &err)
                                   ? NULL
-                                  : bsearch(&decoded.reference, l->items, l->count,
-                                            sizeof(*l->items), compare_to_reference);
+                                  : find_image(l, decoded.reference);
 
     arena_deinit(&mem);
     return ret;
@@ -185,7 +274,8 @@ static struct image_entry *build_entries(const struct listing *l, const struct c
     for (uint32_t k = 0; k < l->count; k++) {
         struct image_usage *image = &l->items[k];
 
-        entries[k] = (struct image_entry){image->reference, image->hosts, image->holder_count};
+        entries[k] = (struct image_entry){image->reference, image->hosts, image->holder_count,
+                                          image->retention == RETENTION_RECLAIMABLE};
         if (image->hosts && image_reference_is_layout(image->reference))
             entries[k].hosts_n = add_other_hosts(c, image);
     }
@@ -196,18 +286,11 @@ struct image_usage_list image_catalog_make(const struct context *c, const struct
                                            const struct ulid *services, size_t count,
                                            struct arena *mem)
 {
-    struct pushed_references pushed = pushed_tags_list_kept(t->state, services, count, mem);
-    struct listing l = {t, arena_array(mem, 3 * count + pushed.count + 1, sizeof(*l.items)), 0,
-                        mem};
+    struct listing l = begin_listing(t, mem);
 
-    for (size_t k = 0; k < pushed.count; k++)
-        l.items[l.count++] = (struct image_usage){.reference = pushed.items[k]};
-    for (size_t k = 0; k < count; k++) {
-        const struct service *s = catalog_get(&c->catalog, &services[k]);
-
-        if (s && s->has_row)
-            add_service(&l, s);
-    }
-    sort_unique(&l);
+    for (size_t k = 0; k < count; k++)
+        stack_contents_walk_service(&c->catalog, t, &services[k], add_item, &l);
+    add_tags(&l);
+    drop_expired(&l);
     return (struct image_usage_list){{build_entries(&l, c), l.count}, l.items};
 }

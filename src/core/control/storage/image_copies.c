@@ -235,6 +235,8 @@ static uint64_t budget_left(const struct context *c, const struct turn *t,
 static kith_time prefetch_delay(const struct context *c, const struct turn *t,
                                 const struct image_usage *image, uint64_t *budget)
 {
+    if (image->retention != RETENTION_PROTECTED)
+        return KITH_NEVER;
     if (image_reference_is_pushed(image->reference) && !image->is_local &&
         image->holder_count == 1) {
         uint32_t hosts_ahead = own_rank(c, image);
@@ -336,6 +338,7 @@ static void send_catalog(struct image_copies *images, struct context *c, struct 
 
     image_catalog_encode(&encoded, &usages.catalog);
     images->catalog_task_id = start_image_task(c, t, IMAGES_TASK_CATALOG, buf_bytes(&encoded));
+    images->catalog_hash = hash64(buf_bytes(&encoded));
     images->catalog_sent_us = t->now_us;
     images->catalog_stale = false;
     plan_prefetches(images, c, t, &usages);
@@ -343,7 +346,8 @@ static void send_catalog(struct image_copies *images, struct context *c, struct 
     arena_deinit(&mem);
 }
 
-static void store_inventory(struct context *c, struct turn *t, const struct event_data_moved *e)
+static void store_inventory(struct image_copies *images, struct context *c, struct turn *t,
+                            const struct event_data_moved *e)
 {
     struct arena mem = {0};
     struct image_inventory inventory;
@@ -352,9 +356,24 @@ static void store_inventory(struct context *c, struct turn *t, const struct even
     if (e->why.len)
         effect_log(t->out, LOG_WARN_, BYTES_FMT, BYTES_ARG(e->why));
     if (members_feature_level(c->catalog.members) >= FEATURE_IMAGES &&
-        image_inventory_decode(&inventory, e->result, &mem, &err) == 0)
+        image_inventory_decode(&inventory, e->result, &mem, &err) == 0) {
+        images->disk_pressure = inventory.disk_pressure;
         image_rows_write(c, t, &inventory);
+    }
     arena_deinit(&mem);
+}
+
+/* Other data may keep the disk under pressure, so the task is repeated only after a change or a long pause. */
+static void reclaim_space(struct image_copies *images, struct context *c, struct turn *t,
+                          struct bytes inventory)
+{
+    uint64_t hash = images->catalog_hash ^ hash64(inventory);
+
+    if (hash == images->reclaimed_hash && t->now_us < images->reclaimed_us + IMAGE_COPIES_REFRESH)
+        return;
+    images->reclaimed_hash = hash;
+    images->reclaimed_us = t->now_us;
+    images->prune_task_id = start_image_task(c, t, IMAGES_TASK_RECLAIM, (struct bytes){0});
 }
 
 void image_copies_on_result(struct image_copies *images, struct context *c, struct turn *t,
@@ -362,11 +381,14 @@ void image_copies_on_result(struct image_copies *images, struct context *c, stru
 {
     if (images->catalog_task_id && e->number == images->catalog_task_id) {
         images->catalog_task_id = 0;
-        store_inventory(c, t, e);
-        if (images->prune_due && !images->catalog_stale) { /* the store has the latest catalog */
-            images->prune_due = false;
+        store_inventory(images, c, t, e);
+        if (images->catalog_stale) /* the store must have the latest catalog to remove images */
+            return;
+        if (images->prune_due)
             images->prune_task_id = start_image_task(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
-        }
+        else if (images->disk_pressure && c->caught_up && !e->why.len)
+            reclaim_space(images, c, t, e->result);
+        images->prune_due = false;
         return;
     }
     images->catalog_stale |= images->prune_task_id && e->number == images->prune_task_id;

@@ -12,8 +12,8 @@
  * failover prefers them (placement/host_select.c). An image on only one live host is always copied to a second.
  * Candidates try in rendezvous hash order with staggered delays, because the first may be unable to run containers.
  *
- * A pushed image has no other source, so it is copied immediately, even if only a tag or an earlier version refers to
- * it.
+ * A pushed image has no other source, so it is copied immediately, even if only a tag or an earlier version protects
+ * it. While the inventory reports disk pressure, the store removes unprotected images.
  *
  * In a cluster without images, this module uses no memory, timers or effects.
  */
@@ -51,7 +51,11 @@ struct image_copies {     /* valid when zeroed */
     uint64_t catalog_task_id;  /* identifies the catalog request in flight; 0 if none */
     kith_time catalog_sent_us; /* when the last catalog was sent */
     bool prune_due;
-    uint64_t prune_task_id; /* identifies the last prune request */
+    uint64_t prune_task_id; /* identifies the last prune or reclaim task */
+    bool disk_pressure;     /* according to the last inventory */
+    /* Checksums of the last catalog, and of the catalog and inventory that the last reclaim task started with. */
+    uint64_t catalog_hash, reclaimed_hash;
+    kith_time reclaimed_us;
     struct image_prefetch *prefetches;
 };
 

@@ -100,9 +100,11 @@ void image_list_respond(const struct context *c, struct turn *t, const struct in
 
     add_hosts(&all, c, t, &mem);
     add_services(&all, c, &mem);
-    for (uint32_t k = 0; k < kept->catalog.images_n; k++)
-        add_fact(&all,
-                 (struct image_fact){.reference = kept->items[k].reference, .in_catalog = true});
+    for (uint32_t k = 0; k < kept->catalog.images_n; k++) {
+        if (kept->items[k].retention == RETENTION_PROTECTED)
+            add_fact(&all, (struct image_fact){.reference = kept->items[k].reference,
+                                               .in_catalog = true});
+    }
     struct image_fact *facts = (struct image_fact *)all.data;
     size_t n = all.len / sizeof(*facts);
     struct image_info *images = arena_array(&mem, n, sizeof(*images));

@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/image_rows.h"
 #include "core/control/common/reply.h"
+#include "core/control/storage/image_catalog.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/wire/gen/push.h"
 #include "lib/base/mem.h"
@@ -148,6 +149,8 @@ static bool handle_push_image(struct push_context *ctx)
         return false;
     if (!admit_request(ctx, order.request.reference))
         return true;
+    if (!order.request.layers_n) /* the first request of a push */
+        image_catalog_collect_tags(ctx->c, ctx->t, order.request.reference);
     if (!pushed_tags_can_put(ctx->t->state, order.request.reference)) {
         turn_fail(ctx->t, ctx->in, FAIL_CODE_REJECTED,
                   "an owner has at most %u pushed tags: remove some with `kith push --untag`",

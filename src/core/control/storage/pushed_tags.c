@@ -73,19 +73,24 @@ static struct bytes key_prefix(struct bytes reference, size_t len, struct arena 
         arena_printf(mem, "%c%.*s", STACK_PUSHED_TAG, (int)len, (const char *)reference.data));
 }
 
+/* Returns pushed:OWNER/NAME: for a reference without a digest. */
+static struct bytes strip_tag(struct bytes reference)
+{
+    while (reference.len && reference.data[reference.len - 1] != ':')
+        reference.len--;
+    return reference;
+}
+
 struct bytes pushed_tags_find_previous(const struct state *state, struct bytes reference,
                                        struct arena *mem)
 {
     struct image_metadata image;
     struct bytes ret = {0};
     uint64_t newest = 0;
-    size_t len = reference.len;
 
     if (read_tag(state, reference, &image, mem))
         return pushed_tags_pinned_ref(&image, mem);
-    while (len && reference.data[len - 1] != ':')
-        len--;
-    struct bytes prefix = key_prefix(reference, len, mem);
+    struct bytes prefix = key_prefix(reference, strip_tag(reference).len, mem);
 
     TAGS_FOREACH(row, state, prefix)
     {
@@ -150,48 +155,42 @@ bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes referenc
     return found;
 }
 
-static void collect_version_images(struct buf *found, const struct state *state,
-                                   const struct ulid *service, struct arena *mem)
+/* The list is in key order, so the tags of one name are adjacent. */
+static void mark_newest(struct pushed_tag_list list)
 {
-    struct bytes prefix = ulid_bytes(service);
+    struct pushed_tag *newest = NULL;
 
-    for (const struct row *row = state_first(state, TABLE_ID_SPEC, prefix); row;
-         row = state_next(state, row, prefix)) {
-        struct arena scratch = {0};
-        struct spec_row version;
-        struct wire_error err;
-
-        if (spec_row_decode(&version, row->value, &scratch, &err) == 0 &&
-            image_reference_is_pushed(version.spec.container.image)) {
-            struct bytes reference = image_reference_of(&version.spec.container, mem);
-
-            buf_append(found, &reference, sizeof(reference));
+    for (struct pushed_tag *tag = list.items; tag < list.items + list.count; tag++) {
+        if (newest && bytes_equal(strip_tag(image_reference_name(newest->image)),
+                                  strip_tag(image_reference_name(tag->image)))) {
+            if (tag->pushed_hlc < newest->pushed_hlc)
+                continue;
+            newest->is_newest = false;
         }
-        arena_deinit(&scratch);
+        newest = tag;
+        tag->is_newest = true;
     }
 }
 
-struct pushed_references pushed_tags_list_kept(const struct state *state,
-                                               const struct ulid *services, size_t count,
-                                               struct arena *mem)
+struct pushed_tag_list pushed_tags_list(const struct state *state, struct arena *mem)
 {
     struct bytes prefix = bytes_of(kind, sizeof(kind));
-    struct buf found = {0};
+    size_t capacity = 1;
 
     TAGS_FOREACH(row, state, prefix)
     {
-        struct bytes reference = read_pinned_ref(row, mem);
-
-        if (reference.len)
-            buf_append(&found, &reference, sizeof(reference));
+        capacity++;
     }
-    for (size_t i = 0; i < count; i++)
-        collect_version_images(&found, state, &services[i], mem);
-    struct bytes *items = arena_alloc(mem, found.len + sizeof(*items));
-    struct pushed_references ret = {items, found.len / sizeof(*items)};
+    struct pushed_tag_list list = {.items = arena_array(mem, capacity, sizeof(*list.items))};
 
-    if (found.len)
-        memcpy(items, found.data, found.len);
-    buf_deinit(&found);
-    return ret;
+    TAGS_FOREACH(row, state, prefix)
+    {
+        struct pushed_tag tag = {.image = read_pinned_ref(row, mem),
+                                 .pushed_hlc = row->version.minor};
+
+        if (tag.image.len)
+            list.items[list.count++] = tag;
+    }
+    mark_newest(list);
+    return list;
 }

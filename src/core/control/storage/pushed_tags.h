@@ -37,15 +37,18 @@ void pushed_tags_put(struct context *c, struct turn *t, const struct image_metad
 /* Returns false if there is no such tag. */
 bool pushed_tags_delete(struct context *c, struct turn *t, struct bytes reference);
 
-struct pushed_references {
-    const struct bytes *items; /* pinned; may contain duplicates */
+struct pushed_tag {
+    struct bytes image; /* the pinned reference */
+    uint64_t pushed_hlc;
+    bool is_newest; /* among the tags with the same owner and name */
+};
+
+struct pushed_tag_list {
+    struct pushed_tag *items;
     size_t count;
 };
 
-/* The pushed images that a tag or any stored version of these services refers to. They have no other source, so
- * hosts keep them all. Allocates in `mem`. */
-struct pushed_references pushed_tags_list_kept(const struct state *state,
-                                               const struct ulid *services, size_t count,
-                                               struct arena *mem);
+/* Allocates in `mem`. */
+struct pushed_tag_list pushed_tags_list(const struct state *state, struct arena *mem);
 
 #endif

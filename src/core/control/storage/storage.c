@@ -63,7 +63,9 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
         s->backups.tick_due = c->dirty = true;
     if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
         c->dirty = true;
-    if (row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
+    /* A new version may protect an old blob again. */
+    if (row->table == TABLE_ID_SPEC || row->table == TABLE_ID_MEMBER ||
+        row->table == TABLE_ID_VERDICT)
         s->blobs.copies_checked = false;
     /* Only a blob's key is longer than a node id plus a volume id. */
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
@@ -111,7 +113,8 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     backup_runs_reconcile(&s->backups, locals, c, t);
     s->deadline_us =
         kith_time_min(w.deadline_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
-    s->deadline_us = kith_time_min(s->deadline_us, blobs_reconcile(&s->blobs, c, t));
+    s->deadline_us =
+        kith_time_min(s->deadline_us, blobs_reconcile(&s->blobs, c, t, s->images.disk_pressure));
     s->deadline_us =
         kith_time_min(s->deadline_us, image_copies_reconcile(&s->images, locals, c, t));
 }

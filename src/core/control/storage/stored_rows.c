@@ -1,7 +1,5 @@
 #include "core/control/storage/stored_rows.h"
 
-#include "core/control/host/volume_mounts.h"
-
 bool stored_rows_read(const struct turn *t, const struct ulid *node, struct bytes object_id,
                       struct stored_row *ret)
 {

@@ -95,6 +95,7 @@ unit_modules = [
     'stacks/migrations',
     'stacks/release_seeds',
     'stacks/releases',
+    'stacks/stack_contents',
     'stacks/start_order',
     'storage/copies',
     'storage/copy_seeds',

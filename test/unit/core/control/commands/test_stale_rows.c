@@ -2,6 +2,7 @@
 #include "core/control/commands/stale_rows.h"
 
 #include "command_helpers.h"
+#include "core/control/stacks/stack_contents.h"
 
 static struct table_info table(struct world *w, const char *name)
 {
@@ -75,13 +76,13 @@ static void only_unreferenced_rows_are_collected(void **state)
     days_pass(w, 1);
     assert_int_equal(stale(w, "collect"), 1); /* the count; commands refer to all else */
     days_pass(w, 30);
-    assert_int_equal(table(w, "spec").stale, 8 - STALE_KEEP_VERSIONS);
+    assert_int_equal(table(w, "spec").stale, 8 - STACK_CONTENTS_GOOD_VERSIONS);
     assert_int_equal(table(w, "name").stale, 1); /* www; user needs web */
     (void)change(w, CHANGE(COLLECT, "", .cascade = false));
     assert_int_equal(stale(w, ""), 0);
     assert_true(table(w, "service").rows == 3 && table(w, "count").rows == 3 &&
                 table(w, "data").rows == 1);
-    assert_int_equal(table(w, "spec").rows, STALE_KEEP_VERSIONS + 2);
+    assert_int_equal(table(w, "spec").rows, STACK_CONTENTS_GOOD_VERSIONS + 2);
     assert_true(world_service(w, 2, "web") && !world_service(w, 2, "www"));
     (void)change(w, CHANGE(ROLLBACK, "shop", .cascade = false));
     assert_int_equal(world_running(w, "db"), 1);

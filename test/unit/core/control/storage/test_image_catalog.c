@@ -49,21 +49,21 @@ static struct image_usage_list catalog_of_first(struct world *w)
     return ret;
 }
 
-static void test_a_stopped_service_names_its_image_and_that_of_its_rollback(void **state)
+static void test_a_stopped_service_names_its_image_and_those_of_its_rollbacks(void **state)
 {
     (void)state;
     struct world *w = world_new(1);
 
-    for (int number = 1; number <= 3; number++)
+    for (int number = 1; number <= 6; number++)
         apply(w, "app:1", number);
     world_change(w, 0, COMMAND_KIND_STOP, "web", 0, /* cascade= */ false);
     world_pass(w, 30 * KITH_SEC);
     struct image_usage_list named = catalog_of_first(w);
 
-    assert_int_equal(named.catalog.images_n, 2);
+    assert_int_equal(named.catalog.images_n, STACK_CONTENTS_GOOD_VERSIONS);
     assert_true(bytes_equal(named.items[0].reference, pinned(w, "app:1", 2)));
-    assert_true(bytes_equal(named.items[1].reference, pinned(w, "app:1", 3)));
-    assert_true(!named.items[0].is_current && named.items[1].is_current);
+    assert_true(bytes_equal(named.items[4].reference, pinned(w, "app:1", 6)));
+    assert_true(!named.items[0].is_current && named.items[4].is_current);
     world_free(w);
 }
 
@@ -118,7 +118,7 @@ static void test_the_same_tag_without_a_digest_is_no_new_version(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        cmocka_unit_test(test_a_stopped_service_names_its_image_and_that_of_its_rollback),
+        cmocka_unit_test(test_a_stopped_service_names_its_image_and_those_of_its_rollbacks),
         cmocka_unit_test(test_only_live_hosts_with_the_same_reference_are_asked),
         cmocka_unit_test(test_for_a_layout_the_holders_come_before_all_other_hosts),
         cmocka_unit_test(test_the_same_tag_without_a_digest_is_no_new_version),
