@@ -67,14 +67,13 @@ def a_snapshot_on_request_is_restored(cluster):
 
 
 def a_failed_snapshot_is_reported(cluster):
-    """The new version starts without it, and a rollback with data is refused."""
+    """The update is rolled back, and the previous version starts again."""
     [saved] = cluster.home("db").in_pool("*/saved")
     sh("chattr", "+i", saved)
     update(cluster, "6")
     sh("chattr", "-i", saved)
     wait("the failure", lambda: snapshots(cluster, reason="update", state="failed"), 60)
-    said = cluster.refusal("rollback", "db", "--with-data")
-    expect_in(said, "has failed", said)
+    wait("the verdict", lambda: "the snapshot before the update has failed" in str(cluster.running()[0].ask("rollout", "db")), 60)
 
 
 def the_standby_follows_a_rollback(cluster):

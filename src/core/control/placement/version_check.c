@@ -237,6 +237,17 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
         roll_back_version(c, t, s, p.unhealthy_new);
 }
 
+bool version_check_reject(struct context *c, struct turn *t, const struct service *s,
+                          const char *why)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+
+    if (!spec || spec->rollback_ms == UINT32_MAX || !needs_verdict(t, s))
+        return false;
+    write_verdict(c, t, s, (struct version_row){.bad = true, .why = bytes_str(why)});
+    return true;
+}
+
 /* ---- failures seen by the mesh ---- */
 
 /* Whether the process changed within the rollback window, and an earlier version exists. Otherwise the update is not

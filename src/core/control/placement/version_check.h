@@ -62,6 +62,10 @@ void rollback_timers_deinit(struct rollback_timers *timers);
 /* Called by the coordinator of an active service. Lowers *at_us to the next deadline. */
 void version_check_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                              const struct service *s, kith_time *at_us);
+/* Marks the current version bad before it has started. Returns false, and does nothing, if it has a verdict or no
+ * predecessor, or if its automatic rollback is off. */
+bool version_check_reject(struct context *c, struct turn *t, const struct service *s,
+                          const char *why);
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
 void version_check_on_mesh_status(const struct scheduler *scheduler, struct context *c,
                                   struct turn *t, const struct mesh_status *status);

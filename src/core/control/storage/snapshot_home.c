@@ -5,6 +5,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/placement/version_check.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/pool_ops.h"
@@ -13,8 +14,7 @@
 
 #include <string.h>
 
-#define TIMEOUT_MESSAGE                                                                            \
-    "the pool has not answered in time, and the new version has started without it"
+#define TIMEOUT_MESSAGE "the pool has not answered in time"
 
 static const struct ulid zero_id;
 
@@ -131,6 +131,31 @@ static struct volume_snapshot *add_service_snapshot(struct set_ctx *ctx, const s
                                                .source = source ? *source : zero_id});
 }
 
+static bool is_manual_rollback(struct set_ctx *ctx, const struct service *s)
+{
+    const struct state *state = ctx->w->turn->state;
+    struct ulid id = version_command(state, &s->id, &s->row.spec);
+    const struct row *row = state_get(state, TABLE_ID_COMMAND, ulid_bytes(&id));
+    struct command_row command;
+    struct wire_error err;
+
+    return row && command_row_decode(&command, row->value, &ctx->editor.mem, &err) == 0 &&
+           (command.kind == COMMAND_KIND_ROLLBACK || command.kind == COMMAND_KIND_UNDO);
+}
+
+/* Rolls back an update that has no snapshot, because its changes to the data could not be undone. Returns false if
+ * the version must start anyway: it may have used the data already, or the user is recovering from another one. */
+static bool reject_update(struct set_ctx *ctx, const struct service *s, const char *error)
+{
+    return snapshot_version_of(&ctx->editor.row, &s->id) && !is_manual_rollback(ctx, s) &&
+           version_check_reject(
+               ctx->w->context, ctx->w->turn, s,
+               arena_printf(&ctx->editor.mem,
+                            "the snapshot before the update has failed: %s. Try again, or "
+                            "turn off the automatic rollback to update without a snapshot",
+                            error));
+}
+
 /* The error of the last failed attempt, or NULL if there is none or a retry is due. */
 static const char *recent_failure(struct set_ctx *ctx, const struct service *s)
 {
@@ -164,7 +189,7 @@ static void begin_rollback(struct set_ctx *ctx, const struct service *s, const s
 }
 
 /* Begins a pending rollback, or admits the version if it needs no snapshot. Otherwise requests the snapshot once an
- * instance is about to start and none is stopping. If the row is full, admits without a snapshot. */
+ * instance is about to start and none is stopping. */
 static void try_admit(struct set_ctx *ctx, const struct service *s)
 {
     struct ulid source = pending_restore(ctx, s);
@@ -175,7 +200,8 @@ static void try_admit(struct set_ctx *ctx, const struct service *s)
     else if (summary.started || !ctx->keep_count || !is_update(ctx, s))
         snapshot_editor_admit(&ctx->editor, &s->id, &s->row.spec);
     else if (summary.pending && !summary.stopping && !snapshot_find_creating(&ctx->editor.row) &&
-             !add_service_snapshot(ctx, s, NULL))
+             !add_service_snapshot(ctx, s, NULL) &&
+             !reject_update(ctx, s, "the volume has too many snapshots"))
         snapshot_editor_admit(&ctx->editor, &s->id, &s->row.spec);
 }
 
@@ -208,7 +234,7 @@ static bool needs_label(const struct set_ctx *ctx)
     return false;
 }
 
-static void admit_without_snapshot(struct set_ctx *ctx, const struct service *s)
+static void abandon_snapshot(struct set_ctx *ctx, const struct service *s)
 {
     struct volume_snapshot *creating = snapshot_editor_find_creating(&ctx->editor);
 
@@ -219,6 +245,8 @@ static void admit_without_snapshot(struct set_ctx *ctx, const struct service *s)
             creating = add_service_snapshot(ctx, s, /* source= */ NULL);
         if (creating)
             snapshot_editor_set_failed(&ctx->editor, creating, TIMEOUT_MESSAGE);
+        if (reject_update(ctx, s, TIMEOUT_MESSAGE))
+            return;
     }
     snapshot_editor_admit(&ctx->editor, &s->id, &s->row.spec);
 }
@@ -241,7 +269,7 @@ static void enforce_timeouts(struct set_ctx *ctx)
             tasks_get(ctx->w->tasks, ctx->w->turn, TASK_SNAPSHOT_TIMER, &s->id, &s->row.spec);
 
         if (volume_ctx_check_deadline(ctx->w, wait->updated_us + SNAPSHOT_TIMEOUT))
-            admit_without_snapshot(ctx, s);
+            abandon_snapshot(ctx, s);
     }
 }
 
@@ -391,7 +419,12 @@ static void finish_snapshot(struct set_ctx *ctx, struct volume_snapshot *s, cons
         snapshot_editor_set_failed(&ctx->editor, s, why);
     else
         snapshot_editor_set_ready(&ctx->editor, s);
-    if (!why || !is_restore(s))
+    const struct service *service = catalog_get(&ctx->w->context->catalog, &s->service);
+    bool rejected = why && s->reason == SNAPSHOT_REASON_UPDATE && service &&
+                    ulid_equal(&s->next_version, &service->row.spec) &&
+                    reject_update(ctx, service, why);
+
+    if (!rejected && (!why || !is_restore(s)))
         admit_after_snapshot(ctx, s);
     if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->keep_count)
         snapshot_editor_prune(&ctx->editor, ctx->keep_count);

@@ -9,7 +9,7 @@
  * restarted daemon repeats unfinished work. The row does not change while the task runs.
  *
  * A new version of a service is admitted (allowed to use the data) only after a snapshot. If the snapshot fails or
- * times out, the row records that, and the version starts anyway. A rollback to a snapshot waits for the restore
+ * times out, the row records that, and the update is rolled back. A rollback to a snapshot waits for the restore
  * without a timeout. The admitted versions are also stored with the data, in a record called the label. So after a
  * failover, the new home knows whether its copy predates the restore.
  */

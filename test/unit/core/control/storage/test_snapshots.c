@@ -7,18 +7,38 @@
 /* The model runs a snapshot_order as a pool_order without a task. */
 #define SAVING POOL_TASK_BIT(POOL_TASK_GROW)
 
-static void apply(struct world *w, const char *image)
+static void apply_with_rollback(struct world *w, const char *image, uint32_t rollback_ms)
 {
     struct service_spec spec = cluster_spec(w, "db", "a", 1, /* manual= */ false);
     struct copies_spec policy = *spec.copies;
 
     policy.snapshots = 2;
     spec.copies = &policy;
+    spec.rollback_ms = rollback_ms;
     spec.container.image = bytes_str(image);
     world_apply(w, 0, &spec, 1);
     assert_true(world_done(w));
     world_pass(w, KITH_MIN);
     assert_int_equal(world_running(w, "db"), 1);
+}
+
+static void apply(struct world *w, const char *image)
+{
+    apply_with_rollback(w, image, /* rollback_ms= */ 0);
+}
+
+static const struct service_spec *current_spec(struct world *w)
+{
+    return service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "db"));
+}
+
+static bool runs_image(struct world *w, const char *image)
+{
+    const struct service *s = world_service(w, 0, "db");
+
+    return world_running(w, "db") == 1 &&
+           bytes_equal_str(current_spec(w)->container.image, image) &&
+           ulid_equal(instance_spec(service_first_instance(s)), &s->row.spec);
 }
 
 static struct world *begin(void)
@@ -67,7 +87,7 @@ static void test_only_the_newest_snapshots_are_kept(void **state)
     cluster_free(w);
 }
 
-static void test_a_failed_snapshot_does_not_count(void **state)
+static void test_a_failed_snapshot_fails_the_update(void **state)
 {
     (void)state;
     struct world *w = begin();
@@ -76,8 +96,14 @@ static void test_a_failed_snapshot_does_not_count(void **state)
     pool_disks_settings(w)->failing[home] = SAVING;
     apply(w, "three");
     assert_int_equal(count_snapshots(w, "failed"), 1);
+    assert_true(runs_image(w, "two"));
+    apply_with_rollback(w, "three", UINT32_MAX);
+    assert_true(runs_image(w, "three"));
     assert_false(roll_back(w, 0));
     assert_true(world_refused(w, "no space left"));
+    world_change(w, 0, COMMAND_KIND_ROLLBACK, "db", 0, /* cascade= */ false);
+    world_pass(w, KITH_MIN);
+    assert_true(runs_image(w, "two"));
     cluster_free(w);
 }
 
@@ -89,6 +115,7 @@ static void test_a_slow_snapshot_is_given_up(void **state)
     pool_disks_settings(w)->slowdown = 10000;
     apply(w, "three");
     assert_int_equal(count_snapshots(w, "failed"), 1);
+    assert_true(runs_image(w, "two"));
     cluster_free(w);
 }
 
@@ -218,7 +245,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
-        cmocka_unit_test(test_a_failed_snapshot_does_not_count),
+        cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
         cmocka_unit_test(test_a_rollback_warns_when_it_removes_the_copies),
         cmocka_unit_test(test_a_slow_snapshot_is_given_up),
