@@ -6,6 +6,7 @@
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/validate.h"
 #include "core/control/commands/validate_network.h"
+#include "core/control/commands/validate_volumes.h"
 #include "core/control/control_internal.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/dedicated_uid.h"
@@ -179,6 +180,27 @@ static bool reclaim_names_and_ports(struct cmd_txn *cmd, struct service_spec *sp
     return ok;
 }
 
+/* A rollback of the code keeps the current backups, copies and snapshots. The exceptions are settings that are
+ * invalid for the old version, and a rollback that would otherwise change nothing. */
+static void keep_data_protection(struct cmd_txn *cmd, const struct service *s,
+                                 const struct service_spec *current, struct service_spec *next)
+{
+    struct service_spec settings, kept = *next;
+    struct validate_error why = {0};
+
+    wire_copy(&cmd->mem, &service_spec_struct, &settings,
+              &(struct service_spec){.backup = current->backup, .copies = current->copies});
+    if (settings.backup)
+        kept.backup = settings.backup;
+    if (settings.copies)
+        kept.copies = settings.copies;
+    if (!new_version_matches_current(cmd, s, &kept) &&
+        validate_volumes(&cmd->control->context.catalog,
+                         &(struct apply){.specs = &kept, .specs_n = 1}, &why))
+        *next = kept;
+    buf_deinit(&why.text);
+}
+
 bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const struct ulid *version,
                            bool with_data)
 {
@@ -204,6 +226,7 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
     }
     struct service_spec next = new_version_inherit(cmd, s, spec);
 
+    keep_data_protection(cmd, s, current, &next);
     /* A rollback keeps the confinement if that version uses the host's network. */
     if (current->network.confined)
         next.network.confined = next.network.mode == NETWORK_MODE_HOST;

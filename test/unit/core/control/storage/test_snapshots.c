@@ -223,12 +223,13 @@ static void test_a_failover_does_not_undo_a_restore(void **state)
     }
 }
 
-static void test_a_rollback_warns_when_it_removes_the_copies(void **state)
+static void test_a_rollback_keeps_the_copies_unless_they_are_the_only_change(void **state)
 {
     (void)state;
     struct world *w = cluster_new(3);
     struct service_spec spec = cluster_spec(w, "db", "a", 0, /* manual= */ false);
 
+    spec.container.image = bytes_str("two");
     world_apply(w, 0, &spec, 1);
     world_pass(w, KITH_MIN);
     apply(w, "two");
@@ -238,6 +239,12 @@ static void test_a_rollback_warns_when_it_removes_the_copies(void **state)
 
     assert_non_null(
         strstr(arena_str(&w->kept, answer->text), "warning: that version has no standby copies"));
+    world_pass(w, KITH_MIN);
+    apply(w, "three");
+    world_change(w, 0, COMMAND_KIND_ROLLBACK, "db", 0, /* cascade= */ false);
+    world_pass(w, KITH_MIN);
+    assert_true(runs_image(w, "two"));
+    assert_non_null(current_spec(w)->copies);
     cluster_free(w);
 }
 
@@ -247,7 +254,7 @@ int main(void)
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
         cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
-        cmocka_unit_test(test_a_rollback_warns_when_it_removes_the_copies),
+        cmocka_unit_test(test_a_rollback_keeps_the_copies_unless_they_are_the_only_change),
         cmocka_unit_test(test_a_slow_snapshot_is_given_up),
         cmocka_unit_test(test_a_restore_is_done_once_whenever_the_daemon_restarts),
         cmocka_unit_test(test_a_copy_from_before_the_restore_is_not_used),
