@@ -544,17 +544,24 @@ size_t members_count(const struct members *m)
     return m->count;
 }
 
-uint32_t members_feature_level(const struct members *m)
+const struct member *members_find_oldest_release(const struct members *m)
 {
-    uint32_t lowest = UINT32_MAX;
+    const struct member *oldest = NULL;
 
     for (const struct member *at = members_first(m); at; at = members_next(m, at)) {
         bool counts = at->row && !at->forgotten && at->state != MEMBER_STATE_LEFT;
 
-        if (counts && at->row->feature_level < lowest)
-            lowest = at->row->feature_level;
+        if (counts && (!oldest || at->row->feature_level < oldest->row->feature_level))
+            oldest = at;
     }
-    return lowest == UINT32_MAX ? 0 : lowest;
+    return oldest;
+}
+
+uint32_t members_feature_level(const struct members *m)
+{
+    const struct member *oldest = members_find_oldest_release(m);
+
+    return oldest ? oldest->row->feature_level : 0;
 }
 
 void members_use_path(struct members *m, const struct ulid *id, uint32_t path)

@@ -130,6 +130,8 @@ size_t members_count(const struct members *m);
 /* Returns the lowest feature level among the members, ignoring those that have left or are forgotten; 0 if there are
  * none. */
 uint32_t members_feature_level(const struct members *m);
+/* Returns a member that has that level, or NULL if there is none. */
+const struct member *members_find_oldest_release(const struct members *m);
 /* Returns the wall-clock time until which the member counts as restarting, or 0 if it is not restarting. */
 kith_time members_restart_deadline(const struct members *m, const struct member *member);
 /* A member can advertise several network paths. Path n consists of the n-th address of each role. Returns the number

@@ -142,6 +142,21 @@ static void warn_of_references(struct cmd_txn *cmd, const struct apply *request)
     }
 }
 
+/* Names a host whose old release turns off a safeguard for the whole cluster. A dead host counts too. */
+static void warn_of_old_host(struct cmd_txn *cmd, const struct apply *request)
+{
+    const struct member *m = members_find_oldest_release(cmd->control->context.catalog.members);
+    bool has_image = false;
+
+    for (uint32_t k = 0; k < request->specs_n; k++)
+        has_image = has_image || request->specs[k].container.image.len;
+    if (!m || m->row->feature_level >= (has_image ? FEATURE_IMAGES : FEATURE_VERSIONS))
+        return;
+    buf_printf(&cmd->text, "; warning: %s until the host " BYTES_FMT " is upgraded or forgotten",
+               has_image ? "image tags are not pinned" : "failed updates are not rolled back",
+               BYTES_ARG(m->row->name));
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -159,6 +174,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         deploy_finish(cmd, &d, &release);
         release_draft_commit(&release);
         warn_of_references(cmd, request);
+        warn_of_old_host(cmd, request);
         cmd_txn_accept(cmd);
     } else {
         if (why.service.len)

@@ -549,7 +549,12 @@ static void test_nothing_is_decided_until_all_members_know_the_table(void **stat
     world_crash(w, 2);
     world_restart(w, 2);
     world_until(w, world_healthy(w, 0, "api") == 3, 20 * KITH_SEC);
-    apply(w, world_mode("api", 3, "sick"));
+    struct service_spec sick = world_mode("api", 3, "sick");
+    const struct changed *response =
+        world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &sick, .specs_n = 1});
+
+    assert_non_null(strstr(arena_str(&w->kept, response->text),
+                           "not rolled back until the host c is upgraded"));
     world_run(w, 2 * ROLLBACK_DEFAULT_TIMEOUT);
     assert_int_equal(world_with(w, "api", "MODE=sick"), 1);
     for (unsigned k = 0; k < 3; k++)
