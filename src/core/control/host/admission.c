@@ -2,6 +2,7 @@
 
 #include "core/control/common/context.h"
 #include "core/control/placement/devices.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/affinity.h"
 
 bool admission_is_reserving(const struct local_instance *i, const struct local_instance *except)
@@ -115,4 +116,11 @@ bool admission_admit(const struct local_instances *locals, const struct context 
         return false;
     }
     return admission_assign_devices(locals, c, i);
+}
+
+bool admission_readmit(const struct local_instances *locals, const struct context *c,
+                       struct local_instance *i)
+{
+    return spec_is_stateful(i->spec) ? admission_assign_devices(locals, c, i)
+                                     : admission_admit(locals, c, i);
 }

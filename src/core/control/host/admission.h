@@ -19,6 +19,10 @@ bool admission_affinity_ok(const struct local_instances *locals, const struct co
 /* Checks CPU, memory and disk, and assigns devices. Returns false if the instance does not fit. */
 bool admission_admit(const struct local_instances *locals, const struct context *c,
                      struct local_instance *i);
+/* Like admission_admit(), for an instance that was admitted before. One with data may overcommit the host, because it
+ * cannot start elsewhere. */
+bool admission_readmit(const struct local_instances *locals, const struct context *c,
+                       struct local_instance *i);
 /* Assigns the requested devices; false if they are not available. Call before each start, since the specification
  * may have changed. */
 bool admission_assign_devices(const struct local_instances *locals, const struct context *c,

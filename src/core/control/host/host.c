@@ -295,7 +295,7 @@ static void reconcile_idle(struct scheduler *scheduler, struct local_instances *
         i->done = false; /* or the last exit would count as the result of the next process */
         restart_reset_history(&i->exit_history);
         i->retry_us = t->now_us;
-        if (!admission_affinity_ok(locals, c, i) || !admission_admit(locals, c, i)) {
+        if (!admission_affinity_ok(locals, c, i) || !admission_readmit(locals, c, i)) {
             lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
             return;
         }
