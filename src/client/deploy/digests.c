@@ -1,11 +1,16 @@
 #include "client/deploy/digests.h"
 
+#include "core/wire/container_rules.h"
 #include "core/wire/gen/image.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
+#include "formats/spec/signals.h"
 #include "workload/image/image_inspect.h"
 
+#include <signal.h>
+
+#define INSPECT_TIMEOUT_S 5 /* only for warnings */
 #define APPLY_TIMEOUT_S   20
 #define RESPONSE_MARGIN_S 10
 
@@ -134,6 +139,25 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
     return in_stack || !image_reference_digest(next->image).len;
 }
 
+/* Unlike a Compose file, a service file does not take these settings from its image. */
+static void warn_of_ignored_settings(const struct service_spec *spec,
+                                     const struct image_metadata *image)
+{
+    if (!spec->stop.signal && image->stop_signal.len &&
+        signals_parse(image->stop_signal) != SIGTERM)
+        kith_progress("warning: " BYTES_FMT
+                      " is stopped with TERM, but its image expects another signal: add "
+                      "`stop: {signal: " BYTES_FMT "}`",
+                      BYTES_ARG(spec->name), BYTES_ARG(image->stop_signal));
+    for (uint32_t i = 0; i < image->volumes_n; i++) {
+        if (!container_rules_is_mounted(&spec->container, image->volumes[i]))
+            kith_progress("warning: no mount of " BYTES_FMT
+                          " covers a VOLUME of its image, so data there is lost "
+                          "with the container: add `volumes: [{data: " BYTES_FMT "}]`",
+                          BYTES_ARG(spec->name), BYTES_ARG(image->volumes[i]));
+    }
+}
+
 /* Points `spec` at the pushed image that it names. Returns true if no registry should be queried. That includes a
  * host that did not respond (*host_responds): a registry may have a different image of that name, and the host
  * repeats the lookup itself. */
@@ -163,6 +187,7 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     }
     if (!found || !found->images_n || !found->images->metadata.digest.len)
         return image_reference_is_pushed(next->image); /* registries never have such a reference */
+    warn_of_ignored_settings(spec, &found->images->metadata);
     next->image = arena_bytes(mem, found->images->metadata.pushed);
     next->digest = arena_bytes(mem, found->images->metadata.digest);
     image_reference_set_platforms(next, found->images->metadata.platforms,
@@ -180,6 +205,27 @@ static struct image_metadata *find_or_add_image(struct image_metadata *images, u
     *count += i == *count;
     images[i].reference = reference;
     return &images[i];
+}
+
+/* Reads the configurations of the pinned images. That is a separate request, because its failure must not keep the
+ * tags from being pinned. */
+static void check_image_settings(struct connection *conn, struct resolve_images request,
+                                 struct service_spec *const *specs, uint32_t specs_n,
+                                 struct arena *mem)
+{
+    struct image_metadata *images = arena_array(mem, specs_n, sizeof(*images));
+    struct buf ignored = {0};
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < specs_n; i++)
+        (void)find_or_add_image(images, &count, specs[i]->container.image);
+    request.digests_only = false;
+    request.timeout_s = INSPECT_TIMEOUT_S;
+    resolve_on_hosts(conn, request, images, count, mem, &ignored);
+    for (uint32_t i = 0; i < specs_n; i++)
+        warn_of_ignored_settings(specs[i],
+                                 find_or_add_image(images, &count, specs[i]->container.image));
+    buf_deinit(&ignored);
 }
 
 /* Resolves the tags of services that are all in a stack, or all outside of one. */
@@ -204,6 +250,8 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
     else if (why.len)
         kith_progress("warning: %seach host resolves the tag, so replicas may run different images",
                       buf_cstr(&why));
+    else if (has_digests(images, count))
+        check_image_settings(conn, request, specs, specs_n, mem);
     buf_deinit(&why);
     for (uint32_t i = 0; i < specs_n; i++) {
         const struct image_metadata *image =

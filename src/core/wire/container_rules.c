@@ -250,3 +250,22 @@ bool container_rules_check(const struct service_spec *spec, struct buf *why)
     }
     return ok;
 }
+
+/* Whether `path` is the directory `at` or lies below it. */
+static bool contains_path(struct bytes at, struct bytes path)
+{
+    while (at.len && at.data[at.len - 1] == '/')
+        at.len--;
+    return bytes_starts(path, at) && (path.len == at.len || path.data[at.len] == '/');
+}
+
+bool container_rules_is_mounted(const struct container_spec *container, struct bytes path)
+{
+    bool found = false;
+
+    for (uint32_t k = 0; k < container->volumes_n; k++)
+        found = found || contains_path(container->volumes[k].target, path);
+    for (uint32_t k = 0; k < container->mounts_n; k++)
+        found = found || contains_path(container->mounts[k].target, path);
+    return found;
+}

@@ -17,4 +17,7 @@ bool container_rules_check_mount(const struct mount_spec *mount, struct buf *why
 /* Also checks all mounts. */
 bool container_rules_check(const struct service_spec *spec, struct buf *why);
 
+/* Whether a mount covers this path of the container. */
+bool container_rules_is_mounted(const struct container_spec *container, struct bytes path);
+
 #endif

@@ -226,6 +226,20 @@ def pushed_images_need_no_registry(cluster):
     w.kith("rm", "app")
 
 
+def apply_warns_of_ignored_image_settings(cluster):
+    """A service file takes neither StopSignal nor VOLUME from its image."""
+    w = Workstation(cluster, "settings")
+    config = {**CONFIG, "StopSignal": "SIGINT", "Volumes": {"/var/db": {}}}
+    images.write_image(str(w.path / "layout"), "db", [images.layer({})], config)
+    w.kith("push", "oci:layout:db", "--as", "db", "--service", "db")
+    w.write({"db.yaml": json.dumps({"service": "db", "count": 0, "run": {"image": "db"}})})
+    has(w.kith("apply", "db.yaml"), "`stop: {signal: SIGINT}`", "`volumes: [{data: /var/db}]`")
+    w.write({"db.yaml": json.dumps({"service": "db", "count": 0, "run": {"image": "db"},
+                                    "stop": {"signal": "SIGINT"}, "volumes": [{"data": "/var/db"}]})})
+    expect_not_in("the output", "its image", w.kith("apply", "db.yaml"))
+    w.kith("rm", "db")
+
+
 def bad_images_are_refused(cluster):
     """Damaged, foreign, oversized and absent images get an error that names the cause. The running version goes on."""
     w = Workstation(cluster, "bad")
@@ -282,7 +296,7 @@ def main():
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
                  buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained,
-                 standby_copies_follow_the_placement]
+                 apply_warns_of_ignored_image_settings, standby_copies_follow_the_placement]
         return story(*on(cluster, *(step for step in steps if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
 

@@ -25,31 +25,13 @@
 #include "core/control/services/bus.h"
 #include "core/control/services/edges.h"
 #include "core/control/stacks/start_order.h"
+#include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
 
 #define REMEDIATION_LINES_MAX 24
 
 /* ---- images ---- */
-
-/* Whether `path` is the directory `at` or lies below it. */
-static bool contains_path(struct bytes at, struct bytes path)
-{
-    while (at.len && at.data[at.len - 1] == '/')
-        at.len--;
-    return bytes_starts(path, at) && (path.len == at.len || path.data[at.len] == '/');
-}
-
-static bool is_mounted(const struct container_spec *container, struct bytes path)
-{
-    bool found = false;
-
-    for (uint32_t k = 0; k < container->volumes_n; k++)
-        found = found || contains_path(container->volumes[k].target, path);
-    for (uint32_t k = 0; k < container->mounts_n; k++)
-        found = found || contains_path(container->mounts[k].target, path);
-    return found;
-}
 
 /* Warns of each VOLUME of the image that no mount covers, once a host has pulled the image. Compose services get
  * such volumes automatically. */
@@ -64,7 +46,7 @@ static void add_image_warnings(struct text_reply *l, const struct context *c, co
                          &l->mem))
         return;
     for (uint32_t k = 0; k < image.volumes_n; k++) {
-        if (!is_mounted(&spec->container, image.volumes[k]))
+        if (!container_rules_is_mounted(&spec->container, image.volumes[k]))
             text_reply_add(
                 l,
                 "warning: its image declares the VOLUME " BYTES_FMT
