@@ -180,25 +180,25 @@ static bool reclaim_names_and_ports(struct cmd_txn *cmd, struct service_spec *sp
     return ok;
 }
 
-/* A rollback of the code keeps the current backups, copies and snapshots. The exceptions are settings that are
- * invalid for the old version, and a rollback that would otherwise change nothing. */
-static void keep_data_protection(struct cmd_txn *cmd, const struct service *s,
-                                 const struct service_spec *current, struct service_spec *next)
+bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
+                                 const struct service_spec *from, struct arena *mem)
 {
-    struct service_spec settings, kept = *next;
+    struct service_spec settings, kept = *spec;
     struct validate_error why = {0};
 
-    wire_copy(&cmd->mem, &service_spec_struct, &settings,
-              &(struct service_spec){.backup = current->backup, .copies = current->copies});
+    wire_copy(mem, &service_spec_struct, &settings,
+              &(struct service_spec){.backup = from->backup, .copies = from->copies});
     if (settings.backup)
         kept.backup = settings.backup;
-    if (settings.copies)
+    if (settings.copies && (!spec->copies || settings.copies->count >= spec->copies->count))
         kept.copies = settings.copies;
-    if (!new_version_matches_current(cmd, s, &kept) &&
-        validate_volumes(&cmd->control->context.catalog,
-                         &(struct apply){.specs = &kept, .specs_n = 1}, &why))
-        *next = kept;
+    bool changes = !new_version_specs_equal(&kept, spec) &&
+                   validate_volumes(c, &(struct apply){.specs = &kept, .specs_n = 1}, &why);
+
+    if (changes)
+        *spec = kept;
     buf_deinit(&why.text);
+    return changes;
 }
 
 bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const struct ulid *version,
@@ -224,9 +224,12 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
                                 : "it has no other version to roll back to");
         return false;
     }
-    struct service_spec next = new_version_inherit(cmd, s, spec);
+    struct service_spec next = new_version_inherit(cmd, s, spec), kept = next;
 
-    keep_data_protection(cmd, s, current, &next);
+    /* If only the protection differs, that is what the user wants back. */
+    if (new_version_keep_protection(&cmd->control->context.catalog, &kept, current, &cmd->mem) &&
+        !new_version_matches_current(cmd, s, &kept))
+        next = kept;
     /* A rollback keeps the confinement if that version uses the host's network. */
     if (current->network.confined)
         next.network.confined = next.network.mode == NETWORK_MODE_HOST;

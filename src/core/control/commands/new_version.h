@@ -24,6 +24,10 @@ uint32_t new_version_health_baseline(const struct cmd_txn *cmd, const struct ser
 /* Writes `spec` as the new version `spec_id`, and makes it the service's applied version. */
 void new_version_apply(struct cmd_txn *cmd, const struct service *s,
                        const struct service_spec *spec, const struct ulid *spec_id);
+/* Going back to older code must not remove the protection of the data. Gives `spec` the backups, copies and snapshots
+ * of `from`, unless they are invalid for it or mean fewer copies. Returns whether `spec` has changed. */
+bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
+                                 const struct service_spec *from, struct arena *mem);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is
  * not marked bad. The count is unchanged. Returns false, with the reason in cmd->text, if that is not possible. For
  * `with_data` see rollback_data.h. After an automatic rollback, `with_data` applies the running version again. */

@@ -3,6 +3,7 @@
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
@@ -162,7 +163,8 @@ static void write_protected_fallback(struct release_draft *d, struct release_ser
 {
     struct service_spec fallback = *service_spec(catalog_of(d), catalog_get(catalog_of(d), &e->id));
 
-    if (PLANTED(PLANT_ROLLBACK_DROPS_BACKUP) || !release_keep_protection(&fallback, next))
+    if (PLANTED(PLANT_ROLLBACK_DROPS_BACKUP) ||
+        !new_version_keep_protection(catalog_of(d), &fallback, next, &d->cmd->mem))
         return;
     e->previous_version =
         cmd_txn_derive_id(&d->cmd->id, DERIVED_RELEASE, 1 + (uint32_t)(e - d->services));

@@ -72,38 +72,6 @@ bool release_is_downgrade(const struct state *state, const struct release_row *r
            !shares_image_with_site(state, r, current);
 }
 
-static bool have_same_data(const struct service_spec *a, const struct service_spec *b)
-{
-    if (a->data != b->data || a->count != b->count ||
-        a->container.mounts_n != b->container.mounts_n)
-        return false;
-    for (uint32_t k = 0; k < a->container.mounts_n; k++) {
-        const struct mount_spec *m = &a->container.mounts[k], *other = &b->container.mounts[k];
-
-        if (m->kind != other->kind || m->read_only != other->read_only ||
-            !bytes_equal(m->volume, other->volume))
-            return false;
-    }
-    return true;
-}
-
-bool release_keep_protection(struct service_spec *spec, const struct service_spec *other)
-{
-    bool lacks_backup = other->backup && !spec->backup;
-    bool lacks_copies =
-        other->copies && (!spec->copies || other->copies->count > spec->copies->count ||
-                          (other->copies->count == spec->copies->count &&
-                           other->copies->snapshots > spec->copies->snapshots));
-
-    if (!have_same_data(spec, other))
-        return false;
-    if (lacks_backup)
-        spec->backup = other->backup;
-    if (lacks_copies)
-        spec->copies = other->copies;
-    return lacks_backup || lacks_copies;
-}
-
 /* ---- rows ---- */
 
 void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,
@@ -257,8 +225,8 @@ static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
         release_stop_migration(cmd, s, r->fallback_order);
 }
 
-static void revert_service(struct cmd_txn *cmd, const struct release_row *r,
-                           const struct release_service *e, const struct service *s)
+static void revert_service(struct cmd_txn *cmd, const struct release_service *e,
+                           const struct service *s)
 {
     const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
     /* The other members of a stateful group may count on the added ones by now. */
@@ -328,7 +296,7 @@ void release_revert(struct cmd_txn *cmd, struct release_row *r)
             revert_migration(cmd, r, e, s);
         else if (e->role == RELEASE_ROLE_DEPLOYED && r->fallback &&
                  !ulid_is_zero(&e->previous_version))
-            revert_service(cmd, r, e, s);
+            revert_service(cmd, e, s);
     }
     release_revert_membership(cmd, r);
     r->stage = RELEASE_STAGE_FAILED;

@@ -31,8 +31,5 @@ bool release_spec_awaits_migration(const struct service_spec *spec);
  * persistent data that awaits no migration, and whose image is neither built nor shared with a stateless server. */
 bool release_is_downgrade(const struct state *state, const struct release_row *r,
                           const struct service_spec *current, const struct service_spec *earlier);
-/* Gives `spec` the backups, copies and snapshots of `other` where it has fewer, if both have the same data. Returns
- * whether `spec` has changed. It then borrows from `other`. */
-bool release_keep_protection(struct service_spec *spec, const struct service_spec *other);
 
 #endif

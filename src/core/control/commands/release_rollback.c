@@ -2,11 +2,13 @@
 
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/commands/new_version.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/stacks/bundles.h"
+#include "core/control/stacks/stack_contents.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/gen/request_handlers.h"
@@ -85,6 +87,17 @@ static bool is_skipped(const struct planner *p, const struct release_service *e,
             (s && (name_refs_is_migration(c, s) || start_order_is_finished_task(c, s))));
 }
 
+static const char *describe_missing(const struct planner *p, const struct service_spec *spec)
+{
+    struct buf why = {0};
+    bool missing =
+        stack_contents_describe_missing(&p->context->catalog, p->turn->state, spec, &why);
+    const char *ret = missing ? arena_str(p->mem, buf_bytes(&why)) : NULL;
+
+    buf_deinit(&why);
+    return ret;
+}
+
 /* Returns why the service cannot go back, or NULL. */
 static const char *plan_service(const struct planner *p, const struct release_service *e)
 {
@@ -112,11 +125,11 @@ static const char *plan_service(const struct planner *p, const struct release_se
     struct service_spec *spec = &p->specs[p->plan->request.specs_n++];
 
     *spec = *earlier;
-    if (current && release_keep_protection(spec, current))
+    if (current && new_version_keep_protection(&p->context->catalog, spec, current, p->mem))
         add_note(p, spec, "keeps its backups and copies");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))
         add_note(p, spec, "has other volumes in that release, and loses its backups or copies");
-    return NULL;
+    return current && new_version_specs_equal(current, spec) ? NULL : describe_missing(p, spec);
 }
 
 /* A migration that was removed since does not return, so nothing may wait for it. */

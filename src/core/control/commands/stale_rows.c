@@ -119,7 +119,8 @@ static void check_version(struct stale_scan *s, const struct row *row)
     struct ulid id = id_at(row->key, 0), version = id_at(row->key, sizeof(id.b));
     const struct service *service = catalog_get(s->catalog, &id);
 
-    if (row->table == TABLE_ID_SPEC && release_protects_spec_row(s->turn->state, row))
+    if ((!service || !service->has_row) && row->table == TABLE_ID_SPEC &&
+        release_protects_spec_row(s->turn->state, row))
         return;
     if (!service || !service->has_row)
         check_orphaned_row(s, row);

@@ -244,7 +244,8 @@ bool version_check_reject(struct context *c, struct turn *t, const struct servic
 
     if (!spec || spec->rollback_ms == UINT32_MAX || !needs_verdict(t, s))
         return false;
-    write_verdict(c, t, s, (struct version_row){.bad = true, .why = bytes_str(why)});
+    (void)version_check_put_verdict(c, t, s,
+                                    (struct version_row){.bad = true, .why = bytes_str(why)});
     return true;
 }
 

@@ -26,10 +26,26 @@ static struct release_row *decode_release(const struct row *row, struct arena *m
     return row && !release_row_decode(ret, arena_bytes(mem, row->value), mem, &err) ? ret : NULL;
 }
 
-struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem)
+struct release_tally {
+    uint32_t seen, live, failed;
+};
+
+/* Call for each release in order, the newest first. */
+static bool is_next_protected(struct release_tally *count, enum release_stage stage)
+{
+    bool is_newest = count->seen++ == 0;
+
+    if (stage == RELEASE_STAGE_LIVE)
+        return count->live++ < RELEASES_PROTECTED;
+    return stage == RELEASE_STAGE_ROLLING ? is_newest : count->failed++ == 0;
+}
+
+static struct releases read_releases(const struct state *state, struct bytes stack,
+                                     bool only_protected, struct arena *mem)
 {
     struct bytes prefix = prefix_of(stack, mem);
     const struct row *row;
+    struct release_tally count = {0};
     uint32_t rows = 0;
 
     for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
@@ -39,12 +55,26 @@ struct releases releases_read(const struct state *state, struct bytes stack, str
 
     for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
          row = state_next(state, row, prefix)) {
+        if (only_protected &&
+            !is_next_protected(&count, (enum release_stage)(row->version.major - 1)))
+            continue;
         const struct release_row *r = decode_release(row, mem);
 
         if (r)
             ret.items[ret.count++] = *r;
     }
     return ret;
+}
+
+struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem)
+{
+    return read_releases(state, stack, /* only_protected= */ false, mem);
+}
+
+struct releases releases_read_protected(const struct state *state, struct bytes stack,
+                                        struct arena *mem)
+{
+    return read_releases(state, stack, /* only_protected= */ true, mem);
 }
 
 struct release_row *release_read_newest(const struct state *state, struct bytes stack,
@@ -163,29 +193,15 @@ void release_forget_orphan(struct context *c, struct turn *t, const struct servi
 
 /* ---- retention ---- */
 
-struct retention {
-    uint32_t seen, live, failed;
-};
-
-/* Call for each release in order, the newest first. */
-static bool is_next_protected(struct retention *count, const struct release_row *r)
-{
-    bool is_newest = count->seen++ == 0;
-
-    if (r->stage == RELEASE_STAGE_LIVE)
-        return count->live++ < RELEASES_PROTECTED;
-    return r->stage == RELEASE_STAGE_ROLLING ? is_newest : count->failed++ == 0;
-}
-
 bool releases_protect(const struct releases *all, const struct ulid *version)
 {
-    struct retention count = {0};
+    struct release_tally count = {0};
 
     for (uint32_t k = 0; k < all->count; k++) {
         const struct release_row *r = &all->items[k];
         bool may_revert = k == 0;
 
-        if (!is_next_protected(&count, r))
+        if (!is_next_protected(&count, r->stage))
             continue;
         for (uint32_t j = 0; j < r->services_n; j++) {
             const struct release_service *e = &r->services[j];
@@ -208,7 +224,7 @@ bool release_protects_spec_row(const struct state *state, const struct row *row)
 
     memcpy(version.b, row->key.data + sizeof(version.b), sizeof(version.b));
     if (!spec_row_decode(&decoded, row->value, &mem, &err) && decoded.spec.stack.name.len)
-        all = releases_read(state, decoded.spec.stack.name, &mem);
+        all = releases_read_protected(state, decoded.spec.stack.name, &mem);
     bool is_protected = releases_protect(&all, &version);
 
     arena_deinit(&mem);
@@ -252,12 +268,12 @@ void releases_prune(struct context *c, struct turn *t, struct bytes stack)
 {
     struct arena mem = {0};
     struct releases all = releases_read(t->state, stack, &mem);
-    struct retention count = {0};
+    struct release_tally count = {0};
 
     for (uint32_t k = 0; k < all.count; k++) {
         const struct release_row *r = &all.items[k];
 
-        if (is_next_protected(&count, r))
+        if (is_next_protected(&count, r->stage))
             continue;
         delete_unused_versions(c, t, &all, r);
         if (k >= RELEASES_MAX || hlc_wall_us(r->hlc) + RELEASE_KEEP_TIME < t->wall_us)

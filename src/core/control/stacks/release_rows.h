@@ -23,6 +23,9 @@ struct releases {
 
 /* These copy their result into `mem`. */
 struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem);
+/* Only those that releases_protect() looks at. */
+struct releases releases_read_protected(const struct state *state, struct bytes stack,
+                                        struct arena *mem);
 /* NULL if the stack has no release. */
 struct release_row *release_read_newest(const struct state *state, struct bytes stack,
                                         struct arena *mem);

@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/image_rows.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/wire/image_reference.h"
 #include "lib/base/hlc.h"
 
@@ -25,6 +26,7 @@ struct version_history {
     const struct service *service;   /* NULL while it has no row */
     struct stored_version *versions; /* newest first */
     size_t count;
+    struct releases releases; /* the protected ones of its stack */
 };
 
 static int compare_newest_first(const void *a, const void *b)
@@ -63,6 +65,8 @@ static struct version_history load_history(const struct catalog *c, const struct
         v->bad = version_read_verdict(state, service, &v->id, &verdict, mem) && verdict.bad;
         v->rank = v->bad ? bad_n++ : good_n++;
     }
+    if (h.service && service_has_spec(h.service) && h.count > 1)
+        h.releases = releases_read_protected(state, service_spec(c, h.service)->stack.name, mem);
     return h;
 }
 
@@ -82,7 +86,8 @@ static bool is_protected(const struct version_history *h, const struct stored_ve
 {
     if (!h->service || !service_has_spec(h->service))
         return true;
-    return v->rank < (v->bad ? 1 : STACK_CONTENTS_GOOD_VERSIONS) || is_in_use(h->service, &v->id);
+    return v->rank < (v->bad ? 1 : STACK_CONTENTS_GOOD_VERSIONS) || is_in_use(h->service, &v->id) ||
+           releases_protect(&h->releases, &v->id);
 }
 
 bool stack_contents_is_protected(const struct catalog *c, const struct state *state,

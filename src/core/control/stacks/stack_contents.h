@@ -39,7 +39,8 @@ void stack_contents_walk_service(const struct catalog *c, const struct turn *t,
                                  const struct ulid *service, stack_item_visitor *visit, void *arg);
 
 /* Whether a version and its items must be kept: it is applied, in effect or used by an instance, or it is one of the
- * last good versions or the last bad one. While rows of the service are missing, all its versions are protected. */
+ * last good versions or the last bad one, or a release protects it (release_rows.h).
+ * While rows of the service are missing, all its versions are protected. */
 bool stack_contents_is_protected(const struct catalog *c, const struct state *state,
                                  const struct ulid *service, const struct ulid *version);
 
