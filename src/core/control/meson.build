@@ -89,6 +89,7 @@ kith_control_sources = files(
     'commands/command_history.c',
     'commands/decision.c',
     'commands/deploy.c',
+    'commands/release_members.c',
     'commands/release_record.c',
     'commands/release_revert.c',
     'commands/release_rollback.c',

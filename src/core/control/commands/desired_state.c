@@ -7,7 +7,6 @@
 #include "core/control/control_internal.h"
 #include "core/control/placement/removal.h"
 #include "core/control/placement/slot_data.h"
-#include "core/control/stacks/release_rows.h"
 
 uint64_t desired_state_restart_stamp(const struct cmd_txn *cmd, const struct service *s)
 {
@@ -108,10 +107,7 @@ static void stop_or_remove_one(struct cmd_txn *cmd, struct ulid id, const struct
     struct context *c = &cmd->control->context;
     struct bytes name = arena_bytes(&cmd->mem, catalog_get(&c->catalog, &id)->row.name);
     bool remove = request->kind == COMMAND_KIND_RM;
-    const struct service_spec *spec = service_spec(&c->catalog, catalog_get(&c->catalog, &id));
 
-    if (remove && spec)
-        release_forget_orphan(c, cmd->turn, spec);
     cmd_txn_report(cmd, remove ? "removes" : "stops", name);
     if (remove && request->purge)
         (void)purge_data(cmd, name);

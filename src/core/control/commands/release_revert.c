@@ -1,10 +1,10 @@
 #include "core/control/commands/release_revert.h"
 
-#include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
-#include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/release_members.h"
 #include "core/control/control_internal.h"
 #include "core/control/stacks/start_order.h"
 #include "lib/base/plant.h"
@@ -113,28 +113,6 @@ void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64
         release_stop_migration(cmd, s, order);
 }
 
-/* Creates a service again that was removed, or is being removed. Returns whether it did. */
-static bool restore_service(struct cmd_txn *cmd, const struct release_row *r,
-                            const struct release_service *e)
-{
-    const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *spec =
-        version_spec(cmd->turn->state, &e->id, &e->previous_version, &cmd->mem);
-    const struct service *s = catalog_find_current(c, e->name);
-    struct ulid id = cmd_txn_derive_id(&r->id, DERIVED_RESTORED, (uint32_t)(e - r->services));
-
-    if (!spec || (s && (s->row.desired != DESIRED_REMOVED || ulid_equal(&s->id, &id))) ||
-        state_is_deleted(cmd->turn->state, TABLE_ID_SERVICE, ulid_bytes(&id)))
-        return false;
-    if (s)
-        desired_state_force_remove(cmd, s);
-    desired_state_add_service(cmd, spec, &id, &e->previous_version,
-                              e->was_stopped ? DESIRED_STOPPED : DESIRED_RUNNING);
-    cmd_txn_put_count(cmd, &id, e->previous_count, spec->every_host);
-    deploy_rejoin_stack(cmd, &id, spec);
-    return true;
-}
-
 /* ---- versions ---- */
 
 /* Whether a release has written the version, and no release has succeeded with it. */
@@ -166,6 +144,11 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
 
     if (!current || !earlier)
         return true;
+    /* What the release found may itself be from a concurrent one that never ran. */
+    if (ulid_equal(&s->row.spec, &e->previous_version) &&
+        (spec_same_process(current, earlier) ||
+         release_is_downgrade(cmd->turn->state, r, current, earlier)))
+        return true;
     if (e->on_rollback == ON_ROLLBACK_REVERT)
         return false;
     if (s->row.migrates_for)
@@ -192,8 +175,7 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
         struct ulid previous;
 
         /* Superseded releases may have left several versions. */
-        while (s && !ulid_equal(&s->row.spec, &e->previous_version) &&
-               version_find_previous(cmd->turn->state, &s->id, &s->row.spec, &previous) &&
+        while (s && version_find_previous(cmd->turn->state, &s->id, &s->row.spec, &previous) &&
                !keeps_new_version(cmd, r, e, s, &previous) && is_unproven(cmd, r, s) &&
                version_check_put_verdict(c, cmd->turn, s, verdict))
             ;
@@ -201,15 +183,6 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
 }
 
 /* ---- the whole release ---- */
-
-static bool removes_orphans(const struct release_row *r)
-{
-    for (uint32_t k = 0; k < r->services_n; k++) {
-        if (r->services[k].role == RELEASE_ROLE_REMOVED)
-            return true;
-    }
-    return false;
-}
 
 static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
                              const struct release_service *e, const struct service *s)
@@ -240,45 +213,6 @@ static void revert_service(struct cmd_txn *cmd, const struct release_service *e,
         desired_state_set(cmd, &id, DESIRED_STOPPED);
 }
 
-/* A stopped service can still be examined, but it keeps the names that an orphan needs back. One that a user has
- * started since the failure stays. */
-static void withdraw_new_service(struct cmd_txn *cmd, const struct release_row *r,
-                                 const struct release_service *e)
-{
-    const struct service *s = catalog_find_current(&cmd->control->context.catalog, e->name);
-    enum desired desired = removes_orphans(r) ? DESIRED_REMOVED : DESIRED_STOPPED;
-
-    if (!s || s->row.desired != DESIRED_RUNNING)
-        return;
-    struct ulid id = s->id;
-
-    if (r->stage != RELEASE_STAGE_FAILED ||
-        release_read(cmd->turn->state, r->stack, &s->row.command, &cmd->mem))
-        desired_state_set(cmd, &id, desired);
-}
-
-void release_revert_membership(struct cmd_txn *cmd, const struct release_row *r)
-{
-    const struct catalog *c = &cmd->control->context.catalog;
-    bool restored = false;
-
-    for (uint32_t k = 0; k < r->services_n && r->fallback; k++) {
-        const struct release_service *e = &r->services[k];
-
-        if (e->role == RELEASE_ROLE_REMOVED)
-            restored |= restore_service(cmd, r, e);
-        else if (e->role == RELEASE_ROLE_DEPLOYED && ulid_is_zero(&e->previous_version))
-            withdraw_new_service(cmd, r, e);
-    }
-    /* Only now is it known which of them others wait for. */
-    for (uint32_t k = 0; k < r->services_n && restored; k++) {
-        const struct service *s = catalog_find_current(c, r->services[k].name);
-
-        if (r->services[k].role == RELEASE_ROLE_REMOVED && name_refs_is_migration(c, s))
-            release_skip_migration(cmd, s, r->fallback_order);
-    }
-}
-
 void release_revert(struct cmd_txn *cmd, struct release_row *r)
 {
     struct context *c = &cmd->control->context;
@@ -298,7 +232,7 @@ void release_revert(struct cmd_txn *cmd, struct release_row *r)
                  !ulid_is_zero(&e->previous_version))
             revert_service(cmd, e, s);
     }
-    release_revert_membership(cmd, r);
     r->stage = RELEASE_STAGE_FAILED;
     release_put(c, cmd->turn, r);
+    release_members_reconcile(cmd, r);
 }

@@ -13,10 +13,8 @@
 
 /* Reverts everything, stops the release's migrations, and stores `r` as failed. */
 void release_revert(struct cmd_txn *cmd, struct release_row *r);
-/* Repeat these two parts for a failed release: across a partition, another host may have gone on with it. */
+/* Only the versions. Repeat it for a failed release: across a partition, another host may have gone on with it. */
 void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r);
-/* Stops the services that the release has added, and restores those that it has removed. */
-void release_revert_membership(struct cmd_txn *cmd, const struct release_row *r);
 
 /* Writes the service's row as the release has it. */
 void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,

@@ -3,6 +3,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/release_members.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/control_internal.h"
 #include "core/control/placement/coordinator.h"
@@ -60,6 +61,12 @@ static bool is_in_minority(const struct pass *p)
            members_alive_count(p->catalog->members);
 }
 
+static bool decides_outcome(const struct release_service *e)
+{
+    return e->role == RELEASE_ROLE_MIGRATION ||
+           (e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e));
+}
+
 /* ---- rows that differ from the release ---- */
 
 enum row_status {
@@ -112,12 +119,14 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
     enum row_status status = service_row_status(p, e);
     struct ulid id = s->id;
 
-    if ((status != ROW_OUTDATED && !is_count_outdated(p, e, s)) ||
-        !is_due(p, watched_since_us(p) + REPLICATION_TIME) || PLANTED(PLANT_DEPLOYS_MIX))
+    if ((status != ROW_OUTDATED && !is_count_outdated(p, e, s)) || PLANTED(PLANT_DEPLOYS_MIX))
         return;
     const struct service_spec *spec = version_spec(state, &e->id, &e->version, &p->cmd.mem);
 
-    if (!spec || s->row.desired == DESIRED_REMOVED)
+    if (!spec || !service_exists(p->catalog, s) ||
+        (s->has_verdict &&
+         release_is_downgrade(state, p->release, service_spec(p->catalog, s), spec) &&
+         !decides_outcome(e)))
         return;
     if (e->role == RELEASE_ROLE_MIGRATION && service_count_running(p->catalog, s))
         return;
@@ -138,13 +147,27 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
         release_restore_row(&p->cmd, p->release, e, s);
 }
 
-/* ---- the outcome ---- */
-
-static bool decides_outcome(const struct release_service *e)
+/* After a failure the rows are right, unless a concurrent release has succeeded. */
+static void repair_services(const struct pass *of_newest)
 {
-    return e->role == RELEASE_ROLE_MIGRATION ||
-           (e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e));
+    struct pass p = begin_pass(of_newest->cmd.control, of_newest->cmd.turn, of_newest->release);
+    struct release_row *target =
+        release_read_target(p.cmd.turn->state, p.release->stack, &p.cmd.mem);
+    bool repairs = target && target->stage < RELEASE_STAGE_FAILING &&
+                   target->order != p.release->fallback_order;
+
+    p.release = target;
+    for (uint32_t k = 0; repairs && k < target->services_n; k++) {
+        const struct release_service *e = &target->services[k];
+        const struct service *s = catalog_find_current(p.catalog, e->name);
+
+        if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION))
+            repair_service(&p, e, s);
+    }
+    cmd_txn_deinit(&p.cmd);
 }
+
+/* ---- the outcome ---- */
 
 static void end_release(struct pass *p, enum release_stage stage)
 {
@@ -348,19 +371,15 @@ static bool have_migrations_completed(struct pass *p)
 static void advance_services(struct pass *p)
 {
     const struct release_row *r = p->release;
-    bool is_rolling = r->stage == RELEASE_STAGE_ROLLING;
-    bool orphans_are_due = is_rolling && have_migrations_completed(p);
+    bool orphans_are_due = have_migrations_completed(p);
 
     for (uint32_t k = 0; k < r->services_n; k++) {
         const struct release_service *e = &r->services[k];
         const struct service *s = catalog_find_current(p->catalog, e->name);
 
-        if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION))
-            repair_service(p, e, s);
-        else if (s && e->role == RELEASE_ROLE_SKIPPED && is_rolling && is_pending(p, e))
+        if (s && e->role == RELEASE_ROLE_SKIPPED && is_pending(p, e))
             release_skip_migration(&p->cmd, s, r->fallback_order);
-        else if (s && e->role == RELEASE_ROLE_REMOVED && is_pending(p, e) &&
-                 (is_rolling ? orphans_are_due : is_release(p, &s->row.command)))
+        else if (s && e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e))
             desired_state_set(&p->cmd, &s->id, DESIRED_REMOVED);
     }
 }
@@ -370,14 +389,15 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     struct pass p = begin_pass(c, t, r);
 
     decide_outcome(&p);
-    if (r->stage < RELEASE_STAGE_FAILING) {
+    if (r->stage == RELEASE_STAGE_ROLLING)
         advance_services(&p);
-    } else if (r->stage == RELEASE_STAGE_FAILING && !is_migrating(&p, /* or_lost= */ false)) {
-        release_revert(&p.cmd, r);
-    } else if (r->stage == RELEASE_STAGE_FAILED &&
-               is_due(&p, watched_since_us(&p) + REPLICATION_TIME)) {
+    else if (r->stage == RELEASE_STAGE_FAILED)
         release_revert_versions(&p.cmd, r);
-        release_revert_membership(&p.cmd, r);
+    else if (r->stage == RELEASE_STAGE_FAILING && !is_migrating(&p, /* or_lost= */ false))
+        release_revert(&p.cmd, r);
+    if (r->stage != RELEASE_STAGE_FAILING && is_due(&p, watched_since_us(&p) + REPLICATION_TIME)) {
+        release_members_reconcile(&p.cmd, r);
+        repair_services(&p);
     }
     cmd_txn_deinit(&p.cmd);
     return p.deadline_us;

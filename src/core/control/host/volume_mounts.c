@@ -259,7 +259,10 @@ static bool is_outgoing(const struct context *c, const struct turn *t,
     const struct service *s = catalog_get(&c->catalog, &other->service);
 
     return !s || (s->has_row ? s->row.desired == DESIRED_REMOVED : !s->undecodable) ||
-           release_separates(t->state, other->spec, incoming->spec->name, &incoming->spec_id);
+           release_separates(t->state, other->spec, incoming->spec->name, &incoming->spec_id) ||
+           release_is_stray(&c->catalog, t->state, s) !=
+               release_is_stray(&c->catalog, t->state,
+                                catalog_get(&c->catalog, &incoming->service));
 }
 
 /* A renamed database is a new service, which must not open the data before the removed one has shut down. */

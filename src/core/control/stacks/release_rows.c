@@ -26,18 +26,24 @@ static struct release_row *decode_release(const struct row *row, struct arena *m
     return row && !release_row_decode(ret, arena_bytes(mem, row->value), mem, &err) ? ret : NULL;
 }
 
+static enum release_stage stage_of(const struct row *row)
+{
+    return (enum release_stage)(row->version.major - 1);
+}
+
 struct release_tally {
-    uint32_t seen, live, failed;
+    uint32_t live, unfinished, failed;
 };
 
 /* Call for each release in order, the newest first. */
 static bool is_next_protected(struct release_tally *count, enum release_stage stage)
 {
-    bool is_newest = count->seen++ == 0;
-
     if (stage == RELEASE_STAGE_LIVE)
         return count->live++ < RELEASES_PROTECTED;
-    return stage == RELEASE_STAGE_ROLLING ? is_newest : count->failed++ == 0;
+    /* A superseded release may have succeeded on the other side of a partition. */
+    if (stage == RELEASE_STAGE_ROLLING)
+        return count->live < RELEASES_PROTECTED && count->unfinished++ < RELEASES_PROTECTED;
+    return count->failed++ == 0;
 }
 
 static struct releases read_releases(const struct state *state, struct bytes stack,
@@ -55,8 +61,7 @@ static struct releases read_releases(const struct state *state, struct bytes sta
 
     for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
          row = state_next(state, row, prefix)) {
-        if (only_protected &&
-            !is_next_protected(&count, (enum release_stage)(row->version.major - 1)))
+        if (only_protected && !is_next_protected(&count, stage_of(row)))
             continue;
         const struct release_row *r = decode_release(row, mem);
 
@@ -138,6 +143,48 @@ const struct release_service *release_find_service(const struct release_row *r, 
     return NULL;
 }
 
+struct release_row *release_read_target(const struct state *state, struct bytes stack,
+                                        struct arena *mem)
+{
+    struct release_row *newest = release_read_newest(state, stack, mem);
+    struct bytes prefix = prefix_of(stack, mem);
+
+    if (!newest || newest->stage != RELEASE_STAGE_FAILED || !newest->fallback)
+        return newest;
+    const struct row *row = state_first(state, TABLE_ID_RELEASE, prefix);
+
+    while (row && stage_of(row) != RELEASE_STAGE_LIVE)
+        row = state_next(state, row, prefix);
+    return decode_release(row, mem);
+}
+
+static bool is_stray(const struct state *state, struct bytes stack, const struct service *s,
+                     struct arena *mem)
+{
+    const struct release_row *target = release_read_target(state, stack, mem);
+    const struct release_service *e = release_find_service(target, s->row.name);
+
+    if (!target || (e && (e->role != RELEASE_ROLE_REMOVED || release_is_open(target))))
+        return false;
+    const struct release_row *author = release_read(state, stack, &s->row.command, mem);
+
+    e = release_find_service(author, s->row.name);
+    /* A user may have added it between the target and the release that has failed. */
+    return author &&
+           !(e && author->fallback_order == target->order && !ulid_is_zero(&e->previous_version));
+}
+
+bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s)
+{
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    struct arena mem = {0};
+    bool stray =
+        spec && spec->job.kind != JOB_KIND_ONCE && is_stray(state, spec->stack.name, s, &mem);
+
+    arena_deinit(&mem);
+    return stray;
+}
+
 static bool is_successor(const struct release_row *r, const struct release_service *orphan,
                          const struct release_service *e, const struct ulid *version)
 {
@@ -172,23 +219,6 @@ void release_put(struct context *c, struct turn *t, const struct release_row *r)
                       /* major= */ 1 + (uint64_t)r->stage);
     buf_deinit(&key);
     buf_deinit(&value);
-}
-
-void release_forget_orphan(struct context *c, struct turn *t, const struct service_spec *spec)
-{
-    struct arena mem = {0};
-    struct release_row *r = release_read_newest(t->state, spec->stack.name, &mem);
-    const struct release_service *e = release_find_service(r, spec->name);
-
-    if (r && e && e->role == RELEASE_ROLE_REMOVED) {
-        struct release_service *services = arena_array(&mem, r->services_n, sizeof(*services));
-
-        memcpy(services, r->services, r->services_n * sizeof(*services));
-        services[e - r->services].previous_version = (struct ulid){0};
-        r->services = services;
-        release_put(c, t, r);
-    }
-    arena_deinit(&mem);
 }
 
 /* ---- retention ---- */

@@ -29,6 +29,9 @@ struct releases releases_read_protected(const struct state *state, struct bytes 
 /* NULL if the stack has no release. */
 struct release_row *release_read_newest(const struct state *state, struct bytes stack,
                                         struct arena *mem);
+/* The release that should run: the newest one, or the live one after a revert. NULL if there is none. */
+struct release_row *release_read_target(const struct state *state, struct bytes stack,
+                                        struct arena *mem);
 /* NULL if that command made no release of the stack. */
 struct release_row *release_read(const struct state *state, struct bytes stack,
                                  const struct ulid *command, struct arena *mem);
@@ -61,20 +64,20 @@ static inline bool release_service_is_changed(const struct release_service *e)
     return !ulid_equal(&e->version, &e->previous_version);
 }
 
+/* Whether another release than the target has left this service (may be NULL), which the target does not have. */
+bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s);
 /* Whether the newest release replaces one of the two services with the other, so that they must not write the same
  * data together. `version` is that of `starting`. */
 bool release_separates(const struct state *state, const struct service_spec *running,
                        struct bytes starting, const struct ulid *version);
 
-/* Whether the version belongs to a protected release: the newest one, the last failed one, or one of the last
- * RELEASES_PROTECTED successful ones. Such a version outlives its service. */
+/* Whether the version belongs to a protected release: the last failed one, or one of the last RELEASES_PROTECTED
+ * successful or unfinished ones. Such a version outlives its service. */
 bool releases_protect(const struct releases *all, const struct ulid *version);
 /* The same for a row of table spec. */
 bool release_protects_spec_row(const struct state *state, const struct row *row);
 
 void release_put(struct context *c, struct turn *t, const struct release_row *r);
-/* Call when a user removes the service, so that a failed release does not bring it back. */
-void release_forget_orphan(struct context *c, struct turn *t, const struct service_spec *spec);
 /* Deletes the unprotected releases beyond RELEASES_MAX or RELEASE_KEEP_TIME, and the versions of deleted services that
  * are no longer protected. */
 void releases_prune(struct context *c, struct turn *t, struct bytes stack);
