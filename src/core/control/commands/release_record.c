@@ -324,6 +324,8 @@ static void complete_entry(struct release_draft *d, struct release_service *e)
     }
     if (e->role == RELEASE_ROLE_REMOVED)
         e->role = RELEASE_ROLE_UNTOUCHED;
+    if (!ulid_equal(&e->id, &s->id))
+        e->previous_version = (struct ulid){0};
     assign_role(d, e, s);
     note_current_state(e, s);
     if (e->role == RELEASE_ROLE_SKIPPED)

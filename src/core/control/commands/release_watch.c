@@ -147,21 +147,23 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
         release_restore_row(&p->cmd, p->release, e, s);
 }
 
-/* After a failure the rows are right, unless a concurrent release has succeeded. */
+/* After a failure the rows are right, unless a concurrent release has succeeded, or a service was removed and created
+ * again, and so has no version to go back to. */
 static void repair_services(const struct pass *of_newest)
 {
     struct pass p = begin_pass(of_newest->cmd.control, of_newest->cmd.turn, of_newest->release);
     struct release_row *target =
         release_read_target(p.cmd.turn->state, p.release->stack, &p.cmd.mem);
-    bool repairs = target && target->stage < RELEASE_STAGE_FAILING &&
-                   target->order != p.release->fallback_order;
+    bool repairs = target && target->stage < RELEASE_STAGE_FAILING;
+    bool is_fallback = repairs && target->order == p.release->fallback_order;
 
     p.release = target;
     for (uint32_t k = 0; repairs && k < target->services_n; k++) {
         const struct release_service *e = &target->services[k];
         const struct service *s = catalog_find_current(p.catalog, e->name);
 
-        if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION))
+        if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION) &&
+            !(is_fallback && version_applied_us(p.cmd.turn->state, &s->id, &e->version)))
             repair_service(&p, e, s);
     }
     cmd_txn_deinit(&p.cmd);
