@@ -50,7 +50,7 @@ class Project:
         return {"db": 1, "web": self.replicas, "worker": 1, "cache": int(self.cache)}
 
     def protects(self, role: str) -> bool:
-        """Whether `copies` and `backups` apply to that role. A mounted file is not a volume."""
+        """Whether `copies` and `backups` apply to that role. Version 0.3.0 does not make a mounted file a volume."""
         return role == "db" or self.notes != "file"
 
 

@@ -28,6 +28,7 @@ struct compose_job {
     char *model; /* the JSON output of `compose config`; from malloc() */
 
     struct stack_list deployed;
+    uint32_t next_deployed; /* the service whose specification is requested next */
     struct translated services;
     struct get_pushed lookup;
     struct image_metadata *pushed; /* NULL until the response to `lookup` arrives */
@@ -140,6 +141,46 @@ static void build_deployment(void *data)
     job->plan.deployment.remove_orphans = job->request.remove_orphans;
 }
 
+static void on_deployed_service(struct exchange *x, enum wire_kind kind, struct bytes payload);
+
+/* Requests the deployed specifications one by one, and then builds the deployment. */
+static void read_deployed_services(struct exchange *x, struct compose_job *job)
+{
+    struct deployed_mounts *mounts = &job->request.options.mounts;
+
+    if (job->deployed.stacks_n && !mounts->stack) {
+        mounts->stack = job->deployed.stacks;
+        mounts->specs = arena_array(&job->mem, mounts->stack->services_n, sizeof(*mounts->specs));
+    }
+    while (mounts->stack && job->next_deployed < mounts->stack->services_n) {
+        struct bytes name = mounts->stack->services[job->next_deployed++].service;
+
+        if (compose_has_mounts(&job->services, name)) {
+            native_request(x, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                           on_deployed_service);
+            return;
+        }
+    }
+    worker_start(x, build_deployment);
+}
+
+static void on_deployed_service(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    struct deployed_mounts *mounts = &job->request.options.mounts;
+    struct services found;
+    struct wire_error err;
+
+    if (kind != WIRE_SERVICES ||
+        services_decode(&found, arena_bytes(&job->mem, payload), &job->mem, &err)) {
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
+        return;
+    }
+    if (found.services_n && found.services->spec)
+        mounts->specs[mounts->specs_n++] = *found.services->spec;
+    read_deployed_services(x, job);
+}
+
 static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct compose_job *job = worker_data(x);
@@ -167,7 +208,7 @@ static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payl
     job->pushed = arena_array(&job->mem, found.images_n + 1, sizeof(*job->pushed));
     for (uint32_t i = 0; i < found.images_n; i++)
         job->pushed[i] = found.images[i].metadata;
-    worker_start(x, build_deployment);
+    read_deployed_services(x, job);
 }
 
 static void add_note(json_t *notes, const char *line, struct arena *mem)

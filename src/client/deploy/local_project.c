@@ -6,6 +6,7 @@
 #include "workload/image/image_inspect.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <limits.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -32,12 +33,34 @@ static enum compose_file_type get_file_type(void *arg, const char *path)
                                  : COMPOSE_SPECIAL;
 }
 
+static bool describe_file(void *arg, const char *path, struct compose_file_info *ret)
+{
+    static const char sqlite_magic[] = "SQLite format 3";
+    char head[sizeof(sqlite_magic)];
+    struct stat st;
+    int fd = stat(path, &st) == 0 && S_ISREG(st.st_mode) ? open(path, O_RDONLY | O_CLOEXEC) : -1;
+
+    (void)arg;
+    if (fd < 0)
+        return false;
+    ssize_t len = read(fd, head, sizeof(head));
+
+    close(fd);
+    *ret = (struct compose_file_info){
+        .uid = st.st_uid,
+        .gid = st.st_gid,
+        .mode = st.st_mode & 0777,
+        .is_database = len == 0 || (len == (ssize_t)sizeof(head) &&
+                                    memcmp(head, sqlite_magic, sizeof(head)) == 0)};
+    return true;
+}
+
 struct compose_options local_project_options(struct arena *mem)
 {
     char here[PATH_MAX];
 
     return (struct compose_options){
-        .files = {.read = read_local, .type = get_file_type},
+        .files = {.read = read_local, .type = get_file_type, .describe = describe_file},
         .working_directory = arena_printf(mem, "%s", getcwd(here, sizeof(here)) ? here : "/"),
         .environment = (const char *const *)environ,
     };

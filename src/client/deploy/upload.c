@@ -1,6 +1,7 @@
 #include "client/deploy/upload.h"
 
 #include "client/deploy/local_program.h"
+#include "core/wire/mount_traits.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 
@@ -17,7 +18,6 @@
 #define PART_TIMEOUT_MS   120000 /* the last part waits for the disk */
 #define COPIES_TIMEOUT_MS 60000
 #define PROGRESS_US       (5 * KITH_SEC)
-#define SINGLE_FILE       "file" /* the name of a single file inside its archive */
 
 enum packing { PACKING_DIRECTORY, PACKING_FILE, PACKING_IMPORT, PACKING_NONE };
 
@@ -29,6 +29,11 @@ struct upload {
     struct put_blob blob; /* without offset and data */
     /* borrowed; NULL for a non-seed, and after upload_keep_seeds() */
     struct mount_spec *seed_mount;
+    const struct mount_spec *file_mount; /* borrowed; only for a shipped file that is writable */
+    /* For a seed: the directory that the mount writes to; NULL if there is none, or if --sync names it. */
+    const char *written;
+    const char **excludes; /* options for tar */
+    uint32_t excludes_n;
     bool skip, sync_requested;
     struct bytes sync_volume; /* the volume to copy the files into; may be empty */
     struct arena mem;
@@ -38,9 +43,16 @@ struct upload {
 
 static int start_tar(struct local_program *ret, struct upload *u)
 {
-    const char *argv[16] = {"tar", "--create", "--file=-", "--sort=name", "--numeric-owner"};
-    const char **next = argv + 5;
+    static const char *const common[] = {"tar", "--create", "--file=-", "--sort=name",
+                                         "--numeric-owner"};
+    const char **argv = arena_array(&u->mem, 16 + u->excludes_n, sizeof(*argv));
+    const char **next = mempcpy(argv, common, sizeof(common));
 
+    if (u->excludes_n) {
+        *next++ = "--anchored";
+        *next++ = "--no-wildcards";
+        next = mempcpy(next, u->excludes, u->excludes_n * sizeof(*next));
+    }
     if (u->packing == PACKING_IMPORT) {
         *next++ = "--format=posix";
         *next++ = "--pax-option=exthdr.name=%d/PaxHeaders/%f,delete=atime,delete=ctime";
@@ -52,7 +64,7 @@ static int start_tar(struct local_program *ret, struct upload *u)
     }
     *next++ = "--no-unquote";
     if (u->packing == PACKING_FILE) {
-        *next++ = "--transform=s,.*," SINGLE_FILE ",";
+        *next++ = "--transform=s,.*," BLOB_SINGLE_FILE ",";
         *next++ = "--absolute-names";
         *next = u->path;
     } else {
@@ -132,6 +144,7 @@ static int compute_digest(struct upload *u)
     uint8_t sum[crypto_hash_sha256_BYTES];
     char *hex = arena_alloc(&u->mem, BLOB_DIGEST_LEN + 1);
 
+    u->blob.size = 0;
     crypto_hash_sha256_init(&h.state);
     if (read_archive(u, hash_part, &h) != KITH_DONE)
         return KITH_FAILED;
@@ -179,16 +192,18 @@ int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *p
                  const struct service_spec *owner)
 {
     bool is_seed = mount->kind == MOUNT_KIND_VOLUME;
+    bool may_be_file = !is_seed || bytes_equal_str(mount->subpath, BLOB_SINGLE_FILE);
     char real[PATH_MAX];
     struct stat st;
 
     if (!realpath(path, real) || stat(real, &st) != 0)
         return kith_failed("cannot read %s, which " BYTES_FMT " mounts at " BYTES_FMT ": %s", path,
                            BYTES_ARG(owner->name), BYTES_ARG(mount->target), strerror(errno));
-    if (!S_ISDIR(st.st_mode) && (is_seed || !S_ISREG(st.st_mode)))
-        return kith_failed(
-            "%s, which " BYTES_FMT " mounts at " BYTES_FMT ", has to be a directory%s", path,
-            BYTES_ARG(owner->name), BYTES_ARG(mount->target), is_seed ? "" : " or a regular file");
+    if (!S_ISDIR(st.st_mode) && (!may_be_file || !S_ISREG(st.st_mode)))
+        return kith_failed("%s, which " BYTES_FMT " mounts at " BYTES_FMT
+                           ", has to be a directory%s",
+                           path, BYTES_ARG(owner->name), BYTES_ARG(mount->target),
+                           may_be_file ? " or a regular file" : "");
     struct upload *u = add_upload(set, real);
 
     u->packing = S_ISDIR(st.st_mode) ? PACKING_DIRECTORY : PACKING_FILE;
@@ -206,7 +221,16 @@ int upload_mount(struct upload_set *set, struct mount_spec *mount, const char *p
     }
     *(is_seed ? &mount->seed : &mount->content) = u->blob.digest;
     if (u->packing == PACKING_FILE)
-        mount->subpath = bytes_str(SINGLE_FILE);
+        mount->subpath = bytes_str(BLOB_SINGLE_FILE);
+    if (mount_is_writable_file(mount))
+        u->file_mount = mount;
+    if (is_seed && !mount->read_only) {
+        const char *written = mount->subpath.len ? arena_printf(&u->mem, "%s/" BYTES_FMT, real,
+                                                                BYTES_ARG(mount->subpath))
+                                                 : u->path;
+
+        u->written = stat(written, &st) == 0 && S_ISDIR(st.st_mode) ? written : NULL;
+    }
     return KITH_DONE;
 }
 
@@ -341,7 +365,29 @@ static const struct blob_copies *query_copies(struct connection *conn, const str
                               WIRE_BLOB_COPIES, ret_status);
 }
 
-static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
+/* A directory with a writable mount of its own usually belongs to a database, which a sync of its parent must not
+ * touch. Excludes such directories from `u`, and updates its digest. */
+static int exclude_written(const struct upload_set *set, struct upload *u)
+{
+    size_t len = strlen(u->path), count = 0;
+
+    for (const struct upload *other = set->first; other; other = other->next)
+        count++;
+    u->excludes = arena_array(&u->mem, count, sizeof(*u->excludes));
+    for (const struct upload *other = set->first; other; other = other->next) {
+        if (!other->written || strncmp(other->written, u->path, len) != 0 ||
+            other->written[len] != '/')
+            continue;
+        u->excludes[u->excludes_n++] = arena_printf(&u->mem, "--exclude=.%s", other->written + len);
+        if (!find_packed(u))
+            kith_progress(
+                "note: %s has a mount of its own, so it is synced only if --sync names it",
+                other->written);
+    }
+    return u->excludes_n ? compute_digest(u) : KITH_DONE;
+}
+
+static int keep_seed(const struct upload_set *set, struct connection *conn, struct upload *u)
 {
     struct conn_result res =
         connection_try(conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = u->seed_mount->volume},
@@ -351,15 +397,26 @@ static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
 
     /* Upload the seed if the volume is absent, or is still being created: the earlier upload may have been lost. */
     if (!list || !list->volumes_n || list->volumes->state == VOLUME_STATE_CREATING)
-        return;
+        return KITH_DONE;
+    if (set->can_sync && (u->sync_requested || !bytes_equal(list->volumes->seed, u->blob.digest)) &&
+        exclude_written(set, u) != KITH_DONE)
+        return KITH_FAILED;
     if (u->sync_requested) {
+        u->seed_mount->seed = u->blob.digest;
         if (find_packed(u))
-            return;
+            return KITH_DONE;
         u->sync_volume = arena_bytes(&u->mem, u->seed_mount->volume);
-        kith_progress("note: --sync copies %s into the volume " BYTES_FMT
-                      ", and replaces files with the same paths; that restarts no service",
-                      u->path, BYTES_ARG(u->sync_volume));
-        return;
+        kith_progress(
+            "note: --sync copies the local changes of %s into the volume " BYTES_FMT
+            ", and restarts no service. %s",
+            u->path, BYTES_ARG(u->sync_volume),
+            set->has_old_hosts
+                ? "Until all hosts are upgraded, it may also overwrite what services have written"
+                : arena_printf(&u->mem,
+                               "If it replaces a service's writes, " BYTES_FMT
+                               " saves them in data/" VOLUMES_SERVICE "/%s/replaced",
+                               BYTES_ARG(list->volumes->host), ulid_text(&list->volumes->id).s));
+        return KITH_DONE;
     }
     u->skip = true;
     u->seed_mount->seed = arena_bytes(&u->mem, list->volumes->seed);
@@ -368,33 +425,44 @@ static void keep_seed(struct connection *conn, struct upload *u, bool can_sync)
             "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
             " once. %s, or mount it read-only to ship it with each version",
             u->path, BYTES_ARG(u->seed_mount->volume),
-            can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
+            set->can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
+    return KITH_DONE;
 }
 
 int upload_mark_sync(struct upload_set *set, const char *path)
 {
-    const char *parent = NULL;
+    const char *parent = NULL, *root = NULL;
     char real[PATH_MAX];
-    bool found = false;
 
     if (!realpath(path, real))
         return kith_failed("--sync %s: %s", path, strerror(errno));
     for (struct upload *u = set->first; u; u = u->next) {
-        size_t len = strlen(u->path);
-
-        if (!u->seed_mount || strncmp(real, u->path, len) != 0)
-            continue;
-        if (real[len] == '/')
+        if (u->written && strcmp(u->written, real) == 0) {
+            u->written = NULL;
+            root = u->path;
+        } else if ((u->seed_mount || u->file_mount) && strcmp(u->path, real) == 0) {
+            root = u->path;
+        } else if (u->seed_mount && mount_path_is_within(bytes_str(u->path), bytes_str(real))) {
             parent = u->path;
-        else if (!real[len])
-            found = u->sync_requested = true;
+        }
     }
-    if (found)
+    for (struct upload *u = set->first; root && u; u = u->next)
+        u->sync_requested |= strcmp(u->path, root) == 0;
+    if (root)
         return KITH_DONE;
     if (parent)
         return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, parent);
-    return kith_failed("--sync %s: no service mounts this directory writable, so it has no volume",
+    return kith_failed("--sync %s: no service mounts this path writable, so it has no volume",
                        path);
+}
+
+const char *upload_unsynced_file(const struct upload_set *set, const struct mount_spec *mount)
+{
+    for (const struct upload *u = set->first; u; u = u->next) {
+        if (u->file_mount == mount && !u->sync_requested)
+            return u->path;
+    }
+    return NULL;
 }
 
 int upload_sync(const struct upload_set *set,
@@ -407,13 +475,14 @@ int upload_sync(const struct upload_set *set,
     return status;
 }
 
-void upload_keep_seeds(struct upload_set *set, struct connection *conn)
+int upload_keep_seeds(struct upload_set *set, struct connection *conn)
 {
     for (struct upload *u = set->first; u; u = u->next) {
-        if (u->seed_mount)
-            keep_seed(conn, u, set->can_sync);
+        if (u->seed_mount && keep_seed(set, conn, u) != KITH_DONE)
+            return KITH_FAILED;
         u->seed_mount = NULL;
     }
+    return KITH_DONE;
 }
 
 static int send_missing(struct connection *conn, struct upload *u)
@@ -450,9 +519,8 @@ static int await_copies(struct connection *conn, const struct upload *u, kith_ti
 
 int upload_finish(struct upload_set *set, struct connection *conn)
 {
-    int status = KITH_DONE;
+    int status = upload_keep_seeds(set, conn);
 
-    upload_keep_seeds(set, conn);
     for (struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
         status = send_missing(conn, u);
     kith_time until_us =

@@ -18,7 +18,8 @@ struct upload;
 /* The files that a command is going to send. A zeroed set is empty. */
 struct upload_set {
     struct upload *first;
-    bool can_sync; /* the command has --sync, so warnings may suggest it */
+    bool can_sync;      /* the command has --sync, so warnings may suggest it */
+    bool has_old_hosts; /* some hosts sync without an index */
 };
 
 void upload_set_deinit(struct upload_set *set);
@@ -38,15 +39,18 @@ int upload_service_file(struct upload_set *set, struct service_file *file, struc
 int upload_import(struct upload_set *set, const char *source, struct bytes stack,
                   struct bytes *ret_digest);
 
-/* Marks a seed directory from upload_mount() to be copied into its volume, if the volume exists. A seed is a
- * volume's initial content. Call before upload_keep_seeds(). */
+/* Marks a seed from upload_mount() to be copied into its volume, if the volume exists. A seed is a volume's initial
+ * content. The path may also be a writable file that is shipped. Call before upload_keep_seeds(). */
 int upload_mark_sync(struct upload_set *set, const char *path);
+
+/* Returns the local path of a writable file, or NULL if it is marked or `mount` is no such file. */
+const char *upload_unsynced_file(const struct upload_set *set, const struct mount_spec *mount);
 
 /* ---- sending them ---- */
 
 /* Gives each mount of an existing volume the seed that the volume was created with, so that later local changes make
  * no new version, and warns of such changes. The mounts must still be valid. */
-void upload_keep_seeds(struct upload_set *set, struct connection *conn);
+int upload_keep_seeds(struct upload_set *set, struct connection *conn);
 
 /* Calls upload_keep_seeds(), sends what the cluster lacks, and waits until shipped files have their copies. */
 int upload_finish(struct upload_set *set, struct connection *conn);

@@ -13,6 +13,8 @@
  *     kith-run rsh HOST COMMAND...          is rsync's remote shell, see workload/runner/rsh.h
  *     kith-run address ADDRESS ...          holds a floating address, see workload/runner/floating.h
  *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see workload/runner/volume_sync.h
+ *     kith-run index VOLUME                 records the files of a new volume, see workload/runner/volume_sync.h
+ *     kith-run inspect DIR                  reports on the mounts of a service, see workload/runner/inspect.h
  */
 #include "lib/base/version.h"
 #include "workload/runner/call.h"
@@ -22,6 +24,7 @@
 #include "workload/runner/enter.h"
 #include "workload/runner/fetch.h"
 #include "workload/runner/floating.h"
+#include "workload/runner/inspect.h"
 #include "workload/runner/probe.h"
 #include "workload/runner/rsh.h"
 #include "workload/runner/supervisor.h"
@@ -54,6 +57,10 @@ int main(int argc, char **argv)
         return probe_run(argv[2], argv[3]);
     if (argc == 4 && strcmp(argv[1], "sync") == 0)
         return volume_sync_run(argv[2], argv[3]);
+    if (argc == 3 && strcmp(argv[1], "index") == 0)
+        return volume_sync_index(argv[2]);
+    if (argc == 3 && strcmp(argv[1], "inspect") == 0)
+        return inspect_run(argv[2]);
     if (argc == 6 && strcmp(argv[1], "address") == 0)
         return floating_run(argv + 2);
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)

@@ -218,7 +218,7 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_IMPORT_VOLUMES] = {"import-volumes", 0, FLAG_SWITCH, NULL,
                              "copy the project's volumes from the local Docker"},
     [FLAG_SYNC] = {"sync", 0, FLAG_LIST, "PATH",
-                   "copy this mounted directory into its volume again; may be repeated"},
+                   "deploy the local changes of this writable mount; may be repeated"},
     [FLAG_TIMESTAMPS] = {"timestamps", 't', FLAG_SWITCH, NULL,
                          "begin each line with the time at which it was printed"},
     [FLAG_DETACH] = {"detach", 'd', FLAG_SWITCH, NULL, "do not wait for the services"},

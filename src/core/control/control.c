@@ -1,5 +1,6 @@
 #include "core/control/control.h"
 #include "core/control/endpoints/orphaned_registrations.h"
+#include "core/control/host/mount_inspection.h"
 #include "core/control/host/request_drain.h"
 
 #include "core/control/access/access_requests.h"
@@ -27,6 +28,7 @@
 #include "core/control/requests/audit_requests.h"
 #include "core/control/requests/backup_requests.h"
 #include "core/control/requests/metrics_report.h"
+#include "core/control/requests/mount_requests.h"
 #include "core/control/requests/request.h"
 #include "core/control/storage/volume_home.h"
 #include "core/state/table_schema.h"
@@ -488,9 +490,11 @@ void control_on_sample(struct control *c, struct turn *t)
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    if (backup_request_complete(&c->pending_reads, &c->context, t, e))
+    if (backup_request_complete(&c->pending_reads, &c->context, t, e) ||
+        mount_requests_on_result(&c->pending_reads, t, e))
         return;
     slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);
+    mount_inspection_on_result(&c->local_instances, &c->context, t, e);
     preflight_on_result(&c->local_instances, &c->context, t, e);
     storage_on_result(&c->storage, &c->context, t, e);
     c->context.dirty = true;

@@ -71,6 +71,7 @@ struct members;
 #define FEATURE_NAME_LEASES   4 /* slot leases also cover the service name */
 #define FEATURE_NETWORKS      4 /* tables network and service_address */
 #define FEATURE_STORAGE       4 /* volumes, table stored, moves of job data and by numeric ids */
+#define FEATURE_MOUNTS        5 /* message inspect_mounts, mount points in read-only mounts */
 #define FEATURE_IMAGES        4 /* table image, streams for images, container_spec.digest */
 #define FEATURE_RETENTION     5 /* images and files of old versions are collected */
 #define FEATURE_LOG_LISTS     4 /* listing a host's logs */

@@ -10,6 +10,7 @@ kith_wire = static_library(
         'frame.c',
         'image_reference.c',
         'ingress_names.c',
+        'mount_traits.c',
         'unknown_fields.c',
         'post.c',
         'print.c',

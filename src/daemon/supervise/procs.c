@@ -1,5 +1,6 @@
 #include "daemon/supervise/procs.h"
 
+#include "core/wire/mount_traits.h"
 #include "daemon/actor_message.h"
 #include "daemon/lineage.h"
 #include "daemon/logs/log_retention.h"
@@ -22,6 +23,7 @@
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/runsecrets.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/runtime/writable_files.h"
 
 #include <dirent.h>
 #include <errno.h>
@@ -683,6 +685,16 @@ static struct found_instance *add_found(struct adoption_scan *scan)
     return &all->items[all->count++];
 }
 
+static void adopt_writable_files(const struct adoption_scan *scan, const struct run_intent *intent)
+{
+    lineage_make_parents(arena_str(scan->mem, intent->data_dir));
+    if (writable_files_adopt(scan->procs->data, intent) != 0)
+        log_line(
+            LOG_WARN_,
+            "instance %s: its next update discards the writes to a mounted file: save it with `kith cp`",
+            ulid_text(&intent->instance).s);
+}
+
 static void adopt_instance(struct adoption_scan *scan, const char *name)
 {
     struct adopted a;
@@ -690,6 +702,8 @@ static void adopt_instance(struct adoption_scan *scan, const char *name)
     char stop_marker[RUNDIR_PATH_MAX];
     if (!shell_adopt(&a, scan->procs->data, name, scan->mem, scan->until_us))
         return;
+    if (mount_has_writable_file(&(struct service_spec){.container = a.intent.container}))
+        adopt_writable_files(scan, &a.intent);
     struct found_instance *i = add_found(scan);
     *i = (struct found_instance){.instance = a.intent.instance, .running = a.running};
     i->started_ms = a.state.started_ms;

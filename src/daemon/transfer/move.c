@@ -1,5 +1,6 @@
 #include "daemon/transfer/move.h"
 
+#include "core/wire/frame.h"
 #include "daemon/lineage.h"
 #include "daemon/transfer/data_sender.h"
 #include "daemon/transfer/program.h"
@@ -49,6 +50,8 @@ struct move {
     int shell_fd; /* Socket to rsync's remote shell, which exits when it is closed. -1: none. */
     struct pollset_item shell_item;
     struct stream *stream;
+    int probe_fd; /* the input of a probe, and then the result of an inspection; -1: none */
+    struct buf result;
     struct buf why;             /* the error of the last stream or step; empty: none */
     struct lineage_found found; /* describes any data that was already at the destination */
     bool retryable;             /* the stream's failure was transient */
@@ -90,6 +93,9 @@ static void free_move(struct move *m)
 {
     stop_transfer(m);
     TAILQ_REMOVE(&m->mover->list, m, link);
+    if (m->probe_fd >= 0)
+        close(m->probe_fd);
+    buf_deinit(&m->result);
     buf_deinit(&m->why);
     arena_deinit(&m->mem);
     mem_free(m);
@@ -103,7 +109,8 @@ static void finish_move(struct move *m, const char *why)
                                  .bytes = m->bytes,
                                  .why = bytes_str(why),
                                  .retained_lineage = m->found.retained,
-                                 .host_fault = m->host_fault};
+                                 .host_fault = m->host_fault,
+                                 .result = buf_bytes(&m->result)};
 
     if (m->effect.pass != DATA_PASS_GIVE_UP && m->effect.number != 0)
         mover->config->on_moved(mover->config->arg, &e);
@@ -383,16 +390,27 @@ static void start_copy(struct move *m)
 
 /* ---- a new volume ---- */
 
+/* A failure is harmless: without an index, a sync saves the files that it replaces. */
+static void on_indexed(void *arg, int status, const char *why)
+{
+    (void)status, (void)why;
+    sync_staged(arg);
+}
+
 static void on_unpacked(void *arg, int status, const char *why)
 {
     struct move *m = arg;
+    const struct mover_config *c = m->mover->config;
+    struct program_plan plan = {
+        .argv = {c->kith_run, "index", m->dir.incoming, NULL}, .on_exit = on_indexed, .arg = m};
+    bool is_import = m->effect.keep_times; /* it has no local directory to sync with */
 
-    if (status == 0) {
+    if (status != 0) {
+        buf_printf(&m->why, "cannot unpack its seed: %s", why);
+        remove_staged(m);
+    } else if (is_import || program_start(&m->program, c->set, &plan, &m->why) != 0) {
         sync_staged(m);
-        return;
     }
-    buf_printf(&m->why, "cannot unpack its seed: %s", why);
-    remove_staged(m);
 }
 
 static void on_emptied(void *arg, int status, const char *why)
@@ -473,7 +491,15 @@ static void on_probed(void *arg, int status, const char *why)
     struct move *m = arg;
 
     m->host_fault = status == PROBE_HOST_FAULT;
+    if (status == 0 && m->effect.pass == DATA_PASS_INSPECT)
+        (void)file_read(&m->result, arena_printf(&m->mem, "/proc/self/fd/%d", m->probe_fd),
+                        FRAME_MAX_BYTES);
     finish_move(m, status == 0 ? "" : program_strip_name(&m->program, why));
+}
+
+static bool is_probe(const struct effect_move_data *e)
+{
+    return e->pass == DATA_PASS_PROBE || e->pass == DATA_PASS_INSPECT;
 }
 
 static void start_probe(struct move *m)
@@ -489,14 +515,18 @@ static void start_probe(struct move *m)
                                 .arg = m};
     struct buf why = {0};
 
+    if (m->effect.pass == DATA_PASS_INSPECT) {
+        plan.argv[1] = "inspect";
+        plan.argv[2] = m->dir.service;
+        plan.argv[3] = NULL;
+    }
+    m->probe_fd = fd;
     m->state = STATE_PREPARING;
     if (fd < 0 ||
         write(fd, m->effect.probe.data, m->effect.probe.len) != (ssize_t)m->effect.probe.len)
         buf_printf(&why, "cannot run kith-run probe: %s", strerror(errno));
     if (why.len || !m->effect.probe.len || program_start(&m->program, c->set, &plan, &why) != 0)
         finish_move(m, buf_cstr(&why));
-    if (fd >= 0)
-        close(fd);
     buf_deinit(&why);
 }
 
@@ -547,6 +577,7 @@ static void start_move(struct move *m)
         merge_files(m);
         break;
     case DATA_PASS_PROBE:
+    case DATA_PASS_INSPECT:
         start_probe(m);
         break;
     case DATA_PASS_LIVE:
@@ -566,11 +597,11 @@ static void start_next(struct mover *mover)
         bool urgent = is_urgent(m);
 
         /* Probes are exempt from the limits, because they may wait long for an image registry. */
-        if (m->state == STATE_QUEUED && m->effect.pass == DATA_PASS_PROBE) {
+        if (m->state == STATE_QUEUED && is_probe(&m->effect)) {
             start_move(m);
             return;
         }
-        active[urgent] += m->state != STATE_QUEUED && m->effect.pass != DATA_PASS_PROBE;
+        active[urgent] += m->state != STATE_QUEUED && !is_probe(&m->effect);
         if (!next[urgent] && m->state == STATE_QUEUED)
             next[urgent] = m;
     }
@@ -589,7 +620,7 @@ static struct move *find_superseded(const struct mover *mover, const struct effe
     TAILQ_FOREACH(m, &mover->list, link)
     {
         if (bytes_equal(m->effect.service, e->service) && bytes_equal(m->effect.slot, e->slot) &&
-            m->effect.pass != DATA_PASS_PROBE && e->pass != DATA_PASS_PROBE &&
+            !is_probe(&m->effect) && !is_probe(e) &&
             (m->effect.pass == DATA_PASS_REMOVE) == (e->pass == DATA_PASS_REMOVE) &&
             (e->pass != DATA_PASS_REMOVE || ulid_equal(&m->effect.lineage, &e->lineage)))
             return m;
@@ -607,7 +638,7 @@ void mover_on_effect(struct mover *mover, const struct effect_move_data *e)
         free_move(m); /* superseded by the new effect */
     m = mem_alloc(sizeof(*m));
     m->mover = mover;
-    m->shell_fd = -1;
+    m->shell_fd = m->probe_fd = -1;
     m->effect = *e;
     m->effect.service = arena_bytes(&m->mem, e->service);
     m->effect.slot = arena_bytes(&m->mem, e->slot);

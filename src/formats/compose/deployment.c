@@ -26,6 +26,15 @@ const struct bytes *compose_image_names(const struct translated *services, struc
     return names;
 }
 
+bool compose_has_mounts(const struct translated *services, struct bytes name)
+{
+    for (uint32_t i = 0; i < services->count; i++) {
+        if (bytes_equal(services->specs[i].name, name))
+            return services->specs[i].container.mounts_n > 0;
+    }
+    return false;
+}
+
 static bool is_built(const struct translated *services, struct bytes name)
 {
     const struct compose_build *build = services->builds;

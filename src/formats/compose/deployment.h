@@ -28,6 +28,9 @@ struct compose_resolver {
 /* The name of each service's image, after a translation without images. */
 const struct bytes *compose_image_names(const struct translated *services, struct arena *mem);
 
+/* Whether the service with this full name has mounts, so that its translation depends on its deployed version. */
+bool compose_has_mounts(const struct translated *services, struct bytes name);
+
 /*
  * Sets the images of *options, and replaces *services by a translation that uses them. A name resolves to the pushed
  * image of that name, if any. Any other tag keeps its digest from the deployed stack, just as `docker compose up`

@@ -3,6 +3,7 @@ compose_deps = [kith_spec_dep, jansson, libyaml]
 kith_compose = static_library(
     'kith_compose',
     files(
+        'bind_sources.c',
         'builds.c',
         'canonical.c',
         'deployment.c',

@@ -19,6 +19,12 @@
 
 enum compose_file_type { COMPOSE_ABSENT, COMPOSE_REGULAR, COMPOSE_DIRECTORY, COMPOSE_SPECIAL };
 
+struct compose_file_info {
+    uint32_t uid, gid;
+    uint16_t mode;
+    bool is_database; /* it is empty, or an SQLite database */
+};
+
 /* The caller's file access. Paths are absolute, except for "-", which is standard input. */
 struct compose_files {
     /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno. */
@@ -26,6 +32,8 @@ struct compose_files {
     enum compose_file_type (*type)(void *arg, const char *path);
     void *arg;
     bool standalone; /* there is only the Compose file: see standalone.h */
+    /* Describes a regular file, or returns false. May be NULL. */
+    bool (*describe)(void *arg, const char *path, struct compose_file_info *ret);
 };
 
 struct compose_list {

@@ -2,6 +2,7 @@
 
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
+#include "formats/compose/bind_sources.h"
 #include "formats/compose/key_table.h"
 #include "formats/spec/keys/service_keys.h"
 #include "lib/base/name_syntax.h"
@@ -322,6 +323,7 @@ static void translate_service(struct translation *t, const struct tree *services
     if (spec->container.image.len)
         translate_extension(t);
     spec->stack.singleton = is_singleton(service, spec);
+    translate_keep_host(t);
     check_bounds(t);
 }
 
@@ -399,7 +401,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                             .count = services->count};
     if (!services->count)
         compose_error(c, services->at, "no service is active: use --profile");
-    translate_find_volume_dirs(&t);
+    bind_sources_collect(&t);
     TREE_EACH (service, services) {
         t.service = service;
         check_key_support(&t, compose_key_find(&compose_file_key, "services"), service, "",

@@ -9,7 +9,25 @@
 #include "core/wire/wire.h"
 #include "formats/compose/builds.h"
 
+/* What the cluster has of a stack. Mounts depend on it, so that no edit moves a path away from its data, and a changed
+ * default restarts nothing. Zeroed for a new stack. */
+struct deployed_mounts {
+    const struct stack_info *stack;
+    struct service_spec *specs;
+    uint32_t specs_n;
+    bool has_old_hosts; /* some hosts lack FEATURE_MOUNTS */
+};
+
+/* Returns the deployed service with this full name, or NULL. */
+const struct service_spec *deployed_mounts_find(const struct deployed_mounts *deployed,
+                                                struct bytes name);
+
+/* Adds the constraint `node.hostname == HOST`, unless the service has such a constraint or no room for it. Returns
+ * whether it was added. */
+bool compose_pin_to_host(struct service_spec *spec, struct bytes host, struct arena *mem);
+
 struct translate_options {
+    struct deployed_mounts mounts;
     /* keys, as the reference page names them; "deploy" covers all below it */
     struct compose_list ignore;
     struct compose_list publish; /* OLD=NEW, +OFFSET, auto or none */

@@ -2,27 +2,24 @@
  * states the rules. */
 #include "formats/compose/translation.h"
 
+#include "core/wire/mount_traits.h"
+#include "formats/compose/bind_sources.h"
 #include "formats/compose/scalars.h"
 #include "lib/base/name_syntax.h"
+#include "lib/base/volume_names.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define NAME_PART_MAX 100 /* of a path within a volume's name */
-
 struct mount_builder {
     struct translation *t;
     struct mount_spec *mounts;
-    uint32_t count;
+    const struct tree **sources; /* for each mount: its local path, or NULL */
+    uint32_t count, capacity;
     struct tree *targets; /* the set of mount targets in use */
     struct bundle_entry *files;
 };
-
-static enum compose_file_type file_type_of(const struct translation *t, const char *path)
-{
-    return t->project->files.type(t->project->files.arg, path);
-}
 
 /* NULL: an earlier mount has this target, and wins. */
 static struct mount_spec *add_mount(struct mount_builder *m, enum mount_kind kind,
@@ -44,109 +41,111 @@ static void add_local_mount(struct translation *t, struct mount_spec *mount, con
     t->result->local = local;
 }
 
-/* Converts a path into part of a volume's name, with dots for slashes. Existing data is found by this name, so the
- * mapping must never change. */
-static const char *name_from_path(struct arena *mem, const char *path)
-{
-    char *name = arena_str(mem, bytes_str(path + strspn(path, "/")));
-    uint32_t hash = 2166136261u; /* FNV-1a */
-    bool ambiguous = strlen(name) > NAME_PART_MAX;
-
-    for (char *p = name; *p; p++) {
-        hash = (hash ^ (uint8_t)*p) * 16777619u;
-        if (isalnum((unsigned char)*p) || *p == '_' || *p == '-')
-            continue;
-        ambiguous |= *p != '/';
-        *p = '.';
-    }
-    return ambiguous ? arena_printf(mem, "%.*s..%08x", NAME_PART_MAX, name, hash) : name;
-}
-
 /* ---- local paths ---- */
 
-/* Returns `path` relative to `directory`, or NULL if it is not within that directory. */
-static const char *relative_to(const char *directory, const char *path)
+static const struct service_spec *deployed_service(const struct translation *t)
 {
-    size_t len = strcmp(directory, "/") == 0 ? 0 : strlen(directory);
-
-    if (strncmp(directory, path, len) != 0 || (path[len] && path[len] != '/'))
-        return NULL;
-    return path + len + (path[len] == '/');
+    return deployed_mounts_find(&t->options->mounts, t->spec->name);
 }
 
-void translate_find_volume_dirs(struct translation *t)
+static void use_bind_volume(struct translation *t, struct mount_spec *mount,
+                            const struct bind_volume *volume)
 {
-    const struct tree *service, *item;
+    bool exists = bind_sources_type(t, volume->root) != COMPOSE_ABSENT;
 
-    t->directories = tree_new(t->c, TREE_MAP, t->project->model->at);
-    TREE_EACH (service, tree_get(t->project->model, "services")) {
-        TREE_EACH (item, tree_get(service, "volumes")) {
-            const struct tree *source = tree_get(item, "source");
-
-            if (!source || source->base == TREE_ABSOLUTE)
-                continue;
-            enum compose_file_type type = file_type_of(t, source->text);
-
-            if (type == COMPOSE_ABSENT ||
-                (type == COMPOSE_DIRECTORY && !tree_is_true(item, "read_only")))
-                tree_set(t->c, t->directories, source->text, tree_copy(t->c, source));
-        }
-    }
-}
-
-/* Returns the outermost directory that contains `path` and becomes a volume, or NULL. */
-static const struct tree *enclosing_volume(const struct translation *t, const char *path)
-{
-    const struct tree *outermost = tree_get(t->directories, path);
-
-    while (strcmp(path, "/") != 0) {
-        path = scalars_directory_of(t->mem, path);
-        outermost = tree_get(t->directories, path) ? tree_get(t->directories, path) : outermost;
-    }
-    return outermost;
-}
-
-/* Returns the volume name for a local directory. It does not depend on where the project is checked out. */
-static const char *directory_volume_name(const struct translation *t, const struct tree *directory)
-{
-    const char *home = interpolate_lookup(&t->project->scope, "HOME"), *rest;
-    const char *from = t->project->directory;
-    unsigned up = 0;
-
-    if (directory->base == TREE_HOME && home && (rest = relative_to(home, directory->text)) != NULL)
-        return arena_printf(t->mem, "%s_home.%s", t->project->name, name_from_path(t->mem, rest));
-    for (; (rest = relative_to(from, directory->text)) == NULL; up++)
-        from = scalars_directory_of(t->mem, from);
-    return arena_printf(t->mem, "%s_%s%s%s", t->project->name,
-                        up ? arena_printf(t->mem, "up%u", up) : "dir", *rest ? "." : "",
-                        name_from_path(t->mem, rest));
+    mount->kind = MOUNT_KIND_VOLUME;
+    mount->volume = bytes_str(volume->name);
+    mount->subpath = bytes_str(volume->subpath);
+    mount->no_copy = true;
+    if (exists)
+        add_local_mount(t, mount, volume->root);
+    translation_note_item(
+        t, mount->volume,
+        exists ? "the volume is filled from its local path once, and again by each --sync"
+               : "the volume starts empty, because its local path does not exist");
 }
 
 static void mount_local(struct translation *t, struct mount_spec *mount, const struct tree *source)
 {
-    const struct tree *directory = enclosing_volume(t, source->text);
+    struct bind_volume volume =
+        bind_sources_resolve(t, source, mount_find(deployed_service(t), mount->target));
 
-    if (mount->must_exist && file_type_of(t, source->text) == COMPOSE_ABSENT)
+    if (mount->must_exist && bind_sources_type(t, source->text) == COMPOSE_ABSENT)
         compose_error(t->c, source->at, "%s does not exist", source->text);
     mount->must_exist = false;
-    if (!directory) {
-        mount->kind = MOUNT_KIND_CONTENT;
-        add_local_mount(t, mount, source->text);
+    if (volume.name) {
+        use_bind_volume(t, mount, &volume);
         return;
     }
-    bool exists = file_type_of(t, directory->text) != COMPOSE_ABSENT;
-    const char *name = directory_volume_name(t, directory);
+    mount->kind = MOUNT_KIND_CONTENT;
+    add_local_mount(t, mount, source->text);
+    if (mount->read_only)
+        return;
+    mount->subpath = bytes_str(BLOB_SINGLE_FILE);
+    if (!tree_find(t->service, "x-kith.data"))
+        translation_note_item(
+            t, mount->target,
+            "writes to the file stay on each replica's host; add `:ro` if there are none, or `x-kith: {data: state}` if they matter");
+}
 
-    mount->kind = MOUNT_KIND_VOLUME;
-    mount->volume = bytes_str(name);
-    mount->subpath = bytes_str(relative_to(directory->text, source->text));
-    mount->no_copy = true;
-    if (exists)
-        add_local_mount(t, mount, directory->text);
-    translation_note_item(
-        t, mount->volume,
-        exists ? "the volume is filled from its local directory once, and again by each --sync"
-               : "the volume starts empty, because its local path does not exist");
+/* Whether one of the first `count` mounts is inside `outer` and covers `target`. */
+static bool is_covered(const struct mount_builder *m, uint32_t count,
+                       const struct mount_spec *outer, struct bytes target)
+{
+    for (uint32_t i = 0; i < count; i++) {
+        if (m->mounts[i].target.len > outer->target.len &&
+            mount_path_is_within(m->mounts[i].target, target))
+            return true;
+    }
+    return false;
+}
+
+static bool may_nest(const struct translation *t, const struct mount_spec *outer,
+                     struct bytes target, const struct bind_volume *volume)
+{
+    const struct service_spec *deployed = deployed_service(t);
+    const struct mount_spec *previous = mount_find(deployed, outer->target);
+
+    if (mount_find(deployed, target))
+        return true;
+    /* Version 0.3.0 did not nest volumes, and an unchanged deploy must not restart its containers. */
+    if (previous && previous->kind == outer->kind && bytes_equal(previous->volume, outer->volume) &&
+        tree_get(t->volumes, volume->name))
+        return false;
+    return !t->spec->every_host && !(t->options->mounts.has_old_hosts && outer->read_only &&
+                                     bind_sources_type(t, volume->root) == COMPOSE_ABSENT);
+}
+
+/* Mounts the volumes of the paths below a directory inside it, so that it shows their live data. `count` is the number
+ * of the service's explicit mounts. */
+static void mount_nested(struct mount_builder *m, uint32_t count, const struct mount_spec *outer,
+                         const struct tree *source)
+{
+    struct translation *t = m->t;
+    const struct tree *below = bind_sources_below(t, source), *inner;
+
+    TREE_EACH (inner, below) {
+        const char *target =
+            arena_printf(t->mem, BYTES_FMT "/%s", BYTES_ARG(outer->target), inner->key);
+        struct bind_volume volume =
+            bind_sources_resolve(t, inner, mount_find(deployed_service(t), bytes_str(target)));
+
+        if (!volume.name || bytes_equal_str(outer->volume, volume.name) ||
+            is_covered(m, count, outer, bytes_str(target)))
+            continue;
+        if (m->count == m->capacity || !may_nest(t, outer, bytes_str(target), &volume)) {
+            translation_note(
+                t, "%s does NOT show the live data of the volume %s; to see them, mount %s there",
+                target, volume.name, inner->text);
+            continue;
+        }
+        struct mount_spec *mount = add_mount(m, MOUNT_KIND_VOLUME, target);
+
+        if (!mount)
+            continue;
+        mount->read_only = outer->read_only;
+        use_bind_volume(t, mount, &volume);
+    }
 }
 
 static bool is_engine_socket(const char *path)
@@ -166,7 +165,7 @@ static void mount_bind(struct mount_builder *m, const struct tree *item)
                            "it mounts Docker's socket, and there is no Docker engine");
         return;
     }
-    if (source->base != TREE_ABSOLUTE && file_type_of(t, source->text) == COMPOSE_SPECIAL) {
+    if (source->base != TREE_ABSOLUTE && bind_sources_type(t, source->text) == COMPOSE_SPECIAL) {
         translation_refuse(t, item, "volumes.source",
                            "%s is not a readable file or directory, so it cannot be shipped",
                            source->text);
@@ -179,12 +178,13 @@ static void mount_bind(struct mount_builder *m, const struct tree *item)
     mount->read_only = tree_is_true(item, "read_only");
     mount->must_exist = !tree_get(item, "bind") || tree_is(item, "bind.create_host_path", "false");
     if (source->base != TREE_ABSOLUTE) {
+        m->sources[mount - m->mounts] = source;
         mount_local(t, mount, source);
         return;
     }
     mount->host = bytes_str(scalars_join_path(t->mem, source->text, "."));
     mount->options = bytes_str(tree_text(item, "bind.propagation"));
-    if (relative_to(t->project->directory, source->text))
+    if (mount_path_is_within(bytes_str(t->project->directory), mount->host))
         translation_note_item(
             t, mount->host,
             "this is a path on its host; a relative path would ship the local files");
@@ -208,7 +208,7 @@ static bool is_volumes_from_source(const struct translation *t)
 /* An anonymous volume belongs to one replica (MOUNT_KIND_SLOT), unless another service mounts it with volumes_from. */
 static void make_anonymous(struct translation *t, struct mount_spec *mount)
 {
-    const char *name = name_from_path(t->mem, arena_str(t->mem, mount->target));
+    const char *name = bind_sources_name(t->mem, arena_str(t->mem, mount->target));
 
     mount->kind = is_volumes_from_source(t) ? MOUNT_KIND_VOLUME : MOUNT_KIND_SLOT;
     mount->volume = bytes_str(
@@ -273,6 +273,29 @@ static bool has_driver_options(const struct tree *volume)
     return false;
 }
 
+/* Each container mounts a tmpfs of its own, so services can share files only in a real volume. */
+static void share_tmpfs(struct translation *t, struct mount_spec *mount, const struct tree *volume)
+{
+    const struct mount_spec *deployed = mount_find(deployed_service(t), mount->target);
+    const struct tree *user = tree_get(t->volume_users, volume->key);
+    const char *name = arena_printf(t->mem, "%s" VOLUME_TMPFS_SUFFIX, tree_text(volume, "name"));
+
+    if (!user || *user->text)
+        return;
+    if (t->spec->every_host || (deployed && deployed->kind == MOUNT_KIND_TMPFS)) {
+        translation_note(
+            t, "the tmpfs %s is NOT shared with other services; a volume without driver_opts is",
+            volume->key);
+        return;
+    }
+    mount->kind = MOUNT_KIND_VOLUME;
+    mount->volume = bytes_str(name);
+    mount->options = (struct bytes){0};
+    translation_note(
+        t, "the shared tmpfs %s is the volume %s: it is on disk, and its options have no effect",
+        volume->key, name);
+}
+
 static void mount_volume(struct mount_builder *m, const struct tree *item)
 {
     struct translation *t = m->t;
@@ -296,6 +319,8 @@ static void mount_volume(struct mount_builder *m, const struct tree *item)
         apply_driver_options(t, mount, tree_get(volume, "driver_opts"));
     else if (is_per_replica(t, volume))
         mount->kind = MOUNT_KIND_SLOT;
+    if (volume && mount->kind == MOUNT_KIND_TMPFS)
+        share_tmpfs(t, mount, volume);
 }
 
 static void mount_tmpfs(struct mount_builder *m, const struct tree *item)
@@ -392,6 +417,27 @@ static struct bytes read_declared_value(struct translation *t, const struct tree
     return (struct bytes){0};
 }
 
+/* Docker bind-mounts the file of a secret, so a private key keeps the mode that ssh and libpq demand. */
+static void keep_secret_private(struct translation *t, struct mount_spec *mount,
+                                const struct tree *use, const char *path)
+{
+    const struct mount_spec *deployed = mount_find(deployed_service(t), mount->target);
+    const struct compose_files *files = &t->project->files;
+    struct compose_file_info info;
+
+    if (mount->mode || (deployed && !deployed->mode) || !files->describe ||
+        !files->describe(files->arg, path, &info) || (info.mode & 0004))
+        return;
+    mount->mode = info.mode;
+    if (!tree_get(use, "uid"))
+        mount->uid = info.uid;
+    if (!tree_get(use, "gid"))
+        mount->gid = info.gid;
+    translation_note(
+        t, BYTES_FMT " has the mode %o of its file, and the owner %u; `mode` and `uid` change that",
+        BYTES_ARG(mount->target), (unsigned)mount->mode, mount->uid);
+}
+
 /* A config from a file is uploaded like any local file. Other values may be secret, so they go into the encrypted
  * bundle. An external one refers to a secret of the cluster. */
 static void mount_file(struct mount_builder *m, const char *kind, const struct tree *use)
@@ -426,6 +472,8 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
             bytes_str(arena_printf(t->mem, SEALED_FILE_PREFIX "%u", t->bundle->files_n));
         m->files[t->bundle->files_n++] =
             (struct bundle_entry){mount->secret, read_declared_value(t, declared)};
+        if (tree_get(declared, "file"))
+            keep_secret_private(t, mount, use, tree_text(declared, "file"));
     }
 }
 
@@ -444,6 +492,18 @@ static void mount_image_volumes(struct mount_builder *m)
     }
 }
 
+/* A persistent service stays so. An earlier deploy has found a modified file (client/deploy/mount_survey.h), or
+ * version 0.3.0 has counted the time zone as data. */
+static bool keeps_data_on_host(const struct translation *t, const struct mount_spec *mount)
+{
+    bool is_writable =
+        mount_is_writable_file(mount) || (mount->kind == MOUNT_KIND_HOST && !mount->read_only);
+    const struct service_spec *deployed = is_writable ? deployed_service(t) : NULL;
+
+    return mount->kind == MOUNT_KIND_SLOT || mount_writes_to_host(mount) ||
+           (deployed && deployed->data == DATA_KIND_PERSISTENT);
+}
+
 static void classify_persistence(struct translation *t)
 {
     bool cache = tree_is(t->service, "x-kith.data", "cache");
@@ -458,8 +518,7 @@ static void classify_persistence(struct translation *t)
             translation_note_item(t, mount->volume,
                                   "cannot fail over: it runs on the host of its volume; "
                                   "`x-kith: {data: {copies: 1}}` adds a standby");
-        if (cache || (mount->kind != MOUNT_KIND_SLOT &&
-                      (mount->kind != MOUNT_KIND_HOST || mount->read_only)))
+        if (cache || !keeps_data_on_host(t, mount))
             continue;
         t->spec->data = DATA_KIND_PERSISTENT;
         translation_note_item(t, mount->target,
@@ -492,8 +551,11 @@ void translate_mounts(struct translation *t)
                       t->service->key, CONTAINER_SPEC_MOUNTS_MAX_ITEMS);
         return;
     }
+    uint32_t capacity = count && t->directories->count ? CONTAINER_SPEC_MOUNTS_MAX_ITEMS : count;
     struct mount_builder m = {.t = t,
-                              .mounts = arena_array(t->mem, count, sizeof(*m.mounts)),
+                              .mounts = arena_array(t->mem, capacity, sizeof(*m.mounts)),
+                              .sources = arena_array(t->mem, count, sizeof(const struct tree *)),
+                              .capacity = capacity,
                               .targets = tree_new(t->c, TREE_MAP, t->service->at),
                               .files = arena_array(t->mem, count, sizeof(*m.files))};
 
@@ -516,8 +578,52 @@ void translate_mounts(struct translation *t)
     TREE_EACH (item, tree_get(t->service, "volumes_from"))
         mount_volumes_from(&m, item);
     mount_image_volumes(&m);
+    for (uint32_t i = 0, explicit_n = m.count; i < explicit_n; i++) {
+        if (m.sources[i])
+            mount_nested(&m, explicit_n, &m.mounts[i], m.sources[i]);
+    }
     t->bundle->files = m.files;
     t->spec->container.mounts = m.mounts;
     t->spec->container.mounts_n = m.count;
     classify_persistence(t);
+}
+
+/* ---- placement by host paths ---- */
+
+bool compose_pin_to_host(struct service_spec *spec, struct bytes host, struct arena *mem)
+{
+    struct pair *require = arena_array(mem, spec->require_n + 1, sizeof(*require));
+
+    if (spec->require_n >= SERVICE_SPEC_REQUIRE_MAX_ITEMS)
+        return false;
+    for (uint32_t i = 0; i < spec->require_n; i++) {
+        if (bytes_equal_str(spec->require[i].key, HOST_NAME_TAG))
+            return false;
+        require[i] = spec->require[i];
+    }
+    require[spec->require_n++] = (struct pair){bytes_str(HOST_NAME_TAG), arena_bytes(mem, host)};
+    spec->require = require;
+    return true;
+}
+
+void translate_keep_host(struct translation *t)
+{
+    const struct service_spec *deployed = deployed_service(t);
+    struct service_spec *spec = t->spec;
+
+    if (!deployed || deployed->require_n != spec->require_n + 1 || spec->every_host ||
+        spec->distinct_hosts)
+        return;
+    const struct pair *pin = &deployed->require[spec->require_n];
+
+    for (uint32_t i = 0; bytes_equal_str(pin->key, HOST_NAME_TAG) && i < spec->container.mounts_n;
+         i++) {
+        const struct mount_spec *mount = &spec->container.mounts[i];
+
+        if (mount_is_host_data(mount) && compose_pin_to_host(spec, pin->value, t->mem))
+            translation_note(t,
+                             "stays on " BYTES_FMT " for " BYTES_FMT
+                             "; a placement constraint overrides that",
+                             BYTES_ARG(pin->value), BYTES_ARG(mount->host));
+    }
 }

@@ -10,8 +10,12 @@ struct translation {
     const struct translate_options *options;
     struct translated *result;
     struct tree *notes; /* nested maps: by text, by service, by item */
-    /* Local bind sources that become volumes: writable directories and absent paths. */
+    /* Local bind sources that become volumes: writable directories and databases, and absent paths. */
     struct tree *directories;
+    /* The names of the stack's volumes. A value is true if a deployed service mounts that volume. */
+    struct tree *volumes;
+    /* The top-level volumes that services mount. A value is the service, or empty if there are several. */
+    struct tree *volume_users;
     bool *remapped; /* for each of options->publish: it has matched a port */
 
     const struct tree *service; /* NULL: a top-level key is being read */
@@ -55,11 +59,11 @@ void translate_resources(const struct tree *service, struct service_spec *spec);
 void translate_container(struct translation *t);
 void translate_devices(struct translation *t);
 void translate_network(struct translation *t);
-/* Fills t->directories, before the first translate_mounts(). */
-void translate_find_volume_dirs(struct translation *t);
 /* The services that `volumes_from` names must already be translated. */
 void translate_mounts(struct translation *t);
-/* x-kith. Must run last. */
+/* Keeps the host that an earlier deploy chose for the service's host paths. Runs after x-kith. */
+void translate_keep_host(struct translation *t);
+/* x-kith. Must run after the other keys. */
 void translate_extension(struct translation *t);
 
 #endif

@@ -14,7 +14,12 @@
 #define VOLUME_NAME_RULE                                                                           \
     "a volume's name has 1 to 200 letters, digits, _, . and -, and begins with a letter or digit"
 
+/* Ends the name of a volume that stands in for a tmpfs which several services share. */
+#define VOLUME_TMPFS_SUFFIX "..tmpfs"
+
 #define BLOB_DIGEST_LEN 64
+/* The name of a single file inside its archive, and inside a volume that holds only that file. */
+#define BLOB_SINGLE_FILE "file"
 
 bool volume_name_is_valid(struct bytes name);
 

@@ -1,5 +1,6 @@
 #include "workload/runner/mounts.h"
 
+#include "core/wire/mount_traits.h"
 #include "lib/base/own_user.h"
 #include "lib/base/volume_names.h"
 #include "workload/runner/child.h"
@@ -11,6 +12,7 @@
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/runtime/writable_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -274,6 +276,41 @@ static int prepare_content(struct preparation *p, const struct mount_spec *spec,
     return access(dir, F_OK) == 0 ? 0 : unpack_content(p, spec, dir);
 }
 
+/* Replaces m->source, the unpacked archive, by the slot's copy of its file. */
+static int use_writable_file(struct preparation *p, const struct mount_spec *spec,
+                             struct container_mount *m)
+{
+    int rc = open_slot(p);
+    if (rc != 0)
+        return rc;
+    writable_files_prune(p->slot_fd, p->opts->data, p->mem);
+    int fd = writable_files_open(p->slot_fd, spec, m->source, p->mem);
+    if (fd < 0 && errno == EINVAL) /* a subpath that only has the name of a single file */
+        return narrow_to_subpath(p, m, spec->subpath);
+    return fd >= 0 ? pin_source(p, fd, m)
+                   : fail_mount(p, CHILD_HOST_ERROR, "cannot keep a copy of",
+                                arena_str(p->mem, spec->target));
+}
+
+/* runc cannot create the mount points of nested volumes inside a read-only bind mount of Compose. */
+static void create_mount_points(struct preparation *p, const struct mount_spec *outer,
+                                const char *source)
+{
+    const struct container_spec *container = &p->opts->intent->container;
+    int dir = open(source, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    if (dir < 0)
+        return;
+    for (uint32_t i = 0; i < container->mounts_n; i++) {
+        const struct mount_spec *inner = &container->mounts[i];
+        size_t skip = outer->target.len + 1;
+        if (inner->kind == MOUNT_KIND_VOLUME && inner->target.len > skip &&
+            !bytes_equal_str(inner->subpath, BLOB_SINGLE_FILE) &&
+            mount_path_is_within(outer->target, inner->target))
+            create_subpath(p, dir, bytes_of(inner->target.data + skip, inner->target.len - skip));
+    }
+    close(dir);
+}
+
 /* The subpath has been mounted, so this does not follow a link out of the archive. */
 static int set_owner(const struct preparation *p, const struct mount_spec *spec, const char *path)
 {
@@ -346,9 +383,14 @@ static int prepare_mount(struct preparation *p, const struct mount_spec *spec,
                                       arena_str(p->mem, spec->host), options};
         return resolve_server(p, m);
     }
-    if (rc == 0 && spec->subpath.len > 0)
+    /* The container of `kith run` has no successor that could use its writes. */
+    if (rc == 0 && mount_is_writable_file(spec) && !p->opts->intent->container.attached)
+        rc = use_writable_file(p, spec, m);
+    else if (rc == 0 && spec->subpath.len > 0)
         rc = narrow_to_subpath(p, m, spec->subpath);
-    if (rc == 0 && (spec->kind == MOUNT_KIND_CONTENT || spec->kind == MOUNT_KIND_SECRET))
+    if (rc == 0 && spec->read_only && (spec->kind == MOUNT_KIND_CONTENT || spec->no_copy))
+        create_mount_points(p, spec, m->source);
+    if (rc == 0)
         rc = set_owner(p, spec, m->source);
     return rc;
 }

@@ -107,15 +107,15 @@ static void ignore_progress(const char *text)
     (void)text;
 }
 
-static bool read_intent(struct probe_run *p)
+bool probe_read_intent(struct run_intent *ret, struct arena *mem)
 {
     struct stat st;
     struct wire_error err;
     if (fstat(PROGRAM_FD, &st) != 0)
         return false;
-    void *encoded = arena_alloc(&p->mem, (size_t)st.st_size + 1);
+    void *encoded = arena_alloc(mem, (size_t)st.st_size + 1);
     return pread(PROGRAM_FD, encoded, (size_t)st.st_size, 0) == st.st_size &&
-           run_intent_decode(&p->intent, bytes_of(encoded, (size_t)st.st_size), &p->mem, &err) == 0;
+           run_intent_decode(ret, bytes_of(encoded, (size_t)st.st_size), mem, &err) == 0;
 }
 
 int probe_run(const char *data, const char *image_bytes)
@@ -125,7 +125,7 @@ int probe_run(const char *data, const char *image_bytes)
                                      .max_bytes = strtoull(image_bytes, NULL, 10),
                                      .signals = -1,
                                      .on_progress = ignore_progress};
-    int rc = read_intent(&p) ? probe_mark(&p) : CHILD_HOST_ERROR;
+    int rc = probe_read_intent(&p.intent, &p.mem) ? probe_mark(&p) : CHILD_HOST_ERROR;
     if (rc == 0)
         rc = p.intent.container.image.len > 0 ? probe_container(&p) : probe_program(&p);
     if (rc != 0)

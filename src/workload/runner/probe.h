@@ -8,6 +8,11 @@
  * devices and required paths of the host; otherwise, the user and the program. It exits with 0, or prints what is
  * missing on standard error.
  */
+#include "core/wire/wire.h"
+
 int probe_run(const char *data, const char *image_bytes);
+
+/* Decodes descriptor 3 into `mem`. Returns false if it has no valid intent. */
+bool probe_read_intent(struct run_intent *ret, struct arena *mem);
 
 #endif

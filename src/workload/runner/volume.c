@@ -35,7 +35,7 @@ static int copy_tree(int from, int to)
     return status != 0;
 }
 
-static bool is_empty(int dir)
+bool volume_is_empty(int dir)
 {
     int fd = beneath_open(dir, ".", DIRECTORY, BENEATH_NO_LINKS);
     DIR *d = fd >= 0 ? fdopendir(fd) : NULL;
@@ -53,7 +53,7 @@ static bool is_empty(int dir)
  * unfinished copy. No container has started on such a copy, so it is repeated. */
 static int fill_locked(int dir, int files, int from)
 {
-    if (faccessat(dir, "filling", F_OK, AT_SYMLINK_NOFOLLOW) != 0 && !is_empty(files))
+    if (faccessat(dir, "filling", F_OK, AT_SYMLINK_NOFOLLOW) != 0 && !volume_is_empty(files))
         return 0;
     if ((mknodat(dir, "filling", S_IFREG | 0600, 0) != 0 && errno != EEXIST) || fsync(dir) != 0)
         return 1;

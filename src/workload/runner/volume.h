@@ -15,4 +15,7 @@ int volume_open_data(int slot, const char *root, const char *at, const struct co
 /* Fills a volume (workload/runtime/storage_layout.h) if its directory `files` is empty. 0, or 1 with errno. */
 int volume_fill(int volume, int files, const char *root, const char *at);
 
+/* Whether the directory is readable and has no entries. */
+bool volume_is_empty(int dir);
+
 #endif

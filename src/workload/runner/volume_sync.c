@@ -1,7 +1,10 @@
 #include "workload/runner/volume_sync.h"
 
+#include "lib/base/volume_names.h"
+#include "workload/runner/sync_index.h"
 #include "workload/runner/tool.h"
 #include "workload/runtime/beneath.h"
+#include "workload/runtime/file_copy.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <dirent.h>
@@ -10,13 +13,21 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
+#include <time.h>
 #include <unistd.h>
 
 #define STAGING "syncing"
 
+/* A sync walks the local files once for each of these. */
+enum pass { PASS_CHECK, PASS_COPY };
+
 struct merge {
     struct arena mem;
-    bool dry_run;
+    int volume;
+    struct sync_index index;
+    bool has_index, is_single_file;
+    enum pass pass;
+    const char *replaced; /* where replaced files are kept, relative to the volume */
 };
 
 static int report_write_error(const char *path)
@@ -30,6 +41,73 @@ static int open_directory(int parent, const char *name)
     return beneath_open(parent, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
 }
 
+static int save_replaced(struct merge *m, int to, const char *name, const char *path)
+{
+    const char *last;
+    int dir = beneath_make_parent(m->volume, arena_printf(&m->mem, "%s%s", m->replaced, path + 1),
+                                  &(struct beneath_owner){geteuid(), getegid(), 0700},
+                                  BENEATH_NO_LINKS, &last);
+
+    if (dir < 0)
+        return report_write_error(m->replaced);
+    /* A link also keeps the later writes of a process that has the file open. */
+    int error =
+        m->is_single_file
+            ? file_copy_create(beneath_open(to, name, O_RDONLY, BENEATH_NO_LINKS), dir, last)
+        : linkat(to, name, dir, last, 0) == 0 ? 0
+                                              : errno;
+
+    close(dir);
+    errno = error;
+    return error ? report_write_error(m->replaced) : 0;
+}
+
+/* Applies a local `chmod +x` to a file whose contents are not copied. */
+static void copy_execute_bits(const struct stat *source, int to, const char *name)
+{
+    int fd = S_ISREG(source->st_mode) && (source->st_mode & 0111)
+                 ? beneath_open(to, name, O_RDONLY, BENEATH_NO_LINKS)
+                 : -1;
+    struct stat target;
+
+    if (fd < 0)
+        return;
+    if (fstat(fd, &target) == 0 && !(target.st_mode & 0111))
+        (void)fchmod(fd, (target.st_mode & 0777) | (source->st_mode & 0111));
+    close(fd);
+}
+
+/* `to` is -1 if the volume lacks the directory, which is then renamed as a whole. */
+static int merge_file(struct merge *m, int from, int to, const char *name, const char *path)
+{
+    uint64_t base = sync_index_get(&m->index, path), local, live = SYNC_ABSENT;
+
+    if (!sync_index_hash_file(from, name, &local) ||
+        (to >= 0 && local != base && !sync_index_hash_file(to, name, &live)))
+        return report_write_error(path);
+    if (m->pass == PASS_COPY)
+        sync_index_set(&m->index, path, local);
+    if (to < 0 || local == base || local == live)
+        return 0;
+    bool was_written = live != SYNC_ABSENT && live != base;
+
+    if (m->pass == PASS_CHECK) {
+        if (!was_written || !m->has_index || m->is_single_file)
+            return 0;
+        fprintf(
+            stderr,
+            "%s has changed both locally and in the cluster: make the two equal with `kith cp`, and sync again\n",
+            path);
+        return 1;
+    }
+    if (was_written && save_replaced(m, to, name, path) != 0)
+        return 1;
+    if (!m->is_single_file || live == SYNC_ABSENT)
+        return renameat(from, name, to, name) == 0 ? 0 : report_write_error(path);
+    errno = file_copy_overwrite(beneath_open(from, name, O_RDONLY, BENEATH_NO_LINKS), to, name);
+    return errno ? report_write_error(path) : 0;
+}
+
 static int merge_directory(struct merge *m, int from, int to, const char *path);
 
 static int merge_entry(struct merge *m, int from, int to, const char *name, const char *path)
@@ -38,21 +116,33 @@ static int merge_entry(struct merge *m, int from, int to, const char *name, cons
 
     if (fstatat(from, name, &source, AT_SYMLINK_NOFOLLOW) != 0)
         return report_write_error(path);
-    bool exists = fstatat(to, name, &target, AT_SYMLINK_NOFOLLOW) == 0;
+    bool exists = to >= 0 && fstatat(to, name, &target, AT_SYMLINK_NOFOLLOW) == 0;
 
     if (exists && S_ISDIR(source.st_mode) != S_ISDIR(target.st_mode)) {
         fprintf(stderr, "%s is a directory on one side only: remove it from the volume\n", path);
         return 1;
     }
-    if (exists && S_ISDIR(source.st_mode))
-        return merge_directory(m, open_directory(from, name), open_directory(to, name), path);
-    return m->dry_run || renameat(from, name, to, name) == 0 ? 0 : report_write_error(path);
+    if (exists && m->pass == PASS_COPY)
+        copy_execute_bits(&source, to, name);
+    if (!S_ISDIR(source.st_mode))
+        return merge_file(m, from, to, name, path);
+    if (exists) {
+        int below = open_directory(to, name);
+
+        return below < 0 ? report_write_error(path)
+                         : merge_directory(m, open_directory(from, name), below, path);
+    }
+    if (m->pass == PASS_CHECK)
+        return 0;
+    if (merge_directory(m, open_directory(from, name), /* to= */ -1, path) != 0)
+        return 1;
+    return to < 0 || renameat(from, name, to, name) == 0 ? 0 : report_write_error(path);
 }
 
-/* Closes both descriptors, which may be -1. */
+/* Closes both descriptors. `from` may be -1 with errno. If `to` is -1, the files are only added to the index. */
 static int merge_directory(struct merge *m, int from, int to, const char *path)
 {
-    DIR *entries = from >= 0 && to >= 0 ? fdopendir(from) : NULL;
+    DIR *entries = from >= 0 ? fdopendir(from) : NULL;
     int rc = entries ? 0 : report_write_error(path);
 
     while (entries && rc == 0) {
@@ -76,22 +166,44 @@ static int merge_directory(struct merge *m, int from, int to, const char *path)
     return rc;
 }
 
-static int merge_all(struct merge *m, int volume, bool dry_run)
+static int run_pass(struct merge *m, enum pass pass)
 {
-    m->dry_run = dry_run;
-    return merge_directory(m, open_directory(volume, STAGING),
-                           open_directory(volume, STORAGE_VOLUME_FILES), ".");
+    int files = open_directory(m->volume, STORAGE_VOLUME_FILES);
+
+    m->pass = pass;
+    return files < 0 ? report_write_error(STORAGE_VOLUME_FILES)
+                     : merge_directory(m, open_directory(m->volume, STAGING), files, ".");
+}
+
+/* A tar archive begins with the name of its first member, which is "./" for a directory. */
+static bool has_single_file(const char *archive)
+{
+    char name[sizeof(BLOB_SINGLE_FILE)];
+    int fd = open(archive, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return false;
+    bool found = read(fd, name, sizeof(name)) == (ssize_t)sizeof(name) &&
+                 memcmp(name, BLOB_SINGLE_FILE, sizeof(name)) == 0;
+
+    close(fd);
+    return found;
 }
 
 /* The first syncfs() keeps a power loss from replacing files with empty ones. */
 int volume_sync_run(char *archive, const char *volume)
 {
-    struct merge m = {0};
+    struct merge m = {.is_single_file = has_single_file(archive)};
+    struct timespec now;
     char *staging = arena_printf(&m.mem, "%s/" STAGING, volume);
     char *argv[] = {"tar",    "--extract", "--touch",     "--numeric-owner", "--force-local",
                     "--file", archive,     "--directory", staging,           NULL};
     int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 
+    clock_gettime(CLOCK_REALTIME, &now);
+    m.replaced = arena_printf(&m.mem, "replaced/%lld.%09ld", (long long)now.tv_sec, now.tv_nsec);
+    m.volume = dir;
+    m.has_index = sync_index_load(&m.index, volume);
     tool_remove_tree(staging);
     if (dir < 0 || mkdir(staging, 0700) != 0)
         rc = report_write_error(staging);
@@ -100,12 +212,25 @@ int volume_sync_run(char *archive, const char *volume)
     else if (syncfs(dir) != 0)
         rc = report_write_error(volume);
     else
-        rc = merge_all(&m, dir, /* dry_run= */ true) || merge_all(&m, dir, /* dry_run= */ false);
+        rc = run_pass(&m, PASS_CHECK) || run_pass(&m, PASS_COPY);
     tool_remove_tree(staging);
-    if (rc == 0 && syncfs(dir) != 0)
+    if (rc == 0 && (syncfs(dir) != 0 || sync_index_save(&m.index, volume) != 0))
         rc = report_write_error(volume);
     if (dir >= 0)
         close(dir);
+    sync_index_deinit(&m.index);
+    arena_deinit(&m.mem);
+    return rc;
+}
+
+int volume_sync_index(const char *volume)
+{
+    struct merge m = {.volume = -1, .pass = PASS_COPY};
+    int files =
+        beneath_open_in(volume, STORAGE_VOLUME_FILES, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
+    int rc = merge_directory(&m, files, /* to= */ -1, ".") || sync_index_save(&m.index, volume);
+
+    sync_index_deinit(&m.index);
     arena_deinit(&m.mem);
     return rc;
 }

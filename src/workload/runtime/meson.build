@@ -7,6 +7,7 @@ kith_runtime_sources = files(
     'container.c',
     'container_user.c',
     'exec_plan.c',
+    'file_copy.c',
     'images.c',
     'netdev.c',
     'netlink.c',
@@ -20,6 +21,7 @@ kith_runtime_sources = files(
     'rundir.c',
     'runsecrets.c',
     'storage_layout.c',
+    'writable_files.c',
 )
 kith_runtime_deps = [
     kith_base_dep, kith_network_dep, kith_os_dep, kith_wire_dep,

@@ -5,6 +5,7 @@
 #include "client/deploy/deploy_wait.h"
 #include "client/deploy/digests.h"
 #include "client/deploy/docker_volumes.h"
+#include "client/deploy/mount_survey.h"
 #include "client/deploy/upload.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
@@ -47,7 +48,7 @@ static int load_project(struct kith *k, struct deploy_state *d)
     return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
-static int pack_local_files(struct kith *k, const struct deploy_state *d)
+static int pack_local_files(struct kith *k, struct deploy_state *d)
 {
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
         if (upload_mount(&k->uploads, m->mount, m->path, m->owner))
@@ -57,8 +58,11 @@ static int pack_local_files(struct kith *k, const struct deploy_state *d)
         if (upload_mark_sync(&k->uploads, k->args.list[FLAG_SYNC][i]))
             return KITH_FAILED;
     }
-    upload_keep_seeds(&k->uploads, &k->conn);
-    return KITH_DONE;
+    k->uploads.has_old_hosts = d->options.mounts.has_old_hosts;
+    if (upload_keep_seeds(&k->uploads, &k->conn))
+        return KITH_FAILED;
+    return mount_survey_run(&k->conn, &d->project, &d->options.mounts, &k->uploads, &d->services,
+                            &d->mem);
 }
 
 static int prepare_deployment(struct kith *k, struct deploy_state *d)
@@ -79,6 +83,9 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
         .now_ms = clock_wall_us() / KITH_MS,
         .pull = args_has(&k->args, FLAG_PULL)};
 
+    if (mount_survey_read_deployed(&k->conn, resolver.deployed, &d->services, &d->options.mounts,
+                                   &d->mem))
+        return KITH_FAILED;
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
     if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
         return KITH_FAILED;

@@ -43,7 +43,7 @@ int kith_diff(struct kith *k)
     int status = files_read(k, &file, &mem, "");
 
     if (status == KITH_DONE)
-        upload_keep_seeds(&k->uploads, &k->conn);
+        status = upload_keep_seeds(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         digests_pin(&k->conn, &file, args_has(&k->args, FLAG_PULL), &mem);
 

@@ -467,6 +467,15 @@ static void restore_backup(struct needs *n, const void *request)
     require_for_backup_volumes(n, r->service);
 }
 
+/* A client that may deploy a service could read its mounts anyway. */
+static void inspect_mounts(struct needs *n, const void *request)
+{
+    const struct inspect_mounts *r = request;
+
+    if (r->spec)
+        apply(n, &(struct apply){.specs = r->spec, .specs_n = 1});
+}
+
 static void put_blob(struct needs *n, const void *request)
 {
     const struct put_blob *r = request;

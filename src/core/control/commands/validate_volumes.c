@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/placement/slot_data.h"
+#include "core/wire/mount_traits.h"
 #include "lib/base/copy_limits.h"
 #include "lib/base/volume_names.h"
 
@@ -86,7 +87,7 @@ static struct bytes find_host_mount(const struct container_spec *container)
             return container->volumes[k].target;
     }
     for (uint32_t k = 0; k < container->mounts_n; k++) {
-        if (!container->mounts[k].read_only && container->mounts[k].kind == MOUNT_KIND_HOST)
+        if (mount_writes_to_host(&container->mounts[k]))
             return container->mounts[k].target;
     }
     return (struct bytes){0};

@@ -16,6 +16,7 @@
 #include "core/control/host/local_secrets.h"
 #include "core/control/host/log_source.h"
 #include "core/control/host/mesh_use.h"
+#include "core/control/host/mount_inspection.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/rolling_update.h"
@@ -533,6 +534,7 @@ static bool process_instance(struct scheduler *scheduler, struct local_instances
     if (retire_instance(locals, c, t, i, &at_us))
         return false;
     data_dirs_tick(locals, c, t, i, &at_us);
+    mount_inspection_tick(c, t, i);
     at_us = kith_time_min(at_us, exit_policy_tick(c, t, i));
     at_us = kith_time_min(at_us, disk_limit_tick(t, i));
     lifecycle_tick(c, t, i);

@@ -221,6 +221,7 @@ struct local_instance {
     uint64_t reported_hash; /* hash of that reason */
     uint32_t failed_checks; /* failed checks at that time */
     struct disk_usage_poll disk;
+    uint64_t inspection_id; /* see mount_inspection.h; 0: none was started */
     struct step_down step_down;
     struct listen_wait listening;
     struct preflight_state preflight;

@@ -336,6 +336,14 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
            awaits_snapshot(c, t, i);
 }
 
+static bool stands_in_for_tmpfs(struct bytes name)
+{
+    size_t len = strlen(VOLUME_TMPFS_SUFFIX);
+
+    return name.len > len &&
+           bytes_equal_str(bytes_of(name.data + name.len - len, len), VOLUME_TMPFS_SUFFIX);
+}
+
 void volume_mounts_resolve(const struct context *c, struct local_instance *i)
 {
     struct container_spec *container = &i->launch.container;
@@ -347,6 +355,8 @@ void volume_mounts_resolve(const struct context *c, struct local_instance *i)
             continue;
         const struct volume *v = volumes_find(&c->catalog.volumes, mounts[k].volume);
 
+        if (stands_in_for_tmpfs(mounts[k].volume) && !mounts[k].read_only)
+            mounts[k].mode = 0777; /* every user can write to a tmpfs */
         mounts[k].volume =
             v ? arena_bytes(&i->launch_mem, bytes_str(ulid_text(&v->id).s)) : (struct bytes){0};
     }

@@ -1,5 +1,6 @@
 #include "formats/spec/keys/container_keys.h"
 
+#include "core/wire/mount_traits.h"
 #include "formats/spec/container_settings.h"
 #include "lib/base/variables.h"
 
@@ -194,7 +195,7 @@ bool container_has_data(const struct container_spec *container)
     for (uint32_t i = 0; i < container->mounts_n; i++) {
         const struct mount_spec *m = &container->mounts[i];
 
-        if (m->kind == MOUNT_KIND_SLOT || (m->kind == MOUNT_KIND_HOST && !m->read_only))
+        if (m->kind == MOUNT_KIND_SLOT || mount_writes_to_host(m))
             return true;
     }
     return false;

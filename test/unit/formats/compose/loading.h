@@ -45,7 +45,7 @@ static inline enum compose_file_type loading_type(void *arg, const char *path)
 static inline bool loading_begin(struct loading *l, const char *text)
 {
     struct compose_options options = {
-        .files = {loading_read, loading_type, l},
+        .files = {.read = loading_read, .type = loading_type, .arg = l},
         .working_directory = "/app",
         .environment = (const char *const[]){"TAG=1.25", "HOME=/home/ada", "EMPTY=", NULL}};
 

@@ -1,1 +1,1 @@
-unit_modules = ['builds', 'flat', 'translate']
+unit_modules = ['bind_sources', 'builds', 'flat', 'translate']

@@ -1,0 +1,87 @@
+#include "core/control/requests/mount_requests.h"
+
+#include "core/control/catalog/tags.h"
+#include "core/control/common/context.h"
+#include "core/control/host/mount_inspection.h"
+#include "core/control/stacks/stack_rows.h"
+
+/* An inspection's number is the id of its host_query ORed with these flags. backup_requests.c uses the higher bits. */
+#define INSPECTS_MOUNTS (UINT64_C(1) << 60)
+#define IS_ELIGIBLE     (UINT64_C(1) << 59)
+
+static void send_report(struct turn *t, const struct host_query *query,
+                        const struct mount_report *report)
+{
+    struct buf out = {0};
+
+    mount_report_encode(&out, report);
+    host_query_reply(t, query, WIRE_MOUNT_REPORT, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+static bool is_eligible(const struct context *c, const struct service_spec *spec)
+{
+    const struct member *self = members_get(c->catalog.members, &c->self);
+    const struct volume *v = volumes_find_pinning(&c->catalog, spec);
+
+    return self && tags_allow_service(self, spec) &&
+           (v ? ulid_equal(volume_destination(v), &c->self) : !drains_has(&c->drains, &c->self));
+}
+
+/* Never uses the request's dir_name, which could name the data of another stack. */
+static struct bytes find_directory(const struct context *c, const struct turn *t,
+                                   const struct service_spec *spec, struct arena *mem)
+{
+    const struct service *s = catalog_find_current(&c->catalog, spec->name);
+    const struct service_spec *current = s ? service_spec(&c->catalog, s) : NULL;
+    struct stack_row stack;
+
+    if (current && bytes_equal(current->stack.name, spec->stack.name))
+        return spec_data_dir(current);
+    if (!stack_row_get(t->state, STACK_ITSELF, spec->stack.name, &stack, mem))
+        stack.id = (struct ulid){0};
+    return stack_data_name(spec->name, &stack.id, mem);
+}
+
+void mount_requests_inspect(struct host_queries *queries, struct context *c, struct turn *t,
+                            const struct incoming *in, bool forwarded)
+{
+    struct host_query query = host_query_begin(queries, in, forwarded);
+    struct inspect_mounts request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (inspect_mounts_decode(&request, in->payload, &mem, &err) != 0)
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    else if (members_feature_level(c->catalog.members) < FEATURE_MOUNTS)
+        host_query_fail(t, &query, FAIL_CODE_REJECTED,
+                        "some hosts run a version that cannot inspect mounts: upgrade them first");
+    else if (!request.spec)
+        send_report(t, &query, &(struct mount_report){0});
+    else if (host_query_route_host(queries, c, t, in, &query, &request.node, WIRE_INSPECT_MOUNTS) &&
+             host_query_register(queries, c, t, &query))
+        mount_inspection_start(
+            t, query.id | INSPECTS_MOUNTS | (is_eligible(c, request.spec) ? IS_ELIGIBLE : 0),
+            find_directory(c, t, request.spec, &mem), &request.spec->container);
+    arena_deinit(&mem);
+}
+
+bool mount_requests_on_result(struct host_queries *queries, struct turn *t,
+                              const struct event_data_moved *e)
+{
+    struct host_query query;
+    struct mount_report report;
+    struct wire_error err;
+
+    if (!(e->number & INSPECTS_MOUNTS) ||
+        !host_query_take(queries, e->number & ~(INSPECTS_MOUNTS | IS_ELIGIBLE), &query))
+        return false;
+    if (e->why.len || mount_report_decode(&report, e->result, &t->out->mem, &err) != 0) {
+        host_query_fail(t, &query, FAIL_CODE_REJECTED, "cannot inspect the mounts: " BYTES_FMT,
+                        BYTES_ARG(e->why));
+        return true;
+    }
+    report.eligible = (e->number & IS_ELIGIBLE) != 0;
+    send_report(t, &query, &report);
+    return true;
+}
