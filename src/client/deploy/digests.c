@@ -143,7 +143,7 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
 static void warn_of_ignored_settings(const struct service_spec *spec,
                                      const struct image_metadata *image)
 {
-    if (!spec->stop.signal && image->stop_signal.len &&
+    if (spec->stop.signal == SIGTERM && image->stop_signal.len &&
         signals_parse(image->stop_signal) != SIGTERM)
         kith_progress("warning: " BYTES_FMT
                       " is stopped with TERM, but its image expects another signal: add "

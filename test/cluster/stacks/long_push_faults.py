@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`kith push` with broken connections, damaged blobs, a full disk and a host that dies."""
 import contextlib
+import itertools
 import os
 import pty
 import signal
@@ -80,6 +81,31 @@ def a_full_disk_stops_only_the_push(_):
         w.kith("push", layout(w, "fits", noise(5 * MB, 5)), "--as", "app")
 
 
+def disk_pressure_frees_old_images(_):
+    """A host that is short of space removes the image before the last five versions, and keeps one that awaits its deploy."""
+    with Cluster(1) as cluster:
+        peer = SmallPeer(cluster, 1)
+        cluster.peers = [peer]
+        cluster.start().wait_alive(60)
+        w = Workstation(cluster, "pressure")
+        for number in range(7):
+            w.kith("push", layout(w, "v%d" % number, b"%d" % number), "--as", "app:%d" % number)
+            if number > 0:
+                apply(w, "app", "app:%d" % number, count=0)
+        store = "/proc/%d/root%s/images" % (peer.process.pid, peer.data)
+        disk = os.statvfs(store)
+        with open(store + "/filler", "wb") as filler:
+            filler.write(bytes(disk.f_bavail * disk.f_frsize - (4 << 20)))
+        tags = itertools.count()
+
+        def kept_after_a_push():
+            """Without a change, the host would measure its disk only after minutes."""
+            w.kith("push", "oci:layout:v6", "--as", "other:%d" % next(tags))
+            return sorted(i["image"][-1] for i in peer.ask("images") if i["copies"] and "/app:" in i["image"])
+
+        wait("the old image to go", lambda: kept_after_a_push() == list("023456"), 120, 1)
+
+
 def the_second_copy_survives_the_first_host(cluster):
     """A blob that got damaged on the only host is repaired by the next push. Then that host may die."""
     w = Workstation(cluster, "last")
@@ -105,7 +131,8 @@ def main():
     images.need()
     with Cluster(3) as cluster:
         cluster.start().wait_alive(60)
-        return story(*on(cluster, transfers_resume, a_full_disk_stops_only_the_push, the_second_copy_survives_the_first_host))
+        return story(*on(cluster, transfers_resume, a_full_disk_stops_only_the_push, disk_pressure_frees_old_images,
+                         the_second_copy_survives_the_first_host))
 
 
 finish(main)

@@ -113,8 +113,8 @@ def twenty_of_one_image(cluster):
     """Twenty instances of an image run, and it was fetched once."""
     apply(cluster, MANY)
     cluster.wait_healthy(120)
-    expect("fetches of its configuration, one of them for the architecture, and of its layer",
-           [cluster.registry.asked("/v2/web/blobs/" + digest) for digest in blobs_of_web(cluster)], [2, 1])
+    expect("fetches of its configuration, two of them for `kith apply`, and of its layer",
+           [cluster.registry.asked("/v2/web/blobs/" + digest) for digest in blobs_of_web(cluster)], [3, 1])
     found = cluster.peers[0].ask("instances", "web")
     port = found[0]["ports"][0]["port"] if isinstance(found[0]["ports"], list) else found[0]["ports"]["http"]
     with urllib.request.urlopen("http://%s.1:%d/who" % (NET, port), timeout=5) as answer:

@@ -369,6 +369,9 @@ static void reclaim_space(struct image_copies *images, struct context *c, struct
 {
     uint64_t hash = images->catalog_hash ^ hash64(inventory);
 
+    /* A rollback that this host has missed may protect an old image again. */
+    if (!c->caught_up && members_alive_count(c->catalog.members) > 1)
+        return;
     if (hash == images->reclaimed_hash && t->now_us < images->reclaimed_us + IMAGE_COPIES_REFRESH)
         return;
     images->reclaimed_hash = hash;
@@ -386,7 +389,7 @@ void image_copies_on_result(struct image_copies *images, struct context *c, stru
             return;
         if (images->prune_due)
             images->prune_task_id = start_image_task(c, t, IMAGES_TASK_PRUNE, (struct bytes){0});
-        else if (images->disk_pressure && c->caught_up && !e->why.len)
+        else if (images->disk_pressure && !e->why.len)
             reclaim_space(images, c, t, e->result);
         images->prune_due = false;
         return;

@@ -549,6 +549,7 @@ static void test_nothing_is_decided_until_all_members_know_the_table(void **stat
     world_crash(w, 2);
     world_restart(w, 2);
     world_until(w, world_healthy(w, 0, "api") == 3, 20 * KITH_SEC);
+    world_pass(w, KITH_SEC);
     struct service_spec sick = world_mode("api", 3, "sick");
     const struct changed *response =
         world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &sick, .specs_n = 1});

@@ -158,11 +158,11 @@ static void test_every_reference_of_a_specification_is_an_item(void **state)
         buf_printf(&text, "%s%s:" BYTES_FMT " ", item->external ? "*" : "", kinds[item->kind],
                    BYTES_ARG(item->id));
     assert_string_equal(buf_cstr(&text),
-                        "*image:pg data:db volume:own seed:1 *volume:shared files:2 "
-                        "*secret:token *secret:tls network:lan key:k *secret:restic ");
+                        "*image:pg data:db *secret:tls network:lan key:k *secret:restic "
+                        "volume:own seed:1 *volume:shared files:2 *secret:token ");
     assert_true(stack_contents_describe_missing(&w->nodes[0].control->context.catalog,
                                                 w->nodes[0].state, &spec, &text));
-    assert_has(buf_bytes(&text), "`kith volume create shared`");
+    assert_has(buf_bytes(&text), "`kith secret set tls`. It also needs the key");
     buf_deinit(&text);
     world_free(w);
 }

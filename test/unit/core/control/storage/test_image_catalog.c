@@ -33,7 +33,8 @@ static void hold(struct world *w, unsigned node, struct bytes reference)
     struct turn t = world_begin(&w->nodes[node]);
 
     image_rows_write(&w->nodes[node].control->context, &t,
-                     &(struct image_inventory){&(struct image_row){.reference = reference}, 1});
+                     &(struct image_inventory){
+                         .images = &(struct image_row){.reference = reference}, .images_n = 1});
     world_finish(&w->nodes[node], &t);
     world_pass(w, KITH_SEC);
 }
