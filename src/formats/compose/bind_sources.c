@@ -174,7 +174,7 @@ void bind_sources_collect(struct translation *t)
     t->volume_users = tree_new(t->c, TREE_MAP, t->project->model->at);
     if (t->options->mounts.stack)
         collect_volumes(t, t->options->mounts.stack);
-    TREE_EACH (service, tree_get(t->project->model, "services")) {
+    TREE_EACH (service, t->project->enabled) {
         TREE_EACH (item, tree_get(service, "volumes")) {
             const struct tree *source = tree_get(item, "source");
 

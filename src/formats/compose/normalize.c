@@ -82,6 +82,7 @@ static void select_services(struct compose_context *c, struct compose_project *p
         TREE_EACH (item, tree_get(tree_get(all, named.items[i]), "profiles"))
             tree_put(c, active, item->text, TREE_NULL, "");
     }
+    p->enabled = services;
     p->inactive = tree_new(c, TREE_MAP, all->at);
     TREE_EACH (item, all)
         tree_set(c, is_active(item, active) ? services : p->inactive, item->key, item);

@@ -57,8 +57,9 @@ struct compose_project {
     const char *name;
     bool named; /* false: the name is that of the directory */
     const char *directory;
-    struct tree *model;    /* canonical, with the active services and their resources */
-    struct tree *inactive; /* the services of inactive profiles, by name */
+    struct tree *model;         /* canonical, with the active services and their resources */
+    struct tree *inactive;      /* the other services, by name */
+    const struct tree *enabled; /* the services of the active profiles, whether named or not */
     struct compose_scope scope;
     struct compose_files files;
 };

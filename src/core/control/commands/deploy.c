@@ -501,7 +501,7 @@ static void remove_services(struct cmd_txn *cmd, struct stack_names names)
         if (cmd->services_n < COMMAND_ROW_SERVICES_MAX_ITEMS)
             cmd_txn_add_service(cmd, &id);
         cmd_txn_report(cmd, "removes", names.items[k]);
-        desired_state_set(cmd, &id, DESIRED_REMOVED);
+        desired_state_remove(cmd, id);
     }
 }
 

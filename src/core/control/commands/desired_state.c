@@ -88,6 +88,13 @@ static void remove_duplicates(struct cmd_txn *cmd, struct bytes name)
     }
 }
 
+void desired_state_remove(struct cmd_txn *cmd, struct ulid id)
+{
+    remove_duplicates(
+        cmd, arena_bytes(&cmd->mem, catalog_get(&cmd->control->context.catalog, &id)->row.name));
+    desired_state_set(cmd, &id, DESIRED_REMOVED);
+}
+
 /* Tells the user where a renamed service's data stays. After the removal, the data cannot be found by the service's
  * last name. */
 static void report_data_dir(struct cmd_txn *cmd, const struct ulid *id, struct bytes name)
@@ -114,8 +121,9 @@ static void stop_or_remove_one(struct cmd_txn *cmd, struct ulid id, const struct
     else if (remove)
         report_data_dir(cmd, &id, name);
     if (remove)
-        remove_duplicates(cmd, name);
-    desired_state_set(cmd, &id, remove ? DESIRED_REMOVED : DESIRED_STOPPED);
+        desired_state_remove(cmd, id);
+    else
+        desired_state_set(cmd, &id, DESIRED_STOPPED);
     if (remove && request->force)
         removal_delete_service(c, cmd->turn, &id, name);
 }

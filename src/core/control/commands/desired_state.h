@@ -19,6 +19,8 @@ void desired_state_add_service(struct cmd_txn *cmd, const struct service_spec *s
                                const struct ulid *id, const struct ulid *spec_id,
                                enum desired desired);
 
+/* Also deletes the services that a partition has created under the same name. */
+void desired_state_remove(struct cmd_txn *cmd, struct ulid id);
 /* Deletes the service's rows as `force` does, even if other services need it. */
 void desired_state_force_remove(struct cmd_txn *cmd, const struct service *s);
 /* Stops or removes a service, and with `cascade` its dependents. Returns false, with the reason in cmd->text, if

@@ -135,8 +135,12 @@ void release_members_reconcile(struct cmd_txn *cmd, const struct release_row *ne
     for (uint32_t k = 0; k < names.count; k++) {
         const struct service *s = catalog_find_current(c, names.items[k]);
 
-        if (s && s->row.desired == DESIRED_RUNNING && !s->row.migrates_for &&
-            release_is_stray(c, state, s))
-            desired_state_set(cmd, &s->id, removes ? DESIRED_REMOVED : DESIRED_STOPPED);
+        if (!s || s->row.desired != DESIRED_RUNNING || s->row.migrates_for ||
+            !release_is_stray(c, state, s))
+            continue;
+        if (removes)
+            desired_state_remove(cmd, s->id);
+        else
+            desired_state_set(cmd, &s->id, DESIRED_STOPPED);
     }
 }

@@ -286,7 +286,7 @@ void release_draft_remove_orphan(struct release_draft *d, const struct service *
     struct ulid id = s->id;
 
     if (!e || !(is_migrating || may_serve_during_migrations(d, s))) {
-        desired_state_set(d->cmd, &id, DESIRED_REMOVED);
+        desired_state_remove(d->cmd, id);
         return;
     }
     e->role = RELEASE_ROLE_REMOVED;

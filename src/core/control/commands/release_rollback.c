@@ -126,7 +126,7 @@ static const char *plan_service(const struct planner *p, const struct release_se
 
     *spec = *earlier;
     if (current && new_version_keep_protection(&p->context->catalog, spec, current, p->mem))
-        add_note(p, spec, "keeps its backups and copies");
+        add_note(p, spec, "keeps the protection of its data");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))
         add_note(p, spec, "has other volumes in that release, and loses its backups or copies");
     return current && new_version_specs_equal(current, spec) ? NULL : describe_missing(p, spec);

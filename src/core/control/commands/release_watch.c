@@ -382,7 +382,7 @@ static void advance_services(struct pass *p)
         if (s && e->role == RELEASE_ROLE_SKIPPED && is_pending(p, e))
             release_skip_migration(&p->cmd, s, r->fallback_order);
         else if (s && e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e))
-            desired_state_set(&p->cmd, &s->id, DESIRED_REMOVED);
+            desired_state_remove(&p->cmd, s->id);
     }
 }
 

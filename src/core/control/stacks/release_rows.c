@@ -201,9 +201,12 @@ bool release_separates(const struct state *state, const struct service_spec *run
     const struct release_row *r = release_read_newest(state, running->stack.name, &mem);
     const struct release_service *from = release_find_service(r, running->name);
     const struct release_service *to = release_find_service(r, starting);
+    /* An orphan that was never released is the successor from a superseded release. */
     bool separates =
         r && from && to &&
-        (is_successor(r, from, to, version) || is_successor(r, to, from, /* version= */ NULL));
+        (is_successor(r, from, to, version) || is_successor(r, to, from, /* version= */ NULL) ||
+         (release_is_open(r) && to->role == RELEASE_ROLE_REMOVED &&
+          ulid_is_zero(&to->previous_version)));
 
     arena_deinit(&mem);
     return separates;
