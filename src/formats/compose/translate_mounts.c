@@ -196,7 +196,7 @@ static bool is_volumes_from_source(const struct translation *t)
 {
     const struct tree *service, *item;
 
-    TREE_EACH (service, tree_get(t->project->model, "services")) {
+    TREE_EACH (service, t->project->enabled) {
         TREE_EACH (item, tree_get(service, "volumes_from")) {
             if (bytes_equal_str(bytes_of(item->text, strcspn(item->text, ":")), t->service->key))
                 return true;
