@@ -64,6 +64,9 @@ endif
 # take for fatal.
 if get_option('b_sanitize') != 'none'
     add_project_arguments('-g1', '-fno-sanitize-recover=all', '-fsanitize-recover=nonnull-attribute', language: 'c')
+    if cc.get_id() == 'gcc' # it collects its garbage less often, which saves build time
+        add_project_arguments('--param=ggc-min-heapsize=524288', language: 'c')
+    endif
     if get_option('fuzz') # clang counts NULL + 0 among these
         add_project_arguments('-fsanitize-recover=pointer-overflow', language: 'c')
     endif

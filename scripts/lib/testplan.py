@@ -37,7 +37,8 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
-                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds", "test/test-control-volumes"],
+                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds", "test/test-control-volumes",
+                      "test/test-control-release_seeds", "test/release-seeds-planted"],
     "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
@@ -55,7 +56,7 @@ FURTHER_BUILDS = {
     "cluster/long_packages.py": ("build/packages",),
     "cluster/stacks/long_applications.py": ("build/images",),
 }
-NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_volume_seeds"}
+NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_volume_seeds"}
 # The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
     "cluster/long_operator.py": "0.3.0",
