@@ -3884,6 +3884,116 @@ paths:
       security:
       - token: []
       - consul: []
+  /stacks/{stack}/cancel:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: cancelRelease
+      tags: [services]
+      summary: Fail the release that is in progress, and stop its migrations.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: The command is stored.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /stacks/{stack}/releases:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: releases
+      tags: [services]
+      summary: List the releases of a stack, the newest first.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {$ref: '#/components/parameters/fields'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Release'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
+  /stacks/{stack}/releases/{release}:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    - name: release
+      in: path
+      description: The number or the ID of the release.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: release
+      tags: [services]
+      summary: Show one release with its services.
+      parameters:
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      - {$ref: '#/components/parameters/fields'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Release'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+        default: {$ref: '#/components/responses/Error'}
+  /stacks/{stack}/rollback:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: rollBackRelease
+      tags: [services]
+      summary: Deploy the versions of an earlier release again, without its migrations.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/ReleaseRollback'}
+      responses:
+        '202':
+          description: The command is stored. Its id is that of the new release.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /status:
     get:
       operationId: status
@@ -5854,6 +5964,41 @@ components:
         notes: {type: array, items: {type: string}, description: 'Warnings, such as unset variables, and services that cannot fail over.'}
       required: [plan, notes]
       additionalProperties: false
+    Release:
+      type: object
+      description: One deploy of a stack.
+      properties:
+        release: {type: string, description: 'Its number, with a suffix such as .2 if a partition has repeated it.'}
+        id: {$ref: '#/components/schemas/Ulid'}
+        state: {type: string, enum: [migrating, rolling, live, replaced, superseded, failing, failed, cancelled]}
+        created: {type: string, format: date-time}
+        ended: {type: [string, 'null'], format: date-time}
+        by: {type: string}
+        commit: {type: string}
+        description: {type: string}
+        drift: {type: array, items: {type: string}, description: The services that differ from the live release.}
+        failure: {type: [string, 'null']}
+        services:
+          type: array
+          description: Empty in a list of releases.
+          items:
+            type: object
+            properties:
+              name: {type: string, description: The name within the stack.}
+              service: {type: string, description: The full name of the service.}
+              role: {type: string, enum: [deployed, migration, skipped, untouched, removed]}
+              changed: {type: boolean}
+              version: {$ref: '#/components/schemas/Ulid'}
+              image: {type: string}
+              digest: {type: string}
+              replicas: {type: integer}
+              drift: {type: string}
+    ReleaseRollback:
+      type: object
+      properties:
+        release: {type: string, description: A number or an ID. The default is the last successful release before the newest change.}
+        keep: {type: array, items: {type: string}, description: Services that stay as they are.}
+        downgrade: {type: boolean, description: Data services may return to an earlier image.}
     Stack:
       type: object
       description: A named set of services that are deployed together.
@@ -5862,6 +6007,7 @@ components:
         id: {$ref: '#/components/schemas/Ulid'}
         deployed: {type: string, format: date-time}
         by: {type: string, description: Who deployed it last.}
+        release: {type: integer, description: The number of its newest release. 0 if it has none.}
         origin: {type: string, description: The repository or directory that it was deployed from.}
         volumes: {type: array, items: {type: string}, description: The named volumes that it owns.}
         services:
@@ -5875,7 +6021,7 @@ components:
               digest: {type: string}
               state:
                 type: string
-                enum: [healthy, running, starting, updating, degraded, completed, scheduled, failed, stopped, removing]
+                enum: [healthy, running, starting, updating, degraded, down, completed, skipped, scheduled, failed, stopped, removing]
               ready: {type: integer}
               wanted: {type: integer}
               settled: {type: boolean}
