@@ -9,6 +9,8 @@
 #include "core/control/stacks/start_order.h"
 #include "lib/base/plant.h"
 
+#define VERDICT_PREFIX "release " /* tells a reverted version from one that has failed itself */
+
 /* ---- what goes back ---- */
 
 bool release_spec_awaits_migration(const struct service_spec *spec)
@@ -133,6 +135,17 @@ static bool is_unproven(struct cmd_txn *cmd, const struct release_row *r, const 
     return true;
 }
 
+static bool has_live_process(struct cmd_txn *cmd, const struct release_row *r,
+                             const struct service_spec *spec)
+{
+    struct releases all = releases_read_protected(cmd->turn->state, r->stack, &cmd->mem);
+    const struct release_service *e = release_find_service(releases_find_live(&all), spec->name);
+    const struct service_spec *live =
+        e ? version_spec(cmd->turn->state, &e->id, &e->version, &cmd->mem) : NULL;
+
+    return live && spec_same_process(spec, live);
+}
+
 static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
                               const struct release_service *e, const struct service *s,
                               const struct ulid *previous)
@@ -146,7 +159,7 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
         return true;
     /* What the release found may itself be from a concurrent one that never ran. */
     if (ulid_equal(&s->row.spec, &e->previous_version) &&
-        (spec_same_process(current, earlier) ||
+        (spec_same_process(current, earlier) || has_live_process(cmd, r, current) ||
          release_is_downgrade(cmd->turn->state, r, current, earlier)))
         return true;
     if (e->on_rollback == ON_ROLLBACK_REVERT)
@@ -165,9 +178,10 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
     struct context *c = &cmd->control->context;
     struct version_row verdict = {
         .bad = true,
-        .why = bytes_str(arena_printf(&cmd->mem, "release %u failed: " BYTES_FMT "%s" BYTES_FMT,
-                                      r->number, BYTES_ARG(r->failed_service),
-                                      r->failed_service.len ? " " : "", BYTES_ARG(r->failure)))};
+        .why =
+            bytes_str(arena_printf(&cmd->mem, VERDICT_PREFIX "%u failed: " BYTES_FMT "%s" BYTES_FMT,
+                                   r->number, BYTES_ARG(r->failed_service),
+                                   r->failed_service.len ? " " : "", BYTES_ARG(r->failure)))};
 
     for (uint32_t k = 0; k < r->services_n && r->fallback; k++) {
         const struct release_service *e = &r->services[k];
@@ -180,6 +194,18 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
                version_check_put_verdict(c, cmd->turn, s, verdict))
             ;
     }
+}
+
+void release_reinstate_version(struct cmd_txn *cmd, const struct ulid *service,
+                               const struct ulid *version)
+{
+    struct ulid key[2] = {*service, *version};
+    struct version_row verdict;
+
+    if (version_read_verdict(cmd->turn->state, service, version, &verdict, &cmd->mem) &&
+        verdict.bad && bytes_starts(verdict.why, bytes_str(VERDICT_PREFIX)))
+        (void)context_delete(&cmd->control->context, cmd->turn, TABLE_ID_VERSION,
+                             bytes_of(key, sizeof(key)), /* major= */ 0);
 }
 
 /* ---- the whole release ---- */

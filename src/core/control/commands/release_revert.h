@@ -15,6 +15,9 @@
 void release_revert(struct cmd_txn *cmd, struct release_row *r);
 /* Only the versions. Repeat it for a failed release: across a partition, another host may have gone on with it. */
 void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r);
+/* Withdraws the mark of a version that has succeeded on the other side of a partition. */
+void release_reinstate_version(struct cmd_txn *cmd, const struct ulid *service,
+                               const struct ulid *version);
 
 /* Writes the service's row as the release has it. */
 void release_restore_row(struct cmd_txn *cmd, const struct release_row *r,

@@ -162,6 +162,8 @@ static void repair_services(const struct pass *of_newest)
         const struct release_service *e = &target->services[k];
         const struct service *s = catalog_find_current(p.catalog, e->name);
 
+        if (s && target->stage == RELEASE_STAGE_LIVE)
+            release_reinstate_version(&p.cmd, &s->id, &e->version);
         if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION) &&
             !(is_fallback && version_applied_us(p.cmd.turn->state, &s->id, &e->version)))
             repair_service(&p, e, s);

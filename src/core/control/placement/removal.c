@@ -134,6 +134,18 @@ static void restore_name(struct context *c, struct turn *t, const struct service
     buf_deinit(&value);
 }
 
+/* The removal of another service with this name, across a partition, has deleted the row that lists it in its stack. */
+static void restore_stack_membership(struct context *c, struct turn *t, const struct service *s)
+{
+    if (!service_exists(&c->catalog, s) ||
+        !stack_row_is_deleted(t->state, STACK_SERVICE, s->row.name))
+        return;
+    struct stack_row owner = {.name = service_spec(&c->catalog, s)->stack.name};
+
+    if (owner.name.len)
+        stack_row_put(c, t, STACK_SERVICE, s->row.name, &owner);
+}
+
 bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                        struct service *s)
 {
@@ -146,6 +158,7 @@ bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct tu
     }
     if (s->row.desired != DESIRED_REMOVED && !is_spec_deleted(t, s)) {
         restore_name(c, t, s);
+        restore_stack_membership(c, t, s);
         return false;
     }
     if (state_is_clock_ahead(t->state)) /* nothing can be deleted yet */

@@ -2,6 +2,7 @@
 
 #include "core/state/hash.h"
 
+#include <assert.h>
 #include <string.h>
 
 #define ID_TAIL_LEN 10u /* characters taken from the random part of the stack's id: 50 bits */
@@ -20,6 +21,15 @@ bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct b
     *ret = (struct stack_row){0};
     return state_get_into(state, TABLE_ID_STACK, key_of(kind, name, mem), &row) &&
            stack_row_decode(ret, arena_bytes(mem, row.value), mem, &err) == 0;
+}
+
+bool stack_row_is_deleted(const struct state *state, enum stack_row_kind kind, struct bytes name)
+{
+    uint8_t key[1 + STATE_KEY_MAX] = {(uint8_t)kind};
+
+    assert(name.len < sizeof(key));
+    memcpy(key + 1, name.data, name.len);
+    return state_is_deleted(state, TABLE_ID_STACK, bytes_of(key, 1 + name.len));
 }
 
 struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,

@@ -23,6 +23,7 @@ enum stack_row_kind {
 /* Decodes the row into `mem`. Returns false if it is missing or malformed. */
 bool stack_row_get(const struct state *state, enum stack_row_kind kind, struct bytes name,
                    struct stack_row *ret, struct arena *mem);
+bool stack_row_is_deleted(const struct state *state, enum stack_row_kind kind, struct bytes name);
 /* The stack that owns this name; empty if none. */
 struct bytes stack_owner(const struct state *state, enum stack_row_kind kind, struct bytes name,
                          struct arena *mem);

@@ -220,6 +220,7 @@ static void check_live_release(struct story *s)
     const struct release_row *live = releases_find_live(&all);
     uint32_t successful = 0;
 
+    expect(s, ONE_RELEASE, world_running(s->w, "shop-web") + world_running(s->w, "shop-site") == 1);
     for (const struct release_row *r = all.items; r < all.items + all.count; r++) {
         if (r->stage != RELEASE_STAGE_LIVE || ++successful > RELEASES_PROTECTED)
             continue;
