@@ -34,6 +34,7 @@ static const struct {
     {"kith/certificate_left", METRIC_UNIT_MS},
     {"kith/mesh_out", METRIC_UNIT_COUNT},    /* the host's mesh is down */
     {"kith/network_out", METRIC_UNIT_COUNT}, /* its private networks are down */
+    {"kith/backup_pause", METRIC_UNIT_COUNT},
     {"kith/ports_taken", METRIC_UNIT_COUNT},
     {"kith/no_majority", METRIC_UNIT_COUNT},
     {"kith/ingress_certificate_bad", METRIC_UNIT_COUNT},
@@ -104,6 +105,7 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "service/*/growing",
                                                  "kith/network_out",
                                                  "kith/ports_taken",
+                                                 "kith/backup_pause",
                                                  "kith/no_majority",
                                                  "service/*/https_left",
                                                  "service/*/https_used",

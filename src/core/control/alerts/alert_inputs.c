@@ -26,7 +26,7 @@
 #define FIXED_ONE 1000u /* the value 1; metric values are in thousandths */
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
 #define METRICS_PER_SERVICE   12u
-#define METRICS_PER_DAEMON    8u
+#define METRICS_PER_DAEMON    9u
 #define METRICS_PER_VOLUME    3u
 #define METRICS_PER_BUS       1u
 #define FAILED_REPAIRS_MAX    64u
@@ -35,6 +35,7 @@
 #define SERIES_MESH           "kith/mesh_out"
 #define SERIES_NETWORK        "kith/network_out"
 #define SERIES_PORT_CONFLICTS "kith/ports_taken"
+#define SERIES_PAUSED         "kith/backup_pause"
 #define SERIES_MAJORITY       "kith/no_majority"
 #define SERIES_AUDIT          "kith/audit_unwritten"
 #define SERIES_INGRESS        "kith/ingress_certificate_bad"
@@ -222,6 +223,17 @@ static void collect_failed_releases(struct metric_batch *out, const struct catal
             out->mem, "release %u of " BYTES_FMT ", in which " BYTES_FMT " " BYTES_FMT, r->number,
             BYTES_ARG(r->stack), BYTES_ARG(r->failed_service), BYTES_ARG(r->failure)));
     }
+}
+
+/* Health checks rest during the pause, so nothing else shows that the service does not respond. */
+static void collect_backup_pause(struct metric_batch *out, const struct context *c)
+{
+    const struct service *s = catalog_get(&c->catalog, &c->data_lock.service);
+    bool paused = s && c->data_lock.mode == DATA_LOCK_CAPTURE;
+
+    add_metric(out, SERIES_PAUSED, paused ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
+    if (paused)
+        out->metrics[out->count - 1].why = s->row.name;
 }
 
 static void collect_volumes(struct metric_batch *out, const struct catalog *c, const struct turn *t)
@@ -415,6 +427,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     add_metric(&out, SERIES_AUDIT, c->audit->flush_failed ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_MAJORITY, lacks_majority(&c->catalog) ? FIXED_ONE : 0,
                METRIC_UNIT_COUNT);
+    collect_backup_pause(&out, c);
     collect_audit_breaks(&out, c, t);
     collect_services(&out, &c->catalog, t);
     collect_failed_releases(&out, &c->catalog, t);
