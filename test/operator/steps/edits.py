@@ -108,7 +108,9 @@ def partial_deploy(world: World) -> None:
 
 @step("protection", ("automatic", "automatic", "manual", "off"), changes_stack=True)
 def copies(world: World, failover: str) -> None:
-    edit(world, copies=failover)
+    if deploy(world, replace(world.project, copies=failover)) and has_releases(world) and not world.recovering:
+        if converting := [v["name"] for v in world.query("volumes") or [] if v["state"] in ("converting", "switching")]:
+            world.violate("no-effect", "deploy", f"it has returned before the restart for {converting}")
 
 
 @step("protection", ("on", "on", "off"), changes_stack=True)

@@ -14,6 +14,7 @@
 #include "core/control/requests/rollout.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/start_order.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 
@@ -264,6 +265,12 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     if (l->detailed && !info.settled) {
         rollout_print_wait_reason(&waits, l->scheduler, l->c, l->t, s, &p);
         info.blocked = find_blocker(l, s);
+    }
+    if (info.settled && service_count_running(&l->c->catalog, s) &&
+        start_order_awaits_conversion(&l->c->catalog, spec)) {
+        info.settled = false;
+        p.updated_count = 0;
+        buf_str(&waits, "it restarts once its volumes are converted: see `kith volumes`");
     }
     info.waiting_for = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITING_FOR_MAX);
     buf_deinit(&waits);

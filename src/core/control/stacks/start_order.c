@@ -63,8 +63,7 @@ static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
     return !copy_policy_needs_pool(&policy);
 }
 
-/* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
-static bool restarts_for_pool(const struct catalog *c, const struct service_spec *spec)
+bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec)
 {
     VOLUME_USES_FOREACH (m, &c->volumes, spec) {
         const struct volume *v = volumes_find(&c->volumes, m->volume);
@@ -115,7 +114,7 @@ static bool is_satisfied(const struct catalog *c, const struct service_spec *spe
                (PLANTED(PLANT_START_BEFORE_MIGRATION) && state.started);
     bool is_up = d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started;
 
-    return s->is_job || (is_up && !restarts_for_pool(c, service_spec(c, s)));
+    return s->is_job || (is_up && !start_order_awaits_conversion(c, service_spec(c, s)));
 }
 
 const struct start_dependency *start_order_find_unmet(const struct catalog *c,

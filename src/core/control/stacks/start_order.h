@@ -38,6 +38,9 @@ bool start_order_has_completed(const struct catalog *c, const struct service *s)
 /* The same, but false for a job and for a service that is stopped. */
 bool start_order_is_finished_task(const struct catalog *c, const struct service *s);
 
+/* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
+bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec);
+
 /* If the service is a migration, an instance of it that runs on a live host; otherwise NULL. `slot` NULL: any slot. */
 const struct instance *start_order_running_migration(const struct catalog *c,
                                                      const struct service *s,
