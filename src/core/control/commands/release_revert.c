@@ -11,7 +11,7 @@
 
 #define VERDICT_PREFIX "release " /* tells a reverted version from one that has failed itself */
 
-/* ---- what goes back ---- */
+/* ---- what rolls back ---- */
 
 bool release_spec_awaits_migration(const struct service_spec *spec)
 {

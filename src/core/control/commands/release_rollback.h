@@ -2,7 +2,7 @@
 #define KITH_CONTROL_RELEASE_ROLLBACK_H
 /*
  * `kith release rollback` and `kith release cancel`. A rollback is a deploy of the versions that an earlier release
- * had, so it is authorized, validated and recorded as one. release_revert.h has the rules for what goes back.
+ * had, so it is authorized, validated and recorded as one. release_revert.h has the rules for what rolls back.
  */
 #include "core/control/stacks/release_rows.h"
 

@@ -848,9 +848,32 @@ static void test_an_id_consists_of_hexadecimal_digits(void **state)
         alert_id_parse(bytes_str("\x11"), &id)); /* it differs from '1' only in the bit of case */
 }
 
+static void a_long_pause_of_a_backup_is_critical(void **state)
+{
+    (void)state;
+    struct service_spec db = world_spec("db", 0, NULL);
+    struct world *w = world_new(1);
+    struct data_lock *lock = &w->nodes[0].control->context.data_lock;
+    struct alert_info first;
+
+    world_apply(w, 0, &db, 1);
+    pass(w, 10 * KITH_SEC);
+    *lock = (struct data_lock){.mode = DATA_LOCK_CAPTURE, .service = world_service(w, 0, "db")->id};
+    pass(w, 10 * KITH_SEC);
+    assert_int_equal(count(w, 0), 0);
+    until(w, count(w, 0) == 1, 15 * KITH_SEC);
+    listed(w, 0, /* all= */ false, &first, &w->kept);
+    assert_true(bytes_equal_str(first.rule, "backup-pause") &&
+                first.severity == ALERT_SEVERITY_CRITICAL);
+    *lock = (struct data_lock){0};
+    until(w, count(w, 0) == 0, 20 * KITH_SEC);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_long_pause_of_a_backup_is_critical),
         cmocka_unit_test(test_host_loss_and_recovery_each_notify_once),
         cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
         cmocka_unit_test(test_a_lost_majority_is_an_alert),
