@@ -205,6 +205,8 @@ volumes: {rows: {}, other: {}}
     expect("the order", p.inside("store", "cat /rows/log").split(), ["start", "stop", "start"])
     p.write(text % ("store", "other"))
     expect_in("the changes", "stops using the volume rename_rows", p.plan()["store"][1])
+    p.write(text % ("db", "other"))
+    expect("with a rename", p.plan("--remove-orphans")["store"], ("remove", ["stops using the volume rename_rows"]))
     p.kith("down", "--volumes")
 
 

@@ -229,6 +229,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .count = request.specs_n});
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
+    else if (args_has(&k->args, FLAG_SYNC) && !object_is_requested(k))
+        kith_progress("note: the files that --sync has copied stay in their volumes");
     return status;
 }
 

@@ -16,6 +16,7 @@
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/ingress_names.h"
+#include "core/wire/mount_traits.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -517,6 +518,39 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     return step;
 }
 
+static bool is_mounted_by(const struct apply *request, struct bytes volume)
+{
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (spec_mounts_volume(&request->specs[k], volume))
+            return true;
+    }
+    return false;
+}
+
+/* Names the data that no service of the file takes over, as after a rename. */
+static struct plan_step plan_orphan(const struct apply *request, const struct service_spec *spec,
+                                    struct arena *mem)
+{
+    struct changes *changes = arena_alloc(mem, sizeof(*changes));
+
+    if (!request->deployment->remove_orphans)
+        return (struct plan_step){.service = spec->stack.service, .action = PLAN_ACTION_ORPHAN};
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (m->kind == MOUNT_KIND_VOLUME && !is_mounted_by(request, m->volume))
+            add_change(changes,
+                       arena_printf(mem, "stops using the volume " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+        else if (m->kind == MOUNT_KIND_SLOT || mount_is_writable_file(m))
+            add_change(changes,
+                       arena_printf(mem, "leaves its " BYTES_FMT " on its host",
+                                    BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+    }
+    return (struct plan_step){spec->stack.service, PLAN_ACTION_REMOVE, changes->items,
+                              changes->count};
+}
+
 static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
                       const struct deploy *d, struct arena *mem)
 {
@@ -530,11 +564,9 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
         steps[plan.steps_n++] =
             plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
-        steps[plan.steps_n++] = (struct plan_step){
-            .service =
-                service_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k]))
-                    ->stack.service,
-            .action = deployment->remove_orphans ? PLAN_ACTION_REMOVE : PLAN_ACTION_ORPHAN};
+        steps[plan.steps_n++] = plan_orphan(
+            &d->request,
+            service_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k])), mem);
     deploy_plan_encode(&out, &plan);
     reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
     buf_deinit(&out);

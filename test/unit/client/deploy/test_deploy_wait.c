@@ -20,11 +20,11 @@ static void count_output(void *user, const struct ulid *instance, struct bytes l
 
 static const struct stack_info *follow(struct staged *s, int *shown)
 {
-    struct service_spec spec = {.name = bytes_str("shop-web")};
+    struct awaited_service web = {.name = bytes_str("shop-web")};
 
     stage_start(&s->stage);
-    return deploy_wait(&s->conn,
-                       &(struct deploy_watch){bytes_str("shop"), &spec, 1, count_output, shown});
+    return deploy_wait(
+        &s->conn, &(struct deploy_watch){bytes_str("shop"), {{0}}, &web, 1, count_output, shown});
 }
 
 static void exits_before_the_deploy_do_not_count(void **state)
