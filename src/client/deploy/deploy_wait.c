@@ -71,11 +71,14 @@ static void print_release_state(const struct release_info *r)
     if (r->stage == RELEASE_STAGE_ROLLING)
         kith_progress("release " BYTES_FMT " is still in progress: `kith release cancel` ends it",
                       BYTES_ARG(r->name));
-    else if (r->stage != RELEASE_STAGE_LIVE && r->fallback)
+    else if (r->stage == RELEASE_STAGE_LIVE)
+        kith_progress("release " BYTES_FMT " is live and stays, but a service does not work",
+                      BYTES_ARG(r->name));
+    else if (r->fallback)
         kith_progress("release " BYTES_FMT " failed: the stack returns to release %u%s",
                       BYTES_ARG(r->name), r->fallback,
                       r->stage == RELEASE_STAGE_FAILING ? " once no migration runs" : "");
-    else if (r->stage != RELEASE_STAGE_LIVE)
+    else
         kith_progress("release " BYTES_FMT " failed, and nothing is reverted", BYTES_ARG(r->name));
     for (uint32_t i = 0; i < r->kept_n; i++)
         kith_progress("note: " BYTES_FMT " stays on its new version", BYTES_ARG(r->kept[i]));
@@ -205,7 +208,7 @@ static int fail_at_timeout(const struct wait_state *w, const struct stack_servic
                                 "is not ready within the timeout: ", pending->waiting_for);
     return kith_failed_with(
         "wait_timeout",
-        "these services are ready, but the release still waits for a migration or an earlier update: see `kith ps`");
+        "these services are ready, but the release still waits for a migration, a standby copy or an earlier update: see `kith ps`");
 }
 
 static int poll_until_settled(struct connection *conn, struct wait_state *w)

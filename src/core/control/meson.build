@@ -342,6 +342,7 @@ kith_control_sources = files(
     'secrets/sealing.c',
     'secrets/secret_requests.c',
     'stacks/bundles.c',
+    'stacks/migration_copies.c',
     'stacks/migration_lock.c',
     'stacks/release_rows.c',
     'stacks/stack_contents.c',

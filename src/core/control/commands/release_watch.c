@@ -9,6 +9,7 @@
 #include "core/control/placement/coordinator.h"
 #include "core/control/services/check_timing.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/migration_copies.h"
 #include "core/control/stacks/migration_lock.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
@@ -17,6 +18,7 @@
 #include "lib/base/plant.h"
 
 #define PASS_INTERVAL (20 * KITH_MS)
+#define STANDBY_POLL  (250 * KITH_MS)
 /* A row that differs from the release this long after it, and after the last join, is no longer on its way. */
 #define REPLICATION_TIME (5 * KITH_SEC)
 /* About 50 s with the backoff of Compose services, which leaves time for a dependency to come up. */
@@ -271,6 +273,10 @@ static void check_service(struct pass *p, const struct release_service *e)
         fail_release(p, e,
                      arena_printf(&p->cmd.mem, "rolled back: " BYTES_FMT, BYTES_ARG(verdict.why)),
                      &verdict.instance);
+    else if (is_migration &&
+             migration_copies_check(p->catalog, p->cmd.turn, s) == MIGRATION_COPY_LOST)
+        fail_release(p, e, "had completed, but a failover has lost its changes: deploy again",
+                     /* instance= */ NULL);
     else if (is_rolling && !is_in_minority(p) && !has_converged(p->catalog, s) &&
              (is_migration || s->is_job || ulid_is_zero(&e->previous_version) ||
               service_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
@@ -331,6 +337,19 @@ static const struct release_service *find_pending(struct pass *p)
     return found;
 }
 
+static bool awaits_standby(const struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+
+        if (s && e->role == RELEASE_ROLE_MIGRATION &&
+            migration_copies_check(p->catalog, p->cmd.turn, s) == MIGRATION_COPY_DUE)
+            return true;
+    }
+    return false;
+}
+
 static void decide_outcome(struct pass *p)
 {
     const struct release_row *r = p->release;
@@ -343,7 +362,9 @@ static void decide_outcome(struct pass *p)
         return;
     const struct release_service *pending = find_pending(p);
 
-    if (!pending)
+    if (!pending && awaits_standby(p))
+        (void)is_due(p, p->cmd.turn->now_us + STANDBY_POLL);
+    else if (!pending)
         end_release(p, RELEASE_STAGE_LIVE);
     else if (!is_migrating(p, /* or_lost= */ true) && !is_in_minority(p) &&
              !PLANTED(PLANT_NO_RELEASE_DEADLINE) && is_due(p, progress_deadline_us(p)))

@@ -4,7 +4,7 @@
  * Takes the newest release of each stack to its end, on the coordinator of the release's id. Everything follows from
  * rows, so another host can take over at any time.
  *
- *   live     its migrations have completed, and the services that it changes have converged
+ *   live     its migrations have completed and reached the standbys, and the services that it changes have converged
  *   failed   one of its versions is marked bad, also after it was live; or a migration or new service cannot run; or
  *            nothing has made progress for RELEASE_PROGRESS_DEADLINE
  *

@@ -1,6 +1,8 @@
 #include "core/control/requests/stack_requests.h"
 
+#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/resize.h"
@@ -110,7 +112,8 @@ static const struct ulid *find_down_data_host(const struct catalog *c, const str
     return NULL;
 }
 
-/* Prints why the service cannot progress: its data is on a host that is down, a host refused a slot, or no host
+/* Prints why the service cannot progress: its data is on a host that is down and cannot fail over,
+ * a host refused a slot, or no host
  * fits. The coordinator keeps trying. */
 static void print_blocker(struct buf *out, const struct stack_listing *l, const struct service *s)
 {
@@ -120,8 +123,12 @@ static void print_blocker(struct buf *out, const struct stack_listing *l, const 
     struct placement *p;
 
     if (down) {
-        buf_printf(out, "its data is on " BYTES_FMT ", which is down",
-                   BYTES_ARG(node_name(c, down)));
+        const struct volume *v = snapshot_volume_of(c, service_spec(c, s));
+        struct ulid standby;
+
+        if (!v || copy_status_why_no_failover(c, l->t, v, &standby, l->mem))
+            buf_printf(out, "its data is on " BYTES_FMT ", which is down",
+                       BYTES_ARG(node_name(c, down)));
         return;
     }
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))

@@ -16,6 +16,8 @@ struct shop {
     bool crashes;     /* web does */
     bool pauses;      /* a failure of web reverts nothing */
     bool unplaceable; /* cache fits nowhere */
+    bool copies;      /* of db, on which the migration then depends */
+    bool published;   /* web has a port */
     bool backup;      /* of web */
 };
 
@@ -58,6 +60,9 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
                                  .password = bytes_str("backup")};
     struct service_spec specs[5] = {
         shop_spec(w, shop.renamed ? "site" : "web", shop.web, shop.crashes)};
+    struct start_dependency on_db = {bytes_str("shop-db"), START_CONDITION_HEALTHY, false};
+    struct copies_spec copies = {.count = 1, .interval_ms = 10000, .max_loss_ms = 60000};
+    struct published_port port = {.port = 8080, .container_port = 80};
     struct bundle bundles[5] = {0};
     uint32_t n = 1;
 
@@ -65,10 +70,14 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     specs[0].depends_on_n = shop.migration != 0;
     specs[0].rollback_ms = shop.pauses ? UINT32_MAX : 20000;
     specs[0].backup = shop.backup ? &backup : NULL;
+    specs[0].network.publish = &port;
+    specs[0].network.publish_n = shop.published;
     if (shop.uploads)
         shop_mount(w, &specs[0], "shop_uploads");
     if (shop.migration) {
         specs[n] = shop_spec(w, "migrate", shop.migration, false);
+        specs[n].depends_on = &on_db;
+        specs[n].depends_on_n = shop.copies;
         specs[n].rollback_ms = UINT32_MAX;
         specs[n++].on_exit = ON_EXIT_NEVER;
     }
@@ -79,6 +88,7 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     if (shop.db) {
         specs[n] = shop_spec(w, "db", shop.db, false);
         specs[n].container.image = bytes_str(arena_printf(&w->kept, "postgres:%u", shop.db));
+        specs[n].copies = shop.copies ? &copies : NULL;
         shop_mount(w, &specs[n++], "shop_orders");
     }
     if (shop.cache) {

@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_inputs.h"
 
+#include "copy_cluster.h"
 #include "shop.h"
 
 #define SHOP(...) ((struct shop){__VA_ARGS__})
@@ -9,7 +10,7 @@
 
 static const struct release_list *list_releases(struct world *w)
 {
-    return world_question(w, 0, WIRE_GET_RELEASES,
+    return world_question(w, !w->nodes[0].up, WIRE_GET_RELEASES,
                           &(struct get_releases){.stack = bytes_str("shop")});
 }
 
@@ -291,9 +292,30 @@ static void old_releases_and_their_removed_services_are_deleted(void **state)
     world_free(w);
 }
 
+static void a_failover_never_leaves_new_code_on_the_old_schema(void **state)
+{
+    (void)state;
+    for (int was_live = 0; was_live <= 1; was_live++) {
+        struct world *w = cluster_new(3);
+
+        shop_release(w, SHOP(.db = 15, .copies = true, .migration = 1, .web = 1));
+        shop_deploy(w, SHOP(.db = 15, .copies = true, .migration = 2, .web = 2));
+        world_pass(w, 3 * KITH_SEC);
+        end_processes(w, "shop-migrate", 0);
+        world_pass(w, 10 * LATENCY);
+        world_until(w, !was_live || strcmp(history(w), "2 live, 1 replaced") == 0, SOON);
+        cluster_power_off(w, world_host_of(w, "shop-db"));
+        world_pass(w, 2 * KITH_MIN);
+        assert_string_equal(history(w), was_live ? "2 live, 1 replaced" : "2 failed, 1 live");
+        assert_true(runs(w, "shop-db", 15) && runs(w, "shop-web", was_live ? 2 : 1));
+        cluster_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
         cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
         cmocka_unit_test(failure_action_pause_reverts_nothing),
         cmocka_unit_test(a_failed_migration_is_visible_to_clients_without_releases),
