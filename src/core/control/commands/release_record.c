@@ -258,12 +258,14 @@ struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack
 
 /* ---- orphans ---- */
 
-static bool may_serve_during_migrations(const struct release_draft *d, const struct service *s)
+static bool may_keep_serving(const struct release_draft *d, const struct service *s)
 {
     const struct catalog *c = catalog_of(d);
     const struct service_spec *orphan = service_spec(c, s);
     bool migrates = false;
 
+    if (d->row.fallback && release_orphan_may_overlap(orphan))
+        return true;
     for (uint32_t k = 0; k < d->request->specs_n; k++) {
         const struct service_spec *spec = &d->request->specs[k];
 
@@ -285,7 +287,7 @@ void release_draft_remove_orphan(struct release_draft *d, const struct service *
     struct service_row removed = s->row;
     struct ulid id = s->id;
 
-    if (!e || !(is_migrating || may_serve_during_migrations(d, s))) {
+    if (!e || !(is_migrating || may_keep_serving(d, s))) {
         desired_state_remove(d->cmd, id);
         return;
     }

@@ -22,7 +22,7 @@ struct release_draft {
 struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack,
                                          const struct apply *request);
 /* Removes an orphan, after the services are written. It goes on serving during the migrations, unless it is in the
- * way of a service that starts before them. */
+ * way of a service that starts before them. A stateless server stays until the new services are healthy. */
 void release_draft_remove_orphan(struct release_draft *d, const struct service *s);
 void release_draft_commit(struct release_draft *d);
 

@@ -28,6 +28,17 @@ static bool writes_data(const struct service_spec *spec)
            containers_write_same_data(&spec->container, &spec->container);
 }
 
+bool release_orphan_may_overlap(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        if (spec->network.publish[k].local)
+            return false;
+    }
+    return (spec->network.publish_n || spec->mesh.kind != MESH_KIND_NONE) &&
+           spec->network.mode == NETWORK_MODE_PRIVATE && spec->order != UPDATE_ORDER_STOP_FIRST &&
+           !writes_data(spec);
+}
+
 static bool have_same_image(const struct container_spec *a, const struct container_spec *b)
 {
     return a->digest.len ? bytes_equal(a->digest, b->digest) : bytes_equal(a->image, b->image);

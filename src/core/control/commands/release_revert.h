@@ -28,6 +28,8 @@ void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint64
 void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order);
 
 bool release_spec_awaits_migration(const struct service_spec *spec);
+/* Whether an orphan has visitors, and can serve them beside its successor until that is healthy. */
+bool release_orphan_may_overlap(const struct service_spec *spec);
 /* Whether `earlier` would take a data service, such as a database, back to another image. That is a service with
  * persistent data that awaits no migration, and whose image is neither built nor shared with a stateless server. */
 bool release_is_downgrade(const struct state *state, const struct release_row *r,

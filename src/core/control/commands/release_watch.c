@@ -393,6 +393,25 @@ static bool have_migrations_completed(struct pass *p)
     return !is_migrating(p, /* or_lost= */ false);
 }
 
+/* A new service without a host may need the capacity of an orphan, so that one does not count. */
+static bool is_successor_starting(struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+        struct progress progress = {0};
+
+        if (e->role != RELEASE_ROLE_DEPLOYED || !ulid_is_zero(&e->previous_version) ||
+            !is_pending(p, e))
+            continue;
+        if (s)
+            progress_compute(p->catalog, s, &progress);
+        if (!progress.lost_count || !is_due(p, watched_since_us(p) + REPLICATION_TIME))
+            return true;
+    }
+    return false;
+}
+
 static void advance_services(struct pass *p)
 {
     const struct release_row *r = p->release;
@@ -404,7 +423,9 @@ static void advance_services(struct pass *p)
 
         if (s && e->role == RELEASE_ROLE_SKIPPED && is_pending(p, e))
             release_skip_migration(&p->cmd, s, r->fallback_order);
-        else if (s && e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e))
+        else if (s && e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e) &&
+                 !(service_has_spec(s) && release_orphan_may_overlap(service_spec(p->catalog, s)) &&
+                   is_successor_starting(p)))
             desired_state_remove(&p->cmd, s->id);
     }
 }

@@ -312,9 +312,24 @@ static void a_failover_never_leaves_new_code_on_the_old_schema(void **state)
     }
 }
 
+static void a_renamed_site_serves_until_its_successor_is_healthy(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1, .published = true));
+
+    shop_release(w, SHOP(.web = 2, .published = true, .renamed = true, .crashes = true));
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_int_equal(times_logged(w, "end shop-web"), 0);
+    shop_deploy(w, SHOP(.web = 3, .published = true, .renamed = true));
+    world_until(w, world_service(w, 0, "shop-web")->row.desired == DESIRED_REMOVED, SOON);
+    assert_int_equal(world_healthy(w, 0, "shop-site"), 1);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
         cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
         cmocka_unit_test(failure_action_pause_reverts_nothing),
