@@ -382,7 +382,8 @@ static void stop_instance(struct local_instances *locals, struct context *c, str
         if (i->state == INSTANCE_STATE_PENDING) {
             local_instance_set_reason(i, "%s", why);
             lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
-        } else if (i->done && s && s->row.desired == DESIRED_STOPPED) {
+        } else if (i->done && s && s->row.desired == DESIRED_STOPPED &&
+                   !(s->row.skipped && i->exit_status == 0)) {
             i->done = false; /* it runs again when the service is started */
             local_instance_publish(c, t, i);
         }

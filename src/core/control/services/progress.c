@@ -165,6 +165,8 @@ bool progress_has_converged(const struct catalog *c, const struct service *s,
 {
     if (s->is_job)
         return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
+    if (s->row.skipped)
+        return !service_count_running(c, s);
     if (name_refs_is_migration(c, s) && service_count_running(c, s))
         return false;
     return p->updated_count == p->desired_count &&

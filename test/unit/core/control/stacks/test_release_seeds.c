@@ -214,6 +214,20 @@ static void let_release_end(struct story *s)
     expect(s, RELEASE_ENDS, s->broken || !release_is_open(read_releases(s).items));
 }
 
+/* A revert keeps the count and the desired state that its release found, which a concurrent one may have set. */
+static bool is_reported_drift(const struct story *s, const struct releases *all,
+                              const struct release_service *e)
+{
+    const struct release_row *live = releases_find_live(all);
+    struct ulid_text id = ulid_text(&live->id);
+    const struct release_list *shown = world_question(
+        s->w, 0, WIRE_GET_RELEASES, &(struct get_releases){live->stack, bytes_str(id.s)});
+    struct bytes drift = shown->releases->services[e - live->services].drift;
+
+    return live != all->items &&
+           (bytes_equal_str(drift, "scaled") || bytes_equal_str(drift, "stopped"));
+}
+
 static void check_live_release(struct story *s)
 {
     struct releases all = read_releases(s);
@@ -232,7 +246,7 @@ static void check_live_release(struct story *s)
             if (e->role != RELEASE_ROLE_DEPLOYED)
                 continue;
             expect(s, ROLLBACK_POSSIBLE, spec != NULL);
-            if (!spec || r != live)
+            if (!spec || r != live || is_reported_drift(s, &all, e))
                 continue;
             const char *env =
                 arena_printf(&s->w->kept, "VERSION=" BYTES_FMT ";", BYTES_ARG(spec->env[1].value));
@@ -314,6 +328,7 @@ static unsigned run_seed(uint64_t seed, bool explain)
     rng_seed(&s.rng, seed);
     s.file = (struct shop){.migration = draw(&s, 4) > 0, .web = 1, .worker = 1};
     s.file.uploads = draw(&s, 2);
+    s.file.published = seed % 2;
     world_trait(s.w, "shop-web", TRAIT_DEAF); /* a slow shutdown exposes a second writer */
     shop_release(s.w, s.file);
     for (int step = 0; step < STEPS && !s.broken; step++)
