@@ -263,6 +263,11 @@ services:
     has(p.kith("release", "show"), commit[:8], "untouched")
     p.set(V=3, PAUSE=1000)
     has(p.kith("deploy", "--timeout", "5s", status=1), "`kith release cancel`")
+    (p.path / "role.yaml").write_text("role: news\nrules: [{may: run, on: 'stack:news'}]\n")
+    p.kith("role", "apply", "role.yaml")
+    team = cluster.peers[0].ask("token", "create", "news", "--role", "news")["token"]
+    for verb in ("cancel", "rollback"):  # the team could not deploy an image from a path on the host
+        has(p.kith("release", verb, token=team, status=1), "Permission denied")
     has(p.kith("release", "cancel"), "returns to release 2")
     p.kith("release", "rollback")
     expect("after the cancel", versions(), ["2", "1"])

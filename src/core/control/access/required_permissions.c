@@ -198,6 +198,29 @@ static void release_rollback(struct needs *n, const void *request)
         apply(n, &plan.request);
 }
 
+/* It restores the previous versions, which may have what an administrator's deploy has taken away. */
+static void release_cancel(struct needs *n, const void *request)
+{
+    const struct cancel_release *r = request;
+    const struct release_row *open = release_read_newest(n->turn->state, r->stack, &n->mem);
+
+    NEED(RUN, STACK, r->stack);
+    if (!open || !release_is_open(open))
+        return;
+    struct service_spec *specs = arena_array(&n->mem, open->services_n, sizeof(*specs));
+    struct apply restored = {.specs = specs};
+
+    for (uint32_t k = 0; k < open->services_n; k++) {
+        const struct release_service *e = &open->services[k];
+        const struct service_spec *spec =
+            version_spec(n->turn->state, &e->id, &e->previous_version, &n->mem);
+
+        if (spec && (e->role == RELEASE_ROLE_REMOVED || release_service_is_changed(e)))
+            specs[restored.specs_n++] = *spec;
+    }
+    needs_add_apply(n, &restored);
+}
+
 /* The service gets this name only during the batch, so the fields that the rollback would restore cannot be checked
  * now. */
 static void require_for_late_rollback(struct needs *n, struct bytes service)

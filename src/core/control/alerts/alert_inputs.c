@@ -482,5 +482,5 @@ bool alert_inputs_can_evaluate(const struct alert_inputs *f, const struct contex
            bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||
            bytes_equal_str(series, SERIES_NETWORK) ||
            bytes_equal_str(series, SERIES_PORT_CONFLICTS) ||
-           bytes_equal_str(series, SERIES_MAJORITY);
+           bytes_equal_str(series, SERIES_PAUSED) || bytes_equal_str(series, SERIES_MAJORITY);
 }

@@ -229,8 +229,13 @@ struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack
 {
     struct release_draft d = {cmd, request, .row = {.id = cmd->id, .stack = stack}};
 
-    if (!stack.len || members_feature_level(catalog_of(&d)->members) < FEATURE_RELEASES)
+    if (!stack.len)
         return d;
+    if (members_feature_level(catalog_of(&d)->members) < FEATURE_RELEASES) {
+        /* After a downgrade they would act on a stack that has changed without them. */
+        releases_delete_all(&cmd->control->context, cmd->turn, stack);
+        return d;
+    }
     read_history(&d);
     const struct release_row *last = d.predecessor;
     struct stack_names names = stack_list_owned(cmd->turn->state, STACK_SERVICE, stack, &cmd->mem);
@@ -329,6 +334,10 @@ static void complete_entry(struct release_draft *d, struct release_service *e)
     if (!ulid_equal(&e->id, &s->id))
         e->previous_version = (struct ulid){0};
     assign_role(d, e, s);
+    if (e->role == RELEASE_ROLE_DEPLOYED && s->row.desired == DESIRED_STOPPED) { /* by an undo */
+        e->role = RELEASE_ROLE_UNTOUCHED;
+        e->was_stopped = true;
+    }
     note_current_state(e, s);
     if (e->role == RELEASE_ROLE_SKIPPED)
         release_skip_migration(d->cmd, s, d->row.fallback_order);

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/release_members.h"
@@ -221,6 +222,20 @@ void release_reinstate_version(struct cmd_txn *cmd, const struct ulid *service,
 
 /* ---- the whole release ---- */
 
+/* As by `kith apply`, or by a deploy through an older host. Its dependents may be as new as it is. */
+static bool is_applied_without_release(struct cmd_txn *cmd, const struct release_row *r,
+                                       const struct release_service *e, const struct service *s)
+{
+    struct ulid applied = service_applied_version(s),
+                id = version_command(cmd->turn->state, &s->id, &applied);
+    struct command_row command;
+
+    return !ulid_equal(&applied, &e->version) &&
+           command_read(cmd->turn->state, &id, &command, &cmd->mem) &&
+           command.kind == COMMAND_KIND_APPLY &&
+           !release_read(cmd->turn->state, r->stack, &id, &cmd->mem);
+}
+
 static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
                              const struct release_service *e, const struct service *s)
 {
@@ -228,6 +243,8 @@ static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
     struct release_service previous = *e;
 
     previous.version = s->row.spec;
+    if (is_applied_without_release(cmd, r, e, s))
+        return;
     if (e->on_rollback == ON_ROLLBACK_REVERT && !ulid_equal(&applied, &s->row.spec))
         release_restore_row(cmd, &(struct release_row){.order = r->fallback_order}, &previous, s);
     else if (s->row.desired != DESIRED_RUNNING ||

@@ -98,6 +98,26 @@ static const char *describe_missing(const struct planner *p, const struct servic
     return ret;
 }
 
+/* For a service that was removed or renamed: whether a later release has opened its data with another image. */
+static bool was_upgraded_since(const struct planner *p, const struct service_spec *earlier)
+{
+    for (const struct release_row *r = p->newest; r < p->target; r++) {
+        for (uint32_t k = 0; k < r->services_n; k++) {
+            const struct release_service *e = &r->services[k];
+            const struct service_spec *later =
+                version_spec(p->turn->state, &e->id, &e->version, p->mem);
+
+            if (later &&
+                (bytes_equal(e->name, earlier->name) ||
+                 (!release_find_service(p->target, e->name) &&
+                  containers_write_same_data(&later->container, &earlier->container))) &&
+                release_is_downgrade(p->turn->state, r, later, earlier))
+                return true;
+        }
+    }
+    return false;
+}
+
 /* Returns why the service cannot go back, or NULL. */
 static const char *plan_service(const struct planner *p, const struct release_service *e)
 {
@@ -115,8 +135,9 @@ static const char *plan_service(const struct planner *p, const struct release_se
         return arena_printf(
             p->mem, "its version of " BYTES_FMT " is no longer kept: deploy its commit instead",
             BYTES_ARG(e->name));
-    if (current && !p->request->downgrade &&
-        release_is_downgrade(p->turn->state, p->newest, current, earlier))
+    if (!p->request->downgrade &&
+        (current ? release_is_downgrade(p->turn->state, p->newest, current, earlier)
+                 : was_upgraded_since(p, earlier)))
         return arena_printf(p->mem,
                             "the earlier image of " BYTES_FMT
                             " may not be able to read its data: leave "
@@ -185,7 +206,8 @@ static const char *plan_services(struct planner *p)
     const char *why = NULL;
 
     for (uint32_t k = 0; k < p->request->keep_n; k++) {
-        if (!release_find_service(p->newest, kept_name(p, k)))
+        if (!release_find_service(p->newest, kept_name(p, k)) &&
+            !release_find_service(p->target, kept_name(p, k)))
             return arena_printf(p->mem, "the stack has no service " BYTES_FMT " to keep",
                                 BYTES_ARG(p->request->keep[k]));
     }

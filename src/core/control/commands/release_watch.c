@@ -1,5 +1,7 @@
 #include "core/control/commands/release_watch.h"
 
+#include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
@@ -124,11 +126,12 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
     if ((status != ROW_OUTDATED && !is_count_outdated(p, e, s)) || PLANTED(PLANT_DEPLOYS_MIX))
         return;
     const struct service_spec *spec = version_spec(state, &e->id, &e->version, &p->cmd.mem);
+    /* Only the user's newest deploy may take a database to another image. */
+    bool is_requested = decides_outcome(e) && ulid_equal(&p->cmd.id, &p->release->id);
 
     if (!spec || !service_exists(p->catalog, s) ||
-        (s->has_verdict &&
-         release_is_downgrade(state, p->release, service_spec(p->catalog, s), spec) &&
-         !decides_outcome(e)))
+        (!is_requested &&
+         release_is_downgrade(state, p->release, service_spec(p->catalog, s), spec)))
         return;
     if (e->role == RELEASE_ROLE_MIGRATION && service_count_running(p->catalog, s))
         return;
@@ -242,7 +245,8 @@ static bool is_pending(struct pass *p, const struct release_service *e)
     const struct service *s = catalog_find_current(p->catalog, e->name);
 
     if (e->role == RELEASE_ROLE_REMOVED)
-        return s && s->row.desired != DESIRED_REMOVED;
+        return s && s->row.desired != DESIRED_REMOVED &&
+               (ulid_equal(&s->id, &e->id) || is_release(p, &s->row.command));
     if (e->role == RELEASE_ROLE_SKIPPED)
         return s && service_exists(p->catalog, s) && !has_converged(p->catalog, s);
     if (!decides_outcome(e))
@@ -251,6 +255,20 @@ static bool is_pending(struct pass *p, const struct release_service *e)
 
     return s && status == ROW_AS_RELEASED ? !has_converged(p->catalog, s)
                                           : status != ROW_OVERRIDDEN;
+}
+
+/* Whether a user has stopped or replaced the version before it was healthy. */
+static bool was_abandoned(struct pass *p, const struct release_service *e, const struct service *s)
+{
+    const struct state *state = p->cmd.turn->state;
+    const struct service_spec *spec = version_spec(state, &e->id, &e->version, &p->cmd.mem);
+    struct version_row verdict;
+
+    if (version_read_verdict(state, &s->id, &e->version, &verdict, &p->cmd.mem))
+        return verdict.bad;
+    return spec && service_has_spec(s) &&
+           (s->row.desired == DESIRED_STOPPED ||
+            !spec_same_process(spec, service_spec(p->catalog, s)));
 }
 
 static void check_service(struct pass *p, const struct release_service *e)
@@ -262,7 +280,8 @@ static void check_service(struct pass *p, const struct release_service *e)
     enum row_status status = service_row_status(p, e);
     struct version_row verdict;
 
-    if (status == ROW_OVERRIDDEN && is_rolling && (is_migration || is_removed))
+    if (status == ROW_OVERRIDDEN && is_rolling &&
+        (is_migration || is_removed || was_abandoned(p, e, s)))
         fail_release(
             p, e, is_removed ? "was removed by another command" : "was changed by another command",
             /* instance= */ NULL);
@@ -412,10 +431,36 @@ static bool is_successor_starting(struct pass *p)
     return false;
 }
 
+/* Whether a service waits only for the data of this orphan, as a renamed database does before its migration. */
+static bool is_in_the_way(const struct pass *p, const struct service_spec *orphan)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+        const struct service_spec *spec =
+            s && ulid_equal(&s->row.spec, &e->version) ? service_spec(p->catalog, s) : NULL;
+
+        if (spec && e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e) &&
+            containers_write_same_data(&spec->container, &orphan->container) &&
+            !start_order_find_unmet(p->catalog, spec))
+            return true;
+    }
+    return false;
+}
+
+static bool is_orphan_due(struct pass *p, const struct service *s)
+{
+    const struct service_spec *spec = service_spec(p->catalog, s);
+
+    if (spec && !s->row.migrates_for && is_in_the_way(p, spec))
+        return true;
+    return have_migrations_completed(p) &&
+           !(spec && release_orphan_may_overlap(spec) && is_successor_starting(p));
+}
+
 static void advance_services(struct pass *p)
 {
     const struct release_row *r = p->release;
-    bool orphans_are_due = have_migrations_completed(p);
 
     for (uint32_t k = 0; k < r->services_n; k++) {
         const struct release_service *e = &r->services[k];
@@ -423,9 +468,7 @@ static void advance_services(struct pass *p)
 
         if (s && e->role == RELEASE_ROLE_SKIPPED && is_pending(p, e))
             release_skip_migration(&p->cmd, s, r->fallback_order);
-        else if (s && e->role == RELEASE_ROLE_REMOVED && orphans_are_due && is_pending(p, e) &&
-                 !(service_has_spec(s) && release_orphan_may_overlap(service_spec(p->catalog, s)) &&
-                   is_successor_starting(p)))
+        else if (s && e->role == RELEASE_ROLE_REMOVED && is_pending(p, e) && is_orphan_due(p, s))
             desired_state_remove(&p->cmd, s->id);
     }
 }
@@ -447,6 +490,17 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     }
     cmd_txn_deinit(&p.cmd);
     return p.deadline_us;
+}
+
+static bool is_standby(const struct state *state, const struct release_row *r, struct arena *mem)
+{
+    struct realm realm;
+
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        if (realm_is_standby_service(state, r->services[k].name, &realm, mem))
+            return true;
+    }
+    return false;
 }
 
 kith_time release_watch_reconcile(struct control *c, struct turn *t)
@@ -471,6 +525,11 @@ kith_time release_watch_reconcile(struct control *c, struct turn *t)
 
         if (!r || !coordinator_is_self(catalog, &r->id))
             continue;
+        /* Another cluster changes the stack now, and these releases would undo that. */
+        if (is_standby(t->state, r, &mem)) {
+            releases_delete_all(&c->context, t, r->stack);
+            continue;
+        }
         w->deadline_us = kith_time_min(w->deadline_us, advance_release(c, t, r));
         w->has_open |= release_is_open(r);
     }

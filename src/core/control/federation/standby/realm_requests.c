@@ -226,6 +226,7 @@ static void stop_replicated_services(struct context *c, struct turn *t, const st
             service.desired != DESIRED_RUNNING || !realm_has_service(&realm->row, service.name))
             continue;
         service.desired = DESIRED_STOPPED;
+        service.command = (struct ulid){0}; /* or its release would start it again */
         buf_reset(&value);
         service_row_encode(&value, &service);
         (void)context_put(c, t, TABLE_ID_SERVICE, arena_bytes(mem, row.key), buf_bytes(&value),

@@ -326,9 +326,73 @@ static void a_renamed_site_serves_until_its_successor_is_healthy(void **state)
     world_free(w);
 }
 
+static void a_database_that_was_removed_is_not_downgraded_either(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.db = 15, .web = 1));
+
+    change(w, CHANGE(RM, "shop-db", ));
+    world_pass(w, SOON);
+    shop_release(w, SHOP(.db = 16, .web = 2, .crashes = true));
+    assert_true(runs(w, "shop-db", 16));
+    shop_release(w, SHOP(.web = 3));
+    ROLL_BACK(w, );
+    assert_true(world_refused(w, "--downgrade"));
+    world_free(w);
+}
+
+static void a_version_that_a_user_rolls_back_never_becomes_live(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .worker = 1));
+
+    shop_deploy(w, SHOP(.web = 2, .worker = 2, .crashes = true));
+    world_pass(w, KITH_SEC);
+    change(w, CHANGE(ROLLBACK, "shop-web", ));
+    world_pass(w, SOON);
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_true(runs(w, "shop-web", 1) && runs(w, "shop-worker", 1));
+    world_free(w);
+}
+
+static void an_undo_stops_what_an_unfinished_deploy_has_started(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .worker = 1));
+
+    change(w, CHANGE(STOP, "shop-worker", ));
+    struct ulid id = shop_deploy(w, SHOP(.web = 2, .worker = 1, .crashes = true));
+
+    change(w, CHANGE(UNDO, "", .command = id));
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, "shop-worker"), 0);
+    world_free(w);
+}
+
+static void a_deploy_after_a_downgrade_awaits_its_migration(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1));
+
+    shop_deploy(w, SHOP(.migration = 2, .web = 2));
+    w->nodes[1].older = FEATURE_LEVEL - FEATURE_RELEASES + 1;
+    world_restart(w, 1);
+    world_pass(w, SOON);
+    shop_deploy(w, SHOP(.migration = 3, .web = 3));
+    run_migration(w, 2, 0);
+    assert_false(runs(w, "shop-web", 3));
+    run_migration(w, 3, 0);
+    assert_true(runs(w, "shop-web", 3));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_deploy_after_a_downgrade_awaits_its_migration),
+        cmocka_unit_test(an_undo_stops_what_an_unfinished_deploy_has_started),
+        cmocka_unit_test(a_version_that_a_user_rolls_back_never_becomes_live),
+        cmocka_unit_test(a_database_that_was_removed_is_not_downgraded_either),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
         cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
