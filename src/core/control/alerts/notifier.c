@@ -209,8 +209,9 @@ static void record_delivery(const struct rule_set *rules, struct turn *t, struct
     arena_deinit(&mem);
 }
 
+/* Once another host is the sender, any record counts, because that host's is newer. */
 static bool is_recorded(const struct turn *t, struct bytes receiver,
-                        const struct notification *item)
+                        const struct notification *item, bool sends)
 {
     struct alert_notified_row row = {0};
     struct arena mem = {0};
@@ -218,17 +219,18 @@ static bool is_recorded(const struct turn *t, struct bytes receiver,
     (void)alert_row_get(t->state, alert_key(ALERT_PREFIX_NOTIFIED, item->id, &mem),
                         &alert_notified_row_struct, &row, &mem);
     const struct alert_notified *delivery = find_delivery(&row, receiver);
-    bool recorded = delivery && delivery->resolved == item->resolved;
+    bool recorded = delivery && (!sends || delivery->resolved == item->resolved);
 
     arena_deinit(&mem);
     return recorded;
 }
 
 /* Rewrites the delivery records that a concurrent write by another sender has overwritten. */
-static void restore_records(struct receiver_state *r, const struct rule_set *rules, struct turn *t)
+static void restore_records(struct receiver_state *r, const struct rule_set *rules, struct turn *t,
+                            bool sends)
 {
     for (uint32_t i = 0; i < r->delivered.count; i++) {
-        if (!is_recorded(t, r->name, &r->delivered.items[i]))
+        if (!is_recorded(t, r->name, &r->delivered.items[i], sends))
             record_delivery(rules, t, r->name, &r->delivered.items[i]);
     }
 }
@@ -320,9 +322,9 @@ static void step_receiver(struct notifier *notifier, const struct rule_set *rule
     }
     bool sends = is_sender(c, t, to->name, &row);
 
-    if (!sends || t->now_us >= r->recheck_us) /* the next sender's records are newer */
+    if (t->now_us >= r->recheck_us)
         clear_list(&r->delivered);
-    restore_records(r, rules, t);
+    restore_records(r, rules, t, sends);
     if (!r->request_id && sends) {
         collect_pending(&pending, t, to,
                         to->alertmanager.len && (row.failures || t->now_us >= r->resend_us));

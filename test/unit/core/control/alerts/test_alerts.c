@@ -173,6 +173,15 @@ static void test_each_of_several_receivers_is_notified_once(void **state)
     world_restart(w, 4);
     pass(w, 3 * KITH_MIN);
     assert_int_equal(said(w, "over host-gone e@"), RECEIVERS_MAX);
+    /* A host that returns at once takes over from senders whose records were overwritten. */
+    for (unsigned host = 0; host < 4; host++) {
+        buf_reset(&w->log);
+        world_power_off(w, host);
+        until(w, said(w, "alert host-gone") == RECEIVERS_MAX, 3 * KITH_MIN);
+        world_restart(w, host);
+        pass(w, 3 * KITH_MIN);
+        assert_int_equal(said(w, "over host-gone"), RECEIVERS_MAX);
+    }
     world_free(w);
 }
 
