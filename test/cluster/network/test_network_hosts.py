@@ -252,7 +252,7 @@ def limited_to_a_stack():
         token = peer.kith("token", "create", "shop", "--role", "shop").strip()
         with open(path, "w", encoding="utf-8") as f:
             f.write("service: plain\nstack: shop\nrun: {exec: [/bin/sleep, '1000']}\n---\n"
-                    "service: box\nstack: shop\nrun: {image: '127.0.0.1:5000/probe:1', exec: [sleep, '1000']}\n")
+                    "service: box\nstack: shop\nrun: {image: '127.0.0.1:5000/probe:1', exec: [sleep, '1000']}\nstop: {signal: SIGKILL}\n")
         with inside(cluster.host(peer)):  # the client looks the image up, and only there is the registry
             done = subprocess.run([cluster.program("kith"), "-a", peer.socket, "apply", path], env={**os.environ, "KITH_TOKEN": token},
                                   capture_output=True, text=True, check=False)

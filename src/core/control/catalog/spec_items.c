@@ -32,7 +32,7 @@ static bool classify_value(struct spec_item *item, const struct spec_value *valu
         item->external = item->mount->must_exist;
         return item->mount->kind == MOUNT_KIND_VOLUME;
     }
-    assert(spec_value_is(value, "network_use.name"));
+    assert(value->owner && spec_value_is(value, "network_use.name"));
     item->kind = SPEC_ITEM_NETWORK;
     item->external = ((const struct network_use *)value->owner)->external;
     return true;

@@ -12,6 +12,8 @@
 #include "core/wire/text.h"
 #include "lib/base/plant.h"
 
+#include <assert.h>
+
 static const struct catalog *catalog_of(const struct release_draft *d)
 {
     return &d->cmd->control->context.catalog;
@@ -29,9 +31,11 @@ static bool is_going_back(const struct release_draft *d)
 
 static struct release_service *find_entry(const struct release_draft *d, struct bytes name)
 {
-    const struct release_service *e = release_find_service(&d->row, name);
-
-    return e ? &d->services[e - d->services] : NULL;
+    for (uint32_t k = 0; k < d->row.services_n; k++) {
+        if (bytes_equal(d->services[k].name, name))
+            return &d->services[k];
+    }
+    return NULL;
 }
 
 /* Returns NULL for a service that releases do not cover, such as the container of `kith run`. */
@@ -137,6 +141,7 @@ static void adopt_running_stack(struct release_draft *d)
 
 static void take_over_unfinished(struct release_draft *d)
 {
+    assert(d->services);
     for (uint32_t k = 0; k < d->predecessor->services_n; k++) {
         const struct release_service *last = &d->predecessor->services[k];
         struct release_service *e = find_entry(d, last->name);

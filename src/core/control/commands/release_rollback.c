@@ -15,6 +15,8 @@
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
+#include <assert.h>
+
 struct planner {
     struct release_rollback *plan;
     const struct context *context;
@@ -262,6 +264,7 @@ static void run_plan(struct control *c, struct turn *t, const struct incoming *i
     uint32_t n = plan->request.specs_n, opened = 0;
     struct bundle *bundles = arena_array(mem, n, sizeof(*bundles));
 
+    assert(plan->deployment);
     while (opened < n && !bundles_open(&bundles[opened], &c->context, t->state,
                                        &plan->request.specs[opened], mem))
         opened++;
