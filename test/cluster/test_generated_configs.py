@@ -44,6 +44,7 @@ container.architectures container.login
 mesh.author mesh.certificate mesh.more_names mesh.no_redirect mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
 functions.about functions.idempotent functions.input functions.output functions.pure
 """.split())
+EXEMPT |= {"container.before_stop_user", "container.before_stop_workdir"}  # they take the path of `kith exec`, not the configuration
 
 BASE = """
 service: other

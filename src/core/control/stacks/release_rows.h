@@ -5,7 +5,8 @@
  * `release` has a row for each. Only the newest release of a stack is acted on, so the later of two deploys wins.
  *
  * A deploy writes the rows of its services as any apply does, and depends_on orders their starts. The release adds the
- * common outcome. In commands/, release_record.h creates it, release_watch.h decides it, and release_revert.h undoes it.
+ * common outcome. In commands/, release_record.h creates it, release_watch.h decides it, and release_revert.h
+ * undoes it.
  */
 #include "core/control/common/context.h"
 #include "core/wire/gen/release.h"
