@@ -41,7 +41,7 @@ class Player:
 
     def start_cluster(self) -> None:
         world, start = self.world, self.sequence.start
-        world.may_be_mixed = self.sequence.has("upgrade")
+        world.may_be_mixed = world.checkout.for_old_hosts = self.sequence.has("upgrade")
         build = self.setup.previous_build if world.may_be_mixed else self.setup.build
         make_network(world.directory)
         subprocess.run([f"{build}/kith", "cluster", "init"], env=world.environment, capture_output=True, check=True)

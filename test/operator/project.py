@@ -59,6 +59,7 @@ class Checkout:
 
     def __init__(self, directory: Path, stack: str, debian_images: str, backups: Path) -> None:
         self.directory, self.stack, self.debian_images, self.backups = directory, stack, debian_images, backups
+        self.for_old_hosts = False  # they refuse newer keys
         self.file, self.layout = directory / "compose.yaml", directory / "images"
         for name in ("state", "assets"):
             (directory / name).mkdir(parents=True)
@@ -111,6 +112,9 @@ class Checkout:
                            "depends_on": after}
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
                              "x-kith": {"ingress": DOMAIN} if project.ingress else {}})
+        if project.uploads == "volume" and not self.for_old_hosts:  # with a volume each and no `build`, they look like databases
+            for role in ("web", "worker"):
+                roles[role]["x-kith"]["on_rollback"] = "revert"
         if project.cache:
             roles["cache"] = {**self.container(project, "cache", []), **(TUNING if project.tuned else {})}
         for role in filter(project.protects, ("db", "worker")):

@@ -35,7 +35,7 @@ def release_rollback(world: World) -> None:
     previous = world.previous or world.project
     require(previous.release != world.project.release and has_releases(world))
     world.previous, world.in_effect = None, False
-    outcome = world.kith("release rollback", "-p", STACK)
+    outcome = world.kith("release rollback", "-p", STACK, *["--downgrade"] * world.checkout.for_old_hosts)
     world.expect_effect("release-rollback", outcome, lambda: differences(world, previous))
     shown = world.query("release", "show", "-p", STACK) or {}
     world.expect_effect("release-show", outcome, lambda: str(shown) * (shown.get("state") != "live"), within_s=0)
