@@ -320,6 +320,12 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
             buf_printf(&cmd->text,
                        "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
                        BYTES_ARG(s->row.name), BYTES_ARG(path->host));
+        else if (!node_is_alive(c, node) && service_is_placed_on(s, node) &&
+                 spec_is_stateful(service_spec(c, s)))
+            buf_printf(&cmd->text,
+                       "; warning: the host is down, and has the data of " BYTES_FMT
+                       ": see `kith why " BYTES_FMT "`",
+                       BYTES_ARG(s->row.name), BYTES_ARG(s->row.name));
     }
 }
 

@@ -238,6 +238,22 @@ static void a_stopped_service_stays_down_during_the_migration(void **state)
     world_free(w);
 }
 
+static void the_drain_of_a_dead_host_names_the_data_that_it_waits_for(void **state)
+{
+    (void)state;
+    struct world *w = world_new(HOSTS);
+
+    shop_release(w, (struct shop){.db = 15, .web = 1});
+    unsigned host = world_host_of(w, "shop-db");
+
+    world_power_off(w, host);
+    world_pass(w, SOON);
+    ask(w, (host + 1) % HOSTS, WIRE_CHANGE,
+        CHANGE(DRAIN, "", .node = bytes_str(w->nodes[host].name)));
+    accepted(w, "the host is down, and has the data of shop-db");
+    world_free(w);
+}
+
 struct history {
     uint64_t seed;
     unsigned deployed, migrated; /* the newest version of each */
@@ -322,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_volume_of_the_running_version_cannot_be_removed),
         cmocka_unit_test(a_reboot_does_not_wait_for_a_failed_migration),
         cmocka_unit_test(a_stopped_service_stays_down_during_the_migration),
+        cmocka_unit_test(the_drain_of_a_dead_host_names_the_data_that_it_waits_for),
         cmocka_unit_test(the_site_survives_random_deploys_and_faults),
     };
 
