@@ -258,7 +258,9 @@ static bool is_outgoing(const struct context *c, const struct turn *t,
 {
     const struct service *s = catalog_get(&c->catalog, &other->service);
 
-    return !s || (s->has_row ? s->row.desired == DESIRED_REMOVED : !s->undecodable) ||
+    return !s ||
+           (s->has_row ? s->row.desired == DESIRED_REMOVED || service_is_alias(&c->catalog, s)
+                       : !s->undecodable) ||
            release_separates(t->state, other->spec, incoming->spec->name, &incoming->spec_id) ||
            release_is_stray(&c->catalog, t->state, s) !=
                release_is_stray(&c->catalog, t->state,
