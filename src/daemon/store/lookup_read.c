@@ -6,7 +6,8 @@
 /* ---- consistent copies of rows ---- */
 
 struct row_copy {
-    struct lookup_row_ref row; /* its words are in the arena */
+    struct lookup_row_ref row;      /* its words are in the arena */
+    struct lookup_row_ref original; /* in the file */
     uint64_t flags;
 };
 
@@ -19,7 +20,8 @@ static int copy_row(const struct lookup_row_ref *row, struct arena *mem, struct 
     for (uint32_t i = 0; i < row->words; i++)
         words[i] = lookup_get(&row->at[i]);
     *changed = !lookup_is_unchanged(row);
-    *ret = (struct row_copy){.row = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NO_SERVICE};
+    *ret = (struct row_copy){
+        .row = *row, .original = *row, .flags = words[LOOKUP_ROW_NAMES] & LOOKUP_ROW_NO_SERVICE};
     ret->row.at = words;
     ret->row.end = words + row->words;
     return !*changed && (row->space_len > LOOKUP_NAME_MAX || row->name_len > LOOKUP_NAME_MAX)
@@ -279,13 +281,14 @@ int lookup_read_service(const struct lookup_map *m, struct bytes space, struct b
 
     *ret = (struct lookup_service){.name_space = arena_bytes(mem, space),
                                    .name = arena_bytes(mem, name)};
-    if (problem == LOOKUP_NO_ROW) {
-        problem = find_row(m, space, name, mem, &basic);
+    for (int tries = 0; problem == LOOKUP_NO_ROW; tries++) {
+        problem = tries < TRIES_MAX ? find_row(m, space, name, mem, &basic) : LOOKUP_TORN;
         if (problem)
             return problem;
-        /* The writer adds a DETAIL row before it updates the basic row, so check whether one has appeared meanwhile. */
+        /* The basic row is complete only if there was no DETAIL row while it was current. One may have appeared since
+         * the last look, and even have gone again. */
         problem = find_detail_row(m, space, name, mem, &detail);
-        if (problem == LOOKUP_NO_ROW)
+        if (problem == LOOKUP_NO_ROW && lookup_is_unchanged(&basic.original))
             return read_basic_row(&basic, mem, ret) ? 0 : LOOKUP_TORN;
     }
     if (problem)

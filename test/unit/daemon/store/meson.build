@@ -8,5 +8,6 @@ unit_modules = [
     'redo',
     'store',
 ]
+unit_wraps = {'lookup_read': ['arena_array', 'arena_bytes']}
 unit_sources = files('temp_dir.c', 'lookups.c')
 unit_deps = [lmdb, threads]

@@ -322,6 +322,53 @@ static void all_are_found_also_after_the_file_grew(void **state)
 
 /* ---- while it is written ---- */
 
+/* A read allocates between its steps. Each allocation takes one bit of this, and a 1 lets the writer run there. */
+static unsigned schedule;
+static bool has_details;
+
+static void run_scheduled_write(void)
+{
+    unsigned bits = schedule;
+
+    if (!bits)
+        return;
+    schedule = 0;
+    if (bits & 1) {
+        has_details = !has_details;
+        put("api", has_details ? 3 : 4, "one");
+    }
+    schedule = bits >> 1;
+}
+
+__typeof__(arena_array) __real_arena_array, __wrap_arena_array;
+__typeof__(arena_bytes) __real_arena_bytes, __wrap_arena_bytes;
+
+void *__wrap_arena_array(struct arena *a, size_t count, size_t item_size)
+{
+    run_scheduled_write();
+    return __real_arena_array(a, count, item_size);
+}
+
+struct bytes __wrap_arena_bytes(struct arena *a, struct bytes b)
+{
+    run_scheduled_write();
+    return __real_arena_bytes(a, b);
+}
+
+static void details_may_come_and_go_during_a_read(void **state)
+{
+    (void)state;
+    for (unsigned bits = 0; bits < 1024; bits++) {
+        has_details = false;
+        put("api", 4, "");
+        schedule = bits;
+        struct lookup_service s = see("api");
+
+        schedule = 0;
+        assert_int_equal(s.endpoints_n + s.failing_n, 4);
+    }
+}
+
 static void *change_without_end(void *arg)
 {
     const bool *stop = arg;
@@ -403,6 +450,7 @@ int main(void)
         TEST(service_without_details_has_one_row),
         TEST(members_are_found_by_id_and_by_name),
         TEST(all_are_found_also_after_the_file_grew),
+        TEST(details_may_come_and_go_during_a_read),
         TEST(reads_are_never_torn),
         TEST(corrupt_file_is_read_safely),
     };
