@@ -169,6 +169,7 @@ def drained(lab):
 def a_cache_elsewhere(lab):
     """As a cache it is elsewhere at once, with nothing; what its host comes back with is kept aside, until somebody removes it."""
     apply(lab, "data: cache")
+    lab.let_react(0)  # the host that accepted the change may be the one that is killed
     host = holder(lab, lab.peers[0])
     other = others(lab, host)
     former = other.ask("data", "db")[0]["lineage"]

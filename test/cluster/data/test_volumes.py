@@ -191,6 +191,7 @@ def the_death_of_a_host(cluster):
     """Shipped files fail over with their service. A volume's services wait until the operator gives up its data."""
     kith(cluster, "move", "--wait", "--", "site", "h1")
     kith(cluster, "volume", "move", "seeded", "h1")
+    cluster.let_react(0)  # so far only h1 is sure to know that the moves are complete
     cluster.peers[0].kill_host()
     wait("the site elsewhere", lambda: hosts_of(cluster, "site") not in ([], ["h1"]), 120)
     expect("its file", inside(cluster, "site", "cat /site/sub/index.html"), "one")
