@@ -6,7 +6,7 @@ import os
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Cluster, expect, on, story, wait  # noqa: E402
+from cluster import Cluster, eventually, expect, on, story, wait  # noqa: E402
 
 DB = """
 service: %s
@@ -73,7 +73,7 @@ def data_follow_a_rename_and_go_with_a_purge(cluster):
          lambda: [open(path).read().split()[-2:] for path in folders(cluster)] == [["one", "two"]], 30)
     peer.kith("rm", "--force", "--purge", "store")
     wait("its data to go", lambda: not folders(cluster), 60)
-    expect("services in the registry", [t["rows"] for t in peer.ask("registry") if t["table"] == "service"], [1])
+    eventually("services in the registry", [peer], lambda p: [t["rows"] for t in p.ask("registry") if t["table"] == "service"], [1])
 
 
 def main():

@@ -169,7 +169,7 @@ def indexes_are_one_series_that_doubles_hold(cluster):
         expect("a double", int(float(index)), index)
         expect("below the list's", index < int(headers["X-Consul-Index"]), True)
         expect("cas", put(there, "/v1/kv/%s?cas=%d" % (row["Key"], index), "2")[1], "true")
-    wait("there", lambda: get(there, "/v1/kv/js/0")[0][0]["Value"] == "Mg==", 10)
+    wait("on both", lambda: all(get(p, "/v1/kv/js/0")[0][0]["Value"] == "Mg==" for p in (here, there)), 10)
     for mode in (None, "consistent", "stale"):
         index = get(here, "/v1/kv/js/0?" + (mode or "cached"))[0][0]["ModifyIndex"]
         wait("the same there", lambda: get(there, "/v1/kv/js/0")[0][0]["ModifyIndex"] == index, 10)

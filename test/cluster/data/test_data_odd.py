@@ -110,7 +110,7 @@ def no_room(lab):
         expect("what is left there", os.listdir(small), [])
     finally:
         subprocess.run(["umount", "--lazy", small], check=True)
-    wait("it there", lambda: lab.holder() is target, 60 + PATIENCE_S)
+    wait("it there", lambda: lab.holder() is target and os.path.exists(folder(target)), 60 + PATIENCE_S)
     expect("large", os.path.getsize(os.path.join(folder(target), "large")), 40 << 20)
 
 

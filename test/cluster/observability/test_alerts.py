@@ -9,7 +9,7 @@ import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, Failed, Peer, Skipped, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Peer, Skipped, eventually, expect, finish, on, story, wait  # noqa: E402
 from web import get, put, url, curl  # noqa: E402
 
 NET = loopback_net()
@@ -94,7 +94,7 @@ def a_lost_host_is_told_of_once(cluster):
     wait("the webhook", lambda: told_of("open"), UNTIL_S)
     wait("the mail", lambda: mails(cluster), UNTIL_S)
     for peer in (first, second):
-        (alert,) = get(peer, "/api/v1/alerts")[0]
+        (alert,) = wait("the alert on " + peer.name, lambda p=peer: get(p, "/api/v1/alerts")[0], UNTIL_S)
         said = [alert[key] for key in ("rule", "subject", "severity", "advice")]
         expect("what it says", said, ["gone", "h3", "critical", "look for h3"])
     path, body = Receiver.told[0]
@@ -114,7 +114,7 @@ def it_is_looked_after_and_over(cluster):
     expect("by whom", first.ask("alerts")[0]["acknowledged_by"], "Ada")
     third.start()
     wait("it is over", lambda: told_of("over") and len(mails(cluster)) > 1, TAKEOVER_S + UNTIL_S)
-    expect("what lasts", first.ask("alerts"), [])
+    eventually("what lasts", [first], lambda peer: peer.ask("alerts"), [], UNTIL_S)
     expect("what was", [a["state"] for a in first.ask("alerts", "--all")], ["over"])
     expect("begins", told_of("open"), [("gone", "h3")])
     expect("ends", told_of("over"), [("gone", "h3")])

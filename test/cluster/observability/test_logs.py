@@ -157,6 +157,7 @@ def a_slow_reader_gets_all_or_an_error(cluster):
 def following_includes_new_instances(cluster):
     peer, path = cluster.peers[1], pathlib.Path(cluster.folder, "followed")
     serve(cluster, "moving", "echo noise; echo wanted 1")
+    wait("the other host to know it", lambda: peer.ask("instances", "moving"), 30)
     with path.open("w") as out, subprocess.Popen(command(peer, "logs", "moving", "-f", "--grep", "wanted"), stdout=out) as follower:
         try:
             wait("the first line", lambda: "wanted 1" in path.read_text(), 30)

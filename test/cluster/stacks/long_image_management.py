@@ -10,7 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
-from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, eventually, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 NET = loopback_net()
 REGISTRY = NET + ".200:5000"
@@ -154,9 +154,10 @@ def prune_removes_only_unused_images(cluster):
     expect("a used image after a prune", [(i["kept"], i["services"]) for i in listed("/once")], [(True, ["once"])])
     must(cluster, "rm", "once", "--wait")
     wait("an unused image", lambda: [i["kept"] for i in listed("/once")] == [False], 60)
+    cluster.let_react(0)  # each host prunes by its own view
     before = len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*")))
     expect_in("the report", "removed 1 unused image", must(cluster, "images", "prune"))
-    expect("what is listed", listed("/once"), [])
+    eventually("what is listed", cluster.peers, lambda peer: [i for i in peer.ask("images") if "/once" in i["image"]], [])
     expect("removed directories", before - len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*"))), 3)
     expect("the other service", versions(cluster, "b-web"), ["1"] * 3)
 
