@@ -7,6 +7,9 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
+#include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/state/hash.h"
 #include "core/state/table_schema.h"
 #include "core/wire/gen/flag.h"
 #include "core/wire/gen/secret.h"
@@ -222,18 +225,77 @@ static void describe_conflict(const struct context *c, const struct turn *t,
     };
 }
 
+struct listing {
+    struct conflict_info items[CONFLICT_LIST_CONFLICTS_MAX_ITEMS + 1]; /* the newest first */
+    uint32_t count;
+};
+
+/* A full list loses its oldest item, as the stored conflicts do. */
+static void insert_conflict(struct listing *list, const struct conflict_info *info)
+{
+    uint32_t at = list->count;
+
+    for (; at && list->items[at - 1].detected_ms < info->detected_ms; at--)
+        list->items[at] = list->items[at - 1];
+    list->items[at] = *info;
+    list->count += list->count < CONFLICT_LIST_CONFLICTS_MAX_ITEMS;
+}
+
+/* A release has a higher number than all that its host knew. Returns the later one that did not know `r`, or NULL. */
+static const struct release_row *find_concurrent_release(const struct releases *all,
+                                                         const struct release_row *r)
+{
+    for (size_t k = (size_t)(r - all->items); k-- > 0;) {
+        if (all->items[k].number <= r->number && !release_is_withdrawn(&all->items[k]))
+            return &all->items[k];
+    }
+    return NULL;
+}
+
+/* Concurrent deploys may write different rows, so that no merge sees a conflict. */
+static void list_lost_releases(struct listing *list, const struct turn *t, struct bytes stack,
+                               struct arena *mem)
+{
+    struct releases all = releases_read(t->state, stack, mem);
+
+    for (uint32_t k = 1; k < all.count; k++) {
+        const struct release_row *lost = &all.items[k], *won = find_concurrent_release(&all, lost);
+
+        if (!won || release_is_withdrawn(lost) ||
+            hlc_wall_us(won->hlc) + STATE_CONFLICTS_KEEP < t->wall_us)
+            continue;
+        struct conflict_info info = {
+            .id = hash64(ulid_bytes(&lost->id)),
+            .table = TABLE_ID_STACK,
+            .subject = stack,
+            .lost = bytes_str(arena_printf(mem, "release %s", releases_name(&all, lost, mem))),
+            .lost_by = lost->author,
+            .lost_ms = hlc_wall_us(lost->hlc) / KITH_MS,
+            .current = bytes_str(arena_printf(mem, "release %s", releases_name(&all, won, mem))),
+            .current_by = won->author,
+            .current_ms = hlc_wall_us(won->hlc) / KITH_MS,
+            .detected_ms = hlc_wall_us(won->hlc) / KITH_MS,
+        };
+
+        insert_conflict(list, &info);
+    }
+}
+
 void handle_get_conflicts(struct context *c, struct turn *t, const struct incoming *in)
 {
     const struct conflict *conflicts;
     size_t n = state_conflicts(t->state, &conflicts);
     struct arena mem = {0};
     struct buf out = {0};
-    struct conflict_info *list = arena_array(&mem, n, sizeof(*list));
+    struct listing *list = arena_alloc(&mem, sizeof(*list));
+    struct stack_names stacks = stack_list_owned(t->state, STACK_ITSELF, (struct bytes){0}, &mem);
 
-    for (size_t i = 0; i < n; i++)
-        describe_conflict(c, t, &conflicts[i], &list[i], &mem);
-    conflict_list_encode(&out,
-                         &(struct conflict_list){.conflicts = list, .conflicts_n = (uint32_t)n});
+    for (; list->count < n; list->count++)
+        describe_conflict(c, t, &conflicts[list->count], &list->items[list->count], &mem);
+    for (uint32_t k = 0; k < stacks.count; k++)
+        list_lost_releases(list, t, stacks.items[k], &mem);
+    conflict_list_encode(
+        &out, &(struct conflict_list){.conflicts = list->items, .conflicts_n = list->count});
     reply_send(t, in, WIRE_CONFLICT_LIST, &out);
     buf_deinit(&out);
     arena_deinit(&mem);
@@ -280,7 +342,7 @@ void write_conflicts_restore(struct cmd_txn *cmd, uint64_t conflict)
 
     if (!loser) {
         turn_fail(cmd->turn, cmd->in, FAIL_CODE_NOT_FOUND,
-                  "this host has no conflict " BYTES_FMT ": `kith conflicts` lists them",
+                  "this host has no conflict " BYTES_FMT " to undo: `kith conflicts` lists them",
                   BYTES_ARG(write_conflicts_format_id(&cmd->mem, conflict)));
         return;
     }

@@ -6,7 +6,7 @@
  *
  * Replica counts and service rows can be restored: an ordinary command writes the losing value again. Other conflicts
  * are only shown: specifications and commands are immutable, a name goes to the service with the lowest id, and
- * admissions and cluster settings have their own commands.
+ * admissions, cluster settings and releases have their own commands.
  */
 #include "core/control/commands/cmd_txn.h"
 
