@@ -54,6 +54,7 @@ static const struct {
     {"service/*/missing", METRIC_UNIT_COUNT},
     {"service/*/healthy", METRIC_UNIT_COUNT},
     {"service/*/wanted", METRIC_UNIT_COUNT},
+    {"service/*/migrating", METRIC_UNIT_COUNT},
     {"service/*/release_failed", METRIC_UNIT_COUNT},
     {"service/*/trial_withdrawn", METRIC_UNIT_COUNT}, /* a canary was withdrawn */
     {"service/*/https_left", METRIC_UNIT_MS},         /* time until a certificate expires */
@@ -96,6 +97,7 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "service/*/missing",
                                                  "service/*/healthy",
                                                  "service/*/wanted",
+                                                 "service/*/migrating",
                                                  "service/*/release_failed",
                                                  "service/*/trial_withdrawn",
                                                  "member/*/gone",

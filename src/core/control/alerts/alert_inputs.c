@@ -117,6 +117,9 @@ static void collect_service(struct metric_batch *out, const struct catalog *c,
                (uint64_t)FIXED_ONE * healthy, METRIC_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/wanted", BYTES_ARG(name)),
                (uint64_t)FIXED_ONE * wanted, METRIC_UNIT_COUNT);
+    if (s->row.migrates_for && service_count_running(c, s))
+        add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/migrating", BYTES_ARG(name)),
+                   FIXED_ONE, METRIC_UNIT_COUNT);
     if (s->autoscaled)
         add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/unplaced", BYTES_ARG(name)),
                    (uint64_t)FIXED_ONE * count_unplaced(c, s), METRIC_UNIT_COUNT);

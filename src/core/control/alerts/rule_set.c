@@ -59,6 +59,12 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("the last deploy of {subject} failed"),
      .advice = TEXT(
          "`kith releases` shows the cause, and which release is live. Fix it, and deploy again.")},
+    {.name = TEXT("migration-slow"),
+     .series = TEXT("service/*/migrating"),
+     .condition = TEXT("service/*/migrating > 0 for 5m"),
+     .for_ms = 5 * MINUTE_MS,
+     .summary = TEXT("the migration {subject} is still running, and its deploy waits for it"),
+     .advice = TEXT("`kith logs {subject}` shows its output. If it hangs: `kith release cancel`.")},
     {.name = TEXT("trial-withdrawn"),
      .series = TEXT("service/*/trial_withdrawn"),
      .condition = TEXT("service/*/trial_withdrawn > 0"),
