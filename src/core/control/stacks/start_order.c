@@ -139,6 +139,17 @@ const struct start_dependency *start_order_find_unmet_at_boot(const struct catal
     return NULL;
 }
 
+bool start_order_awaits_migration(const struct catalog *c, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
+        const struct start_dependency *d = &spec->depends_on[k];
+
+        if (d->condition == START_CONDITION_COMPLETED && !is_satisfied(c, spec, d))
+            return true;
+    }
+    return false;
+}
+
 /* Whether the row of an instance shows that it has run. `version` NULL: any, since the last restart command. */
 static bool has_started(const struct service *s, const struct ulid *version)
 {

@@ -20,6 +20,9 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
 const struct start_dependency *start_order_find_unmet_at_boot(const struct catalog *c,
                                                               const struct service_spec *spec);
 
+/* Whether one of its migrations has yet to complete. */
+bool start_order_awaits_migration(const struct catalog *c, const struct service_spec *spec);
+
 /* The version to start. That is the desired one, unless it still waits for its dependencies: restarts and failovers
  * then use the version that has run last. */
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,

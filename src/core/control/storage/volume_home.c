@@ -4,6 +4,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/stacks/stack_rows.h"
+#include "core/control/stacks/start_order.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
@@ -76,6 +77,15 @@ static void prepare_storage(struct volume_ctx *w, const struct service_spec *spe
     claim_volumes(w, spec);
 }
 
+/* A new volume pins the service to its host. During a migration, that would keep the running version from failing
+ * over. */
+static void prepare_next_version(struct volume_ctx *w, const struct service_spec *spec)
+{
+    (void)blobs_ensure_all(w->blobs, w->context, w->turn, spec);
+    if (!start_order_awaits_migration(&w->context->catalog, spec))
+        claim_volumes(w, spec);
+}
+
 /* Also prepares the version that will replace a running instance, because that instance keeps running until the new
  * version can start. */
 static void prepare_instances(struct volume_ctx *w)
@@ -91,7 +101,7 @@ static void prepare_instances(struct volume_ctx *w)
         if (!s || !service_is_active(c, s) || (!is_pending && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
-            prepare_storage(w, service_spec(c, s));
+            prepare_next_version(w, service_spec(c, s));
         if (is_pending)
             prepare_storage(w, i->spec);
     }
