@@ -235,7 +235,8 @@ static bool is_in_deployment(const struct apply *request, struct bytes name, str
     return false;
 }
 
-/* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. */
+/* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. A deploy
+ * also spares the container of a `kith run` in progress. */
 static struct stack_names list_stack_services(const struct context *c, const struct turn *t,
                                               struct bytes stack, const struct apply *request,
                                               struct arena *mem)
@@ -248,7 +249,8 @@ static struct stack_names list_stack_services(const struct context *c, const str
         const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, stack) && s->row.desired != DESIRED_REMOVED &&
-            !(request && is_in_deployment(request, all.items[k], mem)))
+            !(request && (is_in_deployment(request, all.items[k], mem) ||
+                          (spec->container.attached && service_count_running(&c->catalog, s)))))
             ret.items[ret.count++] = all.items[k];
     }
     return ret;

@@ -105,8 +105,10 @@ static bool check_depends_on(struct lost_hosts *lost, struct context *c, struct 
 
     if (d) {
         local_instance_set_waits(i, &d->service, 1);
-        local_instance_set_reason(i, "waits for " BYTES_FMT " %s", BYTES_ARG(d->service),
-                                  start_order_goal_text(d->condition));
+        local_instance_set_reason(
+            i, "waits for " BYTES_FMT " %s%s", BYTES_ARG(d->service),
+            start_order_goal_text(d->condition),
+            i->spec->container.attached ? "; `kith run --no-deps` does not wait" : "");
         local_instance_publish(c, t, i);
     } else if (s) {
         i->deps_met_spec = i->spec_id;

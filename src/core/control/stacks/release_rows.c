@@ -178,8 +178,7 @@ bool release_is_stray(const struct catalog *c, const struct state *state, const 
 {
     const struct service_spec *spec = s ? service_spec(c, s) : NULL;
     struct arena mem = {0};
-    bool stray =
-        spec && spec->job.kind != JOB_KIND_ONCE && is_stray(state, spec->stack.name, s, &mem);
+    bool stray = spec && !spec->container.attached && is_stray(state, spec->stack.name, s, &mem);
 
     arena_deinit(&mem);
     return stray;
