@@ -140,11 +140,12 @@ static const struct verb verbs[] = {
     {"release show", "[RELEASE]", 0, 1, COMPOSE_FLAGS,
      "show a release with its services and images", "The default is the newest release.\n",
      "kith release show -p shop 7", kith_release_show},
-    {"release rollback", "[RELEASE]", 0, 1, COMPOSE_FLAGS | F(KEEP) | F(DOWNGRADE) | F(DETACH),
+    {"release rollback", "[RELEASE]", 0, 1,
+     COMPOSE_FLAGS | F(KEEP) | F(DOWNGRADE) | F(WITH_DATA) | F(DETACH),
      "take a whole stack back to an earlier release",
      "It makes a new release from the versions of that one, and waits as `kith deploy` does. The default is\n"
      "the last successful release before the newest change. Migrations do not run, and data stay as they\n"
-     "are. Services that were added since are removed, and keep their volumes.\n",
+     "are without --with-data. Services that were added since are removed, and keep their volumes.\n",
      "kith release rollback -p shop 6", kith_release_rollback},
     {"release cancel", "", 0, 0, COMPOSE_FLAGS, "end the release that is in progress",
      "The stack returns to the live release. A running migration is stopped, and may be left half done.\n",

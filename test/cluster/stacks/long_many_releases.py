@@ -33,11 +33,6 @@ def push(cluster, release):
     shutil.rmtree(w.path / "layout")
 
 
-def roll_back(cluster, release):
-    cluster.workstation.kith("rollback", "shop-web", cluster.versions[release], "--wait")
-    runs(cluster, "shop-web", payload(release))
-
-
 def no_release_is_refused(cluster):
     """Old images and their tags make room without a command."""
     for release in range(RELEASES):
@@ -54,16 +49,19 @@ def the_last_five_survive_a_prune(cluster):
     cluster.workstation.kith("images", "prune")
     expect("images", len(cluster.peers[0].ask("images")), PROTECTED)
     for release in range(RELEASES - PROTECTED, RELEASES):
-        roll_back(cluster, release)
+        cluster.workstation.kith("release", "rollback", str(release + 1))
+        runs(cluster, "shop-web", payload(release))
 
 
 def a_rollback_needs_its_image(cluster):
     """The refusal restarts nothing, and its remedy works."""
     before = [i["pid"] for i in running(cluster, "shop-web")]
     has(cluster.workstation.kith("rollback", "shop-web", cluster.versions[0], status=1), "app:c0@", "`kith push`")
+    has(cluster.workstation.kith("release", "rollback", "251", status=1), "app:c250@", "`kith push`")
     expect("the process", [i["pid"] for i in running(cluster, "shop-web")], before)
     push(cluster, 0)
-    roll_back(cluster, 0)
+    cluster.workstation.kith("rollback", "shop-web", cluster.versions[0], "--wait")
+    runs(cluster, "shop-web", payload(0))
 
 
 def main():

@@ -3,17 +3,18 @@ import re
 from dataclasses import replace
 
 from convergence import await_service
-from deploying import push_and_deploy
+from deploying import deploy, differences, has_releases, push_and_deploy
+from lab import wait
 from project import STACK, Checkout
 from steps.kinds import step
 from watchers import post, write_numbers
-from world import STORES, NotApplicable, World, now, require
+from world import STORES, NotApplicable, Outcome, World, now, require
 
 ORDERS = f"{STACK}_orders"
 CLONE_PORT = 9080
 
 
-def replace_data(world: World, store: str, saved: float, command: str, *words: str, may_fail: bool = False) -> None:
+def replace_data(world: World, store: str, saved: float, command: str, *words: str, may_fail: bool = False) -> Outcome:
     """A restore discards the writes since its source was saved, and no others."""
     ledger = world.ledgers[store]
     await_service(world, 5)
@@ -21,6 +22,7 @@ def replace_data(world: World, store: str, saved: float, command: str, *words: s
     world.excuse_loss(STORES[store], saved)
     outcome = world.kith(command, *words, may_fail=may_fail)
     world.expect_effect(command.replace(" ", "-"), outcome, lambda: "newer writes are still there" * (newest in ledger.acknowledged), 60)
+    return outcome
 
 
 @step("data", needs=("copies automatic",))
@@ -40,6 +42,22 @@ def restore_snapshot(world: World) -> None:
     # A snapshot stays on the host that took it.
     usable = any(row["id"] == identifier and row["state"] == "ready" for row in world.query("volume", "snapshots", ORDERS) or [])
     replace_data(world, "orders", taken, "volume restore", ORDERS, identifier, may_fail=not usable)
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False)
+def rollback_with_data(world: World) -> None:
+    """Deploys a migration, and takes the stack back to the data from before it."""
+    before, begun, number = world.project, now(), next(world.numbers)
+    require(before.copies != "off" and world.in_effect and not world.recovering and has_releases(world))
+    if not deploy(world, replace(before, migration=f"good-{number}", release=number)):
+        return
+    written = world.ledgers["orders"].total
+    wait(lambda: world.ledgers["orders"].total > written, 30)
+    world.previous, world.in_effect = None, False
+    world.excuse_loss("worker", begun)
+    outcome = replace_data(world, "orders", begun, "release rollback", "-p", STACK, "--with-data",
+                           *["--downgrade"] * world.checkout.for_old_hosts)
+    world.expect_effect("release-rollback", outcome, lambda: differences(world, before))
 
 
 @step("data", tuple(STORES), needs=("backups on",), changes_stack=True)

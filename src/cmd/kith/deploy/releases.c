@@ -98,7 +98,8 @@ int kith_release_rollback(struct kith *k)
                                             bytes_str(kith_word(k, 0) ? kith_word(k, 0) : ""),
                                         .keep = keep,
                                         .keep_n = k->args.list_n[FLAG_KEEP],
-                                        .downgrade = args_has(&k->args, FLAG_DOWNGRADE)};
+                                        .downgrade = args_has(&k->args, FLAG_DOWNGRADE),
+                                        .with_data = args_has(&k->args, FLAG_WITH_DATA)};
 
     for (uint32_t i = 0; i < request.keep_n; i++)
         keep[i] = bytes_str(k->args.list[FLAG_KEEP][i]);

@@ -194,8 +194,13 @@ static void release_rollback(struct needs *n, const void *request)
     struct release_rollback plan;
 
     NEED(RUN, STACK, r->stack);
-    if (!release_rollback_prepare(&plan, &n->control->context, n->turn, r, &n->mem))
-        apply(n, &plan.request);
+    if (release_rollback_prepare(&plan, &n->control->context, n->turn, r, &n->mem))
+        return;
+    apply(n, &plan.request);
+    for (uint32_t k = 0; plan.snapshots && k < plan.request.specs_n; k++) {
+        if (!ulid_is_zero(&plan.snapshots[k]))
+            require_for_data_rollback(n, plan.request.specs[k].name);
+    }
 }
 
 /* It restores the previous versions, which may have what an administrator's deploy has taken away. */

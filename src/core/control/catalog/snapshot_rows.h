@@ -23,6 +23,12 @@ const struct data_version *snapshot_version_of(const struct snapshot_row *row,
 /* Returns the snapshot that is being taken, or NULL. A row has at most one. */
 const struct volume_snapshot *snapshot_find_creating(const struct snapshot_row *row);
 
+/* See stacks/migration_snapshots.h. */
+static inline bool snapshot_precedes_migration(const struct volume_snapshot *s)
+{
+    return s->reason == SNAPSHOT_REASON_UPDATE && ulid_is_zero(&s->service);
+}
+
 /* A snapshot with the host and the set of its row. */
 struct snapshot_location {
     struct ulid node, set;

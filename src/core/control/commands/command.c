@@ -8,6 +8,7 @@
 #include "core/control/commands/resize.h"
 #include "core/control/commands/restart_instance.h"
 #include "core/control/commands/revert.h"
+#include "core/control/commands/rollback_data.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/stale_rows.h"
 #include "core/control/commands/validate.h"
@@ -45,7 +46,8 @@ static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
     uint32_t count = count_to_apply(s, spec);
     bool same_count =
         s->has_count && s->count.count == count && s->count.every_host == spec->every_host;
-    bool same_spec = current && new_version_specs_equal(current, spec);
+    bool same_spec =
+        current && ulid_is_zero(&cmd->snapshot) && new_version_specs_equal(current, spec);
     struct ulid id = s->id, applied = service_applied_version(s);
     struct service_row row = s->row;
 
@@ -60,6 +62,18 @@ static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
         cmd_txn_put_service(cmd, &id, &row);
 }
 
+static void apply_with_data(struct cmd_txn *cmd, const struct service *s,
+                            const struct service_spec *spec, const struct ulid *spec_id,
+                            const struct ulid *snapshot)
+{
+    cmd->snapshot = *snapshot;
+    rollback_data_mark_good(cmd, &s->id, spec_id);
+    apply_to_existing(cmd, s, spec, spec_id);
+    cmd->snapshot = (struct ulid){0};
+    cmd->undo_log.why_irreversible =
+        "it has replaced data: use `kith release rollback --with-data` again";
+}
+
 static void apply_all(struct cmd_txn *cmd, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -67,7 +81,9 @@ static void apply_all(struct cmd_txn *cmd, const struct apply *request)
         struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, k);
         struct service *s = catalog_find_current(&cmd->control->context.catalog, spec->name);
 
-        if (s)
+        if (s && cmd->meta.snapshots && !ulid_is_zero(&cmd->meta.snapshots[k]))
+            apply_with_data(cmd, s, spec, &spec_id, &cmd->meta.snapshots[k]);
+        else if (s)
             apply_to_existing(cmd, s, spec, &spec_id);
         else
             desired_state_add_service(cmd, spec, &cmd->services[k], &spec_id, DESIRED_RUNNING);

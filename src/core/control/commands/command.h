@@ -34,6 +34,8 @@ struct command_meta {
     struct bytes skip_reason;
     struct bytes rollback_target; /* The name of the release that this deploy returns to. */
     struct bytes notes;           /* Begins the response. */
+    /* For each specification, the snapshot to restore or zero. NULL: none is restored. */
+    const struct ulid *snapshots;
 };
 
 /* Handle apply and change requests. */

@@ -1,6 +1,7 @@
 #include "core/control/commands/new_version.h"
 
 #include "core/control/catalog/versions.h"
+#include "core/control/commands/desired_state.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/rollback_data.h"
 #include "core/control/commands/spec_ownership.h"
@@ -46,6 +47,9 @@ void new_version_apply(struct cmd_txn *cmd, const struct service *s,
     row.name = arena_bytes(&cmd->mem, s->row.name); /* Writing the row frees the catalog's copy. */
     row.spec = *spec_id;
     row.healthy_baseline = new_version_health_baseline(cmd, s);
+    /* The process may stay the same, and would then count as updated before its data are restored. */
+    if (!ulid_is_zero(&cmd->snapshot))
+        row.restart_stamp = desired_state_restart_stamp(cmd, s);
     cmd_txn_put_spec(cmd, &id, spec_id, spec);
     cmd_txn_put_service(cmd, &id, &row);
 }

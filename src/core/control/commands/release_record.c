@@ -47,10 +47,7 @@ static const struct service *find_member(const struct release_draft *d, struct b
         return NULL;
     const struct service_spec *spec = service_spec(catalog_of(d), s);
 
-    return bytes_equal(spec->stack.name, d->row.stack) &&
-                   (spec->job.kind != JOB_KIND_ONCE || requested_spec(d, name))
-               ? s
-               : NULL;
+    return bytes_equal(spec->stack.name, d->row.stack) && !spec->container.attached ? s : NULL;
 }
 
 static void note_current_state(struct release_service *e, const struct service *s)
@@ -383,12 +380,15 @@ void release_draft_commit(struct release_draft *d)
     }
     for (uint32_t k = 0; k < row->services_n; k++)
         complete_entry(d, &d->services[k]);
+    if (cmd->meta.snapshots) /* the later code would not find its schema */
+        row->fallback = 0;
     row->author = wire_text_clip(cmd->in->who.name, RELEASE_ROW_AUTHOR_MAX);
     row->commit = d->request ? d->request->deployment->commit : (struct bytes){0};
     row->description = bytes_str(d->request ? "deploy" : "undo");
     if (cmd->meta.rollback_target.len)
-        row->description = bytes_str(arena_printf(&cmd->mem, "rollback to " BYTES_FMT,
-                                                  BYTES_ARG(cmd->meta.rollback_target)));
+        row->description = bytes_str(arena_printf(&cmd->mem, "rollback to " BYTES_FMT "%s",
+                                                  BYTES_ARG(cmd->meta.rollback_target),
+                                                  cmd->meta.snapshots ? " with data" : ""));
     if (row->services_n > RELEASE_ROW_SERVICES_MAX_ITEMS) {
         buf_printf(&cmd->text, "; warning: a stack of more than %u services has no releases",
                    RELEASE_ROW_SERVICES_MAX_ITEMS);

@@ -23,7 +23,7 @@ bool release_spec_awaits_migration(const struct service_spec *spec)
     return false;
 }
 
-static bool writes_data(const struct service_spec *spec)
+bool release_spec_writes_data(const struct service_spec *spec)
 {
     return spec->data == DATA_KIND_PERSISTENT ||
            containers_write_same_data(&spec->container, &spec->container);
@@ -37,7 +37,7 @@ bool release_orphan_may_overlap(const struct service_spec *spec)
     }
     return (spec->network.publish_n || spec->mesh.kind != MESH_KIND_NONE) &&
            spec->network.mode == NETWORK_MODE_PRIVATE && spec->order != UPDATE_ORDER_STOP_FIRST &&
-           !writes_data(spec);
+           !release_spec_writes_data(spec);
 }
 
 static bool have_same_image(const struct container_spec *a, const struct container_spec *b)
@@ -66,7 +66,7 @@ static bool shares_image_with_site(const struct state *state, const struct relea
         const struct service_spec *other = version_spec(state, &e->id, &e->version, &mem);
 
         shares = other && have_same_image(&other->container, &spec->container) &&
-                 !writes_data(other) && !is_awaited(spec, other) &&
+                 !release_spec_writes_data(other) && !is_awaited(spec, other) &&
                  (other->network.publish_n || other->mesh.kind != MESH_KIND_NONE);
     }
     arena_deinit(&mem);
@@ -82,8 +82,8 @@ bool release_is_downgrade(const struct state *state, const struct release_row *r
         return false;
     if (e && e->on_rollback != ON_ROLLBACK_DEFAULT)
         return e->on_rollback == ON_ROLLBACK_KEEP;
-    return writes_data(current) && !(e && e->built) && !release_spec_awaits_migration(current) &&
-           !shares_image_with_site(state, r, current);
+    return release_spec_writes_data(current) && !(e && e->built) &&
+           !release_spec_awaits_migration(current) && !shares_image_with_site(state, r, current);
 }
 
 /* ---- rows ---- */

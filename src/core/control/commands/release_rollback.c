@@ -1,8 +1,11 @@
 #include "core/control/commands/release_rollback.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/release_data.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
@@ -22,6 +25,7 @@ struct planner {
     const struct context *context;
     const struct turn *turn;
     const struct roll_back_release *request;
+    const struct releases *all;
     const struct release_row *newest, *target;
     struct service_spec *specs;
     struct arena *mem;
@@ -120,6 +124,72 @@ static bool was_upgraded_since(const struct planner *p, const struct service_spe
     return false;
 }
 
+/* `spec` may be NULL. */
+static bool mounts_copy_set(const struct planner *p, const struct service_spec *spec,
+                            const struct volume *v)
+{
+    const struct volume *own = spec ? snapshot_volume_of(&p->context->catalog, spec) : NULL;
+
+    return own && copy_set_has(v, own);
+}
+
+static bool is_restored(const struct planner *p, uint32_t index)
+{
+    return p->plan->snapshots && !ulid_is_zero(&p->plan->snapshots[index]);
+}
+
+/* Chooses the snapshot for the next specification of the plan. Returns why the data cannot go back, or NULL. */
+static const char *plan_data(const struct planner *p, const struct service_spec *current,
+                             const struct service_spec *earlier)
+{
+    const struct catalog *c = &p->context->catalog;
+    const struct volume *v = snapshot_volume_of(c, earlier);
+    struct release_data data =
+        v ? release_data_find(c, p->turn->state, p->all, p->target, v) : (struct release_data){0};
+
+    if (!data.changed_by) {
+        if (release_spec_writes_data(earlier))
+            add_note(p, earlier,
+                     v ? "keeps its data, which no release has changed"
+                       : "keeps its data, which have no snapshots");
+        return NULL;
+    }
+    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
+        if (is_restored(p, k) && mounts_copy_set(p, &p->specs[k], v))
+            return NULL;
+    }
+    for (uint32_t k = 0; k < p->request->keep_n; k++) {
+        const struct service *kept = catalog_find_current(c, kept_name(p, k));
+
+        if (kept && mounts_copy_set(p, service_spec(c, kept), v))
+            return "they are restored together with those of a service in --keep";
+    }
+    const char *release = releases_name(p->all, data.changed_by, p->mem);
+
+    if (ulid_is_zero(&data.snapshot))
+        return arena_printf(
+            p->mem,
+            "no snapshot is left from before release %s: see `kith volume snapshots " BYTES_FMT "`",
+            release, BYTES_ARG(v->name));
+    if (!mounts_copy_set(p, current, v))
+        return "it does not mount them now: roll back without data first";
+    p->plan->snapshots[p->plan->request.specs_n] = data.snapshot;
+    add_note(p, earlier,
+             arena_printf(p->mem, "returns to its data from before release %s", release));
+    return snapshot_why_blocked(c, p->turn->state, v, &data.snapshot, p->mem);
+}
+
+static const char *check_restore(const struct planner *p)
+{
+    if (start_order_is_migrating(&p->context->catalog, p->request->stack))
+        return "a migration is running: wait for it, or stop it with `kith release cancel`";
+    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
+        if (is_restored(p, k))
+            return NULL;
+    }
+    return "no later release has taken a snapshot: they need `x-kith: {data: {snapshots: N}}`";
+}
+
 /* Returns why the service cannot go back, or NULL. */
 static const char *plan_service(const struct planner *p, const struct release_service *e)
 {
@@ -137,7 +207,12 @@ static const char *plan_service(const struct planner *p, const struct release_se
         return arena_printf(
             p->mem, "its version of " BYTES_FMT " is no longer kept: deploy its commit instead",
             BYTES_ARG(e->name));
-    if (!p->request->downgrade &&
+    const char *why = p->plan->snapshots ? plan_data(p, current, earlier) : NULL;
+
+    if (why)
+        return arena_printf(p->mem, "the data of " BYTES_FMT " cannot go back: %s",
+                            BYTES_ARG(earlier->stack.service), why);
+    if (!p->request->downgrade && !is_restored(p, p->plan->request.specs_n) &&
         (current ? release_is_downgrade(p->turn->state, p->newest, current, earlier)
                  : was_upgraded_since(p, earlier)))
         return arena_printf(p->mem,
@@ -197,7 +272,8 @@ static void plan_deployment(const struct planner *p)
 
         if (s && service_has_spec(s) &&
             ((then && then->role != RELEASE_ROLE_REMOVED) || is_kept(p, names.items[k]) ||
-             !release_find_service(p->newest, names.items[k])))
+             (!release_find_service(p->newest, names.items[k]) &&
+              !release_is_stray(c, p->turn->state, s))))
             inactive[d->inactive_n++] = arena_bytes(p->mem, service_spec(c, s)->stack.service);
     }
     p->plan->request.deployment = p->plan->deployment = d;
@@ -215,6 +291,9 @@ static const char *plan_services(struct planner *p)
     }
     p->plan->request.specs = p->specs =
         arena_array(p->mem, p->target->services_n, sizeof(*p->specs));
+    if (p->request->with_data)
+        p->plan->snapshots =
+            arena_array(p->mem, p->target->services_n, sizeof(*p->plan->snapshots));
     for (uint32_t k = 0; k < p->target->services_n && !why; k++) {
         const struct release_service *e = &p->target->services[k];
 
@@ -234,7 +313,7 @@ const char *release_rollback_prepare(struct release_rollback *ret, const struct 
                                      struct arena *mem)
 {
     struct releases all = releases_read(t->state, request->stack, mem);
-    struct planner p = {ret, c, t, request, all.items, .mem = mem};
+    struct planner p = {ret, c, t, request, &all, all.items, .mem = mem};
 
     *ret = (struct release_rollback){.request.id = request->id};
     p.target = request->release.len ? releases_resolve(&all, request->release, mem)
@@ -250,6 +329,8 @@ const char *release_rollback_prepare(struct release_rollback *ret, const struct 
         bytes_str(arena_printf(mem, "rolls back to release " BYTES_FMT, BYTES_ARG(ret->target)));
     const char *why = plan_services(&p);
 
+    if (!why && request->with_data)
+        why = check_restore(&p);
     if (why)
         return arena_printf(mem, "cannot roll back to release " BYTES_FMT ": %s",
                             BYTES_ARG(ret->target), why);
@@ -276,9 +357,10 @@ static void run_plan(struct control *c, struct turn *t, const struct incoming *i
                   " had: deploy that commit instead",
                   BYTES_ARG(plan->request.specs[opened].name));
     else
-        command_run_apply(
-            c, t, in, &plan->request,
-            &(struct command_meta){.rollback_target = plan->target, .notes = plan->notes});
+        command_run_apply(c, t, in, &plan->request,
+                          &(struct command_meta){.rollback_target = plan->target,
+                                                 .notes = plan->notes,
+                                                 .snapshots = plan->snapshots});
     for (uint32_t k = 0; k < opened; k++)
         bundles_wipe(&bundles[k]);
 }

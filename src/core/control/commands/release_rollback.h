@@ -9,8 +9,9 @@
 struct release_rollback {
     struct apply request; /* its deployment has no bundles yet */
     struct deployment *deployment;
-    struct bytes target; /* the name of the release */
-    struct bytes notes;  /* for the response: what does not go back */
+    struct bytes target;    /* the name of the release */
+    struct bytes notes;     /* for the response: what does not go back */
+    struct ulid *snapshots; /* as in struct command_meta */
 };
 
 /* Returns NULL, or why the rollback is refused. Everything is allocated in `mem`. */

@@ -13,6 +13,7 @@
 #include "core/control/services/progress.h"
 #include "core/control/stacks/migration_copies.h"
 #include "core/control/stacks/migration_lock.h"
+#include "core/control/stacks/migration_snapshots.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "core/state/journal.h"
@@ -287,8 +288,18 @@ static void check_service(struct pass *p, const struct release_service *e)
             /* instance= */ NULL);
     if (status != ROW_AS_RELEASED || !s)
         return;
-    if (!ulid_equal(&s->row.spec, &e->version) &&
-        version_read_verdict(p->cmd.turn->state, &s->id, &e->version, &verdict, &p->cmd.mem))
+    struct awaited_snapshot snapshot =
+        migration_snapshots_find_awaited(p->catalog, p->cmd.turn->state, s, &p->cmd.mem);
+
+    if (snapshot.error.len)
+        fail_release(p, e,
+                     arena_printf(&p->cmd.mem,
+                                  "has no snapshot of " BYTES_FMT " to return to: " BYTES_FMT
+                                  ". Deploy again, or turn the snapshots off",
+                                  BYTES_ARG(snapshot.volume->name), BYTES_ARG(snapshot.error)),
+                     /* instance= */ NULL);
+    else if (!ulid_equal(&s->row.spec, &e->version) &&
+             version_read_verdict(p->cmd.turn->state, &s->id, &e->version, &verdict, &p->cmd.mem))
         fail_release(p, e,
                      arena_printf(&p->cmd.mem, "rolled back: " BYTES_FMT, BYTES_ARG(verdict.why)),
                      &verdict.instance);

@@ -2,6 +2,7 @@
 
 #include "core/control/services/run_grants.h"
 #include "core/control/stacks/migration_lock.h"
+#include "core/control/stacks/migration_snapshots.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 
@@ -38,6 +39,21 @@ static bool awaits_earlier_release(const struct catalog *c, const struct turn *t
     return waits;
 }
 
+static bool awaits_snapshot(const struct catalog *c, const struct turn *t, const struct service *s,
+                            struct local_instance *i)
+{
+    struct arena mem = {0};
+    const struct volume *v = migration_snapshots_find_awaited(c, t->state, s, &mem).volume;
+
+    if (v)
+        local_instance_set_reason(i,
+                                  "waits for a snapshot of the volume " BYTES_FMT
+                                  "; `kith restart " BYTES_FMT "` runs it without",
+                                  BYTES_ARG(v->name), BYTES_ARG(s->row.name));
+    arena_deinit(&mem);
+    return v != NULL;
+}
+
 static bool awaits_lock(struct local_instances *locals, const struct catalog *c, struct turn *t,
                         const struct service *s, struct local_instance *i)
 {
@@ -72,7 +88,7 @@ bool local_migration_must_wait(struct local_instances *locals, struct context *c
                                struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    bool waits = awaits_previous_run(&c->catalog, s, i) ||
+    bool waits = awaits_previous_run(&c->catalog, s, i) || awaits_snapshot(&c->catalog, t, s, i) ||
                  (migration_lock_applies(s) && (awaits_earlier_release(&c->catalog, t, s, i) ||
                                                 awaits_lock(locals, &c->catalog, t, s, i)));
 

@@ -1,6 +1,6 @@
 #ifndef KITH_CONTROL_LOCAL_MIGRATION_H
 #define KITH_CONTROL_LOCAL_MIGRATION_H
-/* The host's side of a migration: it starts only after earlier runs have exited, and with its lock
+/* The host's side of a migration: it starts only after earlier runs have exited, with its snapshots and its lock
  * (stacks/migration_lock.h). Restarts after a failed exit keep the lock. */
 #include "core/control/host/local_instance.h"
 

@@ -142,7 +142,8 @@ void snapshot_editor_remove(struct snapshot_editor *editor, struct volume_snapsh
     editor->row.unsynced = true;
 }
 
-void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep)
+/* Returns how many are left. */
+static uint32_t prune_kind(struct snapshot_editor *editor, uint32_t keep, bool of_migrations)
 {
     uint32_t seen = 0;
 
@@ -150,9 +151,17 @@ void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep)
         struct volume_snapshot *s = &editor->snapshots[k];
 
         if (s->reason == SNAPSHOT_REASON_UPDATE && s->state == SNAPSHOT_STATE_READY &&
-            ++seen > keep)
+            snapshot_precedes_migration(s) == of_migrations && ++seen > keep)
             snapshot_editor_remove(editor, s);
     }
+    return seen < keep ? seen : keep;
+}
+
+void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep)
+{
+    uint32_t room = keep - prune_kind(editor, keep, /* of_migrations= */ false);
+
+    (void)prune_kind(editor, keep && !room ? 1 : room, /* of_migrations= */ true);
 }
 
 /* ---- versions ---- */

@@ -39,7 +39,8 @@ void snapshot_editor_set_ready(struct snapshot_editor *editor, struct volume_sna
 void snapshot_editor_set_failed(struct snapshot_editor *editor, struct volume_snapshot *s,
                                 const char *why);
 void snapshot_editor_remove(struct snapshot_editor *editor, struct volume_snapshot *s);
-/* Removes all but the newest `keep` pre-update snapshots. */
+/* Removes all but the newest `keep` pre-update snapshots. Every deploy runs its migrations, so their snapshots get only
+ * the places that the others leave, but at least one. */
 void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep);
 
 /* Lets this version of a service use the data. */

@@ -6,6 +6,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/version_check.h"
+#include "core/control/stacks/migration_snapshots.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/pool_ops.h"
@@ -508,6 +509,18 @@ static void remove_orphans(struct set_ctx *ctx)
         snapshot_editor_prune(&ctx->editor, /* keep= */ 0);
 }
 
+static void add_migration_snapshot(struct set_ctx *ctx)
+{
+    struct ulid release = migration_snapshots_find_due(
+        &ctx->w->context->catalog, ctx->w->turn->state, ctx->editor.first_volume);
+
+    if (!ulid_is_zero(&release))
+        (void)snapshot_editor_add(&ctx->editor,
+                                  (struct volume_snapshot){.id = turn_ulid(ctx->w->turn),
+                                                           .reason = SNAPSHOT_REASON_UPDATE,
+                                                           .next_version = release});
+}
+
 static void plan_changes(struct set_ctx *ctx)
 {
     if (!ctx->editor.first_volume) {
@@ -521,6 +534,8 @@ static void plan_changes(struct set_ctx *ctx)
         if (!is_admitted(ctx, ctx->group.services[k]))
             try_admit(ctx, ctx->group.services[k]);
     }
+    if (ctx->keep_count && !snapshot_find_creating(&ctx->editor.row))
+        add_migration_snapshot(ctx);
 }
 
 static void start_task_if_needed(struct set_ctx *ctx, bool is_open)

@@ -41,6 +41,8 @@ static struct volume_snapshot_info describe_snapshot(const struct catalog *c,
         .note = why ? wire_text_sanitize(mem, bytes_str(why), VOLUME_SNAPSHOT_INFO_NOTE_MAX)
                     : s->error};
 
+    if (!info.note.len && snapshot_precedes_migration(s))
+        info.note = bytes_str("before a migration");
     for (uint32_t k = 0; k < s->volumes_n; k++) {
         const struct volume *member = volumes_get(&c->volumes, &s->volumes[k]);
 

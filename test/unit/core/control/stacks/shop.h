@@ -11,14 +11,15 @@
 struct shop {
     unsigned db, migration, web, worker, cache; /* versions; 0: the file lacks that service */
     unsigned extra_workers;
-    bool renamed;     /* web is called site */
-    bool uploads;     /* web writes to a volume */
-    bool crashes;     /* web does */
-    bool pauses;      /* a failure of web reverts nothing */
-    bool unplaceable; /* cache fits nowhere */
-    bool copies;      /* of db, on which the migration then depends */
-    bool published;   /* web has a port */
-    bool backup;      /* of web */
+    unsigned snapshots; /* of db, with `copies` */
+    bool renamed;       /* web is called site */
+    bool uploads;       /* web writes to a volume */
+    bool crashes;       /* web does */
+    bool pauses;        /* a failure of web reverts nothing */
+    bool unplaceable;   /* cache fits nowhere */
+    bool copies;        /* of db, on which the migration then depends */
+    bool published;     /* web has a port */
+    bool backup;        /* of web */
 };
 
 static inline struct service_spec shop_spec(struct world *w, const char *name, unsigned version,
@@ -61,7 +62,8 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     struct service_spec specs[5] = {
         shop_spec(w, shop.renamed ? "site" : "web", shop.web, shop.crashes)};
     struct start_dependency on_db = {bytes_str("shop-db"), START_CONDITION_HEALTHY, false};
-    struct copies_spec copies = {.count = 1, .interval_ms = 10000, .max_loss_ms = 60000};
+    struct copies_spec copies = {
+        .count = 1, .interval_ms = 10000, .max_loss_ms = 60000, .snapshots = shop.snapshots};
     struct published_port port = {.port = 8080, .container_port = 80};
     struct bundle bundles[5] = {0};
     uint32_t n = 1;

@@ -369,6 +369,8 @@ static void run_seeds(void **state)
     }
 }
 #else
+static const uint64_t regressions[] = {3379}; /* seeds that have found a fault */
+
 static void run_seeds(void **state)
 {
     (void)state;
@@ -385,6 +387,8 @@ static void run_seeds(void **state)
         failures += broken != 0;
     }
     assert_int_equal(failures, 0);
+    for (size_t k = 0; !first_text && k < sizeof(regressions) / sizeof(*regressions); k++)
+        assert_int_equal(run_seed(regressions[k], /* explain= */ true), 0);
 }
 #endif
 

@@ -203,6 +203,7 @@ static void cancel_ends_a_migration_that_hangs(void **state)
     shop_deploy(w, SHOP(.migration = 3, .web = 3, .worker = 2));
     world_pass(w, RELEASE_PROGRESS_DEADLINE + KITH_MIN);
     assert_string_equal(history(w), "3 migrating, 2 superseded, 1 live");
+    assert_true(reports(w, "service/shop-migrate/migrating"));
     ask(w, 1, WIRE_CANCEL_RELEASE, &cancel);
     accepted(w, "returns to release 1");
     world_pass(w, SOON);
@@ -226,6 +227,10 @@ static void the_later_of_two_deploys_in_a_partition_wins_whole(void **state)
     world_pass(w, 2 * SOON);
     assert_true(runs(w, "shop-web", 1) && !runs(w, "shop-web", 2) && runs(w, "shop-worker", 3));
     assert_string_equal(history(w), "2.2 live, 2 replaced, 1 replaced");
+    const struct conflict_list *lost =
+        world_question(w, 0, WIRE_GET_CONFLICTS, &(struct get_conflicts){0});
+
+    assert_true(lost->conflicts_n == 1 && bytes_equal_str(lost->conflicts->lost, "release 2"));
     change(w, CHANGE(STOP, "shop-web", ));
     world_pass(w, SOON);
     assert_int_equal(world_running(w, "shop-web"), 0);
@@ -312,6 +317,152 @@ static void a_failover_never_leaves_new_code_on_the_old_schema(void **state)
     }
 }
 
+static struct shop with_snapshots(unsigned db, unsigned code)
+{
+    return SHOP(.db = db, .copies = true, .snapshots = 2, .migration = code, .web = code);
+}
+
+static struct world *start_with_snapshots(void)
+{
+    struct world *w = cluster_new(3);
+
+    pool_disks_settings(w)->allows_deletion = true;
+    shop_release(w, with_snapshots(15, 1));
+    return w;
+}
+
+static void a_migration_starts_only_after_its_snapshot(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+    size_t since = world_log_end(w);
+
+    /* The model counts a snapshot as this task. */
+    pool_disks_settings(w)->failing[world_host_of(w, "shop-db")] = POOL_TASK_BIT(POOL_TASK_GROW);
+    shop_deploy(w, with_snapshots(15, 2));
+    world_pass(w, SOON);
+    assert_string_equal(history(w), "2 failed, 1 live");
+    assert_int_equal(world_logged(w, "start shop-migrate", since), 0);
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "no later release has taken a snapshot"));
+    cluster_free(w);
+}
+
+static void a_rollback_with_data_undoes_a_failed_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    shop_deploy(w, with_snapshots(15, 2));
+    world_until(w, runs(w, "shop-migrate", 2), 2 * KITH_SEC);
+    world_pass(w, KITH_SEC);
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "a migration is running"));
+    run_migration(w, 2, 1);
+    ROLL_BACK(w, .with_data = true);
+    accepted(w, "db returns to its data from before release 2");
+    world_until(w, strcmp(history(w), "3 live, 2 failed, 1 replaced") == 0, SOON);
+    assert_true(world_logged(w, "data replaced@", 0) && runs(w, "shop-db", 15));
+    cluster_free(w);
+}
+
+static void a_rollback_with_data_needs_the_snapshot_of_the_next_release(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    shop_release(w, with_snapshots(15, 2));
+    shop_release(w, with_snapshots(16, 3));
+    ROLL_BACK(w, .release = bytes_str("1"), .with_data = true);
+    assert_true(world_refused(w, "no snapshot is left from before release 2"));
+    for (unsigned back = 1; back <= 2; back++) { /* the second undoes the first */
+        size_t since = world_log_end(w);
+
+        ROLL_BACK(w, .with_data = true);
+        accepted(w, back == 1 ? "from before release 3" : "from before release 4");
+        world_pass(w, 2 * SOON);
+        size_t restored = world_logged(w, "data replaced@", since);
+
+        assert_true(restored && world_logged(w, "start shop-db", since) > restored);
+        assert_true(runs(w, "shop-db", 14 + back) && runs(w, "shop-web", 1 + back));
+    }
+    cluster_free(w);
+}
+
+static void the_container_of_kith_run_is_in_no_release(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1));
+    struct service_spec run = shop_spec(w, "web-run-0a", 1, /* crashes= */ false);
+
+    run.count = 0;
+    run.job.kind = JOB_KIND_MANUAL;
+    run.on_exit = ON_EXIT_NEVER;
+    run.container.attached = true;
+    world_apply(w, 0, &run, 1);
+    assert_true(world_done(w));
+    ask(w, 0, WIRE_RUN_JOB, &(struct run_job){run.name});
+    world_until(w, world_running(w, "shop-web-run-0a"), SOON);
+    shop_release(w, SHOP(.web = 2));
+    assert_int_equal(release_read_newest(w->nodes->state, run.stack.name, &w->kept)->services_n, 1);
+    ROLL_BACK(w, );
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1) && world_running(w, "shop-web-run-0a"));
+    world_free(w);
+}
+
+/* `volumes` is as in cluster_spec(). */
+static void deploy_volumes(struct world *w, unsigned version, const char *volumes)
+{
+    struct start_dependency after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false};
+    struct service_spec specs[] = {shop_spec(w, "web", version, false),
+                                   shop_spec(w, "migrate", version, false)};
+    struct bundle bundles[2] = {0};
+    struct deployment deployment = {.stack = bytes_str("shop"), .bundles = bundles, .bundles_n = 2};
+    struct service_spec with_data = cluster_spec(w, "web", volumes, 1, /* manual= */ false);
+
+    specs[0].container = with_data.container;
+    specs[0].copies = with_data.copies;
+    specs[0].depends_on = &after;
+    specs[0].depends_on_n = 1;
+    specs[1].on_exit = ON_EXIT_NEVER;
+    ask(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = 2, .deployment = &deployment});
+    accepted(w, "");
+}
+
+static void a_site_fails_over_while_a_version_with_other_volumes_waits(void **state)
+{
+    (void)state;
+    static const char *const edits[][2] = {{"a", "ab"}, {"a", "ba"}, {"ab", "a"}};
+
+    for (size_t k = 0; k < sizeof(edits) / sizeof(*edits); k++) {
+        struct world *w = cluster_new(3);
+
+        deploy_volumes(w, 1, edits[k][0]);
+        run_migration(w, 1, 0);
+        deploy_volumes(w, 2, edits[k][1]);
+        world_pass(w, SOON);
+        cluster_power_off(w, world_host_of(w, "shop-web"));
+        world_pass(w, 2 * KITH_MIN);
+        assert_true(runs(w, "shop-web", 1));
+        cluster_free(w);
+    }
+}
+
+static void a_first_volume_does_not_pin_the_previous_version(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.migration = 1, .web = 1));
+
+    shop_deploy(w, SHOP(.migration = 2, .web = 2, .uploads = true));
+    world_pass(w, SOON);
+    world_power_off(w, world_host_of(w, "shop-web"));
+    world_until(w, runs(w, "shop-web", 1), SOON);
+    run_migration(w, 2, 0);
+    assert_true(runs(w, "shop-web", 2));
+    world_free(w);
+}
+
 static void a_renamed_site_serves_until_its_successor_is_healthy(void **state)
 {
     (void)state;
@@ -393,6 +544,12 @@ int main(void)
         cmocka_unit_test(an_undo_stops_what_an_unfinished_deploy_has_started),
         cmocka_unit_test(a_version_that_a_user_rolls_back_never_becomes_live),
         cmocka_unit_test(a_database_that_was_removed_is_not_downgraded_either),
+        cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
+        cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
+        cmocka_unit_test(a_rollback_with_data_needs_the_snapshot_of_the_next_release),
+        cmocka_unit_test(the_container_of_kith_run_is_in_no_release),
+        cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
+        cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
         cmocka_unit_test(a_crash_reverts_every_service_and_alerts),
