@@ -62,13 +62,15 @@ static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
         cmd_txn_put_service(cmd, &id, &row);
 }
 
+/* `snapshot` is zero for the other services of the stack, whose later code needs the later data too. */
 static void apply_with_data(struct cmd_txn *cmd, const struct service *s,
                             const struct service_spec *spec, const struct ulid *spec_id,
                             const struct ulid *snapshot)
 {
     cmd->snapshot = *snapshot;
-    rollback_data_mark_good(cmd, &s->id, spec_id);
     apply_to_existing(cmd, s, spec, spec_id);
+    if (ulid_equal(&s->row.spec, spec_id))
+        rollback_data_mark_good(cmd, &s->id, spec_id);
     cmd->snapshot = (struct ulid){0};
     cmd->undo_log.why_irreversible =
         "it has replaced data: use `kith release rollback --with-data` again";
@@ -81,7 +83,7 @@ static void apply_all(struct cmd_txn *cmd, const struct apply *request)
         struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, k);
         struct service *s = catalog_find_current(&cmd->control->context.catalog, spec->name);
 
-        if (s && cmd->meta.snapshots && !ulid_is_zero(&cmd->meta.snapshots[k]))
+        if (s && cmd->meta.snapshots)
             apply_with_data(cmd, s, spec, &spec_id, &cmd->meta.snapshots[k]);
         else if (s)
             apply_to_existing(cmd, s, spec, &spec_id);

@@ -11,20 +11,20 @@ struct search {
     const struct volume *volume;
     const struct snapshot_location *snapshots; /* the oldest first */
     uint32_t snapshots_n;
-    struct arena mem;
+    struct arena *mem;
 };
 
 enum data_change { DATA_UNCHANGED, DATA_UPDATED, DATA_MIGRATED };
 
-static enum data_change classify_release(struct search *s, const struct release_row *r)
+static enum data_change classify_release(const struct search *s, const struct release_row *r)
 {
     enum data_change change = DATA_UNCHANGED;
 
     for (uint32_t k = 0; k < r->services_n; k++) {
         const struct release_service *e = &r->services[k];
-        const struct service_spec *spec = version_spec(s->state, &e->id, &e->version, &s->mem);
+        const struct service_spec *spec = version_spec(s->state, &e->id, &e->version, s->mem);
         const struct service_spec *before =
-            version_spec(s->state, &e->id, &e->previous_version, &s->mem);
+            version_spec(s->state, &e->id, &e->previous_version, s->mem);
         const struct volume *v = spec ? snapshot_volume_of(s->catalog, spec) : NULL;
 
         if (e->role == RELEASE_ROLE_MIGRATION &&
@@ -37,11 +37,11 @@ static enum data_change classify_release(struct search *s, const struct release_
     return change;
 }
 
-/* The first snapshot that the release caused, or zero. Without that of its migration, the others may be too late. */
-static struct ulid find_first_snapshot(const struct search *s, const struct release_row *r,
-                                       bool has_migrated)
+/* The first snapshot that the release caused, or NULL. Without that of its migration, the others may be too late. */
+static const struct volume_snapshot *
+find_first_snapshot(const struct search *s, const struct release_row *r, bool has_migrated)
 {
-    struct ulid first = {0};
+    const struct volume_snapshot *first = NULL;
 
     for (uint32_t k = 0; k < s->snapshots_n; k++) {
         const struct volume_snapshot *one = s->snapshots[k].snapshot;
@@ -51,39 +51,39 @@ static struct ulid find_first_snapshot(const struct search *s, const struct rele
         if (one->state != SNAPSHOT_STATE_READY ||
             (!precedes_migration && !ulid_equal(&command, &r->id)))
             continue;
-        if (ulid_is_zero(&first))
-            first = one->id;
+        if (!first)
+            first = one;
         if (precedes_migration || !has_migrated)
             return first;
     }
-    return (struct ulid){0};
+    return NULL;
 }
 
 struct release_data release_data_find(const struct catalog *c, const struct state *state,
                                       const struct releases *all, const struct release_row *target,
-                                      const struct volume *v)
+                                      const struct volume *v, struct arena *mem)
 {
-    struct search s = {.catalog = c, .state = state, .volume = v};
+    struct search s = {.catalog = c, .state = state, .volume = v, .mem = mem};
     struct release_data found = {0};
     bool target_has_ended = false;
 
-    s.snapshots_n = snapshots_of_volume(&s.snapshots, state, &v->id, &s.mem);
+    s.snapshots_n = snapshots_of_volume(&s.snapshots, state, &v->id, mem);
     for (uint32_t k = (uint32_t)(target - all->items); k-- > 0;) {
         const struct release_row *r = &all->items[k];
 
         if (k && r->stage == RELEASE_STAGE_FAILED && r->fallback && !target_has_ended) {
             found = (struct release_data){0};
         } else if (!found.changed_by) {
-            /* A release that did not succeed may never have touched the data. */
+            /* Nothing has pruned the snapshots of the newest release. If it has none, it has not got that far. */
             enum data_change change =
-                r->stage == RELEASE_STAGE_LIVE ? classify_release(&s, r) : DATA_UNCHANGED;
-            struct ulid snapshot = find_first_snapshot(&s, r, change == DATA_MIGRATED);
+                k || r->stage == RELEASE_STAGE_LIVE ? classify_release(&s, r) : DATA_UNCHANGED;
+            const struct volume_snapshot *snapshot =
+                find_first_snapshot(&s, r, change == DATA_MIGRATED);
 
-            if (change != DATA_UNCHANGED || !ulid_is_zero(&snapshot))
+            if (change != DATA_UNCHANGED || snapshot)
                 found = (struct release_data){r, snapshot};
         }
         target_has_ended |= r->stage == RELEASE_STAGE_LIVE;
     }
-    arena_deinit(&s.mem);
     return found;
 }

@@ -1,18 +1,19 @@
 #ifndef KITH_CONTROL_RELEASE_DATA_H
 #define KITH_CONTROL_RELEASE_DATA_H
 /* `kith release rollback --with-data`: which snapshot has a volume as a release left it. */
+#include "core/control/catalog/snapshot_rows.h"
 #include "core/control/stacks/release_rows.h"
 
 struct release_data {
-    const struct release_row
-        *changed_by; /* NULL: no later release has migrated the data or updated a user of them */
-    struct ulid snapshot; /* from before that release; zero if it is gone */
+    /* NULL: no later release has migrated the data or updated a user of them. */
+    const struct release_row *changed_by;
+    const struct volume_snapshot *snapshot; /* from before that release; NULL if it is gone */
 };
 
-/* `target` is an item of `all`, and `v` is pooled. A failed release counts only if it is the newest: after the others,
- * the target went on writing. */
+/* `target` is an item of `all`, and `v` is pooled. Releases that were reverted to the target are skipped, because
+ * it went on writing. The newest is not, so that a failed migration can be undone. */
 struct release_data release_data_find(const struct catalog *c, const struct state *state,
                                       const struct releases *all, const struct release_row *target,
-                                      const struct volume *v);
+                                      const struct volume *v, struct arena *mem);
 
 #endif

@@ -138,6 +138,31 @@ static bool is_restored(const struct planner *p, uint32_t index)
     return p->plan->snapshots && !ulid_is_zero(&p->plan->snapshots[index]);
 }
 
+static bool restores_copy_set(const struct planner *p, const struct volume *v)
+{
+    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
+        if (is_restored(p, k) && mounts_copy_set(p, &p->specs[k], v))
+            return true;
+    }
+    return false;
+}
+
+/* A data service stays upgraded when its release fails, so even the first snapshot may be too new for `earlier`. */
+static bool is_from_later_image(const struct planner *p, const struct release_data *data,
+                                const struct service_spec *current,
+                                const struct service_spec *earlier)
+{
+    const struct release_service *e = release_find_service(data->changed_by, earlier->name);
+    const struct service_spec *writer = NULL;
+
+    if (e)
+        writer = version_spec(
+            p->turn->state, &e->id,
+            ulid_equal(&data->snapshot->service, &e->id) ? &data->snapshot->version : &e->version,
+            p->mem);
+    return release_is_downgrade(p->turn->state, p->newest, writer ? writer : current, earlier);
+}
+
 /* Chooses the snapshot for the next specification of the plan. Returns why the data cannot go back, or NULL. */
 static const char *plan_data(const struct planner *p, const struct service_spec *current,
                              const struct service_spec *earlier)
@@ -145,19 +170,11 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
     const struct catalog *c = &p->context->catalog;
     const struct volume *v = snapshot_volume_of(c, earlier);
     struct release_data data =
-        v ? release_data_find(c, p->turn->state, p->all, p->target, v) : (struct release_data){0};
+        v ? release_data_find(c, p->turn->state, p->all, p->target, v, p->mem)
+          : (struct release_data){0};
 
-    if (!data.changed_by) {
-        if (release_spec_writes_data(earlier))
-            add_note(p, earlier,
-                     v ? "keeps its data, which no release has changed"
-                       : "keeps its data, which have no snapshots");
+    if (!data.changed_by || restores_copy_set(p, v))
         return NULL;
-    }
-    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
-        if (is_restored(p, k) && mounts_copy_set(p, &p->specs[k], v))
-            return NULL;
-    }
     for (uint32_t k = 0; k < p->request->keep_n; k++) {
         const struct service *kept = catalog_find_current(c, kept_name(p, k));
 
@@ -166,17 +183,34 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
     }
     const char *release = releases_name(p->all, data.changed_by, p->mem);
 
-    if (ulid_is_zero(&data.snapshot))
+    if (!data.snapshot)
         return arena_printf(
             p->mem,
             "no snapshot is left from before release %s: see `kith volume snapshots " BYTES_FMT "`",
             release, BYTES_ARG(v->name));
     if (!mounts_copy_set(p, current, v))
         return "it does not mount them now: roll back without data first";
-    p->plan->snapshots[p->plan->request.specs_n] = data.snapshot;
+    if (!p->request->downgrade && is_from_later_image(p, &data, current, earlier))
+        return "their snapshot is from a later image: use it anyway with --downgrade";
+    p->plan->snapshots[p->plan->request.specs_n] = data.snapshot->id;
     add_note(p, earlier,
              arena_printf(p->mem, "returns to its data from before release %s", release));
-    return snapshot_why_blocked(c, p->turn->state, v, &data.snapshot, p->mem);
+    return snapshot_why_blocked(c, p->turn->state, v, &data.snapshot->id, p->mem);
+}
+
+static void note_unrestored_data(const struct planner *p)
+{
+    for (uint32_t k = 0; k < p->target->services_n; k++) {
+        const struct release_service *e = &p->target->services[k];
+        const struct service_spec *spec = version_spec(p->turn->state, &e->id, &e->version, p->mem);
+
+        if (!spec || e->role == RELEASE_ROLE_REMOVED || !release_spec_writes_data(spec))
+            continue;
+        const struct volume *v = snapshot_volume_of(&p->context->catalog, spec);
+
+        if (!v || !restores_copy_set(p, v))
+            add_note(p, spec, v ? "keeps its data" : "keeps its data, which have no snapshots");
+    }
 }
 
 static const char *check_restore(const struct planner *p)
@@ -334,6 +368,8 @@ const char *release_rollback_prepare(struct release_rollback *ret, const struct 
     if (why)
         return arena_printf(mem, "cannot roll back to release " BYTES_FMT ": %s",
                             BYTES_ARG(ret->target), why);
+    if (request->with_data)
+        note_unrestored_data(&p);
     plan_deployment(&p);
     return NULL;
 }

@@ -308,7 +308,8 @@ static void check_service(struct pass *p, const struct release_service *e)
         fail_release(p, e, "had completed, but a failover has lost its changes: deploy again",
                      /* instance= */ NULL);
     else if (is_rolling && !is_in_minority(p) && !has_converged(p->catalog, s) &&
-             (is_migration || s->is_job || ulid_is_zero(&e->previous_version) ||
+             (is_migration || s->is_job || (s->has_verdict && !p->release->fallback) ||
+              ulid_is_zero(&e->previous_version) ||
               service_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
         check_instances(p, e, s);
 }

@@ -78,6 +78,16 @@ static bool has_pending_restore(const struct set_ctx *ctx, const struct service 
     return !ulid_is_zero(&snapshot);
 }
 
+/* Nothing is pruned meanwhile, because the oldest snapshot may be the one to restore. */
+static bool awaits_any_restore(const struct set_ctx *ctx)
+{
+    for (uint32_t k = 0; k < ctx->group.services_n; k++) {
+        if (has_pending_restore(ctx, ctx->group.services[k]))
+            return true;
+    }
+    return false;
+}
+
 struct instance_summary {
     bool pending;  /* an instance is about to start */
     bool stopping; /* an instance is stopping */
@@ -427,7 +437,7 @@ static void finish_snapshot(struct set_ctx *ctx, struct volume_snapshot *s, cons
 
     if (!rejected && (!why || !is_restore(s)))
         admit_after_snapshot(ctx, s);
-    if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->keep_count)
+    if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->keep_count && !awaits_any_restore(ctx))
         snapshot_editor_prune(&ctx->editor, ctx->keep_count);
 }
 

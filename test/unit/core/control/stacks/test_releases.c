@@ -389,6 +389,43 @@ static void a_rollback_with_data_needs_the_snapshot_of_the_next_release(void **s
     cluster_free(w);
 }
 
+static void a_snapshot_from_a_later_image_or_schema_is_refused(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    shop_deploy(w, with_snapshots(16, 2));
+    run_migration(w, 2, 1);
+    shop_release(w, with_snapshots(16, 3));
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "is from a later image"));
+    shop_deploy(w, with_snapshots(16, 4));
+    world_pass(w, SOON);
+    shop_deploy(w, with_snapshots(16, 5));
+    run_migration(w, 4, 0);
+    run_migration(w, 5, 0);
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "no snapshot is left from before release 4"));
+    cluster_free(w);
+}
+
+static void later_code_never_returns_to_restored_data(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    shop_release(w, with_snapshots(15, 2));
+    ROLL_BACK(w, .with_data = true);
+    for (int crashes = 0; crashes < 12; crashes++) {
+        world_until(w, runs(w, "shop-web", 1), SOON);
+        end_processes(w, "shop-web", 1);
+    }
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1));
+    assert_string_equal(history(w), "3 failed, 2 live, 1 replaced");
+    cluster_free(w);
+}
+
 static void the_container_of_kith_run_is_in_no_release(void **state)
 {
     (void)state;
@@ -547,6 +584,8 @@ int main(void)
         cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
         cmocka_unit_test(a_rollback_with_data_needs_the_snapshot_of_the_next_release),
+        cmocka_unit_test(a_snapshot_from_a_later_image_or_schema_is_refused),
+        cmocka_unit_test(later_code_never_returns_to_restored_data),
         cmocka_unit_test(the_container_of_kith_run_is_in_no_release),
         cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
