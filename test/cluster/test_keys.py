@@ -18,6 +18,12 @@ IN_ONE = 64  # operations in a transaction
 MANY = int(os.environ.get("KITH_KEYS", "6400"))
 
 
+def start(cluster):
+    cluster.start("--insecure")
+    cluster.wait_alive(60)
+    wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)
+
+
 def value_at(client, key):
     found = client.kv.get(key)[1]
     return found["Value"] if found else None
@@ -89,7 +95,7 @@ def large_values_are_read_and_changed(cluster):
 
 
 def many_keys_go_at_once(cluster):
-    """Thousands of keys below one prefix, with lists of them that clients wait for, are deleted by one request; nobody is called dead for it."""
+    """Thousands of keys below one prefix, with lists of them that clients wait for, are deleted by one request."""
     peer, other = cluster.peers[:2]
     for i in range(0, MANY, IN_ONE):
         expect("set", transact(peer, cluster.folder, *[("set", "many/%06d" % k, b"v") for k in range(i, min(i + IN_ONE, MANY))])[0], 200)
@@ -100,7 +106,14 @@ def many_keys_go_at_once(cluster):
     expect("deleted", curl("-X", "DELETE", url(peer, "/v1/kv/many/?recurse"))[2], "true")
     print("%d keys deleted in %.1f s" % (MANY, time.monotonic() - begun))
     wait("gone", lambda: curl(url(other, "/v1/kv/many/?keys"))[0] == 404, 30)
-    expect("nobody was dead", [e["subject"] for e in other.ask("events") if e["what"] == "member-dead"], [])
+
+
+def a_large_delete_leaves_the_host_responsive():
+    """No host is declared dead during that request. This uses the release build: with sanitizers the request takes most of a probe's timeout."""
+    with Cluster(3, build=os.environ.get("KITH_RELEASE"), secure=False) as cluster:
+        start(cluster)
+        many_keys_go_at_once(cluster)
+        expect("nobody was dead", [e["subject"] for e in cluster.peers[1].ask("events") if e["what"] == "member-dead"], [])
 
 
 class Wait(threading.Thread):
@@ -320,9 +333,7 @@ def alone_a_peer_refuses(cluster):
 
 def main():
     with Cluster(3, secure=False) as cluster:
-        cluster.start("--insecure")
-        cluster.wait_alive(60)
-        wait("HTTP", lambda: all(len(get(p, "/api/v1/members")[0]) == 3 for p in cluster.peers), 20)
+        start(cluster)
         return story(*on(
             cluster,
             what_is_put_is_found_at_once_and_everywhere,
@@ -337,7 +348,7 @@ def main():
             a_session_outlives_its_peer_until_its_ttl,
             a_transaction_is_done_whole,
             alone_a_peer_refuses,
-        ))
+        ), a_large_delete_leaves_the_host_responsive)
 
 
 if __name__ == "__main__":

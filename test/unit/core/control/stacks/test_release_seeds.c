@@ -369,7 +369,7 @@ static void run_seeds(void **state)
     }
 }
 #else
-static const uint64_t regressions[] = {3379}; /* seeds that have found a fault */
+static const uint64_t regressions[] = {3379, 3469}; /* seeds that have found a fault */
 
 static void run_seeds(void **state)
 {
