@@ -5,6 +5,7 @@
 #include "api/http/worker.h"
 #include "core/auth/response_filter.h"
 #include "core/wire/text.h"
+#include "lib/base/fnv.h"
 #include "lib/base/json_writer.h"
 
 #include <inttypes.h>
@@ -42,10 +43,8 @@ void exchange_deinit(struct exchange *x)
 /* FNV-1a is enough: the hash is only compared with the same client's earlier responses. */
 static uint64_t hash_of(struct bytes body)
 {
-    uint64_t h = UINT64_C(14695981039346656037);
+    uint64_t h = fnv_add(FNV_INITIAL, body);
 
-    for (size_t i = 0; i < body.len; i++)
-        h = (h ^ body.data[i]) * UINT64_C(1099511628211);
     return h ? h : 1;
 }
 

@@ -1,5 +1,6 @@
 #include "lib/base/name_index.h"
 
+#include "lib/base/fnv.h"
 #include "lib/base/tree.h"
 
 struct name_node {
@@ -21,11 +22,7 @@ TREE_DEFINE(name_tree, name_node, by_name, compare_nodes)
 
 static struct name_node make_node(struct bytes name)
 {
-    uint64_t hash = UINT64_C(14695981039346656037); /* FNV-1a */
-
-    for (size_t i = 0; i < name.len; i++)
-        hash = (hash ^ name.data[i]) * UINT64_C(1099511628211);
-    return (struct name_node){.hash = hash, .name = name};
+    return (struct name_node){.hash = fnv_add(FNV_INITIAL, name), .name = name};
 }
 
 const void *name_index_add(struct name_index *index, struct bytes name, const void *value,

@@ -2,6 +2,7 @@
 
 #include "core/wire/image_reference.h"
 #include "lib/base/buf.h"
+#include "lib/base/fnv.h"
 #include "workload/runtime/rundir.h"
 
 #include <dirent.h>
@@ -39,11 +40,7 @@ static void print_identity(struct buf *out, struct bytes reference)
 /* FNV-1a is enough for the file name, because the file contains the full identity. */
 static uint64_t hash_identity(struct bytes identity)
 {
-    uint64_t hash = 0xcbf29ce484222325;
-
-    for (size_t i = 0; i < identity.len; i++)
-        hash = (hash ^ identity.data[i]) * 0x100000001b3;
-    return hash;
+    return fnv_add(FNV_INITIAL, identity);
 }
 
 bool images_get_artifact_dir(struct bytes reference, char ret[IMAGES_DIGEST_MAX])
