@@ -64,8 +64,9 @@ endif
 # take for fatal.
 if get_option('b_sanitize') != 'none'
     add_project_arguments('-g1', '-fno-sanitize-recover=all', '-fsanitize-recover=nonnull-attribute', language: 'c')
-    if cc.get_id() == 'gcc' # it collects its garbage less often, which saves build time
-        add_project_arguments('--param=ggc-min-heapsize=524288', language: 'c')
+    if cc.get_id() == 'gcc' # less build time: rarer garbage collection, and without three passes that the checks make slow
+        add_project_arguments('-pipe', '--param=ggc-min-heapsize=524288', language: 'c')
+        add_project_arguments('-fno-forward-propagate', '-fno-cprop-registers', '-fno-dce', language: 'c')
     endif
     if get_option('fuzz') # clang counts NULL + 0 among these
         add_project_arguments('-fsanitize-recover=pointer-overflow', language: 'c')
@@ -173,6 +174,8 @@ if fs.exists('src/cmd/meson.build')
 endif
 # Sanitizers add a pointer for each check. Relocating them is a fifth of a short run, and the tests make thousands.
 program_link_args = get_option('b_sanitize') == 'none' ? [] : ['-no-pie']
+# gold links sanitized code in little more than half the time.
+fast_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
 installed = [] # scripts/package builds these, and nothing else
 foreach name, parts : programs
     exe = executable(
@@ -181,7 +184,7 @@ foreach name, parts : programs
         include_directories: kith_inc,
         implicit_include_directories: false,
         c_args: system_args,
-        link_args: program_link_args,
+        link_args: program_link_args + ('options' in parts ? [] : fast_linker), # it cannot link the static kith-init
         dependencies: parts['deps'],
         override_options: parts.get('options', []),
         install: 'install' in parts,

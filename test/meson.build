@@ -12,8 +12,8 @@ test_args = system_args + ['-DKITH_SOURCE_ROOT="@0@"'.format(meson.project_sourc
 test_env = environment()
 test_env.set('ASAN_OPTIONS', 'detect_leaks=1:abort_on_error=0')
 test_env.set('UBSAN_OPTIONS', 'print_stacktrace=1:halt_on_error=1')
-# gold takes little more than half of the time for each.
-unit_linker = get_option('b_sanitize') == 'none' ? [] : cc.get_supported_link_arguments('-fuse-ld=gold')
+# The time of a test is spent in the code under test, so optimizing its own source only delays it.
+unit_args = get_option('b_sanitize') == 'none' ? [] : ['-O0']
 
 foreach folder : folders + ['cmd']
     if fs.exists('unit' / folder / 'meson.build')
@@ -72,8 +72,8 @@ foreach folder : folders + ['cmd']
                 link_with: helpers,
                 include_directories: [kith_inc, test_inc, include_directories('unit' / folder)],
                 implicit_include_directories: false,
-                c_args: test_args + c_args,
-                link_args: link_args + unit_linker,
+                c_args: test_args + unit_args + c_args,
+                link_args: link_args + fast_linker,
                 dependencies: deps,
                 build_by_default: alone and not fuzz,
             )
@@ -93,7 +93,7 @@ foreach folder : folders + ['cmd']
                 include_directories: [kith_inc, test_inc],
                 implicit_include_directories: false,
                 c_args: test_args + ['-DUNIT_MODULES=UNIT(@0@)'.format(') UNIT('.join(together))],
-                link_args: unit_linker,
+                link_args: fast_linker,
                 dependencies: deps,
                 build_by_default: not fuzz,
             )
@@ -181,6 +181,7 @@ executable(
 executable(
     'config-writer',
     'cluster/config_writer.c',
+    link_args: fast_linker,
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
@@ -192,6 +193,7 @@ executable(
 executable(
     'power-writer',
     'cluster/power_writer.c',
+    link_args: fast_linker,
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
@@ -235,7 +237,7 @@ executable(
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: test_args,
-    link_args: '-Wl,--wrap=peer_step',
+    link_args: ['-Wl,--wrap=peer_step', fast_linker],
     dependencies: programs['kithd']['deps'],
     build_by_default: not fuzz,
 )
