@@ -252,7 +252,7 @@ bool state_load_conflict(struct state *s, struct bytes name, struct bytes value)
     return true;
 }
 
-static kith_time conflicts_keep_us(const struct state *s)
+kith_time state_conflicts_keep_us(const struct state *s)
 {
     return s->config.conflicts_us ? s->config.conflicts_us : STATE_CONFLICTS_KEEP;
 }
@@ -262,8 +262,9 @@ static kith_time conflicts_deadline(const struct state *s)
 {
     const struct conflicts *c = &s->conflicts;
 
-    return c->count > 0 ? c->items[c->count - 1].kept_ms * KITH_MS + conflicts_keep_us(s) + KITH_MS
-                        : KITH_NEVER;
+    return c->count > 0
+               ? c->items[c->count - 1].kept_ms * KITH_MS + state_conflicts_keep_us(s) + KITH_MS
+               : KITH_NEVER;
 }
 
 /* ---- storing and pushing ---- */
@@ -440,7 +441,7 @@ void state_on_timer(struct state *s)
     while ((c = timeline_first_due(&s->expiries, s->wall_us / KITH_MS)) != NULL)
         state_drop(s, c);
     conflicts_expire(&s->conflicts, &s->table, &s->batch,
-                     (s->wall_us - conflicts_keep_us(s)) / KITH_MS);
+                     (s->wall_us - state_conflicts_keep_us(s)) / KITH_MS);
     state_repair_stamps(s);
 }
 

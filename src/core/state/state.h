@@ -218,6 +218,7 @@ struct conflict {
     int64_t kept_ms; /* local wall-clock time when the row lost */
 };
 size_t state_conflicts(const struct state *s, const struct conflict **ret);
+kith_time state_conflicts_keep_us(const struct state *s);
 /* Loads a stored local row if it is a conflict. Returns false for any other local row. */
 bool state_load_conflict(struct state *s, struct bytes name, struct bytes value);
 

@@ -262,7 +262,7 @@ static void list_lost_releases(struct listing *list, const struct turn *t, struc
         const struct release_row *lost = &all.items[k], *won = find_concurrent_release(&all, lost);
 
         if (!won || release_is_withdrawn(lost) ||
-            hlc_wall_us(won->hlc) + STATE_CONFLICTS_KEEP < t->wall_us)
+            hlc_wall_us(won->hlc) + state_conflicts_keep_us(t->state) < t->wall_us)
             continue;
         struct conflict_info info = {
             .id = hash64(ulid_bytes(&lost->id)),
