@@ -35,7 +35,8 @@ struct upload {
     const char **excludes; /* options for tar */
     uint32_t excludes_n;
     bool skip, sync_requested;
-    struct bytes sync_volume; /* the volume to copy the files into; may be empty */
+    struct bytes sync_volume;  /* the volume to copy the files into; may be empty */
+    const char *sync_location; /* HOST:PATH of that volume, relative to the data directory */
     struct arena mem;
 };
 
@@ -406,6 +407,9 @@ static int keep_seed(const struct upload_set *set, struct connection *conn, stru
         if (find_packed(u))
             return KITH_DONE;
         u->sync_volume = arena_bytes(&u->mem, u->seed_mount->volume);
+        u->sync_location =
+            arena_printf(&u->mem, BYTES_FMT ":data/" VOLUMES_SERVICE "/%s",
+                         BYTES_ARG(list->volumes->host), ulid_text(&list->volumes->id).s);
         kith_progress(
             "note: --sync copies the local changes of %s into the volume " BYTES_FMT
             ", and restarts no service. %s",
@@ -413,9 +417,8 @@ static int keep_seed(const struct upload_set *set, struct connection *conn, stru
             set->has_old_hosts
                 ? "Until all hosts are upgraded, it may also overwrite what services have written"
                 : arena_printf(&u->mem,
-                               "If it replaces a service's writes, " BYTES_FMT
-                               " saves them in data/" VOLUMES_SERVICE "/%s/replaced",
-                               BYTES_ARG(list->volumes->host), ulid_text(&list->volumes->id).s));
+                               "If it replaces a service's writes, they are saved in %s/replaced",
+                               u->sync_location));
         return KITH_DONE;
     }
     u->skip = true;
@@ -473,6 +476,23 @@ int upload_sync(const struct upload_set *set,
     for (const struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
         status = u->sync_volume.len ? sync(user, u->sync_volume, u->blob.digest) : KITH_DONE;
     return status;
+}
+
+void upload_report_synced(const struct upload_set *set)
+{
+    for (struct upload *u = set->first; u; u = u->next) {
+        if (!u->sync_volume.len)
+            continue;
+        kith_progress("note: the files that --sync has copied stay in the volume " BYTES_FMT
+                      "%s. To go back, sync the earlier version of %s",
+                      BYTES_ARG(u->sync_volume),
+                      set->has_old_hosts
+                          ? ""
+                          : arena_printf(&u->mem,
+                                         "; those that it replaced are in %s/{previous,replaced}",
+                                         u->sync_location),
+                      u->path);
+    }
 }
 
 int upload_keep_seeds(struct upload_set *set, struct connection *conn)

@@ -59,4 +59,8 @@ int upload_finish(struct upload_set *set, struct connection *conn);
 int upload_sync(const struct upload_set *set,
                 int (*sync)(void *user, struct bytes volume, struct bytes digest), void *user);
 
+/* After a deploy has failed: says that the synced files stay, and where the replaced ones are. They are not restored,
+ * because a migration or a running service may already depend on the new ones. */
+void upload_report_synced(const struct upload_set *set);
+
 #endif

@@ -11,12 +11,14 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <time.h>
 #include <unistd.h>
 
-#define STAGING "syncing"
+#define STAGING            "syncing"
+#define PREVIOUS_SYNCS_MAX 5
 
 /* A sync walks the local files once for each of these. */
 enum pass { PASS_CHECK, PASS_COPY };
@@ -27,7 +29,7 @@ struct merge {
     struct sync_index index;
     bool has_index, is_single_file;
     enum pass pass;
-    const char *replaced; /* where replaced files are kept, relative to the volume */
+    const char *time; /* names the directories of the files that this sync replaces */
 };
 
 static int report_write_error(const char *path)
@@ -41,15 +43,16 @@ static int open_directory(int parent, const char *name)
     return beneath_open(parent, name, O_RDONLY | O_DIRECTORY, BENEATH_NO_LINKS);
 }
 
-static int save_replaced(struct merge *m, int to, const char *name, const char *path)
+static int save_replaced(struct merge *m, const char *area, int to, const char *name,
+                         const char *path)
 {
     const char *last;
-    int dir = beneath_make_parent(m->volume, arena_printf(&m->mem, "%s%s", m->replaced, path + 1),
-                                  &(struct beneath_owner){geteuid(), getegid(), 0700},
-                                  BENEATH_NO_LINKS, &last);
+    int dir = beneath_make_parent(
+        m->volume, arena_printf(&m->mem, "%s/%s%s", area, m->time, path + 1),
+        &(struct beneath_owner){geteuid(), getegid(), 0700}, BENEATH_NO_LINKS, &last);
 
     if (dir < 0)
-        return report_write_error(m->replaced);
+        return report_write_error(area);
     /* A link also keeps the later writes of a process that has the file open. */
     int error =
         m->is_single_file
@@ -59,7 +62,7 @@ static int save_replaced(struct merge *m, int to, const char *name, const char *
 
     close(dir);
     errno = error;
-    return error ? report_write_error(m->replaced) : 0;
+    return error ? report_write_error(area) : 0;
 }
 
 /* Applies a local `chmod +x` to a file whose contents are not copied. */
@@ -100,7 +103,8 @@ static int merge_file(struct merge *m, int from, int to, const char *name, const
             path);
         return 1;
     }
-    if (was_written && save_replaced(m, to, name, path) != 0)
+    if (live != SYNC_ABSENT &&
+        save_replaced(m, was_written ? "replaced" : "previous", to, name, path) != 0)
         return 1;
     if (!m->is_single_file || live == SYNC_ABSENT)
         return renameat(from, name, to, name) == 0 ? 0 : report_write_error(path);
@@ -190,6 +194,25 @@ static bool has_single_file(const char *archive)
     return found;
 }
 
+static int is_visible(const struct dirent *e)
+{
+    return e->d_name[0] != '.';
+}
+
+static void prune_previous(const char *volume, struct arena *mem)
+{
+    const char *dir = arena_printf(mem, "%s/previous", volume);
+    struct dirent **syncs = NULL;
+    int count = scandir(dir, &syncs, is_visible, alphasort);
+
+    for (int i = 0; i < count; i++) {
+        if (i < count - PREVIOUS_SYNCS_MAX)
+            tool_remove_tree(arena_printf(mem, "%s/%s", dir, syncs[i]->d_name));
+        free(syncs[i]);
+    }
+    free(syncs);
+}
+
 /* The first syncfs() keeps a power loss from replacing files with empty ones. */
 int volume_sync_run(char *archive, const char *volume)
 {
@@ -201,7 +224,7 @@ int volume_sync_run(char *archive, const char *volume)
     int dir = open(volume, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc;
 
     clock_gettime(CLOCK_REALTIME, &now);
-    m.replaced = arena_printf(&m.mem, "replaced/%lld.%09ld", (long long)now.tv_sec, now.tv_nsec);
+    m.time = arena_printf(&m.mem, "%lld.%09ld", (long long)now.tv_sec, now.tv_nsec);
     m.volume = dir;
     m.has_index = sync_index_load(&m.index, volume);
     tool_remove_tree(staging);
@@ -214,6 +237,7 @@ int volume_sync_run(char *archive, const char *volume)
     else
         rc = run_pass(&m, PASS_CHECK) || run_pass(&m, PASS_COPY);
     tool_remove_tree(staging);
+    prune_previous(volume, &m.mem);
     if (rc == 0 && (syncfs(dir) != 0 || sync_index_save(&m.index, volume) != 0))
         rc = report_write_error(volume);
     if (dir >= 0)

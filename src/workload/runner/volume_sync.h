@@ -7,6 +7,7 @@
  * Only the files that differ from the volume's index (sync_index.h) are copied. It is a conflict if the volume's file
  * differs from the index too. A volume without an index has no conflicts, and keeps each file that a sync replaces in
  * VOLUME/replaced/TIME/. So does the volume of a single file, which is overwritten in place because it is a mount.
+ * Replaced files that no container has changed go to VOLUME/previous/TIME/, which has those of the last five syncs.
  *
  * A container can put symbolic links into its volume, and this runs as root on the host. So tar unpacks into an empty
  * directory, and the files are renamed from there without following any link.

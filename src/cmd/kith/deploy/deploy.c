@@ -213,8 +213,13 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */
     d->images.work.interrupt_message = NULL;
-    if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    if (status)
         return status;
+    if (!cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status)) {
+        if (!object_is_requested(k))
+            upload_report_synced(&k->uploads);
+        return status;
+    }
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
@@ -229,8 +234,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .count = request.specs_n});
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
-    else if (args_has(&k->args, FLAG_SYNC) && !object_is_requested(k))
-        kith_progress("note: the files that --sync has copied stay in their volumes");
+    else if (!object_is_requested(k))
+        upload_report_synced(&k->uploads);
     return status;
 }
 
