@@ -97,6 +97,7 @@ kith_daemon_sources = files(
     'transfer/data_sender.c',
     'transfer/pool_relay.c',
     'transfer/pool_watch.c',
+    'transfer/file_check.c',
     'transfer/move.c',
     'transfer/program.c',
     'transfer/rsh_call.c',

@@ -35,6 +35,7 @@ NOT_GENERATED = set("""
 count every_host ports needs wants on_loss check startup liveness resources strategy partition restart stop secrets on_change tags
 meta user folder data data_wait_ms min_up_ms rollback_ms limits sla on_exit before_start before_stop require prefer over apart
 affinity artifact priority files abroad scale job stack depends_on sealed own_user order parallelism foreign_needs backup copies logs
+disposable_files
 """.split())
 # Fields that no file sets here. The peer or the runner fills them in or resolves them first, or they are checked names and numbers.
 EXEMPT = set("""

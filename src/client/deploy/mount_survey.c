@@ -94,7 +94,7 @@ static bool ships_file(const struct mount_spec *mount, const struct modified_fil
     return mount && mount_is_writable_file(mount) && bytes_equal(mount->content, file->content);
 }
 
-static int check_file(const struct survey *s, struct service_spec *spec, struct bytes host,
+static int check_file(const struct survey *s, const struct service_spec *spec, struct bytes host,
                       const struct modified_file *file)
 {
     const struct mount_spec *next = mount_find(spec, file->target);
@@ -104,15 +104,14 @@ static int check_file(const struct survey *s, struct service_spec *spec, struct 
     const char *local = next ? upload_unsynced_file(s->uploads, next) : NULL;
 
     if (in_use && ships_file(next, file)) {
-        /* With copies or snapshots, a persistent directory would move into the pool, which restarts the service. */
-        if (!spec->copies)
-            spec->data = DATA_KIND_PERSISTENT;
+        bool fails_over = spec->copies && spec->copies->count;
+
         kith_progress("%s: " BYTES_FMT " has written to " BYTES_FMT
                       ", and keeps that copy on " BYTES_FMT "; %s",
-                      spec->data == DATA_KIND_PERSISTENT ? "note" : "warning",
-                      BYTES_ARG(spec->stack.service), BYTES_ARG(file->target), BYTES_ARG(host),
-                      spec->copies ? "a volume would have standby copies"
-                                   : "it waits for that host after a failure");
+                      fails_over ? "warning" : "note", BYTES_ARG(spec->stack.service),
+                      BYTES_ARG(file->target), BYTES_ARG(host),
+                      fails_over ? "a volume would have standby copies"
+                                 : "it waits for that host after a failure");
     } else if (in_use && local) {
         return kith_failed(
             "%s has changed both locally and in the cluster. `kith cp " BYTES_FMT ":" BYTES_FMT
@@ -128,7 +127,7 @@ static int check_file(const struct survey *s, struct service_spec *spec, struct 
     return KITH_DONE;
 }
 
-static int check_files(struct survey *s, struct service_spec *spec)
+static int check_files(struct survey *s, const struct service_spec *spec)
 {
     const struct mount_report **reports = inspect_hosts(s, spec);
 
@@ -147,9 +146,9 @@ static bool has_files(const struct survey *s, const struct service_spec *spec)
            mount_has_writable_file(deployed_mounts_find(s->deployed, spec->name));
 }
 
-int mount_survey_run(struct connection *conn, const struct compose_project *project,
-                     const struct deployed_mounts *deployed, const struct upload_set *uploads,
-                     struct translated *services, struct arena *mem)
+int mount_survey_run(struct connection *conn, const struct deployed_mounts *deployed,
+                     const struct upload_set *uploads, struct translated *services,
+                     struct arena *mem)
 {
     struct survey s = {.conn = conn, .deployed = deployed, .uploads = uploads, .mem = mem};
     struct path_user *users = arena_array(mem, services->count, sizeof(*users));
@@ -172,10 +171,8 @@ int mount_survey_run(struct connection *conn, const struct compose_project *proj
     s.unreachable = arena_array(mem, s.hosts.members_n, sizeof(*s.unreachable));
     for (uint32_t i = 0; i < services->count; i++) {
         struct service_spec *spec = &services->specs[i];
-        const struct tree *model = tree_item(tree_get(project->model, "services"), i);
 
-        if (has_files(&s, spec) && !tree_is(model, "x-kith.data", "cache") &&
-            check_files(&s, spec) != KITH_DONE)
+        if (has_files(&s, spec) && !spec->disposable_files && check_files(&s, spec) != KITH_DONE)
             return KITH_FAILED;
         users[i].spec = spec;
         if (s.hosts.members_n > 1 && (path_placement_applies(spec) || spec->require_n))

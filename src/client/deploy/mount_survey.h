@@ -3,8 +3,8 @@
 /*
  * Before a deploy, finds the data that the cluster has for the mounts of a project.
  *
- * A service that has modified a shipped file (workload/runtime/writable_files.h) becomes persistent, and a local change
- * of that file needs --sync. `x-kith: {data: cache}` disables both. path_placement.h handles host paths.
+ * If a service has modified a shipped file (workload/runtime/writable_files.h), a local change of that file needs
+ * --sync, unless the service has `x-kith: {data: cache}`. path_placement.h handles host paths.
  *
  * Both functions return an exit status, and have reported any error on stderr.
  */
@@ -17,8 +17,8 @@ int mount_survey_read_deployed(struct connection *conn, const struct stack_info 
                                struct arena *mem);
 
 /* Asks the hosts, and adjusts the placement of `services`. Their local files must be in `uploads`. */
-int mount_survey_run(struct connection *conn, const struct compose_project *project,
-                     const struct deployed_mounts *deployed, const struct upload_set *uploads,
-                     struct translated *services, struct arena *mem);
+int mount_survey_run(struct connection *conn, const struct deployed_mounts *deployed,
+                     const struct upload_set *uploads, struct translated *services,
+                     struct arena *mem);
 
 #endif

@@ -14,7 +14,7 @@
  *     kith-run address ADDRESS ...          holds a floating address, see workload/runner/floating.h
  *     kith-run sync ARCHIVE VOLUME          copies files into a volume, see workload/runner/volume_sync.h
  *     kith-run index VOLUME                 records the files of a new volume, see workload/runner/volume_sync.h
- *     kith-run inspect DIR                  reports on the mounts of a service, see workload/runner/inspect.h
+ *     kith-run inspect DIR DATA             reports on the mounts of a service, see workload/runner/inspect.h
  */
 #include "lib/base/version.h"
 #include "workload/runner/call.h"
@@ -59,8 +59,8 @@ int main(int argc, char **argv)
         return volume_sync_run(argv[2], argv[3]);
     if (argc == 3 && strcmp(argv[1], "index") == 0)
         return volume_sync_index(argv[2]);
-    if (argc == 3 && strcmp(argv[1], "inspect") == 0)
-        return inspect_run(argv[2]);
+    if (argc == 4 && strcmp(argv[1], "inspect") == 0)
+        return inspect_run(argv[2], argv[3]);
     if (argc == 6 && strcmp(argv[1], "address") == 0)
         return floating_run(argv + 2);
     if (argc >= 3 && strcmp(argv[1], "rsh") == 0)

@@ -1,6 +1,6 @@
 #include "core/control/control.h"
 #include "core/control/endpoints/orphaned_registrations.h"
-#include "core/control/host/mount_inspection.h"
+#include "core/control/host/file_watch.h"
 #include "core/control/host/request_drain.h"
 
 #include "core/control/access/access_requests.h"
@@ -491,10 +491,10 @@ void control_on_sample(struct control *c, struct turn *t)
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
     if (backup_request_complete(&c->pending_reads, &c->context, t, e) ||
-        mount_requests_on_result(&c->pending_reads, t, e))
+        mount_requests_on_result(&c->pending_reads, t, e) ||
+        file_watch_on_result(&c->local_instances, &c->context, t, e))
         return;
     slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);
-    mount_inspection_on_result(&c->local_instances, &c->context, t, e);
     preflight_on_result(&c->local_instances, &c->context, t, e);
     storage_on_result(&c->storage, &c->context, t, e);
     c->context.dirty = true;

@@ -3,6 +3,7 @@
 #include "core/wire/frame.h"
 #include "daemon/lineage.h"
 #include "daemon/transfer/data_sender.h"
+#include "daemon/transfer/file_check.h"
 #include "daemon/transfer/program.h"
 #include "daemon/transfer/rsh_call.h"
 #include "daemon/transfer/staging_dir.h"
@@ -499,7 +500,8 @@ static void on_probed(void *arg, int status, const char *why)
 
 static bool is_probe(const struct effect_move_data *e)
 {
-    return e->pass == DATA_PASS_PROBE || e->pass == DATA_PASS_INSPECT;
+    return e->pass == DATA_PASS_PROBE || e->pass == DATA_PASS_INSPECT ||
+           e->pass == DATA_PASS_CHECK_FILES || e->pass == DATA_PASS_CLOSE_FILES;
 }
 
 static void start_probe(struct move *m)
@@ -518,7 +520,7 @@ static void start_probe(struct move *m)
     if (m->effect.pass == DATA_PASS_INSPECT) {
         plan.argv[1] = "inspect";
         plan.argv[2] = m->dir.service;
-        plan.argv[3] = NULL;
+        plan.argv[3] = c->data;
     }
     m->probe_fd = fd;
     m->state = STATE_PREPARING;
@@ -579,6 +581,11 @@ static void start_move(struct move *m)
     case DATA_PASS_PROBE:
     case DATA_PASS_INSPECT:
         start_probe(m);
+        break;
+    case DATA_PASS_CHECK_FILES:
+    case DATA_PASS_CLOSE_FILES:
+        file_check_run(&m->result, m->dir.target, m->mover->config->data, &m->effect);
+        finish_move(m, "");
         break;
     case DATA_PASS_LIVE:
     case DATA_PASS_LAST:

@@ -492,12 +492,10 @@ static void mount_image_volumes(struct mount_builder *m)
     }
 }
 
-/* A persistent service stays so. An earlier deploy has found a modified file (client/deploy/mount_survey.h), or
- * version 0.3.0 has counted the time zone as data. */
+/* A persistent service stays so, because version 0.3.0 has counted the time zone as data. */
 static bool keeps_data_on_host(const struct translation *t, const struct mount_spec *mount)
 {
-    bool is_writable =
-        mount_is_writable_file(mount) || (mount->kind == MOUNT_KIND_HOST && !mount->read_only);
+    bool is_writable = mount->kind == MOUNT_KIND_HOST && !mount->read_only;
     const struct service_spec *deployed = is_writable ? deployed_service(t) : NULL;
 
     return mount->kind == MOUNT_KIND_SLOT || mount_writes_to_host(mount) ||
@@ -508,6 +506,8 @@ static void classify_persistence(struct translation *t)
 {
     bool cache = tree_is(t->service, "x-kith.data", "cache");
 
+    t->spec->disposable_files =
+        cache && mount_has_writable_file(t->spec) && !t->options->mounts.has_old_hosts;
     /* The daemon rejects data that standby copies would not cover. */
     if (tree_find(t->service, "x-kith.data.copies"))
         return;

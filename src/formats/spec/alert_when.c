@@ -58,6 +58,7 @@ static const struct {
     {"service/*/trial_withdrawn", METRIC_UNIT_COUNT}, /* a canary was withdrawn */
     {"service/*/https_left", METRIC_UNIT_MS},         /* time until a certificate expires */
     {"service/*/https_used", METRIC_UNIT_PERCENT}, /* elapsed share of a certificate's lifetime */
+    {"service/*/pinned", METRIC_UNIT_COUNT},
     {"service/*/shared_user", METRIC_UNIT_COUNT},
     {"service/*/backup_age", METRIC_UNIT_MS},
     {"service/*/backup_failed", METRIC_UNIT_COUNT},
@@ -109,6 +110,7 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "kith/no_majority",
                                                  "service/*/https_left",
                                                  "service/*/https_used",
+                                                 "service/*/pinned",
                                                  "service/*/shared_user",
                                                  "service/*/backup_age",
                                                  "service/*/backup_failed",

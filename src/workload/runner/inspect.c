@@ -62,7 +62,7 @@ static void inspect_paths(const struct container_spec *spec, struct mount_report
     }
 }
 
-int inspect_run(const char *dir)
+int inspect_run(const char *dir, const char *data)
 {
     struct modified_file files[MOUNT_REPORT_FILES_MAX_ITEMS];
     struct mount_report report = {.files = files};
@@ -74,7 +74,7 @@ int inspect_run(const char *dir)
     if (done) {
         inspect_paths(&intent.container, &report, &mem);
         report.files_n =
-            writable_files_list_modified(dir, files, MOUNT_REPORT_FILES_MAX_ITEMS, &mem);
+            writable_files_list_service(dir, data, files, MOUNT_REPORT_FILES_MAX_ITEMS, &mem);
         mount_report_encode(&out, &report);
         done = ftruncate(PROGRAM_FD, 0) == 0 &&
                pwrite(PROGRAM_FD, out.data, out.len, 0) == (ssize_t)out.len;

@@ -283,7 +283,8 @@ static int use_writable_file(struct preparation *p, const struct mount_spec *spe
     int rc = open_slot(p);
     if (rc != 0)
         return rc;
-    writable_files_prune(p->slot_fd, p->opts->data, p->mem);
+    writable_files_prune(arena_printf(p->mem, "/proc/self/fd/%d", p->slot_fd), p->opts->data,
+                         WRITABLE_FILES_OBSOLETE, p->mem);
     int fd = writable_files_open(p->slot_fd, spec, m->source, p->mem);
     if (fd < 0 && errno == EINVAL) /* a subpath that only has the name of a single file */
         return narrow_to_subpath(p, m, spec->subpath);

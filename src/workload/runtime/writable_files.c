@@ -13,6 +13,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -20,6 +21,10 @@
 #define PREFIX        "@@"
 #define KEPT_MARKER   ".kept" /* next to an unpacked directory whose file the slot has */
 #define DIGEST_OFFSET (sizeof(PREFIX "0123456789abcdef.") - 1)
+
+#define TAR_BLOCK_BYTES    512
+#define TAR_SIZE_OFFSET    124
+#define COMPARED_BYTES_MAX (1 << 20) /* limits the cost of a periodic check */
 
 static const char *copy_name(const struct mount_spec *mount, struct arena *mem)
 {
@@ -140,7 +145,7 @@ static const char *next_copy(DIR *slot)
     return NULL;
 }
 
-static bool is_modified(int slot, const char *name, struct arena *mem)
+static bool was_touched(int slot, const char *name, struct arena *mem)
 {
     struct stat file, stamp;
 
@@ -149,17 +154,62 @@ static bool is_modified(int slot, const char *name, struct arena *mem)
            is_later(file.st_mtim, stamp.st_mtim) || is_later(stamp.st_mtim, file.st_mtim);
 }
 
-void writable_files_prune(int slot, const char *data, struct arena *mem)
+/* Reads the header of a tar archive with a single file. Returns the size of that file, or -1. */
+static off_t read_shipped_size(int archive)
 {
-    DIR *entries = opendir(arena_printf(mem, "/proc/self/fd/%d", slot));
+    char header[TAR_BLOCK_BYTES + 1] = {0};
+
+    if (read(archive, header, TAR_BLOCK_BYTES) != TAR_BLOCK_BYTES ||
+        strcmp(header, BLOB_SINGLE_FILE) != 0)
+        return -1;
+    return strtoll(header + TAR_SIZE_OFFSET, NULL, 8);
+}
+
+static bool has_shipped_contents(int slot, const char *name, int archive, off_t size)
+{
+    char live[8192], shipped[sizeof(live)];
+    int fd = beneath_open(slot, name, O_RDONLY, BENEATH_NO_LINKS);
+    ssize_t len;
+
+    if (fd < 0)
+        return false;
+    while ((len = read(fd, live, sizeof(live))) > 0 && read(archive, shipped, (size_t)len) == len &&
+           memcmp(live, shipped, (size_t)len) == 0)
+        size -= len;
+    close(fd);
+    return len == 0 && size == 0;
+}
+
+/* Entrypoints often write a file again without changing it, so the time decides only if the contents cannot. */
+static bool is_modified(int slot, const char *name, const char *data, struct arena *mem)
+{
+    int archive =
+        open(storage_blob_path(mem, data, bytes_str(name + DIGEST_OFFSET)), O_RDONLY | O_CLOEXEC);
+
+    if (archive < 0)
+        return was_touched(slot, name, mem);
+    off_t size = read_shipped_size(archive);
+    bool modified = size >= 0 && size <= COMPARED_BYTES_MAX
+                        ? !has_shipped_contents(slot, name, archive, size)
+                        : was_touched(slot, name, mem);
+
+    close(archive);
+    return modified;
+}
+
+void writable_files_prune(const char *dir, const char *data, enum writable_files_scope scope,
+                          struct arena *mem)
+{
+    DIR *entries = opendir(dir);
 
     if (!entries)
         return;
     for (const char *name; (name = next_copy(entries)) != NULL;) {
-        if (!is_modified(slot, name, mem) &&
-            access(storage_blob_path(mem, data, bytes_str(name + DIGEST_OFFSET)), F_OK) != 0 &&
-            unlinkat(slot, name, 0) == 0)
-            (void)unlinkat(slot, stamp_name(name, mem), 0);
+        if (scope == WRITABLE_FILES_OBSOLETE &&
+            access(storage_blob_path(mem, data, bytes_str(name + DIGEST_OFFSET)), F_OK) == 0)
+            continue;
+        if (!is_modified(dirfd(entries), name, data, mem) && unlinkat(dirfd(entries), name, 0) == 0)
+            (void)unlinkat(dirfd(entries), stamp_name(name, mem), 0);
     }
     closedir(entries);
 }
@@ -177,8 +227,8 @@ static struct bytes read_target(int slot, const char *name, struct arena *mem)
     return bytes_of(target, len > 0 ? (size_t)len : 0);
 }
 
-static uint32_t list_slot(const char *dir, struct modified_file *ret, uint32_t max,
-                          struct arena *mem)
+uint32_t writable_files_list_slot(const char *dir, const char *data, struct modified_file *ret,
+                                  uint32_t max, struct arena *mem)
 {
     DIR *entries = opendir(dir);
     uint32_t count = 0;
@@ -186,7 +236,7 @@ static uint32_t list_slot(const char *dir, struct modified_file *ret, uint32_t m
     if (!entries)
         return 0;
     for (const char *name; count < max && (name = next_copy(entries)) != NULL;) {
-        if (is_modified(dirfd(entries), name, mem))
+        if (is_modified(dirfd(entries), name, data, mem))
             ret[count++] =
                 (struct modified_file){.target = read_target(dirfd(entries), name, mem),
                                        .content = arena_bytes(mem, bytes_str(name + DIGEST_OFFSET)),
@@ -196,8 +246,8 @@ static uint32_t list_slot(const char *dir, struct modified_file *ret, uint32_t m
     return count;
 }
 
-uint32_t writable_files_list_modified(const char *service, struct modified_file *ret, uint32_t max,
-                                      struct arena *mem)
+uint32_t writable_files_list_service(const char *service, const char *data,
+                                     struct modified_file *ret, uint32_t max, struct arena *mem)
 {
     DIR *slots = opendir(service);
     uint32_t count = 0;
@@ -206,8 +256,8 @@ uint32_t writable_files_list_modified(const char *service, struct modified_file 
         return 0;
     for (const struct dirent *e; (e = readdir(slots)) != NULL;) {
         if (!strchr(e->d_name, '.')) /* neither retained nor incoming data */
-            count += list_slot(arena_printf(mem, "%s/%s", service, e->d_name), ret + count,
-                               max - count, mem);
+            count += writable_files_list_slot(arena_printf(mem, "%s/%s", service, e->d_name), data,
+                                              ret + count, max - count, mem);
     }
     closedir(slots);
     return count;

@@ -8,7 +8,9 @@
  *     @@HASH.DIGEST.shipped   contains that path, and has the modification time that the file was shipped with
  *
  * A version with another digest gets another copy, so nothing overwrites a modified file. `slot` is a descriptor of the
- * slot's directory.
+ * slot's directory, `dir` is its path, and `data` is the daemon's directory.
+ *
+ * A copy is modified if it differs from its blob. Above 1 MiB, or without the blob, its modification time decides.
  */
 #include "core/wire/wire.h"
 
@@ -16,12 +18,21 @@
 int writable_files_open(int slot, const struct mount_spec *mount, const char *unpacked,
                         struct arena *mem);
 
-/* Deletes the unmodified copies whose blobs have left the daemon's directory `data`: no version uses them. */
-void writable_files_prune(int slot, const char *data, struct arena *mem);
+enum writable_files_scope {
+    WRITABLE_FILES_OBSOLETE, /* those whose blobs are gone: no version uses them */
+    WRITABLE_FILES_ALL,      /* requires that no container of the slot is running or starting */
+};
 
-/* Stores the modified files of all slots in the directory of a service, at most `max`. Returns their number. */
-uint32_t writable_files_list_modified(const char *service, struct modified_file *ret, uint32_t max,
-                                      struct arena *mem);
+/* Deletes unmodified copies. */
+void writable_files_prune(const char *dir, const char *data, enum writable_files_scope scope,
+                          struct arena *mem);
+
+/* Stores the slot's modified files, at most `max`. Returns their number. */
+uint32_t writable_files_list_slot(const char *dir, const char *data, struct modified_file *ret,
+                                  uint32_t max, struct arena *mem);
+/* The same for all slots in the directory of a service. */
+uint32_t writable_files_list_service(const char *service, const char *data,
+                                     struct modified_file *ret, uint32_t max, struct arena *mem);
 
 /* Links the files of a container that version 0.3.0 started, which are in its writable layer, into its slot. Returns 1
  * if that fails, as it does across file systems. */

@@ -1,7 +1,9 @@
 #!/usr/bin/python3
 """No write to a bind mount of a Compose file is discarded silently, on two hosts."""
+import glob
 import os
 import pathlib
+import re
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
@@ -63,6 +65,19 @@ def a_sync_spares_live_data(cluster):
     expect("without an index", (p.inside("web", "cat /app/code /app/settings /db/rows"), replaced(cluster, "settings")), ("33B", ["A"]))
 
 
+def a_failed_release_names_the_synced_files(cluster):
+    """They stay, and the host has the ones that they replaced."""
+    p = Project(cluster, "blog", """services:
+  web: {<<: *base, volumes: [./app:/app]}
+  broken: {<<: *base, command: [sh, -c, exit 3], restart: "no", healthcheck: {test: exit 1}, profiles: [broken]}
+""")
+    write(p, {"app/page": "old"})
+    p.kith("deploy")
+    write(p, {"app/page": "new"})
+    found = re.search(r"replaced are in \S+:data/(\S+)/{previous", p.kith("deploy", "--sync", "app", "--profile", "broken", status=1))
+    expect("the replaced file", found and [path.read_text() for path in on_disk(cluster, found[1] + "/previous/*/page")], ["old"])
+
+
 def services_see_the_same_files(cluster):
     """A read-only parent shows a volume that is absent locally, and any user can write to a shared tmpfs."""
     p = Project(cluster, "store", """services:
@@ -78,16 +93,21 @@ volumes: {sockets: {driver_opts: {type: tmpfs, device: tmpfs}}}
     expect("the next plan", p.plan(), dict.fromkeys(("db", "backup"), ("unchanged", [])))
 
 
-def a_file_that_stays_behind_is_reported(cluster):
-    """The previous host of a replica keeps its modified file, and says where."""
-    p = Project(cluster, "proxy", "services: {app: {<<: *base, volumes: [./conf:/conf]}}")
+def a_modified_file_follows_its_replica(cluster):
+    """A drain moves it, `kith down` keeps it, and --volumes deletes all copies, including one that is modified at the last moment."""
+    p = Project(cluster, "proxy", "services: {app: &app {<<: *base, volumes: [./conf:/conf]}, late: *app, reader: *app}")
     write(p, {"conf": "shipped"})
     p.kith("deploy")
     p.inside("app", "printf edited >/conf")
-    host = next(peer for peer in cluster.peers if peer.name == p.running("app")[0]["node_name"])
-    p.kith("drain", host.name)
-    wait("the event", lambda: "continues without its writes to /conf" in str(host.ask("events")), 120)
-    wait("the warning", lambda: "writes to /conf are saved on " + host.name in piped(p, "deploy", "--dry-run")[2], 120)
+    p.kith("drain", p.running("app")[0]["node_name"], "--wait")
+    wait("one directory", lambda: len(cluster.peers[0].ask("data")) == 1, 120)
+    wait("the alert", lambda: "replica-pinned" in cluster.peers[0].kith("alerts", check=False).stdout, 120)
+    p.kith("down")
+    p.kith("deploy")
+    expect("the file", p.inside("app", "cat /conf"), "edited")
+    p.inside("late", "printf edited >/conf")
+    p.kith("down", "--volumes")
+    wait("no copies", lambda: not glob.glob(cluster.folder + "/*/data/proxy*/*/@@*"), 120)
 
 
 def main():
@@ -97,8 +117,8 @@ def main():
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"]})
         cluster.start()
         cluster.wait_alive(60)
-        return story(*on(cluster, a_file_that_stays_behind_is_reported, files_keep_their_writes, a_sync_spares_live_data,
-                         services_see_the_same_files))
+        return story(*on(cluster, a_modified_file_follows_its_replica, files_keep_their_writes, a_sync_spares_live_data,
+                         a_failed_release_names_the_synced_files, services_see_the_same_files))
 
 
 if __name__ == "__main__":

@@ -61,8 +61,7 @@ static int pack_local_files(struct kith *k, struct deploy_state *d)
     k->uploads.has_old_hosts = d->options.mounts.has_old_hosts;
     if (upload_keep_seeds(&k->uploads, &k->conn))
         return KITH_FAILED;
-    return mount_survey_run(&k->conn, &d->project, &d->options.mounts, &k->uploads, &d->services,
-                            &d->mem);
+    return mount_survey_run(&k->conn, &d->options.mounts, &k->uploads, &d->services, &d->mem);
 }
 
 static int prepare_deployment(struct kith *k, struct deploy_state *d)

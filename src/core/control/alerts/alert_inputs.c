@@ -13,6 +13,7 @@
 #include "core/control/placement/data_risks.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
 #include "core/control/stacks/release_rows.h"
@@ -25,7 +26,7 @@
 
 #define FIXED_ONE 1000u /* the value 1; metric values are in thousandths */
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
-#define METRICS_PER_SERVICE   12u
+#define METRICS_PER_SERVICE   13u
 #define METRICS_PER_DAEMON    9u
 #define METRICS_PER_VOLUME    3u
 #define METRICS_PER_BUS       1u
@@ -175,6 +176,24 @@ static void collect_backups(struct metric_batch *out, const struct catalog *c, c
                METRIC_UNIT_COUNT);
 }
 
+static void collect_pinned_slots(struct metric_batch *out, const struct catalog *c,
+                                 const struct service *s)
+{
+    struct placement *p;
+    uint64_t count = 0;
+
+    if (!slot_data_may_pin(c, service_spec(c, s)))
+        return;
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    {
+        count += service_wants_slot(c, s, &p->slot) && slot_data_is_pinned(c, p);
+    }
+    if (count)
+        add_metric(out,
+                   arena_printf(out->mem, "service/" BYTES_FMT "/pinned", BYTES_ARG(s->row.name)),
+                   count * FIXED_ONE, METRIC_UNIT_COUNT);
+}
+
 static void collect_services(struct metric_batch *out, const struct catalog *c,
                              const struct turn *t)
 {
@@ -190,6 +209,7 @@ static void collect_services(struct metric_batch *out, const struct catalog *c,
             collect_job(out, c, s);
         } else {
             collect_service(out, c, s);
+            collect_pinned_slots(out, c, s);
             collect_canary(out, c, t->state, s);
             collect_certificates(out, c, t, s);
         }

@@ -195,6 +195,12 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("the volume {subject} is unavailable, and has not failed over"),
      .advice = TEXT(
          "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith volume move --empty` and `kith restore` with a backup.")},
+    {.name = TEXT("replica-pinned"),
+     .series = TEXT("service/*/pinned"),
+     .condition = TEXT("service/*/pinned > 0"),
+     .summary = TEXT("service {subject} has written to a mounted file, and no longer fails over"),
+     .advice = TEXT(
+         "`kith deploy --dry-run` names the file. Accept this with `x-kith: {data: state}`, or declare the writes disposable with `x-kith: {data: cache}`.")},
     {.name = TEXT("shared-user"),
      .series = TEXT("service/*/shared_user"),
      .condition = TEXT("service/*/shared_user > 0"),

@@ -9,6 +9,7 @@
 #include "core/control/commands/validate_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/pki/sealed.h"
 #include "core/wire/image_reference.h"
@@ -554,6 +555,12 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
     }
 }
 
+static bool returns_to_data(const struct cmd_txn *cmd, const struct service_spec *spec)
+{
+    return (spec->data == DATA_KIND_PERSISTENT && !spec->every_host) ||
+           slot_data_may_pin(&cmd->control->context.catalog, spec);
+}
+
 void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
                          const struct service_spec *spec)
 {
@@ -565,7 +572,7 @@ void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
         stack_row_put(&cmd->control->context, cmd->turn, STACK_ITSELF, spec->stack.name,
                       &(struct stack_row){.name = spec->stack.name, .id = spec->stack.id});
     write_ownership(cmd, spec);
-    if (spec->data == DATA_KIND_PERSISTENT && !spec->every_host)
+    if (returns_to_data(cmd, spec))
         bind_slots_to_data(cmd, id, spec);
 }
 
@@ -575,8 +582,7 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_d
         const struct service_spec *spec = &d->request.specs[k];
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (spec->stack.name.len && spec->data == DATA_KIND_PERSISTENT && !spec->every_host && s &&
-            !service_first_placement(s))
+        if (spec->stack.name.len && returns_to_data(cmd, spec) && s && !service_first_placement(s))
             bind_slots_to_data(cmd, &cmd->services[k], spec);
     }
     if (!d->request.deployment)

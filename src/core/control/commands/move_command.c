@@ -91,7 +91,9 @@ static bool resolve_movable_slot(struct cmd_txn *cmd, const struct change *reque
         return refuse_move(cmd, request->service,
                            "that slot has no host yet: `kith why` shows the reason");
     m->data = slot_data_locate(&cmd->control->context.catalog, m->placement);
-    m->has_data = slot_data_is_tracked(service_spec(&cmd->control->context.catalog, m->service));
+    m->has_data = slot_data_follows_slot(&cmd->control->context.catalog,
+                                         service_spec(&cmd->control->context.catalog, m->service),
+                                         m->placement);
     return true;
 }
 

@@ -12,7 +12,6 @@
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/stack_contents.h"
-#include "core/wire/mount_traits.h"
 
 bool new_version_specs_equal(const struct service_spec *a, const struct service_spec *b)
 {
@@ -193,8 +192,7 @@ bool new_version_keep_protection(const struct catalog *c, struct service_spec *s
         kept.backup = settings.backup;
     if (settings.copies && (!spec->copies || settings.copies->count >= spec->copies->count))
         kept.copies = settings.copies;
-    if (mount_has_writable_file(spec) && from->data == DATA_KIND_PERSISTENT)
-        kept.data = DATA_KIND_PERSISTENT; /* a deploy has found the file modified */
+    kept.disposable_files = spec->disposable_files && from->disposable_files;
     bool changes = !new_version_specs_equal(&kept, spec) &&
                    validate_volumes(c, &(struct apply){.specs = &kept, .specs_n = 1}, &why);
 

@@ -3,6 +3,7 @@
 #include "core/control/common/context.h"
 #include "core/control/placement/slot_data.h"
 #include "core/state/journal.h"
+#include "core/wire/mount_traits.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -68,8 +69,9 @@ void data_dirs_prepare_start(const struct context *c, const struct local_instanc
 {
     const struct placement *p = local_own_placement(c, i);
 
-    run->has_lineage = slot_data_is_tracked(i->spec);
-    run->require_lineage = i->spec->data == DATA_KIND_PERSISTENT;
+    run->require_lineage =
+        i->spec->data == DATA_KIND_PERSISTENT || slot_data_is_pinned(&c->catalog, p);
+    run->has_lineage = run->require_lineage || slot_data_is_tracked(i->spec);
     const struct volume *volume = slot_data_find_volume(&c->catalog, p);
 
     if (volume) {
@@ -202,7 +204,8 @@ void data_dirs_retain(struct local_instances *locals, struct context *c, struct 
                BYTES_ARG(row.service), BYTES_ARG(row.slot), ulid_text(data).s);
     if (members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
         write_row(c, t, data, &row);
-        if (spec->data == DATA_KIND_CACHE)
+        if (spec->data == DATA_KIND_CACHE &&
+            (spec->disposable_files || !mount_has_writable_file(spec)))
             drop_older_caches(c, t, &row);
         if (data_dirs_are_dropped(t, data)) /* dropped while this host still considered it in use */
             data_dirs_drop(locals, c, t, data);
@@ -227,9 +230,11 @@ static bool is_data_superseded(const struct context *c, const struct local_insta
 {
     const struct placement *p = local_slot_placement(c, i);
     struct data_location location = slot_data_locate(&c->catalog, p);
+    /* A slot that continues with unmodified shipped files has no lineage. */
+    bool is_known = !ulid_is_zero(&location.lineage) || !slot_data_is_tracked(i->spec);
 
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&location.node) &&
-           !ulid_equal(&location.node, &c->self) && !ulid_is_zero(&location.lineage) &&
+           !ulid_equal(&location.node, &c->self) && is_known &&
            !ulid_equal(&location.lineage, &i->data_lineage);
 }
 

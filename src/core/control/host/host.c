@@ -7,6 +7,7 @@
 #include "core/control/host/exit_policy.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/file_templates.h"
+#include "core/control/host/file_watch.h"
 #include "core/control/host/host_preempt.h"
 #include "core/control/host/instance_deps.h"
 #include "core/control/host/lease.h"
@@ -16,7 +17,6 @@
 #include "core/control/host/local_secrets.h"
 #include "core/control/host/log_source.h"
 #include "core/control/host/mesh_use.h"
-#include "core/control/host/mount_inspection.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/rolling_update.h"
@@ -27,6 +27,7 @@
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/run_grants.h"
+#include "core/wire/mount_traits.h"
 #include "lib/base/plant.h"
 
 /* What the host must do with an instance. */
@@ -47,6 +48,11 @@ static bool is_surplus(const struct context *c, const struct service *s,
     return (!p || ulid_is_zero(&p->row.node)) && !service_wants_slot(&c->catalog, s, &i->slot);
 }
 
+static bool is_stateful(const struct context *c, const struct local_instance *i)
+{
+    return spec_is_stateful(i->spec) || slot_data_is_pinned(&c->catalog, local_own_placement(c, i));
+}
+
 /* On a leaving host: whether another host can take the slot over before the instance stops. That is impossible for a
  * slot with local data or a per-host slot. */
 static bool can_hand_over(const struct context *c, const struct service *s,
@@ -54,7 +60,7 @@ static bool can_hand_over(const struct context *c, const struct service *s,
 {
     return i->phase == PHASE_UP && i->state == INSTANCE_STATE_RUNNING && s &&
            service_is_active(&c->catalog, s) && service_wants_slot(&c->catalog, s, &i->slot) &&
-           i->slot.len == SLOT_ORDINAL_LEN && !spec_is_stateful(i->spec) &&
+           i->slot.len == SLOT_ORDINAL_LEN && !is_stateful(c, i) &&
            members_alive_count(c->catalog.members) > 1 &&
            now_us < c->leaving_since_us + HOST_HANDOVER_TIMEOUT;
 }
@@ -204,7 +210,7 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
     const struct members *members = c->catalog.members;
     kith_time until_us = c->started_us + HOST_CATCH_UP_TIMEOUT;
 
-    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !spec_is_stateful(i->spec) ||
+    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !is_stateful(c, i) ||
         members_alive_count(members) + members_dead_count(members) <= 1)
         return false;
     *at_us = kith_time_min(*at_us, until_us);
@@ -235,7 +241,8 @@ static void try_start_instance(struct scheduler *scheduler, struct local_instanc
         local_instance_load_version(t, i, &previous_version);
         i->on_fallback = true;
     }
-    if (!i->spec || volume_mounts_must_wait(locals, c, t, i) ||
+    if (!i->spec || file_watch_blocks_start(locals, i) ||
+        volume_mounts_must_wait(locals, c, t, i) ||
         !instance_deps_are_met(&scheduler->lost_hosts, c, t, i, at_us) ||
         mesh_use_must_wait(c, t, i, at_us))
         return;
@@ -345,7 +352,8 @@ static void reconcile_running(struct context *c, struct turn *t, struct local_in
         return;
     switch (rolling_update_decide(c, t, i, &why, at_us)) {
     case ROLLING_REPLACE:
-        set_being_replaced(c, t, i, true);
+        if (!i->being_replaced && file_watch_allows_leaving(c, t, i))
+            set_being_replaced(c, t, i, true);
         break;
     case ROLLING_RESTART:
         if (!can_start_new_version(c, t, i, at_us))
@@ -432,7 +440,8 @@ static bool has_leftover_data(const struct context *c, const struct local_instan
 {
     const struct placement *p = local_slot_placement(c, i);
 
-    return !ulid_is_zero(&i->data_lineage) && slot_data_is_tracked(i->spec) && p &&
+    return !ulid_is_zero(&i->data_lineage) &&
+           (slot_data_is_tracked(i->spec) || mount_has_writable_file(i->spec)) && p &&
            !ulid_is_zero(&p->row.node);
 }
 
@@ -444,7 +453,7 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
     kith_time until_us = i->ended_us + HOST_RECORD_TTL;
 
     if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_own_placement(c, i) ||
-        i->lease.releasing || c->leaving ||
+        i->lease.releasing || i->files.awaited || c->leaving ||
         (s && s->has_row &&
          (local_job_is_in_history(locals, i) || local_job_has_unused_grant(locals, c, t, i) ||
           local_migration_was_last_holder(t, i) || has_leftover_data(c, i))))
@@ -470,7 +479,8 @@ static void update_replacement_request(struct context *c, struct turn *t, struct
 {
     bool leaving = (c->leaving && !c->halting) || slot_handover_is_leaving(c, i);
 
-    if (i->needs_replacement == leaving || i->scheduled_run_ms)
+    if (i->needs_replacement == leaving || i->scheduled_run_ms ||
+        (leaving && !file_watch_allows_leaving(c, t, i)))
         return;
     i->needs_replacement = leaving;
     local_instance_publish(c, t, i);
@@ -528,14 +538,13 @@ static enum instance_goal reconcile_instance(struct scheduler *scheduler,
 static bool process_instance(struct scheduler *scheduler, struct local_instances *locals,
                              struct context *c, struct turn *t, struct local_instance *i)
 {
-    kith_time at_us = KITH_NEVER;
+    kith_time at_us = file_watch_tick(locals, c, t, i);
     enum instance_goal goal = reconcile_instance(scheduler, locals, c, t, i, &at_us);
 
     local_job_report_skipped(locals, c, t, i);
     if (retire_instance(locals, c, t, i, &at_us))
         return false;
     data_dirs_tick(locals, c, t, i, &at_us);
-    mount_inspection_tick(c, t, i);
     at_us = kith_time_min(at_us, exit_policy_tick(c, t, i));
     at_us = kith_time_min(at_us, disk_limit_tick(t, i));
     lifecycle_tick(c, t, i);

@@ -198,7 +198,7 @@ static void encode_row(struct buf *out, const struct context *c, const struct lo
         .service = i->service,
         .slot = slot_bytes(&i->slot),
         .spec = i->spec_id,
-        .state = i->state,
+        .state = file_watch_delays_stop(i) ? INSTANCE_STATE_STOPPING : i->state,
         .addr = advertised,
         .bind_addr = bytes_equal(bound, advertised) ? (struct bytes){0} : bound,
         .ports = i->ports,

@@ -10,6 +10,7 @@
  */
 #include "core/control/host/backoff.h"
 #include "core/control/host/check_log.h"
+#include "core/control/host/file_watch.h"
 #include "core/control/host/health.h"
 #include "core/control/host/listen_wait.h"
 #include "core/control/host/ports.h"
@@ -221,7 +222,7 @@ struct local_instance {
     uint64_t reported_hash; /* hash of that reason */
     uint32_t failed_checks; /* failed checks at that time */
     struct disk_usage_poll disk;
-    uint64_t inspection_id; /* see mount_inspection.h; 0: none was started */
+    struct file_watch files;
     struct step_down step_down;
     struct listen_wait listening;
     struct preflight_state preflight;

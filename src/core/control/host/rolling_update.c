@@ -349,9 +349,9 @@ static bool may_overlap(const struct context *c, const struct service *s,
     return i->state == INSTANCE_STATE_RUNNING && !i->previous_addr && !service_is_per_host(s) &&
            has_no_port_conflict(i->spec, next->order) && has_no_port_conflict(next, next->order) &&
            may_start_first(c, s, i, next) && !next->distinct_hosts &&
-           !slot_data_is_tracked(i->spec) && !slot_data_is_tracked(next) &&
-           i->spec->partition == PARTITION_AVAILABLE && next->partition == PARTITION_AVAILABLE &&
-           !is_known_by_address(&c->catalog, s);
+           !slot_data_follows_slot(&c->catalog, i->spec, local_own_placement(c, i)) &&
+           !slot_data_is_tracked(next) && i->spec->partition == PARTITION_AVAILABLE &&
+           next->partition == PARTITION_AVAILABLE && !is_known_by_address(&c->catalog, s);
 }
 
 /* Whether there is still time for a replacement to be placed. */

@@ -22,7 +22,8 @@ bool slot_handover_is_leaving(const struct context *c, const struct local_instan
         name_refs_is_migration(&c->catalog, catalog_get(&c->catalog, &i->service)))
         return false; /* a drain lets it finish, or it would run again elsewhere */
     return (is_moving_away(c, p) || drains_has(&c->drains, &c->self)) && i->spec &&
-           !spec_is_stateful(i->spec) && i->slot.len != SLOT_NODE_LEN;
+           !spec_is_stateful(i->spec) && !slot_data_is_pinned(&c->catalog, p) &&
+           i->slot.len != SLOT_NODE_LEN;
 }
 
 /* Passing this host as `to` ends or cancels the move. */
@@ -72,10 +73,11 @@ static void follow_volume(struct context *c, struct turn *t, const struct local_
 void slot_handover_plan_move(struct scheduler *scheduler, struct context *c, struct turn *t,
                              struct local_instance *i, kith_time *at_us)
 {
-    const struct placement *p = slot_data_is_tracked(i->spec) && i->slot.len != SLOT_NODE_LEN
-                                    ? local_own_placement(c, i)
-                                    : NULL;
-    const struct volume *pinning_volume = p ? volumes_find_pinning(&c->catalog, i->spec) : NULL;
+    const struct placement *p = i->slot.len != SLOT_NODE_LEN ? local_own_placement(c, i) : NULL;
+
+    if (!p || !slot_data_follows_slot(&c->catalog, i->spec, p))
+        return;
+    const struct volume *pinning_volume = volumes_find_pinning(&c->catalog, i->spec);
     struct ulid to;
 
     if (slot_data_find_volume(&c->catalog, p)) {
@@ -88,13 +90,13 @@ void slot_handover_plan_move(struct scheduler *scheduler, struct context *c, str
         follow_volume(c, t, i, p, pinning_volume);
         return;
     }
-    if (p && !ulid_is_zero(&p->row.previous_node)) {
+    if (!ulid_is_zero(&p->row.previous_node)) {
         confirm_or_move_back(c, t, i, p);
         return;
     }
     /* Only a drain is left as a reason to move. It skips slots that have moved back, keep state in a host path, have
      * no process, or already have a live target. */
-    if (!p || !drains_has(&c->drains, &c->self) || p->row.moved_back ||
+    if (!drains_has(&c->drains, &c->self) || p->row.moved_back ||
         slot_data_find_host_path(i->spec) || !instance_state_has_process(i->state) ||
         (is_moving_away(c, p) && node_is_alive(&c->catalog, &p->row.move_to)))
         return;

@@ -177,7 +177,7 @@ static bool is_moving_here(const struct context *c, const struct placement *p)
 
     return s && s->has_row && (s->is_job || !ulid_is_zero(&p->row.node)) && !c->leaving &&
            !c->halting && service_is_active(&c->catalog, s) &&
-           slot_data_is_tracked(service_spec(&c->catalog, s)) &&
+           slot_data_follows_slot(&c->catalog, service_spec(&c->catalog, s), p) &&
            !slot_data_find_volume(&c->catalog, p);
 }
 

@@ -192,7 +192,7 @@ static bool has_slot_data(const struct context *c, const struct local_instance *
     const struct placement *p = local_own_placement(c, i);
     struct data_location data = slot_data_locate(&c->catalog, p);
 
-    return p && !i->scheduled_run_ms && slot_data_is_tracked(i->spec) &&
+    return p && !i->scheduled_run_ms && slot_data_follows_slot(&c->catalog, i->spec, p) &&
            ulid_equal(&data.node, &c->self);
 }
 

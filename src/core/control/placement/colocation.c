@@ -56,7 +56,7 @@ static bool count_data_host(const struct affinity_pass *pass, const struct servi
                      : other->has_count ? other->count.count
                                         : other->spec_count.count;
 
-    if (!slot_data_is_tracked(service_spec(c, other)) || p->slot.len == SLOT_NODE_LEN ||
+    if (!slot_data_follows_slot(c, service_spec(c, other), p) || p->slot.len == SLOT_NODE_LEN ||
         slot_number(&p->slot) >= count)
         return false;
     struct data_location data = slot_data_locate(c, p);

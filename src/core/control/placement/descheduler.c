@@ -120,7 +120,7 @@ static bool is_unplaced(const struct catalog *c, const struct service *s)
 
         if ((i && (instance_is_done(i) || instance_is_healthy(c, i))) ||
             node_is_restarting(c, &p->row.node) ||
-            (slot_data_is_tracked(service_spec(c, s)) && !ulid_is_zero(&data.node)))
+            (slot_data_follows_slot(c, service_spec(c, s), p) && !ulid_is_zero(&data.node)))
             return false;
     }
     return !s->is_job && !service_is_per_host(s) && service_desired_count(c, s) &&

@@ -112,6 +112,8 @@ static void find_best_move(struct context *c, struct ranking *ranking, struct se
     {
         const struct ranked_host *from = NULL;
 
+        if (slot_data_is_pinned(&c->catalog, p))
+            continue;
         for (size_t k = 0; k < ranking->count && !from; k++)
             from = ulid_equal(&ranking->hosts[k].node, &p->row.node) ? &ranking->hosts[k] : NULL;
         for (size_t k = 0; k < ranking->count && from; k++) {

@@ -1,10 +1,43 @@
 #include "core/control/placement/slot_data.h"
 
 #include "core/control/services/references.h"
+#include "core/wire/mount_traits.h"
 
 bool slot_data_is_tracked(const struct service_spec *spec)
 {
     return spec && (spec->data == DATA_KIND_PERSISTENT || spec_uses_variable(spec, "data"));
+}
+
+bool slot_data_may_pin(const struct catalog *c, const struct service_spec *spec)
+{
+    if (!spec || !mount_has_writable_file(spec) || !spec->stack.name.len ||
+        spec->disposable_files || spec->every_host || spec->job.kind != JOB_KIND_NONE ||
+        slot_data_is_tracked(spec))
+        return false;
+    const struct volume *volume = volumes_find_pinning(c, spec);
+
+    /* A file must not prevent the failover that standby copies are for. */
+    return !(spec->copies && spec->copies->count) && !(volume && volume->pool.standbys_n) &&
+           members_feature_level(c->members) >= FEATURE_MOUNTS;
+}
+
+bool slot_data_is_pinned(const struct catalog *c, const struct placement *p)
+{
+    const struct service *s = p ? catalog_get(c, &p->service) : NULL;
+
+    if (!s || !s->has_row || !slot_data_may_pin(c, service_spec(c, s)))
+        return false;
+    struct data_location data = slot_data_locate_placed(c, p);
+
+    /* It stays pinned after `kith move --empty`, so that it never starts from an abandoned copy. */
+    return !ulid_is_zero(&data.lineage) || !ulid_is_zero(&p->row.lineage);
+}
+
+bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *spec,
+                            const struct placement *p)
+{
+    return slot_data_is_tracked(spec) ||
+           (mount_has_writable_file(spec) && slot_data_is_pinned(c, p));
 }
 
 bool spec_is_stateful(const struct service_spec *spec)
@@ -97,7 +130,7 @@ static bool is_slot_bound(const struct catalog *c, const struct lost_hosts *lost
     *ret = previous->row.node;
     if (spec->partition == PARTITION_OWNER && waits_for_owner(c, previous))
         return true;
-    if (spec->data != DATA_KIND_PERSISTENT)
+    if (spec->data != DATA_KIND_PERSISTENT && !slot_data_is_pinned(c, previous))
         return false;
     *ret = slot_data_locate(c, previous).node;
     return !ulid_is_zero(ret) &&
@@ -143,7 +176,7 @@ void slot_data_fill_placement(const struct catalog *c, const struct service *s,
 {
     struct data_location current = slot_data_locate(c, previous);
 
-    if (!previous || !slot_data_is_tracked(service_spec(c, s)))
+    if (!previous || !slot_data_follows_slot(c, service_spec(c, s), previous))
         return;
     row->previous_lineage = previous->row.previous_lineage;
     if (!ulid_is_zero(&row->node) && adopt_instance_data(c, row)) {

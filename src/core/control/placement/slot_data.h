@@ -18,7 +18,8 @@
  * Otherwise a slot is bound to the host of its named volumes, if it has any (catalog/volumes.h). While its data
  * directory is itself a volume (storage/directory_volumes.h), that volume determines where the data is.
  *
- * Lineages are tracked only for services with `data: state` or ${data}.
+ * Lineages are tracked for services with `data: state` or ${data}. A slot of another service gets one when it modifies
+ * a shipped file (host/file_watch.h). That slot is then pinned: it waits and moves as with `data: state`.
  */
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
@@ -32,6 +33,14 @@ struct data_location {
 
 /* Whether the service's slots have a data directory whose lineage is tracked. */
 bool slot_data_is_tracked(const struct service_spec *spec);
+
+/* Whether a modified shipped file would pin a slot of the service, which may be NULL. */
+bool slot_data_may_pin(const struct catalog *c, const struct service_spec *spec);
+/* Whether one has pinned this slot. `p` may be NULL. */
+bool slot_data_is_pinned(const struct catalog *c, const struct placement *p);
+/* Whether the slot's directory moves with it: `spec` is tracked, or the slot is pinned. */
+bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *spec,
+                            const struct placement *p);
 
 /* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
 bool spec_is_stateful(const struct service_spec *spec);

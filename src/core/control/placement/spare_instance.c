@@ -1,6 +1,7 @@
 #include "core/control/placement/spare_instance.h"
 
 #include "core/control/placement/slot_data.h"
+#include "core/wire/mount_traits.h"
 
 /* Whether the instance is healthy and could take over any numbered slot. */
 static bool is_reassignable(const struct catalog *c, const struct instance *i)
@@ -41,7 +42,7 @@ const struct instance *spare_instance_find(const struct catalog *c, const struct
     const struct instance *i;
 
     if (spec_uses_variable(spec, "slot") || spec_is_stateful(spec) ||
-        (spec && spec->partition != PARTITION_AVAILABLE))
+        mount_has_writable_file(spec) || (spec && spec->partition != PARTITION_AVAILABLE))
         return NULL;
     if (from)
         return first_reassignable(c, s, from);

@@ -110,7 +110,8 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
             BYTES_ARG(volume->name));
         return true;
     }
-    if (service_spec(&c->catalog, s)->data != DATA_KIND_PERSISTENT) {
+    if (service_spec(&c->catalog, s)->data != DATA_KIND_PERSISTENT &&
+        !slot_data_is_pinned(&c->catalog, p)) {
         buf_printf(
             text,
             "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith forget " BYTES_FMT

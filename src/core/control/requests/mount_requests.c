@@ -2,7 +2,6 @@
 
 #include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
-#include "core/control/host/mount_inspection.h"
 #include "core/control/stacks/stack_rows.h"
 
 /* An inspection's number is the id of its host_query ORed with these flags. backup_requests.c uses the higher bits. */
@@ -43,6 +42,22 @@ static struct bytes find_directory(const struct context *c, const struct turn *t
     return stack_data_name(spec->name, &stack.id, mem);
 }
 
+static void start_inspection(struct turn *t, uint64_t number, struct bytes directory,
+                             const struct container_spec *container)
+{
+    struct buf encoded = {0};
+
+    run_intent_encode(&encoded, &(struct run_intent){.container = *container});
+    effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
+                                         .move_data = {.number = number,
+                                                       .pass = DATA_PASS_INSPECT,
+                                                       .service = directory,
+                                                       .slot = bytes_str("0"),
+                                                       .user = bytes_str("root"),
+                                                       .probe = buf_bytes(&encoded)}});
+    buf_deinit(&encoded);
+}
+
 void mount_requests_inspect(struct host_queries *queries, struct context *c, struct turn *t,
                             const struct incoming *in, bool forwarded)
 {
@@ -60,7 +75,7 @@ void mount_requests_inspect(struct host_queries *queries, struct context *c, str
         send_report(t, &query, &(struct mount_report){0});
     else if (host_query_route_host(queries, c, t, in, &query, &request.node, WIRE_INSPECT_MOUNTS) &&
              host_query_register(queries, c, t, &query))
-        mount_inspection_start(
+        start_inspection(
             t, query.id | INSPECTS_MOUNTS | (is_eligible(c, request.spec) ? IS_ELIGIBLE : 0),
             find_directory(c, t, request.spec, &mem), &request.spec->container);
     arena_deinit(&mem);

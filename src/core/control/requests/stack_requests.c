@@ -97,16 +97,15 @@ static struct bytes find_refusal(const struct stack_listing *l, const struct ser
 /* Returns a host that has data of the service and is down, or NULL. */
 static const struct ulid *find_down_data_host(const struct catalog *c, const struct service *s)
 {
+    bool stateful = spec_is_stateful(service_spec(c, s));
     struct placement *p;
 
-    if (!spec_is_stateful(service_spec(c, s)))
-        return NULL;
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         const struct ulid *node = &p->row.node;
 
         if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_is_alive(c, node) &&
-            !node_is_restarting(c, node))
+            !node_is_restarting(c, node) && (stateful || slot_data_is_pinned(c, p)))
             return node;
     }
     return NULL;

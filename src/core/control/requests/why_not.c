@@ -101,7 +101,7 @@ static void explain_binding(struct text_reply *l, const struct context *c,
                        BYTES_ARG(host));
         return;
     }
-    if (spec->data != DATA_KIND_PERSISTENT) {
+    if (spec->data != DATA_KIND_PERSISTENT && !slot_data_is_pinned(&c->catalog, eval->previous)) {
         text_reply_add(l,
                        "slot %s waits for " BYTES_FMT
                        ", which may still run it: with `partition: owner` no other host starts it",

@@ -152,6 +152,7 @@ accepted("service_spec: env", "plain", env={"KITH_CHECK_MOUNTS": "@B_PID@", "HOM
 accepted("service_spec: files; file_spec: text mode signal command", "plain",
          files={"one": {"text": "${data}/../b-shop", "mode": "0777", "reload": "HUP"}, "two": {"text": "x", "reload": peek("reload")}})
 accepted("secret_use: variable file", "plain", secrets={"PASSWORD": {"file": "a-password"}})
+refused("service_spec: disposable_files", "disposable_files", "cold", disposable_files=True)  # only Compose sets it
 accepted("service_spec: data data_wait_ms", "plain", data={"state": "1s"})
 accepted("service_spec: wants on_change", "plain", wants=["b-shop"], on_change="ignore")
 accepted("service_spec: tags meta", "plain", tags=["v1", "b-shop"], meta={"kith-host": "h1", "compose.project": "b"})

@@ -57,6 +57,7 @@ unit_modules = [
     'host/ports',
     'host/rebind',
     'host/file_templates',
+    'host/file_watch',
     'host/backoff',
     'host/rolling_update',
     'https/acme_orders',
@@ -104,8 +105,8 @@ unit_modules = [
     'storage/volumes',
     'telemetry/telemetry_agent',
 ]
-unit_wraps = {'removal': ['table_next']}
-unit_deps = [kith_sim_dep]
+unit_wraps = {'removal': ['table_next'], 'file_watch': ['file_watch_tick', 'sim_data_dirs_on_start']}
+unit_deps = [kith_sim_dep, kith_daemon_dep]
 unit_sources = files(
     'copy_cluster.c',
     'lease_timers.c',

@@ -503,6 +503,8 @@ static void apply_plan(struct node *n, const struct network_plan *plan)
 
 void shell_do(struct node *n, const struct effect *e)
 {
+    if (n->world->on_effect && n->world->on_effect(n, e))
+        return;
     switch (e->kind) {
     case EFFECT_ACME:
         if (n->world->on_acme)

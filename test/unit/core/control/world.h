@@ -109,7 +109,8 @@ struct world {
     const char *bad_path;       /* checks of it fail everywhere; NULL: none */
     uint16_t taken_port;        /* on every host by somebody else; 0: none */
     struct network_range range; /* of hosts that start from now on; zero: the default */
-    void (*on_acme)(struct node *n, const struct effect_acme *task);  /* may be NULL */
+    void (*on_acme)(struct node *n, const struct effect_acme *task); /* may be NULL */
+    bool (*on_effect)(struct node *n, const struct effect *e); /* true: handled; may be NULL */
     void (*on_plan)(struct node *n, const struct network_plan *plan); /* may be NULL */
     struct {
         char service[32];

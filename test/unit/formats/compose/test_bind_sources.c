@@ -124,9 +124,13 @@ static void a_file_keeps_its_kind_of_mount(void **state)
             assert_int_equal(mount_at(0, "/a").kind,
                              is_database ? MOUNT_KIND_VOLUME : MOUNT_KIND_CONTENT);
             assert_int_equal(h.last.specs->data, DATA_KIND_CACHE);
+            assert_false(h.last.specs->disposable_files);
             h.file.is_database = !is_database;
         }
     }
+    reset_history(state);
+    deploy("services: {a: {image: a, volumes: [./a.conf:/a], x-kith: {data: cache}}}");
+    assert_true(h.last.specs->disposable_files);
 }
 
 static void only_a_new_secret_gets_the_mode_of_its_file(void **state)
