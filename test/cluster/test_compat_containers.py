@@ -3,6 +3,7 @@
 import functools
 import glob
 import os
+import pathlib
 import subprocess
 import sys
 
@@ -10,6 +11,18 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
 from cluster import ROOT, Cluster, expect, finish, story  # noqa: E402
+
+
+def check_releases_and_mounts(peer, site):
+    """Without its index, the sync would replace the settings."""
+    expect("the releases", sorted((r["release"], r["state"]) for r in peer.ask("releases", "sample")), [("1", "replaced"), ("2", "live")])
+    (site / "code").write_text("synced")
+    (index,) = pathlib.Path(peer.data).glob("data/_volumes/*/index")
+    subprocess.run(["tar", "-C", site, "-cf", f"{site}.tar", "."], check=True)
+    subprocess.run([os.path.join(peer.cluster.build, "kith-run"), "sync", f"{site}.tar", index.parent], check=True)
+    peer.kith("release", "rollback", "-p", "sample", "1", timeout=90)
+    found = peer.kith("exec", "sample-app", "--", "/busybox", "sh", "-c", "echo $RELEASE; /busybox grep -h . /conf /site/*")
+    expect("after a sync and a rollback", found.split(), ["1", "written", "synced", "written"])
 
 
 def a_sample_starts(path):
@@ -22,6 +35,8 @@ def a_sample_starts(path):
         found = peer.kith("exec", "sample-app", "--", "/busybox", "sh", "-c",
                           "for f in /lower /upper /rows/a /shipped; do /busybox cat $f; echo; done; echo $PASSWORD /delete*")
         expect("what it sees", found.split(), ["lower", "upper", "written", "shipped", "sealed", "/delete*"])
+        if (site := pathlib.Path(cluster.folder, "site")).exists():  # in samples after version 0.3.0
+            check_releases_and_mounts(peer, site)
 
 
 def main():
