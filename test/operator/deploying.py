@@ -43,12 +43,12 @@ def unfinished_migration(world: World, project: Project) -> str:
     return "the migration has not run" if project.migration and (project.release, project.migration) not in ran else ""
 
 
-def deploy(world: World, project: Project, kill_after_s: float = 0) -> bool:
+def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0) -> bool:
     """Deploys files that should work. Returns whether Kith has confirmed them."""
     before, was_in_effect = world.project, world.in_effect
     world.previous, world.in_effect = None, False
     world.ports = world.ports | {project.port}
-    outcome = push_and_deploy(world, world.checkout, project, kill_after_s=kill_after_s)
+    outcome = push_and_deploy(world, world.checkout, project, *flags, kill_after_s=kill_after_s)
     accepted = re.search(r"\(command (\w+)\)", outcome.output)
     if outcome.ok or accepted:
         world.project = project

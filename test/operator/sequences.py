@@ -111,7 +111,11 @@ def draw(seed: int, coverage: Coverage, with_docker: bool) -> Sequence:
     if rng.random() < 0.12:
         start.update(database="postgres", migrate="yes")
     sequence = Sequence(start, list(draw_steps(rng, coverage, DRAWN, start["copies"], overlap=0.2)))
-    return Sequence({**start, "disks": "2"}, sequence.steps) if sequence.has("missing-disk") else sequence
+    if sequence.has("missing-disk"):
+        start["disks"] = "2"
+    if sequence.has("sync"):
+        start["notes"] = "directory"
+    return Sequence(start, sequence.steps)
 
 
 def simpler(sequence: Sequence) -> Iterator[Sequence]:

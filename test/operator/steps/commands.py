@@ -30,15 +30,18 @@ def undo(world: World) -> None:
         world.project, world.in_effect = previous, True
 
 
-@step("revert", needs=("code",), changes_stack=True)
-def release_rollback(world: World) -> None:
+@step("revert", ("", "worker"), needs=("code",), changes_stack=True)
+def release_rollback(world: World, kept: str = "") -> None:
     previous = world.previous or world.project
     require(previous.release != world.project.release and has_releases(world))
     world.previous, world.in_effect = None, False
-    outcome = world.kith("release rollback", "-p", STACK, *["--downgrade"] * world.checkout.for_old_hosts)
-    world.expect_effect("release-rollback", outcome, lambda: differences(world, previous))
+    outcome = world.kith("release rollback", "-p", STACK, *["--downgrade"] * world.checkout.for_old_hosts, *["--keep", kept] * bool(kept))
+    world.expect_effect("release-rollback", outcome, lambda: "".join(
+        differences(world, world.project if role == kept else previous, role) for role in previous.counts()))
     shown = world.query("release", "show", "-p", STACK) or {}
     world.expect_effect("release-show", outcome, lambda: str(shown) * (shown.get("state") != "live"), within_s=0)
+    live = [release["release"] for release in world.query("releases", STACK) or [] if release["state"] == "live"]
+    world.expect_effect("releases", outcome, lambda: f"the live releases are {live}" * (live != [shown.get("release")]), within_s=0)
 
 
 @step("lifecycle", ("db", "web", "worker"), changes_stack=True)

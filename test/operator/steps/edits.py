@@ -4,6 +4,7 @@ from typing import Any
 
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
+from processes import read_proc
 from project import STACK, UPLOADS_MOUNTS
 from steps.kinds import step
 from world import World, require
@@ -26,6 +27,19 @@ def variable(world: World) -> None:
 @step("code", changes_stack=True)
 def settings(world: World) -> None:
     edit(world, settings=f"theme = {next(world.numbers)}")
+
+
+@step("code", changes_stack=True)
+def sync(world: World) -> None:
+    """Copies a file into the directory with the worker's notes, which must not suffer."""
+    require(world.project.notes == "directory")
+    page, text = world.checkout.directory / "state/page.txt", f"page {next(world.numbers)}".encode()
+    page.write_bytes(text)
+    if deploy(world, world.project, "--sync", str(page.parent)):
+        found = [read_proc(container.pid, "root/state/page.txt") for container in world.running("worker")]
+        if text not in found and not world.recovering:
+            world.violate("no-effect", "sync", f"the worker has {found} instead of {text!r}")
+    world.previous = None  # a sync cannot be undone
 
 
 @step("shape", ("1", "3", "4"), changes_stack=True)
