@@ -61,8 +61,7 @@ static int pack_local_files(struct kith *k, struct deploy_state *d)
     k->uploads.has_old_hosts = d->options.mounts.has_old_hosts;
     if (upload_keep_seeds(&k->uploads, &k->conn))
         return KITH_FAILED;
-    return mount_survey_run(&k->conn, &d->project, &d->options.mounts, &k->uploads, &d->services,
-                            &d->mem);
+    return mount_survey_run(&k->conn, &d->options.mounts, &k->uploads, &d->services, &d->mem);
 }
 
 static int prepare_deployment(struct kith *k, struct deploy_state *d)
@@ -213,8 +212,13 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */
     d->images.work.interrupt_message = NULL;
-    if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    if (status)
         return status;
+    if (!cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status)) {
+        if (!object_is_requested(k))
+            upload_report_synced(&k->uploads);
+        return status;
+    }
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
@@ -229,8 +233,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .count = request.specs_n});
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
-    else if (args_has(&k->args, FLAG_SYNC) && !object_is_requested(k))
-        kith_progress("note: the files that --sync has copied stay in their volumes");
+    else if (!object_is_requested(k))
+        upload_report_synced(&k->uploads);
     return status;
 }
 
