@@ -14,7 +14,8 @@ static const char *check_local_files(const struct batch_file *file)
 
         why = file->paths[i].len
                   ? "the API cannot read service files: put the service itself after apply:"
-                  : native_check_paths(&(struct service_file){step->specs, step->specs_n});
+                  : native_check_paths(
+                        &(struct service_file){.specs = step->specs, .count = step->specs_n});
     }
     return why;
 }

@@ -1,16 +1,13 @@
 #include "client/deploy/digests.h"
 
-#include "core/wire/container_rules.h"
+#include "client/deploy/image_defaults.h"
 #include "core/wire/gen/image.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
-#include "formats/spec/signals.h"
 #include "workload/image/image_inspect.h"
 
-#include <signal.h>
-
-#define INSPECT_TIMEOUT_S 5 /* only for warnings */
+#define INSPECT_TIMEOUT_S 5
 #define APPLY_TIMEOUT_S   20
 #define RESPONSE_MARGIN_S 10
 
@@ -99,27 +96,30 @@ bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, s
 
 /* ---- service files ---- */
 
-/* Returns the service's current container specification, in conn->mem, or NULL. */
-static const struct container_spec *get_current_container(struct connection *conn,
-                                                          const struct service_spec *spec)
+static void read_current(struct connection *conn, struct applied_service *s, struct arena *mem)
 {
     struct conn_result res =
-        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = spec->name},
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = s->spec->name},
                        connection_timeout_ms(conn, CONN_TIMEOUT_MS));
     const struct services *all =
         res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES ? res.response : NULL;
 
-    return all && all->services_n && all->services[0].spec ? &all->services[0].spec->container
-                                                           : NULL;
+    s->is_new = res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
+                ((const struct failed *)res.response)->code == FAIL_CODE_NOT_FOUND;
+    if (!all || !all->services_n || !all->services->spec)
+        return;
+    struct service_spec *copy = arena_alloc(mem, sizeof(*copy));
+
+    wire_copy(mem, &service_spec_struct, copy, all->services->spec);
+    s->current = copy;
 }
 
 /* Reuses the deployed service's digest if the image is unchanged. Returns whether the tag must be resolved. */
-static bool keep_digest(struct connection *conn, struct service_spec *spec, bool pull,
-                        struct arena *mem)
+static bool keep_digest(const struct applied_service *s, bool pull)
 {
+    struct service_spec *spec = s->spec;
     struct container_spec *next = &spec->container;
-    const struct container_spec *current =
-        next->image.len ? get_current_container(conn, spec) : NULL;
+    const struct container_spec *current = s->current ? &s->current->container : NULL;
     bool same = current && bytes_equal(current->image, next->image),
          in_stack = spec->stack.name.len > 0;
 
@@ -128,42 +128,24 @@ static bool keep_digest(struct connection *conn, struct service_spec *spec, bool
                       " names another image, but container.digest still pins the "
                       "previous one; remove that key to run the new image",
                       BYTES_ARG(spec->name));
-    if (!next->image.len || next->digest.len)
+    if (next->digest.len)
         return false;
     if (image_reference_is_layout(next->image))
         return in_stack;
     if (same && !pull && (current->digest.len || !in_stack)) {
-        next->digest = arena_bytes(mem, current->digest);
+        next->digest = current->digest;
         return false;
     }
     return in_stack || !image_reference_digest(next->image).len;
 }
 
-/* Unlike a Compose file, a service file does not take these settings from its image. */
-static void warn_of_ignored_settings(const struct service_spec *spec,
-                                     const struct image_metadata *image)
-{
-    if (spec->stop.signal == SIGTERM && image->stop_signal.len &&
-        signals_parse(image->stop_signal) != SIGTERM)
-        kith_progress("warning: " BYTES_FMT
-                      " is stopped with TERM, but its image expects another signal: add "
-                      "`stop: {signal: " BYTES_FMT "}`",
-                      BYTES_ARG(spec->name), BYTES_ARG(image->stop_signal));
-    for (uint32_t i = 0; i < image->volumes_n; i++) {
-        if (!container_rules_is_mounted(&spec->container, image->volumes[i]))
-            kith_progress("warning: no mount of " BYTES_FMT
-                          " covers a VOLUME of its image, so data there is lost "
-                          "with the container: add `volumes: [{data: " BYTES_FMT "}]`",
-                          BYTES_ARG(spec->name), BYTES_ARG(image->volumes[i]));
-    }
-}
-
-/* Points `spec` at the pushed image that it names. Returns true if no registry should be queried. That includes a
+/* Points s->spec at the pushed image that it names. Returns true if no registry should be queried. That includes a
  * host that did not respond (*host_responds): a registry may have a different image of that name, and the host
  * repeats the lookup itself. */
-static bool use_pushed(struct connection *conn, struct service_spec *spec, bool *host_responds,
+static bool use_pushed(struct connection *conn, struct applied_service *s, bool *host_responds,
                        struct arena *mem)
 {
+    struct service_spec *spec = s->spec;
     struct container_spec *next = &spec->container;
     struct get_pushed request = {
         .names = &next->image, .names_n = 1, .stack = spec->stack.name, .service = spec->name};
@@ -187,11 +169,13 @@ static bool use_pushed(struct connection *conn, struct service_spec *spec, bool 
     }
     if (!found || !found->images_n || !found->images->metadata.digest.len)
         return image_reference_is_pushed(next->image); /* registries never have such a reference */
-    warn_of_ignored_settings(spec, &found->images->metadata);
-    next->image = arena_bytes(mem, found->images->metadata.pushed);
-    next->digest = arena_bytes(mem, found->images->metadata.digest);
-    image_reference_set_platforms(next, found->images->metadata.platforms,
-                                  found->images->metadata.platforms_n, mem);
+    struct image_metadata *image = arena_alloc(mem, sizeof(*image));
+
+    wire_copy(mem, &image_metadata_struct, image, &found->images->metadata);
+    s->image = image;
+    next->image = image->pushed;
+    next->digest = image->digest;
+    image_reference_set_platforms(next, image->platforms, image->platforms_n, mem);
     return true;
 }
 
@@ -207,24 +191,48 @@ static struct image_metadata *find_or_add_image(struct image_metadata *images, u
     return &images[i];
 }
 
-/* Reads the configurations of the pinned images. That is a separate request, because its failure must not keep the
- * tags from being pinned. */
-static void check_image_settings(struct connection *conn, struct resolve_images request,
-                                 struct service_spec *const *specs, uint32_t specs_n,
-                                 struct arena *mem)
+/* Returns NAME@DIGEST, or nothing unless the container has a pinned image of a registry. */
+static struct bytes pinned_reference(const struct container_spec *container, struct arena *mem)
 {
-    struct image_metadata *images = arena_array(mem, specs_n, sizeof(*images));
+    if (image_reference_is_pushed(container->image) || image_reference_is_layout(container->image))
+        return (struct bytes){0};
+    if (image_reference_digest(container->image).len)
+        return container->image;
+    if (!container->digest.len)
+        return (struct bytes){0};
+    return bytes_str(arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(container->image),
+                                  BYTES_ARG(container->digest)));
+}
+
+/* Reads the configurations of the pinned images. That takes separate requests, because their failure must not keep
+ * the tags from being pinned. */
+static void read_images(struct connection *conn, struct applied_service *services,
+                        uint32_t services_n, struct arena *mem)
+{
+    struct image_metadata *images = arena_array(mem, services_n, sizeof(*images));
     struct buf ignored = {0};
     uint32_t count = 0;
 
-    for (uint32_t i = 0; i < specs_n; i++)
-        (void)find_or_add_image(images, &count, specs[i]->container.image);
-    request.digests_only = false;
-    request.timeout_s = INSPECT_TIMEOUT_S;
-    resolve_on_hosts(conn, request, images, count, mem, &ignored);
-    for (uint32_t i = 0; i < specs_n; i++)
-        warn_of_ignored_settings(specs[i],
-                                 find_or_add_image(images, &count, specs[i]->container.image));
+    for (uint32_t i = 0; i < services_n; i++) {
+        struct applied_service *s = &services[i];
+        struct bytes reference = pinned_reference(&s->spec->container, mem);
+        struct resolve_images request = {
+            .service = s->spec->name, .stack = s->spec->stack.name, .timeout_s = INSPECT_TIMEOUT_S};
+        uint32_t known = count;
+
+        if (!reference.len || !image_defaults_need_image(s))
+            continue;
+        struct image_metadata *image = find_or_add_image(images, &count, reference);
+
+        if (count > known)
+            resolve_on_hosts(conn, request, image, 1, mem, &ignored);
+        if (image->digest.len)
+            s->image = image;
+        else if (s->is_new)
+            kith_progress("note: the image of " BYTES_FMT
+                          " could not be read, so its StopSignal and VOLUME do not apply",
+                          BYTES_ARG(s->spec->name));
+    }
     buf_deinit(&ignored);
 }
 
@@ -250,8 +258,6 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
     else if (why.len)
         kith_progress("warning: %seach host resolves the tag, so replicas may run different images",
                       buf_cstr(&why));
-    else if (has_digests(images, count))
-        check_image_settings(conn, request, specs, specs_n, mem);
     buf_deinit(&why);
     for (uint32_t i = 0; i < specs_n; i++) {
         const struct image_metadata *image =
@@ -266,8 +272,9 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
 void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
 {
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
+    struct applied_service *containers = arena_array(mem, file->count, sizeof(*containers));
     struct service_spec **groups[2]; /* indexed by in_stack */
-    uint32_t counts[2] = {0, 0};
+    uint32_t counts[2] = {0, 0}, containers_n = 0;
     bool host_responds = true;
 
     for (int g = 0; g < 2; g++)
@@ -276,10 +283,16 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
         bool in_stack = file->specs[i].stack.name.len > 0;
 
         specs[i] = file->specs[i];
-        bool resolves = keep_digest(conn, &specs[i], pull, mem);
+        if (!specs[i].container.image.len)
+            continue;
+        struct applied_service *s = &containers[containers_n++];
+
+        *s = (struct applied_service){.spec = &specs[i], .explicit_keys = file->explicit_keys[i]};
+        read_current(conn, s, mem);
+        bool resolves = keep_digest(s, pull);
         bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
 
-        if ((resolves || kept) && use_pushed(conn, &specs[i], &host_responds, mem))
+        if ((resolves || kept) && use_pushed(conn, s, &host_responds, mem))
             continue;
         if (resolves && !image_reference_is_pushed(specs[i].container.image))
             groups[in_stack][counts[in_stack]++] = &specs[i];
@@ -288,5 +301,9 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
         if (counts[g])
             pin_all(conn, groups[g], counts[g], mem);
     }
+    if (host_responds)
+        read_images(conn, containers, containers_n, mem);
+    for (uint32_t i = 0; i < containers_n; i++)
+        image_defaults_apply(&containers[i], mem);
     file->specs = specs;
 }

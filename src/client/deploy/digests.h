@@ -18,7 +18,7 @@ bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, s
 /*
  * Gives each container of a service file the pushed image that it names, else the digest that its service has for the
  * same image, else the registry's. `pull` ignores the service's digest. If no host can read a tag, it prints a warning,
- * and each host resolves the tag when it pulls. New data is allocated in mem.
+ * and each host resolves the tag when it pulls. It also applies image_defaults.h. New data is allocated in mem.
  *
  * Outside a stack, the behaviour of earlier releases remains: only the hosts read the registry, a service that runs an
  * unpinned tag is not restarted to pin it, and a layout is not pinned.

@@ -124,8 +124,9 @@ static int merge_files(const struct files *f, const struct service_file *all,
     if (total > SERVICE_FILE_MAX_SERVICES)
         return kith_failed("more than %d services%s", SERVICE_FILE_MAX_SERVICES, consequence);
     struct service_spec *specs = arena_array(f->mem, total, sizeof(*specs));
+    struct explicit_keys *keys = arena_array(f->mem, total, sizeof(*keys));
 
-    *ret = (struct service_file){.specs = specs};
+    *ret = (struct service_file){.specs = specs, .explicit_keys = keys};
     for (uint32_t i = 0; i < f->count; i++) {
         for (uint32_t j = 0; j < all[i].count; j++) {
             uint32_t other = find_defining_file(all, i, all[i].specs[j].name);
@@ -134,6 +135,7 @@ static int merge_files(const struct files *f, const struct service_file *all,
                 return kith_failed(BYTES_FMT " is in %s and in %s: remove one%s",
                                    BYTES_ARG(all[i].specs[j].name), f->paths[other], f->paths[i],
                                    consequence);
+            keys[ret->count] = all[i].explicit_keys[j];
             specs[ret->count++] = all[i].specs[j];
         }
     }

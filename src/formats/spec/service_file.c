@@ -178,6 +178,19 @@ static void read_documents(struct file *f, const struct yaml_node *documents)
     check_cycles(f);
 }
 
+static const struct explicit_keys *find_explicit_keys(const struct file *f)
+{
+    struct explicit_keys *all = arena_array(f->c->mem, f->count, sizeof(*all));
+
+    for (uint32_t i = 0; i < f->count; i++) {
+        const struct yaml_node *stop = yaml_get(f->documents[i], "stop");
+
+        all[i].stop_signal = stop && yaml_get(stop, "signal");
+        all[i].data = yaml_get(f->documents[i], "data") != NULL;
+    }
+    return all;
+}
+
 void service_file_read_nodes(struct service_file *ret, const struct yaml_node *services,
                              struct arena *mem, struct spec_errors *errors)
 {
@@ -186,7 +199,7 @@ void service_file_read_nodes(struct service_file *ret, const struct yaml_node *s
 
     read_documents(&f, services);
     if (!errors->count)
-        *ret = (struct service_file){.specs = f.specs, .count = f.count};
+        *ret = (struct service_file){f.specs, f.count, find_explicit_keys(&f)};
 }
 
 int service_file_read(struct service_file *ret, struct bytes text, struct arena *mem,

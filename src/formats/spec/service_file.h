@@ -48,9 +48,15 @@
 /* An encoded specification must fit into a record, with a margin. */
 #define SERVICE_FILE_MAX_SPEC_BYTES (64 * 1024)
 
+/* The keys whose absence the specification does not show, and for which an image may have a default. */
+struct explicit_keys {
+    bool stop_signal, data;
+};
+
 struct service_file {
     const struct service_spec *specs; /* in the order of the file */
     uint32_t count;
+    const struct explicit_keys *explicit_keys; /* one for each service */
 };
 
 /* The result is allocated in `mem`. Returns 0, SPEC_BAD with the reasons in `errors`, or a negative value if the

@@ -284,8 +284,10 @@ def another_architecture(cluster):
 
 
 def uncovered_volumes(cluster):
-    """`kith why` warns of each VOLUME of the image that no mount covers."""
-    push(cluster, "db:1", {"version": "db"}, {"Volumes": {"/var/lib/db": {}, "/data/a": {}, "/database": {}}})
+    """`kith why` warns of each VOLUME of the image that no mount covers. A new service has mounts for those of its first image."""
+    push(cluster, "db:0", {"version": "first"}, {"Volumes": {"/first": {}}})
+    apply(cluster, "db", "db:0", "volumes: [{data: /data}]\n")
+    push(cluster, "db:1", {"version": "db"}, {"Volumes": {"/var/lib/db": {}, "/data/a": {}, "/database": {}, "/first": {}}})
     apply(cluster, "db", "db:1", "volumes: [{data: /data}]\n")
     found = wait("a warning", lambda: re.findall(r"VOLUME (\S+),", cluster.peers[1].kith("why", "db")), 120)
     expect("the paths", sorted(found), ["/database", "/var/lib/db"])

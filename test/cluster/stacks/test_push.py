@@ -226,18 +226,28 @@ def pushed_images_need_no_registry(cluster):
     w.kith("rm", "app")
 
 
-def apply_warns_of_ignored_image_settings(cluster):
-    """A service file takes neither StopSignal nor VOLUME from its image."""
+def new_services_get_the_defaults_of_their_image(cluster):
+    """StopSignal and VOLUME apply unless the file overrides them. A service that was created without them gets warnings."""
     w = Workstation(cluster, "settings")
-    config = {**CONFIG, "StopSignal": "SIGINT", "Volumes": {"/var/db": {}}}
-    images.write_image(str(w.path / "layout"), "db", [images.layer({})], config)
-    w.kith("push", "oci:layout:db", "--as", "db", "--service", "db")
-    w.write({"db.yaml": json.dumps({"service": "db", "count": 0, "run": {"image": "db"}})})
-    has(w.kith("apply", "db.yaml"), "`stop: {signal: SIGINT}`", "`volumes: [{data: /var/db}]`")
-    w.write({"db.yaml": json.dumps({"service": "db", "count": 0, "run": {"image": "db"},
-                                    "stop": {"signal": "SIGINT"}, "volumes": [{"data": "/var/db"}]})})
-    expect_not_in("the output", "its image", w.kith("apply", "db.yaml"))
-    w.kith("rm", "db")
+
+    def apply(name, config=None, **keys):
+        if config is not None:
+            images.write_image(str(w.path / "layout"), name + str(len(config)), [images.layer({})], {**CONFIG, **config})
+            w.kith("push", f"oci:layout:{name}{len(config)}", "--as", name, "--service", name)
+        w.write({"db.yaml": json.dumps({"service": name, "count": 0, "run": {"image": name}, **keys})})
+        return w.kith("apply", "db.yaml")
+
+    config = {"StopSignal": "SIGINT", "Volumes": {"/var/db/": {}}}
+    has(apply("db", config), "db cannot fail over")
+    has(w.kith("service", "db", "--file"), "signal: INT", "image.var.db", "data: state")
+    has(w.kith("diff", "db.yaml"), "nothing changes")
+    apply("db", stop={"signal": "TERM"}, data="cache")
+    has(w.kith("service", "db", "--file"), "image.var.db", "data: cache")
+    expect_not_in("the service", "signal: INT", w.kith("service", "db", "--file"))
+    has(apply("db", volumes=[{"data": "/var"}]), "stops using its data in /var/db")
+    apply("earlier", {})
+    has(apply("earlier", config), "`stop: {signal: SIGINT}`", "`volumes: [{data: /var/db/}]`")
+    w.kith("rm", "db", "earlier")
 
 
 def bad_images_are_refused(cluster):
@@ -296,7 +306,7 @@ def main():
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
                  buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained,
-                 apply_warns_of_ignored_image_settings, standby_copies_follow_the_placement]
+                 new_services_get_the_defaults_of_their_image, standby_copies_follow_the_placement]
         return story(*on(cluster, *(step for step in steps if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
 

@@ -14,7 +14,7 @@ static void expect_digest(struct staged *s, const char *image, bool pull, const 
         .name = bytes_str("web"),
         .container = {.image = bytes_str("app:1"), .digest = bytes_str(RUNNING)}};
     struct service_spec next = {.name = running.name, .container.image = bytes_str(image)};
-    struct service_file file = {.specs = &next, .count = 1};
+    struct service_file file = {&next, 1, &(struct explicit_keys){0}};
     struct image_metadata facts = {.reference = bytes_str(image), .digest = bytes_str(RESOLVED)};
 
     stage_say(&s->stage, WIRE_GET_SERVICES, WIRE_SERVICES,

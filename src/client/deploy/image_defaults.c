@@ -1,0 +1,125 @@
+#include "client/deploy/image_defaults.h"
+
+#include "client/connection/connection.h"
+#include "core/wire/container_rules.h"
+#include "core/wire/image_reference.h"
+#include "core/wire/mount_traits.h"
+#include "formats/compose/bind_sources.h"
+#include "formats/spec/signals.h"
+
+#include <signal.h>
+
+/* Only the image shows whether the current signal came from it, or from a key that the file no longer has. */
+static bool may_have_image_signal(const struct applied_service *s)
+{
+    return !s->explicit_keys.stop_signal && s->current &&
+           !image_reference_is_layout(s->current->container.image) && s->current->stop.signal &&
+           s->current->stop.signal != SIGTERM;
+}
+
+bool image_defaults_need_image(const struct applied_service *s)
+{
+    return !s->current || may_have_image_signal(s) ||
+           !bytes_equal(s->current->container.digest, s->spec->container.digest);
+}
+
+static void apply_stop_signal(const struct applied_service *s)
+{
+    if (!s->image && may_have_image_signal(s)) {
+        s->spec->stop.signal = s->current->stop.signal;
+        kith_progress("note: " BYTES_FMT " keeps its stop signal, because its image was not read; "
+                      "`stop.signal` changes it",
+                      BYTES_ARG(s->spec->name));
+    }
+    if (!s->image || !s->image->stop_signal.len || s->explicit_keys.stop_signal)
+        return;
+    uint8_t number = signals_parse(s->image->stop_signal);
+
+    if (number && (s->is_new || may_have_image_signal(s)))
+        s->spec->stop.signal = number;
+    else if (number != SIGTERM)
+        kith_progress("warning: " BYTES_FMT
+                      " is stopped with TERM, but its image expects another signal: add "
+                      "`stop: {signal: " BYTES_FMT "}`",
+                      BYTES_ARG(s->spec->name), BYTES_ARG(s->image->stop_signal));
+}
+
+/* The name tells such a mount from those of the file, so it must never change. */
+static struct mount_spec make_mount(struct bytes path, struct arena *mem)
+{
+    while (path.len > 1 && path.data[path.len - 1] == '/')
+        path.len--;
+    const char *name = arena_printf(mem, "image.%s", bind_sources_name(mem, arena_str(mem, path)));
+
+    return (struct mount_spec){
+        .kind = MOUNT_KIND_SLOT, .target = arena_bytes(mem, path), .volume = bytes_str(name)};
+}
+
+/* Returns false if the specification would become invalid. */
+static bool add_mount(const struct applied_service *s, struct mount_spec mount, struct arena *mem)
+{
+    struct container_spec *container = &s->spec->container;
+    struct buf why = {0};
+    bool is_valid = container_rules_check_mount(&mount, &why);
+
+    buf_deinit(&why);
+    if (!is_valid || container->mounts_n == CONTAINER_SPEC_MOUNTS_MAX_ITEMS)
+        return false;
+    struct mount_spec *mounts = arena_array(mem, container->mounts_n + 1, sizeof(*mounts));
+
+    for (uint32_t i = 0; i < container->mounts_n; i++)
+        mounts[i] = container->mounts[i];
+    mounts[container->mounts_n++] = mount;
+    container->mounts = mounts;
+    if (!s->explicit_keys.data || s->spec->copies)
+        s->spec->data = DATA_KIND_PERSISTENT;
+    return true;
+}
+
+static void keep_volumes(const struct applied_service *s, struct arena *mem)
+{
+    for (uint32_t i = 0; s->current && i < s->current->container.mounts_n; i++) {
+        const struct mount_spec *m = &s->current->container.mounts[i];
+
+        if (m->kind != MOUNT_KIND_SLOT ||
+            !bytes_equal(m->volume, make_mount(m->target, mem).volume))
+            continue;
+        const struct mount_spec *next = mount_find(s->spec, m->target);
+
+        if (next && bytes_equal(next->volume, m->volume))
+            continue;
+        if (container_rules_is_mounted(&s->spec->container, m->target) || !add_mount(s, *m, mem))
+            kith_progress("warning: " BYTES_FMT " stops using its data in " BYTES_FMT
+                          "; they stay in its data directory",
+                          BYTES_ARG(s->spec->name), BYTES_ARG(m->target));
+    }
+}
+
+static void add_volumes(const struct applied_service *s, struct arena *mem)
+{
+    /* A job should run on any host, and standby copies restrict services that have a data directory. */
+    bool may_add = s->is_new && s->spec->job.kind == JOB_KIND_NONE && !s->spec->copies;
+
+    for (uint32_t i = 0; s->image && i < s->image->volumes_n; i++) {
+        struct bytes path = s->image->volumes[i];
+
+        if (container_rules_is_mounted(&s->spec->container, path))
+            continue;
+        if (!may_add || !add_mount(s, make_mount(path, mem), mem))
+            kith_progress("warning: no mount of " BYTES_FMT
+                          " covers a VOLUME of its image, so data there is lost "
+                          "with the container: add `volumes: [{data: " BYTES_FMT "}]`",
+                          BYTES_ARG(s->spec->name), BYTES_ARG(path));
+        else if (!s->explicit_keys.data)
+            kith_progress("note: " BYTES_FMT " cannot fail over: it keeps the VOLUME " BYTES_FMT
+                          " on its host; if the data may be lost, add `data: cache`",
+                          BYTES_ARG(s->spec->name), BYTES_ARG(path));
+    }
+}
+
+void image_defaults_apply(const struct applied_service *s, struct arena *mem)
+{
+    apply_stop_signal(s);
+    keep_volumes(s, mem);
+    add_volumes(s, mem);
+}
