@@ -102,6 +102,7 @@ kith_control_sources = files(
     'commands/executor.c',
     'commands/move_command.c',
     'commands/rename.c',
+    'commands/overcommit.c',
     'commands/resize.c',
     'commands/restart_instance.c',
     'commands/revert.c',

@@ -54,8 +54,11 @@ def a_raised_reservation_is_reported(cluster):
     p.kith("deploy")
     pid = p.running("app")[0]["pid"]
     expect_not_in("a warning while it fits", "warning", p.kith("why", "app"))
+    p.set(MEMORY="9m")
+    expect_not_in("the plan", "overcommits", p.kith("deploy", "--dry-run"))
     p.set(MEMORY="900g")
-    has(piped(p, "deploy")[2], "even if the new reservation does not fit")
+    has(p.kith("deploy", "--dry-run"), "overcommits the memory of h")
+    has(piped(p, "deploy")[2], "warning: app: the new reservation does not fit")
     expect("the process", [i["pid"] for i in p.running("app")], [pid])
     has(p.kith("why", "app"), "921600 MiB are reserved there")
     p.kith("stop", "app", "--wait")

@@ -98,10 +98,10 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
-static bool changes_reservations(const struct plan_step *step)
+static bool overcommits_host(const struct plan_step *step)
 {
     for (uint32_t i = 0; i < step->changes_n; i++) {
-        if (bytes_equal_str(step->changes[i], "resources"))
+        if (bytes_starts(step->changes[i], bytes_str("overcommits ")))
             return true;
     }
     return false;
@@ -143,9 +143,9 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
         kith_progress("note: %s", note->key);
-    report_steps(plan, changes_reservations, "note",
-                 "running replicas may stay on their hosts, even if the new reservation "
-                 "does not fit there; `kith why` warns of overcommitted memory");
+    report_steps(
+        plan, overcommits_host, "warning",
+        "the new reservation does not fit on a replica's host; lower it, or use `kith move`");
     report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");
     return status;
 }

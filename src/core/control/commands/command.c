@@ -3,6 +3,7 @@
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/overcommit.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
 #include "core/control/commands/resize.h"
@@ -157,6 +158,18 @@ static void warn_of_old_host(struct cmd_txn *cmd, const struct apply *request)
                BYTES_ARG(m->row->name));
 }
 
+static void warn_of_overcommit(struct cmd_txn *cmd, const struct apply *request,
+                               const char *const *phrases)
+{
+    for (uint32_t k = 0, warnings = 0; k < request->specs_n && warnings < WARNINGS_MAX; k++) {
+        if (!phrases[k])
+            continue;
+        buf_printf(&cmd->text, "; warning: " BYTES_FMT " %s", BYTES_ARG(request->specs[k].name),
+                   phrases[k]);
+        warnings++;
+    }
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -168,6 +181,8 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         deploy_write_stacks(cmd, &d, &why)) {
         struct release_draft release = release_draft_begin(
             cmd, request->deployment ? request->deployment->stack : (struct bytes){0}, &d.request);
+        const char **overcommits =
+            overcommit_predict(&cmd->control->context.catalog, &d.request, &cmd->mem);
 
         buf_append(&cmd->text, cmd->meta.notes.data, cmd->meta.notes.len);
         apply_all(cmd, &d.request);
@@ -175,6 +190,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         release_draft_commit(&release);
         warn_of_references(cmd, request);
         warn_of_old_host(cmd, request);
+        warn_of_overcommit(cmd, &d.request, overcommits);
         cmd_txn_accept(cmd);
     } else {
         if (why.service.len)

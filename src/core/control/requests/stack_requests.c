@@ -5,6 +5,7 @@
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
+#include "core/control/commands/overcommit.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
@@ -491,7 +492,7 @@ static void add_dropped_volumes(struct changes *changes, const struct service_sp
 
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
-                                     struct arena *mem)
+                                     const char *overcommit, struct arena *mem)
 {
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
@@ -515,6 +516,8 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         compare_variables(changes, &previous, bundle, mem);
         bundles_wipe(&previous);
     }
+    if (overcommit)
+        add_change(changes, overcommit);
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_dropped_volumes(changes, current, spec, mem);
     step.changes = changes->items;
@@ -564,12 +567,13 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     const struct deployment *deployment = d->request.deployment;
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
+    const char **overcommits = overcommit_predict(&c->catalog, &d->request, mem);
     struct deploy_plan plan = {.steps = steps};
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
         steps[plan.steps_n++] =
-            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], mem);
+            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], overcommits[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,

@@ -219,8 +219,11 @@ static void test_a_raised_request_does_not_keep_an_instance_from_its_data(void *
     world_apply(w, 0, specs, 2);
     world_pass(w, 10 * KITH_SEC);
     specs[0].resources.memory_bytes = 800;
-    world_apply(w, 0, specs, 2);
-    assert_true(world_done(w));
+    const struct changed *response =
+        world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = 2});
+
+    assert_non_null(strstr(arena_str(&w->kept, response->text), "db overcommits the memory of a"));
+    assert_null(strstr(arena_str(&w->kept, response->text), "web overcommits"));
     world_change(w, 0, COMMAND_KIND_STOP, "db", 0, false);
     world_pass(w, KITH_MIN);
     assert_int_equal(world_running(w, "db"), 0);
