@@ -75,10 +75,14 @@ void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
 }
 
 void credentials_issue_host_token(struct buf *out, const struct cluster_keys *keys,
-                                  const struct bytes *seeds, uint32_t seeds_n, bool founder)
+                                  const struct bytes *seeds, uint32_t seeds_n, bool founder,
+                                  bool allows_older)
 {
-    struct token_request request = {
-        .kind = PRINCIPAL_KIND_NODE, .seeds = seeds, .seeds_n = seeds_n, .expires_ms = DAY_MS};
+    struct token_request request = {.kind = PRINCIPAL_KIND_NODE,
+                                    .seeds = seeds,
+                                    .seeds_n = seeds_n,
+                                    .expires_ms = DAY_MS,
+                                    .allows_older = allows_older};
 
     if (founder)
         request.ring_secret = keys->ring_secret;

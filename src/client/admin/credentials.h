@@ -27,7 +27,8 @@ void credentials_issue_token(struct buf *out, const struct cluster_keys *keys,
                              struct token_request request);
 /* Issues a token for any number of hosts, valid for a day. A founder's token creates the cluster. */
 void credentials_issue_host_token(struct buf *out, const struct cluster_keys *keys,
-                                  const struct bytes *seeds, uint32_t seeds_n, bool founder);
+                                  const struct bytes *seeds, uint32_t seeds_n, bool founder,
+                                  bool allows_older);
 
 /* Append the contents of cluster.keys, and of a user's key file. */
 void credentials_print_cluster(struct buf *out, const struct cluster_keys *keys);

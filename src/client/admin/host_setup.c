@@ -245,7 +245,8 @@ static void print_invitation(const struct host_setup *s, const struct cluster_ke
     struct bytes seed = bytes_str(addr);
     struct buf encoded = {0};
 
-    credentials_issue_host_token(&encoded, keys, &seed, 1, /* founder= */ false);
+    credentials_issue_host_token(&encoded, keys, &seed, 1, /* founder= */ false,
+                                 /* allows_older= */ false);
     buf_str(s->out,
             "\n"
             "Run this as root on each additional host within a day (the token is a secret):\n\n"
@@ -261,7 +262,7 @@ static int write_own_token(const struct host_setup *s, const struct cluster_keys
     struct bytes seed = bytes_str(addr);
     struct buf encoded = {0};
 
-    credentials_issue_host_token(&encoded, keys, &seed, 1, founder);
+    credentials_issue_host_token(&encoded, keys, &seed, 1, founder, /* allows_older= */ false);
     int status = write_token(s, buf_bytes(&encoded));
 
     wipe_secret(&encoded);

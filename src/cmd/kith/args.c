@@ -55,6 +55,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_REVOKE] = {"revoke", 0, FLAG_SWITCH, NULL, "also revoke its key or token, permanently"},
     [FLAG_FOUNDER] = {"founder", 0, FLAG_SWITCH, NULL,
                       "include the cluster's shared key, for its first hosts"},
+    [FLAG_ALLOW_OLDER] = {"allow-older", 0, FLAG_SWITCH, NULL,
+                          "admit a host that lacks features which the cluster uses"},
     [FLAG_KIND] = {"kind", 0, FLAG_TEXT, "KIND", "node (the default), operator or client"},
     [FLAG_ROLE] = {"role", 0, FLAG_LIST, "ROLE", "a role of the holder; may be repeated"},
     [FLAG_SEED] = {"seed", 0, FLAG_LIST, "ADDR",

@@ -35,6 +35,7 @@ enum flag_id {
     FLAG_KEEP_DAEMONS,
     FLAG_REVOKE,
     FLAG_FOUNDER,
+    FLAG_ALLOW_OLDER,
     FLAG_KIND,
     FLAG_ROLE,
     FLAG_SEED,

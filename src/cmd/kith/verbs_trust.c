@@ -144,7 +144,7 @@ static const struct verb verbs[] = {
      "status is 1 if a host did not respond.\n",
      "kith audit --object service:web --since 1d", kith_audit},
     {"token new", "", 0, 0,
-     F(FOUNDER) | F(KIND) | F(ROLE) | F(SEED) | F(EXPIRES) | F(OUT) | F(FORCE),
+     F(FOUNDER) | F(ALLOW_OLDER) | F(KIND) | F(ROLE) | F(SEED) | F(EXPIRES) | F(OUT) | F(FORCE),
      "create a join token for a host or a person",
      "It needs no cluster, but the directory that `kith cluster init` has written. Keep the token secret:\n"
      "until it expires, anyone can use it to get what it grants. A host uses it with `kithd --token FILE`,\n"

@@ -135,5 +135,6 @@ int certificate_verify(struct certificate_facts *ret, struct bytes encoded,
     }
     ret->grant = grant.id;
     ret->expires_ms = grant.expires_ms;
+    ret->allows_older = grant.allows_older;
     return 0;
 }

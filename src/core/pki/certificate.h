@@ -61,6 +61,7 @@ struct certificate_facts {
     struct key32 curve; /* the CURVE public key that the holder connects with */
     struct ulid grant;  /* id of the token's grant */
     int64_t expires_ms; /* of the grant */
+    bool allows_older;  /* likewise */
 };
 
 /* Verifies the whole chain. Returns 0, or the first enum certificate_problem in the order above with *ret zeroed.

@@ -60,6 +60,7 @@ void token_make(struct buf *out, const struct token_request *r)
                             .roles_n = r->roles_n,
                             .issued_ms = r->issued_ms,
                             .expires_ms = r->expires_ms,
+                            .allows_older = r->allows_older,
                         });
     keys_sign(signature, TOKEN_GRANT_CONTEXT, buf_bytes(&body), r->issuer);
     if (r->rotations.n)

@@ -47,6 +47,7 @@ struct token_request {
     struct rotations rotations;
     const struct sign_pair *latest_issuer;
     struct key32 latest_ring_secret;
+    bool allows_older; /* see struct grant */
 };
 
 /* Appends the encoded token. The request is trusted input, so its bounds are asserted. */

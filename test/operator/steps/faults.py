@@ -37,8 +37,10 @@ def start(world: World, servers: list[Server]) -> None:
 
 def join(world: World, server: Server, founder: bool = False) -> None:
     seeds = [word for seed in ([server] if founder else world.servers) for word in ("--seed", seed.address)]
-    subprocess.run([f"{server.build}/kith", "token", "new", "--expires", "1d", "--out", str(server.token), *seeds,
-                    *["--founder"] * founder], env=world.environment, capture_output=True, check=True)
+    is_older = server.build != world.build and any(other.build == world.build for other in world.servers)
+    subprocess.run([f"{world.build if is_older else server.build}/kith", "token", "new", "--expires", "1d", "--out", str(server.token),
+                    *seeds, *["--founder"] * founder, *["--allow-older"] * is_older],
+                   env=world.environment, capture_output=True, check=True)
     server.power_on()
     start(world, [server])
 

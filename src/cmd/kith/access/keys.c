@@ -101,6 +101,9 @@ static int fill_request(struct kith *k, struct token_request *r, const struct cl
         return status;
     if (args_has(&k->args, FLAG_FOUNDER) && r->kind != PRINCIPAL_KIND_NODE)
         return kith_usage(k, "--founder requires --kind node");
+    r->allows_older = args_has(&k->args, FLAG_ALLOW_OLDER);
+    if (r->allows_older && r->kind != PRINCIPAL_KIND_NODE)
+        return kith_usage(k, "--allow-older requires --kind node");
     if (args_has(&k->args, FLAG_FOUNDER))
         r->ring_secret = keys->ring_secret;
     struct bytes *roles = arena_array(&k->mem, ARGS_LIST_MAX, sizeof(*roles));

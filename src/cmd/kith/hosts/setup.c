@@ -56,7 +56,7 @@ static void issue_host_token(void *user, struct buf *out, const struct bytes *se
     const struct setup *s = user;
     struct buf encoded = {0};
 
-    credentials_issue_host_token(&encoded, &s->keys, seeds, seeds_n, founder);
+    credentials_issue_host_token(&encoded, &s->keys, seeds, seeds_n, founder, s->provision.force);
     token_to_text(out, buf_bytes(&encoded));
     keys_wipe(encoded.data, encoded.len);
     buf_deinit(&encoded);

@@ -4,6 +4,8 @@
 #include "core/gossip/membership/first_start.h"
 #include "lib/base/mem.h"
 
+#define RELEASE_TABLE_LEVEL 5 /* the first feature level that has table release */
+
 static const struct token_rate key_rate = {ADMIT_HELLOS_KEY, ADMIT_HELLOS_KEY_BURST};
 static const struct token_rate total_rate = {ADMIT_HELLOS_ALL, ADMIT_HELLOS_ALL_BURST};
 
@@ -113,6 +115,20 @@ static void admit_sender(struct hello_context *h, struct turn *t, const struct i
     send_hello_ok(h, t, in, &facts->curve, row.kind == PRINCIPAL_KIND_NODE);
 }
 
+/* One older host turns off releases for the whole cluster, and the next deploy deletes them. A member is never refused,
+ * so it can be downgraded. */
+static bool is_too_old(const struct hello_context *h, const struct turn *t,
+                       const struct hello *hello, const struct certificate_facts *facts)
+{
+    const struct member *oldest = members_find_oldest_release(h->core->members);
+
+    if (facts->body.kind != PRINCIPAL_KIND_NODE || facts->allows_older ||
+        hello->feature_level >= RELEASE_TABLE_LEVEL ||
+        (oldest && oldest->row->feature_level < RELEASE_TABLE_LEVEL))
+        return false;
+    return state_first(t->state, TABLE_ID_RELEASE, (struct bytes){0}) != NULL;
+}
+
 static void verify_hello(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
                          const struct incoming *in, const struct hello *hello, struct arena *mem)
 {
@@ -130,6 +146,12 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
         refuse_hello(h, t, in, "the certificate does not belong to the key that sent it", true);
     else if (sender->admitted)
         send_hello_ok(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
+    else if (is_too_old(h, t, hello, &facts))
+        refuse_hello(
+            h, t, in,
+            "the new host's version of Kith lacks releases, which the cluster uses: upgrade it, "
+            "or use a token from `kith join-token create --allow-older`",
+            true);
     else
         admit_sender(h, t, in, hello->certificate, &facts);
 }

@@ -399,7 +399,9 @@ bool joiner_receive(struct joiner *j, struct turn *t, const struct incoming *in)
  * this peer. */
 static void send_hello(struct joiner *j, struct turn *t, struct seed *s)
 {
-    struct hello hello = {.certificate = buf_bytes(&j->certificate), .name = buf_bytes(&j->name)};
+    struct hello hello = {.certificate = buf_bytes(&j->certificate),
+                          .name = buf_bytes(&j->name),
+                          .feature_level = FEATURE_LEVEL};
     struct buf payload = {0};
     hello_encode(&payload, &hello);
     post_send(t->post, t->out, bytes_str(s->uri), WIRE_HELLO, buf_bytes(&payload),

@@ -17,7 +17,8 @@ static void a_token_survives_the_command_line(void **state)
     struct grant grant;
 
     keys_init();
-    credentials_issue_host_token(&encoded, &keys, &seed, 1, /* founder= */ false);
+    credentials_issue_host_token(&encoded, &keys, &seed, 1, /* founder= */ false,
+                                 /* allows_older= */ false);
     host_setup_print_token(&word, buf_bytes(&encoded));
     assert_null(strpbrk(buf_cstr(&word), " \n"));
     assert_true(host_setup_read_token(&decoded, buf_cstr(&word)));

@@ -3,6 +3,7 @@
 #include "core/gossip/membership/admit.h"
 #include "core/state/journal.h"
 #include "core/wire/frame.h"
+#include "core/wire/gen/release.h"
 #include "test.h"
 
 #define NOW_MS INT64_C(1790000000000)
@@ -20,6 +21,8 @@ struct porch {
     struct sign_pair issuer, visitor;
     struct hello_sender sender;
     struct buf hello;
+    uint32_t feature_level;
+    bool allows_older;
 };
 
 static struct key32 seed_of(uint8_t n)
@@ -43,11 +46,14 @@ static void knock_as(struct porch *p, enum principal_kind kind)
                                                  .cluster = p->post.cluster,
                                                  .seed = seed_of(8),
                                                  .kind = kind,
+                                                 .allows_older = p->allows_older,
                                                  .expires_ms = NOW_MS + 1000});
     assert_int_equal(token_open(&token, &grant, buf_bytes(&encoded), NOW_MS, &mem), 0);
     certificate_make(&certificate, &token, &grant,
                      &(struct certificate_subject){.id = p->envelope.sender, .pair = &p->visitor});
-    hello_encode(&p->hello, &(struct hello){.certificate = buf_bytes(&certificate)});
+    buf_reset(&p->hello);
+    hello_encode(&p->hello, &(struct hello){.certificate = buf_bytes(&certificate),
+                                            .feature_level = p->feature_level});
     keys_make_curve_pair(&curve, &p->visitor);
     p->sender.key = curve.public_key;
     buf_deinit(&encoded);
@@ -246,11 +252,40 @@ static void an_answer_of_a_revoked_member_is_not_read(void **state)
     porch_deinit(&p);
 }
 
+static void only_a_new_host_must_support_releases(void **state)
+{
+    (void)state;
+    enum { OLDER, CURRENT, ALLOWED, MEMBER, OPERATOR, CASES };
+
+    for (int i = 0; i < CASES; i++) {
+        struct porch p;
+        struct hello_ok ok;
+        struct arena mem = {0};
+        struct buf row = {0};
+
+        porch_init(&p, PRINCIPAL_KIND_NODE);
+        release_row_encode(&row, &(struct release_row){.stack = bytes_str("shop")});
+        assert_int_equal(state_put(p.turn.state, TABLE_ID_RELEASE,
+                                   bytes_str("0123456789abcdef0123456789abcdef"), buf_bytes(&row),
+                                   /* major= */ 1, /* expires_ms= */ 0),
+                         0);
+        p.feature_level = i == CURRENT ? FEATURE_LEVEL : 0;
+        p.allows_older = i == ALLOWED;
+        p.sender.admitted = i == MEMBER;
+        knock_as(&p, i == OPERATOR ? PRINCIPAL_KIND_OPERATOR : PRINCIPAL_KIND_NODE);
+        assert_int_equal(knock(&p, &ok, &mem), i == OLDER ? WIRE_HELLO_REFUSED : WIRE_HELLO_OK);
+        buf_deinit(&row);
+        arena_deinit(&mem);
+        porch_deinit(&p);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(node_receives_the_ring_key_and_rows),
         cmocka_unit_test(operator_receives_no_ring_key_or_rows),
+        cmocka_unit_test(only_a_new_host_must_support_releases),
         cmocka_unit_test(unknown_senders_are_rate_limited),
         cmocka_unit_test(a_large_response_is_not_repeated_at_once),
         cmocka_unit_test(an_admitted_operator_is_never_slowed_down),
