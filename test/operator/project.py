@@ -110,8 +110,9 @@ class Checkout:
         for role, mounts in {"web": UPLOADS_MOUNTS[project.uploads], "worker": [NOTES_MOUNTS[project.notes]]}.items():
             roles[role] = {**self.container(project, role, ["./app.conf:/etc/app.conf:ro", *mounts], APP_GREETING="${GREETING}"),
                            "depends_on": after}
+        ingress = DOMAIN if self.for_old_hosts else {"host": DOMAIN, "port": 8000}
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
-                             "x-kith": {"ingress": DOMAIN} if project.ingress else {}})
+                             "x-kith": {"ingress": ingress} if project.ingress else {}})
         if project.uploads == "volume" and not self.for_old_hosts:  # with a volume each and no `build`, they look like databases
             for role in ("web", "worker"):
                 roles[role]["x-kith"]["on_rollback"] = "revert"

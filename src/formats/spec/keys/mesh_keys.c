@@ -199,10 +199,20 @@ static void read_redirect(struct schema_context *c, const struct schema_key *key
     ((struct mesh_spec *)field)->no_redirect = !redirects;
 }
 
+/* Only checks the value. choose_ingress_port() uses it, once the ports and `mesh` have been read. */
+static void read_port(struct schema_context *c, const struct schema_key *key,
+                      const struct yaml_node *node, void *field)
+{
+    (void)field;
+    if (node->kind != YAML_TEXT || !node->text.len)
+        schema_refuse(c, key, node->at, "must be the name or number of one of the service's ports");
+}
+
 static const struct schema_key ingress_keys[] = {
     {"host", "host: shop.example", SCHEMA_CUSTOM, .required = true, .read = read_names},
     {"path", "path: /", SCHEMA_TEXT, .offset = offsetof(struct mesh_spec, path), .min = 1,
      .max = MESH_SPEC_PATH_MAX},
+    {"port", "port: 3000", SCHEMA_CUSTOM, .read = read_port},
     {"certificate", "certificate: shop-tls", SCHEMA_NAME,
      .offset = offsetof(struct mesh_spec, certificate)},
     {"redirect", "redirect: false", SCHEMA_CUSTOM, .read = read_redirect},
@@ -246,6 +256,37 @@ static void check_access(struct schema_context *c, struct mesh_spec *m,
     buf_deinit(&why);
 }
 
+/* Returns the name of the port on which the program listens at this number, or else `text`. */
+static struct bytes find_port_name(const struct service_spec *spec, struct bytes text,
+                                   struct arena *mem)
+{
+    for (uint32_t i = 0; i < spec->ports_n; i++) {
+        const struct port_spec *p = &spec->ports[i];
+        unsigned number = p->container_port ? p->container_port : p->port;
+
+        if (number && bytes_equal_str(text, arena_printf(mem, "%u", number)))
+            return p->name;
+    }
+    return text;
+}
+
+static void choose_ingress_port(struct schema_context *c, struct service_spec *spec,
+                                const struct yaml_node *ingress)
+{
+    const struct yaml_node *port =
+        ingress && ingress->kind == YAML_MAP ? yaml_get(ingress, "port") : NULL;
+
+    if (!port || !port->text.len)
+        return;
+    struct bytes name = find_port_name(spec, port->text, c->mem);
+
+    if (spec->mesh.port.len && !bytes_equal(spec->mesh.port, name))
+        spec_error(c->errors, port->at,
+                   "ingress.port: mesh names another port; remove one of them");
+    else
+        spec->mesh.port = name;
+}
+
 /* `key` is mesh, or the ingress that implies it. */
 static void check_port(struct schema_context *c, struct service_spec *spec,
                        const struct yaml_node *key)
@@ -260,8 +301,9 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
     if (!m->port.len && spec->ports_n)
         spec_error(c->errors, key->at,
                    BYTES_FMT
-                   ": the service has several ports (%s); choose one with mesh: {%s: NAME}",
-                   BYTES_ARG(key->key), buf_cstr(&names), kind_name(m));
+                   ": the service has several ports (%s); choose one with %smesh: {%s: NAME}",
+                   BYTES_ARG(key->key), buf_cstr(&names), m->host.len ? "ingress.port or " : "",
+                   kind_name(m));
     else if (!m->port.len)
         spec_error(
             c->errors, key->at,
@@ -270,8 +312,9 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
             BYTES_ARG(key->key));
     else if (!has_port(spec, m->port))
         spec_error(c->errors, key->at,
-                   "mesh: there is no port " BYTES_FMT "; declare it in ports%s%s",
-                   BYTES_ARG(m->port), names.len ? ", or choose one of " : "", buf_cstr(&names));
+                   BYTES_FMT ": there is no port " BYTES_FMT "; declare it in ports%s%s",
+                   BYTES_ARG(key->key), BYTES_ARG(m->port), names.len ? ", or choose one of " : "",
+                   buf_cstr(&names));
     buf_deinit(&names);
 }
 
@@ -300,6 +343,7 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
     if (m->promote_ms && m->traffic_n != 1)
         spec_error(c->errors, mesh->at,
                    "promote: requires exactly one canary; write traffic: {NAME: 10 %%}");
+    choose_ingress_port(c, spec, yaml_get(document, "ingress"));
     check_port(c, spec, mesh);
     if (m->fallback.len && bytes_equal(m->fallback, spec->name))
         spec_error(c->errors, yaml_get(document, "fallback")->at,

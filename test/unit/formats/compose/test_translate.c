@@ -283,6 +283,10 @@ static void an_ingress_name_implies_the_mesh(void **state)
     assert_text(m->port, "p8000");
     assert_text(m->host, "shop.example");
     assert_text(m->path, "/");
+    m = &plain(
+             "services: {a: {image: a, expose: [22, 3000], x-kith: {ingress: {host: a.example, port: 3000}}}}")
+             ->mesh;
+    assert_text(m->port, "p3000");
     const struct mesh_spec *several =
         &plain(
              "services: {a: {image: a, expose: [80], x-kith: {ingress: [a.example, '*.a.example']}}}")
