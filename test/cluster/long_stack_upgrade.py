@@ -8,6 +8,7 @@ import os
 import pathlib
 import shutil
 import signal
+import subprocess
 import sys
 import time
 
@@ -124,6 +125,16 @@ def the_release_runs_the_stack(shop):
     shop.await_page("sealed backed-up")
 
 
+def a_token_does_not_hide_the_old_version(shop):
+    """The release would ignore a new key, so the new command line does not send it."""
+    path, token = pathlib.Path(shop.folder, "swap.yaml"), pathlib.Path(shop.folder, "ci.token")
+    path.write_text("name: shop\nservices: {swap: {image: 'app:1', command: 'true', mem_limit: 64m, memswap_limit: 128m}}")
+    shop.run("token", "create", "ci", "--role", "admin", "--out", str(token))
+    done = subprocess.run([os.path.join(shop.new_build, "kith"), "-a", shop.peers[0].socket, "deploy", "-f", str(path)], check=False,
+                          env={**os.environ, "KITH_TOKEN": token.read_text().strip()}, capture_output=True, text=True, timeout=PATIENCE_S)
+    expect(done.stderr, (done.returncode, "do not support limits.swap_bytes" in done.stderr), (1, True))
+
+
 def hosts_are_upgraded_in_turn(shop):
     """Containers keep their processes, the certificate stays, and copies continue between the versions."""
     processes, serial = shop.processes(), shop.ca.handshake(shop.peers[0].addr, NAME)
@@ -176,8 +187,8 @@ def main():
         # All daemons stay in this mount namespace, so that their pools outlive a restart.
         sh("mount", "--bind", str(shop.ca.directory / "resolv.conf"), "/etc/resolv.conf")
         try:
-            return story(*on(shop, the_release_runs_the_stack, hosts_are_upgraded_in_turn, the_same_file_changes_nothing,
-                             stored_data_opens, a_standby_takes_over))
+            return story(*on(shop, the_release_runs_the_stack, a_token_does_not_hide_the_old_version, hosts_are_upgraded_in_turn,
+                             the_same_file_changes_nothing, stored_data_opens, a_standby_takes_over))
         finally:
             shop.stop_hard()
             for peer in shop.peers:

@@ -3,6 +3,7 @@
 #include "client/connection/operator_dir.h"
 #include "core/control/commands/validate.h"
 #include "core/pki/keys.h"
+#include "core/wire/gen/volume.h"
 
 static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
 static const struct older_daemon release_0_3 = {"0.3.0", 4};
@@ -60,9 +61,25 @@ static const char *find_unsupported(uint32_t feature, enum wire_kind kind, const
     return ret;
 }
 
+/* A token may not be allowed to see the version. So send a request that needs no permission, and that release 0.3.0
+ * does not know. Only the text tells its refusal from that of a bad token. */
+static bool is_at_most_0_3(struct connection *conn, int timeout_ms)
+{
+    struct conn_result res =
+        connection_try(conn, WIRE_INSPECT_MOUNTS, &(struct inspect_mounts){0}, timeout_ms);
+
+    return res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
+           bytes_equal_str(((const struct failed *)res.response)->text,
+                           "this request cannot be made with a token");
+}
+
 const char *older_daemon_check_request(struct connection *conn, enum wire_kind kind,
                                        const void *request, int timeout_ms)
 {
+    const char *newer = find_unsupported(release_0_3.feature, kind, request, conn->mem);
+
+    if (newer && has_token(conn))
+        return is_at_most_0_3(conn, timeout_ms) ? newer : NULL;
     const struct older_daemon *older =
         find_unsupported(releases[0].feature, kind, request, conn->mem)
             ? find_release(conn, timeout_ms)
