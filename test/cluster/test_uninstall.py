@@ -54,5 +54,18 @@ def removal_stops_the_instances_of_a_stopped_daemon():
     expect("instances after an upgrade and after a removal", counts, ["1", "0"])
 
 
+def purge_keeps_the_names_of_volumes():
+    name, directory, *words = run_isolated("""export PATH=/build:$PATH; kithd --insecure --bind 127.0.0.1 --name h1 >&2 &
+        for _ in $(seq 120); do
+            kith -a /run/kith/kithd.sock volume create orders >&2 || true
+            ls -d data/_volumes/*/data >&2 && break
+            sleep 0.5
+        done
+        sh /kith.prerm remove >&2; sh /kith.postrm purge
+        grep -om1 orders data/_volumes.yaml; basename data/_volumes/*/; cat data/_volumes.yaml""")
+    expect("the name and the id", (name, directory in " ".join(words)), ("orders", True))
+
+
 if __name__ == "__main__":
-    finish(lambda: story(purge_keeps_all_data, purge_without_data_leaves_nothing, removal_stops_the_instances_of_a_stopped_daemon))
+    finish(lambda: story(purge_keeps_all_data, purge_without_data_leaves_nothing, purge_keeps_the_names_of_volumes,
+                         removal_stops_the_instances_of_a_stopped_daemon))

@@ -165,6 +165,12 @@ static uint32_t warn_of_volumes(struct connection *conn, const char *host)
             (!bytes_equal_str(v->host, host) && strcmp(ulid_text(&v->home).s, host) != 0))
             continue;
         count++;
+        if (!v->services_n) {
+            kith_progress("the volume " BYTES_FMT " is on that host, and no service mounts it; "
+                          "`kith volume rm " BYTES_FMT "` removes it",
+                          BYTES_ARG(v->name), BYTES_ARG(v->name));
+            continue;
+        }
         kith_progress(
             "the volume " BYTES_FMT
             " is on that host, and services that mount it wait; `kith volume move " BYTES_FMT

@@ -4,6 +4,8 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/backup_scope.h"
 
+#include <string.h>
+
 struct volume_use {
     bool mounted;
     uint32_t copies;
@@ -80,6 +82,13 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
     return risk;
 }
 
+/* `kith volume move --empty` has replaced it, so the operator knows that its host is down. */
+static bool is_abandoned(const struct catalog *c, const struct volume *v, struct volume_use use,
+                         struct arena *mem)
+{
+    return !node_is_alive(c, &v->home) && !use.mounted && strstr(arena_str(mem, v->name), ".old-");
+}
+
 uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct catalog *c,
                                  const struct turn *t, struct arena *mem)
 {
@@ -88,6 +97,8 @@ uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct ca
     uint32_t n = 0;
 
     for (uint32_t k = 0; k < c->volumes.count; k++) {
+        if (is_abandoned(c, &c->volumes.items[k], uses[k], mem))
+            continue;
         risks[n] = assess_volume(c, t, &c->volumes.items[k], uses[k], mem);
         n += risks[n].replicated || risks[n].unavailable;
     }

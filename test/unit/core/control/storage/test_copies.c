@@ -1,5 +1,6 @@
 #include "copy_cluster.h"
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/placement/data_risks.h"
 
 #include "test.h"
 
@@ -832,6 +833,27 @@ static void test_nothing_starts_empty_while_there_is_a_copy(void **state)
     cluster_free(s.w);
 }
 
+static void test_a_replaced_volume_raises_no_alert(void **state)
+{
+    (void)state;
+    struct story s = begin_with(5, "a", 1, /* manual= */ true);
+    const struct volume_risk *risks;
+
+    cluster_power_off(s.w, s.home);
+    cluster_power_off(s.w, s.standby);
+    world_pass(s.w, FAILOVER);
+    assert_true(change(&s, s.third, VOLUME_ACTION_REPLACE, ""));
+    world_pass(s.w, FAILOVER);
+    struct node *n = &s.w->nodes[s.third];
+    struct turn t = world_begin(n);
+
+    assert_int_equal(data_risks_list_volumes(&risks, &n->control->context.catalog, &t, &s.w->kept),
+                     1);
+    assert_false(risks->degraded);
+    world_finish(n, &t);
+    cluster_free(s.w);
+}
+
 static void test_a_drain_does_not_wait_after_a_failover(void **state)
 {
     (void)state;
@@ -1051,6 +1073,7 @@ int main(void)
         cmocka_unit_test(test_retained_data_is_listed_and_removed_with_its_volume),
         cmocka_unit_test(test_a_stopped_service_is_copied_at_once_and_does_not_fail_over),
         cmocka_unit_test(test_nothing_starts_empty_while_there_is_a_copy),
+        cmocka_unit_test(test_a_replaced_volume_raises_no_alert),
         cmocka_unit_test(test_a_drain_does_not_wait_after_a_failover),
         cmocka_unit_test(test_a_data_directory_is_a_volume_while_it_has_copies),
         cmocka_unit_test(test_no_automatic_failover_while_a_volume_leaves_the_pool),
