@@ -136,13 +136,14 @@ def one_after_another(cluster):
 
 
 def while_the_service_scales(cluster):
-    """A session continues when its service gets a second instance, although the name alone is then ambiguous."""
+    """A session continues when its service gets a second instance. The name alone then means the first replica."""
     with subprocess.Popen(command(cluster, "plain", "--", "cat"), stdin=subprocess.PIPE, stdout=subprocess.PIPE,
                           stderr=subprocess.STDOUT, bufsize=0) as process:
         process.stdin.write(b"before\n")
         expect("the first line", process.stdout.readline(), b"before\n")
         cluster.peers[0].kith("scale", "plain", "2")
-        wait("the name to be ambiguous", lambda: b"has 2 instances" in run(cluster, "plain", "--", "true")[2], 30)
+        wait("the second replica", lambda: run(cluster, "plain/1", "--", "true")[0] == 0, 30)
+        expect("the directory", run(cluster, "plain", "--", "pwd"), run(cluster, "plain/0", "--", "pwd"))
         expect("the rest and the status", (process.communicate(b"after\n", 30)[0], process.returncode), (b"after\n", 0))
 
 

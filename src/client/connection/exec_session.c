@@ -254,6 +254,36 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     return !exited && !c->request.cancel;
 }
 
+/* Slots are numbers, or ids of equal length. */
+static bool is_lower_slot(struct bytes a, struct bytes b)
+{
+    return a.len == b.len ? bytes_compare(a, b) < 0 : a.len < b.len;
+}
+
+const char *exec_choose_replica(struct connection *conn, const char *instance, struct arena *mem)
+{
+    struct get_instances request = {.service = bytes_str(instance)};
+    const struct instance_info *first = NULL;
+    struct wire_error err;
+
+    if (!*instance || strchr(instance, '/') || wire_check(&get_instances_struct, &request, &err))
+        return instance;
+    const struct instances *all =
+        connection_query(conn, WIRE_GET_INSTANCES, &request, WIRE_INSTANCES, CONN_TIMEOUT_MS);
+
+    for (uint32_t i = 0; all && all->instances_n > 1 && i < all->instances_n; i++) {
+        const struct instance_info *one = &all->instances[i];
+
+        if (one->pid && (!first || is_lower_slot(one->slot, first->slot)))
+            first = one;
+    }
+    if (!first)
+        return instance;
+    const char *slot = arena_printf(mem, "%s/" BYTES_FMT, instance, BYTES_ARG(first->slot));
+
+    return strlen(slot) <= EXEC_INSTANCE_MAX ? slot : instance;
+}
+
 int exec_interactive(struct connection *conn, const char *instance,
                      const struct exec_command *command, enum exec_terminal terminal)
 {

@@ -88,7 +88,8 @@ int kith_exec(struct kith *k)
     if (status == KITH_DONE)
         status = read_command(k, &command, &mem);
     if (status == KITH_DONE)
-        status = exec_interactive(&k->conn, kith_word(k, 0), &command, terminal);
+        status = exec_interactive(&k->conn, exec_choose_replica(&k->conn, kith_word(k, 0), &mem),
+                                  &command, terminal);
     arena_deinit(&mem);
     return status;
 }

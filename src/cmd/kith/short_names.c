@@ -176,6 +176,18 @@ static const char *find_unique_match(struct kith *k, const struct stack_list *al
     return match;
 }
 
+/* `kith logs STACK` means `kith logs -p STACK`. Returns that flag, or NULL. */
+static const char *find_stack_flag(struct kith *k, const struct stack_list *all, const char *word)
+{
+    if (!is_command_among(k, " logs ") || k->args.words_n != 1)
+        return NULL;
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        if (bytes_equal_str(all->stacks[i].name, word))
+            return arena_printf(&k->mem, "--stack=%s", word);
+    }
+    return NULL;
+}
+
 void short_names_retry(struct kith *k)
 {
     const struct stack_list *all =
@@ -185,6 +197,8 @@ void short_names_retry(struct kith *k)
     for (int i = 0; all && i < count_names(k); i++) {
         const char *word = k->args.words[i], *full = find_unique_match(k, all, word);
 
+        if (!full)
+            full = find_stack_flag(k, all, word);
         if (!full || is_full_name(k, word))
             continue;
         if (is_command_among(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */

@@ -411,7 +411,7 @@ static const struct verb verbs[] = {
      "kith exposure", kith_exposure},
     {"events", "", 0, 0, F(FOLLOW) | F(LIMIT), "list the events that the responding host has seen",
      NULL, "kith events --follow", kith_events},
-    {"logs", "[SERVICE[/SLOT]... | INSTANCE]", 0, ARGS_WORDS_MAX,
+    {"logs", "[SERVICE[/SLOT]... | INSTANCE | STACK]", 0, ARGS_WORDS_MAX,
      F(STACK) | F(FOLLOW) | F(LIMIT) | F(SINCE) | F(UNTIL) | F(GREP) | F(STREAM) | F(ALL) |
          F(TAIL) | F(TIMESTAMPS),
      "print the output of services or an instance",
@@ -429,6 +429,7 @@ static const struct verb verbs[] = {
      "terminal, so `kith exec db -- sh` opens a shell. kith exits with the program's status. The program\n"
      "and its children are killed when kith exits or the instance stops. While a new instance starts beside\n"
      "the one that it replaces, the name means the previous one until the new one has a process.\n"
+     "Of several replicas, the name means the first that runs.\n"
      "-e VARIABLE without a value passes on yours, if it is set. -u, and -w in a container, need the\n"
      "permissions for applying the service with that setting.\n",
      "kith exec -p shop db -- psql -U postgres", kith_exec},

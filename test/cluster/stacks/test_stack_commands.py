@@ -75,6 +75,7 @@ def unknown_names_fail(cluster):
     expect("the volumes of a stack without any", json.loads(p.kith("volumes", "names", "-o", "json")), [])
     for words in (("absent",), ("app", "absent"), ("-p", "names", "absent")):
         has(p.kith("logs", *words, status=1), "absent")
+    cluster.peers[0].kith("logs", "names")
     has(p.kith("down", "nmaes", status=1), "there is no stack nmaes", "did you mean names?")
     has(p.kith("down", "app", status=1), "app is a service of the stack names")
     for words in (("scale", "apq", "3"), ("logs", "apq"), ("rename", "app", "other"),
