@@ -127,6 +127,28 @@ const char *copy_status_why_no_failover(const struct catalog *c, const struct tu
                : "no running service needs it, and its host may have newer data";
 }
 
+static bool is_host_working(const struct catalog *c, const struct turn *t, const struct volume *v,
+                            const struct ulid *node, struct arena *mem)
+{
+    return node_is_alive(c, node) && !copy_row_of(t->state, node, &v->pool.set, mem).error.len;
+}
+
+bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, const struct volume *v,
+                              struct arena *mem)
+{
+    struct ulid best;
+
+    if (!ulid_is_zero(&v->pool.base) || !is_host_working(c, t, v, &v->home, mem) ||
+        copy_status_find_best(c, t, v, &best))
+        return false;
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        if (is_host_working(c, t, v, &v->pool.standbys[k], mem))
+            return true;
+    }
+    /* The home has yet to record the new policy, with its first standby. */
+    return !v->pool.policy.count && quorum_has_majority(quorum_of(c));
+}
+
 /* ---- status output ---- */
 
 static void describe_hosts(struct volume_info *info, const struct catalog *c, const struct turn *t,

@@ -17,6 +17,10 @@ bool copy_status_find_best(const struct catalog *c, const struct turn *t, const 
 const char *copy_status_why_no_failover(const struct catalog *c, const struct turn *t,
                                         const struct volume *v, struct ulid *ret,
                                         struct arena *mem);
+/* Whether the first copy of the set is on its way. False if a host that it needs is down or reports an error, and
+ * after a failover. */
+bool copy_status_awaits_first(const struct catalog *c, const struct turn *t, const struct volume *v,
+                              struct arena *mem);
 
 /* Fills in the copy-related fields of `info`, in `mem`. `wanted` is the number of copies that the group's services
  * request. */

@@ -256,6 +256,36 @@ static void list_resources(const struct stack_listing *l, const struct service *
     ret->volumes = volumes;
 }
 
+/* Until an instance runs the current image, shows the one that still runs. */
+static void find_running_image(const struct stack_listing *l, const struct service *s,
+                               struct stack_service *ret)
+{
+    const struct instance *i, *outdated = NULL;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_is_running(&l->c->catalog, i))
+            continue;
+        if (ulid_equal(instance_spec(i), &s->row.spec))
+            return;
+        outdated = i;
+    }
+    const struct service_spec *spec =
+        outdated ? version_spec(l->t->state, &s->id, instance_spec(outdated), l->mem) : NULL;
+
+    if (spec) {
+        ret->image = spec->container.image;
+        ret->digest = spec->container.digest;
+    }
+}
+
+static bool awaits_first_copy(const struct stack_listing *l, const struct service_spec *spec)
+{
+    const struct volume *v =
+        spec->copies && spec->copies->count ? snapshot_volume_of(&l->c->catalog, spec) : NULL;
+
+    return v && copy_status_awaits_first(&l->c->catalog, l->t, v, l->mem);
+}
+
 static struct stack_service describe_service(const struct stack_listing *l, const struct service *s,
                                              const struct service_spec *spec)
 {
@@ -285,6 +315,11 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     buf_deinit(&waits);
     find_failure(l, s, &info);
     info.state = bytes_str(describe_state(&l->c->catalog, s, spec, &p, &info));
+    if (l->detailed && info.settled && info.ready && awaits_first_copy(l, spec)) {
+        info.settled = false;
+        info.waiting_for = bytes_str("its first standby copy is being made: see `kith volumes`");
+    }
+    find_running_image(l, s, &info);
     list_hosts(l, s, &info);
     list_resources(l, s, spec, &info);
     return info;

@@ -1,6 +1,7 @@
 #include "core/control/services/progress.h"
 #include "lib/base/name_syntax.h"
 
+#include "copy_cluster.h"
 #include "shop.h"
 
 #include <stdlib.h>
@@ -74,6 +75,50 @@ static void a_running_migration_has_not_converged(void **state)
     assert_false(has_converged(w, "shop-migrate"));
     run_migration(w, 2, 0);
     assert_true(has_converged(w, "shop-migrate"));
+    world_free(w);
+}
+
+static const struct stack_service *list_services(struct world *w)
+{
+    const struct stack_list *list =
+        world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
+
+    return list->stacks->services;
+}
+
+static void a_deploy_awaits_the_first_copy_unless_that_fails(void **state)
+{
+    (void)state;
+    for (unsigned run = 0; run < 3; run++) {
+        struct world *w = cluster_new(HOSTS);
+        bool is_update = run > 0, fails = run == 2;
+
+        for (unsigned k = 0; fails && k < HOSTS; k++)
+            pool_disks_settings(w)->failing[k] = POOL_TASK_BIT(POOL_TASK_RECEIVE);
+        if (is_update)
+            shop_release(w, (struct shop){.db = 1, .web = 1});
+        shop_deploy(w, (struct shop){.db = 1, .web = 1, .copies = true});
+        world_until(w, list_services(w)->settled, 2 * SOON);
+        const struct volume_info *v = cluster_info(w, 0, "shop_orders");
+
+        assert_int_equal(v->copies_n, 1);
+        assert_true(fails ? v->copies->error.len > 0 : v->copies->time_ms > 0);
+        cluster_free(w);
+    }
+}
+
+static void the_running_image_is_listed_during_a_migration(void **state)
+{
+    (void)state;
+    struct mount_spec tmpfs = {.kind = MOUNT_KIND_TMPFS, .target = bytes_str("/tmp")};
+    struct world *w = world_new(1);
+
+    shop_release(w, (struct shop){.migration = 1, .web = 1});
+    deploy_with(w, 2, 2, &tmpfs);
+    world_pass(w, SOON);
+    assert_has(list_services(w)[1].image, "app");
+    run_migration(w, 2, 0);
+    assert_has(list_services(w)[1].image, "image");
     world_free(w);
 }
 
@@ -330,6 +375,8 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_running_migration_has_not_converged),
+        cmocka_unit_test(a_deploy_awaits_the_first_copy_unless_that_fails),
+        cmocka_unit_test(the_running_image_is_listed_during_a_migration),
         cmocka_unit_test(only_a_restart_interrupts_a_migration),
         cmocka_unit_test(a_migration_on_a_lost_host_is_repeated_only_on_request),
         cmocka_unit_test(a_drain_waits_for_a_migration_and_does_not_repeat_it),
