@@ -54,8 +54,11 @@ def a_raised_reservation_is_reported(cluster):
     p.kith("deploy")
     pid = p.running("app")[0]["pid"]
     expect_not_in("a warning while it fits", "warning", p.kith("why", "app"))
+    p.set(MEMORY="9m")
+    expect_not_in("the plan", "overcommits", p.kith("deploy", "--dry-run"))
     p.set(MEMORY="900g")
-    has(piped(p, "deploy")[2], "even if the new reservation does not fit")
+    has(p.kith("deploy", "--dry-run"), "overcommits the memory of h")
+    has(piped(p, "deploy")[2], "warning: app: the new reservation does not fit")
     expect("the process", [i["pid"] for i in p.running("app")], [pid])
     has(p.kith("why", "app"), "921600 MiB are reserved there")
     p.kith("stop", "app", "--wait")
@@ -72,6 +75,7 @@ def unknown_names_fail(cluster):
     expect("the volumes of a stack without any", json.loads(p.kith("volumes", "names", "-o", "json")), [])
     for words in (("absent",), ("app", "absent"), ("-p", "names", "absent")):
         has(p.kith("logs", *words, status=1), "absent")
+    cluster.peers[0].kith("logs", "names")
     has(p.kith("down", "nmaes", status=1), "there is no stack nmaes", "did you mean names?")
     has(p.kith("down", "app", status=1), "app is a service of the stack names")
     for words in (("scale", "apq", "3"), ("logs", "apq"), ("rename", "app", "other"),

@@ -5,6 +5,7 @@
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
+#include "core/control/commands/overcommit.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
@@ -254,6 +255,36 @@ static void list_resources(const struct stack_listing *l, const struct service *
     ret->volumes = volumes;
 }
 
+/* Until an instance runs the current image, shows the one that still runs. */
+static void find_running_image(const struct stack_listing *l, const struct service *s,
+                               struct stack_service *ret)
+{
+    const struct instance *i, *outdated = NULL;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!instance_is_running(&l->c->catalog, i))
+            continue;
+        if (ulid_equal(instance_spec(i), &s->row.spec))
+            return;
+        outdated = i;
+    }
+    const struct service_spec *spec =
+        outdated ? version_spec(l->t->state, &s->id, instance_spec(outdated), l->mem) : NULL;
+
+    if (spec) {
+        ret->image = spec->container.image;
+        ret->digest = spec->container.digest;
+    }
+}
+
+static bool awaits_first_copy(const struct stack_listing *l, const struct service_spec *spec)
+{
+    const struct volume *v =
+        spec->copies && spec->copies->count ? snapshot_volume_of(&l->c->catalog, spec) : NULL;
+
+    return v && copy_status_awaits_first(&l->c->catalog, l->t, v, l->mem);
+}
+
 static struct stack_service describe_service(const struct stack_listing *l, const struct service *s,
                                              const struct service_spec *spec)
 {
@@ -283,6 +314,11 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     buf_deinit(&waits);
     find_failure(l, s, &info);
     info.state = bytes_str(describe_state(&l->c->catalog, s, spec, &p, &info));
+    if (l->detailed && info.settled && info.ready && awaits_first_copy(l, spec)) {
+        info.settled = false;
+        info.waiting_for = bytes_str("its first standby copy is being made: see `kith volumes`");
+    }
+    find_running_image(l, s, &info);
     list_hosts(l, s, &info);
     list_resources(l, s, spec, &info);
     return info;
@@ -490,7 +526,7 @@ static void add_dropped_volumes(struct changes *changes, const struct service_sp
 
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
-                                     struct arena *mem)
+                                     const char *overcommit, struct arena *mem)
 {
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
@@ -514,6 +550,8 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         compare_variables(changes, &previous, bundle, mem);
         bundles_wipe(&previous);
     }
+    if (overcommit)
+        add_change(changes, overcommit);
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_dropped_volumes(changes, current, spec, mem);
     step.changes = changes->items;
@@ -563,12 +601,13 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     const struct deployment *deployment = d->request.deployment;
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
+    const char **overcommits = overcommit_predict(&c->catalog, &d->request, mem);
     struct deploy_plan plan = {.steps = steps};
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
         steps[plan.steps_n++] =
-            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], mem);
+            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], overcommits[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,
