@@ -53,7 +53,8 @@ static bool is_bad(const struct state *state, const struct ulid *service, const 
     return bad;
 }
 
-/* A row's minor version is the HLC timestamp of its write, which orders the specifications. */
+/* A row's minor version is the HLC timestamp of its write, which orders the specifications. Those of two hosts may be
+ * equal, and then the keys decide. */
 bool version_find_previous(const struct state *state, const struct ulid *service,
                            const struct ulid *spec, struct ulid *ret)
 {
@@ -66,10 +67,11 @@ bool version_find_previous(const struct state *state, const struct ulid *service
         return false;
     for (const struct row *row = state_first(state, TABLE_ID_SPEC, key_prefix); row;
          row = state_next(state, row, key_prefix)) {
-        if (row->version.minor >= start.version.minor || row->version.minor <= newest)
+        if (row->version.minor > start.version.minor || row->version.minor < newest)
             continue;
         memcpy(id.b, row->key.data + sizeof(id.b), sizeof(id.b));
-        if (is_bad(state, service, &id))
+        if ((row->version.minor == start.version.minor && ulid_compare(&id, &key[1]) >= 0) ||
+            is_bad(state, service, &id))
             continue;
         newest = row->version.minor;
         *ret = id;

@@ -153,6 +153,22 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
         release_restore_row(&p->cmd, p->release, e, s);
 }
 
+/* A revert follows the order in which versions were written, so it may end at one of a concurrent release that
+ * had lost to this one. */
+static bool has_version_of_earlier_release(struct pass *p, const struct release_service *e,
+                                           const struct service *s)
+{
+    const struct state *state = p->cmd.turn->state;
+
+    if (ulid_equal(&s->row.spec, &e->version))
+        return false;
+    struct ulid command = version_command(state, &s->id, &s->row.spec);
+    const struct release_row *author =
+        release_read(state, p->release->stack, &command, &p->cmd.mem);
+
+    return e->role == RELEASE_ROLE_DEPLOYED && author && author->order < p->release->order;
+}
+
 /* After a failure the rows are right, unless a concurrent release has succeeded, or a service was removed and created
  * again, and so has no version to go back to. */
 static void repair_services(const struct pass *of_newest)
@@ -171,7 +187,8 @@ static void repair_services(const struct pass *of_newest)
         if (s && target->stage == RELEASE_STAGE_LIVE)
             release_reinstate_version(&p.cmd, &s->id, &e->version);
         if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION) &&
-            !(is_fallback && version_applied_us(p.cmd.turn->state, &s->id, &e->version)))
+            (!is_fallback || !version_applied_us(p.cmd.turn->state, &s->id, &e->version) ||
+             has_version_of_earlier_release(&p, e, s)))
             repair_service(&p, e, s);
     }
     cmd_txn_deinit(&p.cmd);

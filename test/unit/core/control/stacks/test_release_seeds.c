@@ -246,7 +246,10 @@ static void check_live_release(struct story *s)
             if (e->role != RELEASE_ROLE_DEPLOYED)
                 continue;
             expect(s, ROLLBACK_POSSIBLE, spec != NULL);
-            if (!spec || r != live || is_reported_drift(s, &all, e))
+            /* The unplaceable cache becomes live if it is updated in place, but cannot be created again. */
+            if (!spec || (spec->resources.memory_bytes && !world_running(s->w, name)))
+                continue;
+            if (r != live || is_reported_drift(s, &all, e))
                 continue;
             const char *env =
                 arena_printf(&s->w->kept, "VERSION=" BYTES_FMT ";", BYTES_ARG(spec->env[1].value));
@@ -369,7 +372,7 @@ static void run_seeds(void **state)
     }
 }
 #else
-static const uint64_t regressions[] = {3379, 3469}; /* seeds that have found a fault */
+static const uint64_t regressions[] = {3379, 3469, 4569, 4930}; /* seeds that have found a fault */
 
 static void run_seeds(void **state)
 {
