@@ -216,8 +216,10 @@ static void read_images(struct connection *conn, struct applied_service *service
     for (uint32_t i = 0; i < services_n; i++) {
         struct applied_service *s = &services[i];
         struct bytes reference = pinned_reference(&s->spec->container, mem);
-        struct resolve_images request = {
-            .service = s->spec->name, .stack = s->spec->stack.name, .timeout_s = INSPECT_TIMEOUT_S};
+        struct resolve_images request = {.service = s->spec->name,
+                                         .stack = s->spec->stack.name,
+                                         .timeout_s =
+                                             s->is_new ? APPLY_TIMEOUT_S : INSPECT_TIMEOUT_S};
         uint32_t known = count;
 
         if (!reference.len || !image_defaults_need_image(s))

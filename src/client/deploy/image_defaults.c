@@ -49,7 +49,8 @@ static struct mount_spec make_mount(struct bytes path, struct arena *mem)
 {
     while (path.len > 1 && path.data[path.len - 1] == '/')
         path.len--;
-    const char *name = arena_printf(mem, "image.%s", bind_sources_name(mem, arena_str(mem, path)));
+    const char *name =
+        arena_printf(mem, MOUNT_OF_IMAGE_PREFIX "%s", bind_sources_name(mem, arena_str(mem, path)));
 
     return (struct mount_spec){
         .kind = MOUNT_KIND_SLOT, .target = arena_bytes(mem, path), .volume = bytes_str(name)};

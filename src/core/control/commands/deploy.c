@@ -12,7 +12,9 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/pki/sealed.h"
+#include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
+#include "core/wire/mount_traits.h"
 #include "core/wire/text.h"
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
@@ -195,6 +197,32 @@ static void keep_digest(struct container_spec *next, const struct container_spec
         next->digest = arena_bytes(mem, current->digest);
 }
 
+/* Nor does it read the image, and the service must not lose the mounts of its VOLUMEs for that. */
+static void keep_image_volumes(struct service_spec *next, const struct service_spec *current,
+                               struct arena *mem)
+{
+    struct container_spec *container = &next->container;
+
+    for (uint32_t k = 0;
+         k < current->container.mounts_n && container->mounts_n < CONTAINER_SPEC_MOUNTS_MAX_ITEMS;
+         k++) {
+        const struct mount_spec *m = &current->container.mounts[k];
+
+        if (m->kind != MOUNT_KIND_SLOT ||
+            !bytes_starts(m->volume, bytes_str(MOUNT_OF_IMAGE_PREFIX)) ||
+            container_rules_is_mounted(container, m->target))
+            continue;
+        struct mount_spec *mounts = arena_array(mem, container->mounts_n + 1, sizeof(*mounts));
+
+        for (uint32_t j = 0; j < container->mounts_n; j++)
+            mounts[j] = container->mounts[j];
+        wire_copy(mem, &mount_spec_struct, &mounts[container->mounts_n++], m);
+        container->mounts = mounts;
+        if (current->data == DATA_KIND_PERSISTENT)
+            next->data = DATA_KIND_PERSISTENT;
+    }
+}
+
 static bool prepare_service(const struct prepare_args *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
@@ -209,6 +237,8 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
     pushed_tags_pin(p->t->state, spec, p->mem);
     if (current)
         keep_digest(&spec->container, &current->container, p->mem);
+    if (current && spec->container.image.len && !spec->stack.name.len)
+        keep_image_volumes(spec, current, p->mem);
     if (image_reference_is_pushed(spec->container.image) && !spec->container.digest.len &&
         !image_reference_digest(spec->container.image).len)
         return refuse_deploy(p, spec->name,

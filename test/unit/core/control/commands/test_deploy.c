@@ -154,6 +154,26 @@ static void stack_service_matches_its_own_name(void **state)
     world_free(w);
 }
 
+static void an_update_without_the_image_keeps_the_mounts_of_its_volumes(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct mount_spec mount = {
+        .kind = MOUNT_KIND_SLOT, .target = bytes_str("/db"), .volume = bytes_str("image.db")};
+    struct service_spec first = world_mode("db", 1, "one"), second = world_mode("db", 1, "two");
+
+    first.container =
+        (struct container_spec){.image = bytes_str("db"), .mounts = &mount, .mounts_n = 1};
+    first.data = DATA_KIND_PERSISTENT;
+    second.container.image = first.container.image;
+    world_apply(w, 0, &first, 1);
+    world_apply(w, 0, &second, 1);
+    assert_true(world_done(w));
+    assert_int_equal(stored(w, 0, "db").container.mounts_n, 1);
+    assert_int_equal(stored(w, 0, "db").data, DATA_KIND_PERSISTENT);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -162,6 +182,7 @@ int main(void)
         cmocka_unit_test(a_bundle_opens_only_in_its_stack),
         cmocka_unit_test(both_sides_of_a_partition_may_create_the_stack),
         cmocka_unit_test(names_and_data_stay_with_their_owner),
+        cmocka_unit_test(an_update_without_the_image_keeps_the_mounts_of_its_volumes),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
