@@ -254,10 +254,18 @@ static bool relay_once(struct exec_client *c, int *ret_status)
     return !exited && !c->request.cancel;
 }
 
-/* Slots are numbers, or ids of equal length. */
-static bool is_lower_slot(struct bytes a, struct bytes b)
+static bool is_running(const struct instance_info *i)
 {
-    return a.len == b.len ? bytes_compare(a, b) < 0 : a.len < b.len;
+    return i->state == INSTANCE_STATE_RUNNING && i->node_state == MEMBER_STATE_ALIVE;
+}
+
+/* Slots are numbers, or ids of equal length. */
+static bool is_preferred(const struct instance_info *a, const struct instance_info *b)
+{
+    if (is_running(a) != is_running(b))
+        return is_running(a);
+    return a->slot.len == b->slot.len ? bytes_compare(a->slot, b->slot) < 0
+                                      : a->slot.len < b->slot.len;
 }
 
 const char *exec_choose_replica(struct connection *conn, const char *instance, struct arena *mem)
@@ -274,7 +282,7 @@ const char *exec_choose_replica(struct connection *conn, const char *instance, s
     for (uint32_t i = 0; all && all->instances_n > 1 && i < all->instances_n; i++) {
         const struct instance_info *one = &all->instances[i];
 
-        if (one->pid && (!first || is_lower_slot(one->slot, first->slot)))
+        if (one->pid && (!first || is_preferred(one, first)))
             first = one;
     }
     if (!first)
