@@ -5999,6 +5999,7 @@ components:
         release: {type: string, description: A number or an ID. The default is the last successful release before the newest change.}
         keep: {type: array, items: {type: string}, description: Services that stay as they are.}
         downgrade: {type: boolean, description: Data services may return to an earlier image.}
+        with_data: {type: boolean, description: Volumes with snapshots return to what that release left.}
     Stack:
       type: object
       description: A named set of services that are deployed together.
