@@ -188,11 +188,17 @@ static bool is_modified(int slot, const char *name, const char *data, struct are
 
     if (archive < 0)
         return was_touched(slot, name, mem);
-    off_t size = read_shipped_size(archive);
+    struct stat file;
+    off_t size =
+        fstatat(slot, name, &file, AT_SYMLINK_NOFOLLOW) == 0 ? read_shipped_size(archive) : -1;
     bool modified = size >= 0 && size <= COMPARED_BYTES_MAX
                         ? !has_shipped_contents(slot, name, archive, size)
                         : was_touched(slot, name, mem);
 
+    /* The stamp keeps this result for the time after the blob has been collected. */
+    if (!modified && size >= 0 && was_touched(slot, name, mem))
+        (void)utimensat(slot, stamp_name(name, mem),
+                        (struct timespec[]){file.st_mtim, file.st_mtim}, AT_SYMLINK_NOFOLLOW);
     close(archive);
     return modified;
 }

@@ -102,6 +102,7 @@ def a_modified_file_follows_its_replica(cluster):
     p.kith("drain", p.running("app")[0]["node_name"], "--wait")
     wait("one directory", lambda: len(cluster.peers[0].ask("data")) == 1, 120)
     wait("the alert", lambda: "replica-pinned" in cluster.peers[0].kith("alerts", check=False).stdout, 120)
+    wait("its exposure", lambda: "modified files of proxy-app/0" in cluster.peers[0].kith("exposure", check=False).stdout, 120)
     p.kith("down")
     p.kith("deploy")
     expect("the file", p.inside("app", "cat /conf"), "edited")

@@ -298,6 +298,19 @@ static uint32_t count_slots(struct cmd_txn *cmd, const struct ulid *node)
     return count;
 }
 
+static bool has_data_on(const struct catalog *c, const struct service *s, const struct ulid *node)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    {
+        if (ulid_equal(&p->row.node, node) &&
+            (spec_is_stateful(service_spec(c, s)) || slot_data_is_pinned(c, p)))
+            return true;
+    }
+    return false;
+}
+
 static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -322,8 +335,7 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
             buf_printf(&cmd->text,
                        "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
                        BYTES_ARG(s->row.name), BYTES_ARG(path->host));
-        else if (!node_is_alive(c, node) && service_is_placed_on(s, node) &&
-                 spec_is_stateful(service_spec(c, s)))
+        else if (!node_is_alive(c, node) && has_data_on(c, s, node))
             buf_printf(&cmd->text,
                        "; warning: the host is down, and has the data of " BYTES_FMT
                        ": see `kith why " BYTES_FMT "`",

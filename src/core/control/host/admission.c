@@ -121,6 +121,7 @@ bool admission_admit(const struct local_instances *locals, const struct context 
 bool admission_readmit(const struct local_instances *locals, const struct context *c,
                        struct local_instance *i)
 {
-    return spec_is_stateful(i->spec) ? admission_assign_devices(locals, c, i)
-                                     : admission_admit(locals, c, i);
+    return spec_is_stateful(i->spec) || slot_data_is_pinned(&c->catalog, local_own_placement(c, i))
+               ? admission_assign_devices(locals, c, i)
+               : admission_admit(locals, c, i);
 }

@@ -20,9 +20,9 @@ struct file_watch {
     uint64_t check_id;      /* of the check in progress; 0: none */
     kith_time next_us;      /* of the next periodic check */
     kith_time may_leave_us; /* until then, the last result allows giving up the slot */
-    int64_t
-        closed_started_ms; /* the start time of the last process that was checked after its exit */
-    bool awaited;          /* a decision waits for the check in progress */
+    /* The start time of the last process that was checked after its exit. */
+    int64_t closed_started_ms;
+    bool awaited; /* a decision waits for the check in progress */
 };
 
 /* Starts a check if one is due. Call it before an idle instance loads its next version. Returns when to call again. */

@@ -585,7 +585,8 @@ bool host_is_idle(const struct local_instances *locals)
 
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
-        if (i->phase != PHASE_IDLE || i->lease.releasing)
+        if (i->phase != PHASE_IDLE || i->lease.releasing || i->files.awaited ||
+            file_watch_delays_stop(i))
             return false;
     }
     return true;

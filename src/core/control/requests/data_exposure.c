@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/placement/data_risks.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/storage/backup_list.h"
 #include "lib/base/duration.h"
 
@@ -131,6 +132,28 @@ static void add_directories(struct exposure_report *report, const struct service
     }
 }
 
+static void add_modified_files(struct exposure_report *report, const struct service *service)
+{
+    struct placement *p;
+
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(service))
+    {
+        struct buf text = {0};
+
+        if (!slot_data_is_pinned(report->catalog, p))
+            continue;
+        struct data_location data = slot_data_locate(report->catalog, p);
+
+        if (!is_host_selected(report, &data.node) || !reserve_line(report))
+            continue;
+        print_backup(&text, report, 0);
+        add_line(report,
+                 arena_printf(&report->mem, "modified files of " BYTES_FMT "/%u",
+                              BYTES_ARG(service->row.name), slot_number(&p->slot)),
+                 &data.node, &text);
+    }
+}
+
 void data_exposure_add(struct text_reply *l, const struct context *c, const struct turn *t,
                        const struct ulid *lost, uint32_t lost_n)
 {
@@ -143,6 +166,7 @@ void data_exposure_add(struct text_reply *l, const struct context *c, const stru
     SERVICES_FOREACH(service, &c->catalog)
     {
         add_directories(&report, service);
+        add_modified_files(&report, service);
         arena_reset(&report.mem);
     }
     if (report.omitted)

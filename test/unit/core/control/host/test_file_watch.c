@@ -337,6 +337,17 @@ static void only_a_modified_file_pins_its_slot(void **state)
     }
 }
 
+static void a_rewritten_file_stays_unmodified_without_its_blob(void **state)
+{
+    (void)state;
+    begin_story(false);
+    write_text(mounted_on(app_host()), O_TRUNC, SHIPPED);
+    world_pass(s.w, 2 * FILE_WATCH_INTERVAL);
+    remove_tree(FORMAT("%s/data/" BLOBS_SERVICE, disk_of(app_host())));
+    assert_true(fails_over());
+    end_story();
+}
+
 static void a_move_and_an_update_check_first(void **state)
 {
     (void)state;
@@ -517,6 +528,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_a_modified_file_pins_its_slot),
+        cmocka_unit_test(a_rewritten_file_stays_unmodified_without_its_blob),
         cmocka_unit_test(a_move_and_an_update_check_first),
         cmocka_unit_test(a_removed_stack_leaves_no_copies),
         cmocka_unit_test(no_write_is_lost_silently),
