@@ -224,8 +224,7 @@ static bool is_reported_drift(const struct story *s, const struct releases *all,
         s->w, 0, WIRE_GET_RELEASES, &(struct get_releases){live->stack, bytes_str(id.s)});
     struct bytes drift = shown->releases->services[e - live->services].drift;
 
-    return live != all->items &&
-           (bytes_equal_str(drift, "scaled") || bytes_equal_str(drift, "stopped"));
+    return live != all->items && drift.len && !bytes_equal_str(drift, "removed");
 }
 
 static void check_live_release(struct story *s)
@@ -249,15 +248,15 @@ static void check_live_release(struct story *s)
             /* The unplaceable cache becomes live if it is updated in place, but cannot be created again. */
             if (!spec || (spec->resources.memory_bytes && !world_running(s->w, name)))
                 continue;
-            if (r != live || is_reported_drift(s, &all, e))
+            if (r != live)
                 continue;
             const char *env =
                 arena_printf(&s->w->kept, "VERSION=" BYTES_FMT ";", BYTES_ARG(spec->env[1].value));
 
             world_say(s->w, "release %u has %u of %s with %s", r->number, e->count, name, env);
             expect(s, ONE_RELEASE,
-                   world_with(s->w, name, env) == e->count &&
-                       world_running(s->w, name) == e->count);
+                   world_with(s->w, name, env) == world_running(s->w, name) &&
+                       (world_running(s->w, name) == e->count || is_reported_drift(s, &all, e)));
         }
     }
 }
