@@ -25,14 +25,41 @@ static struct compose_at position_of_mark(const struct parser *p, yaml_mark_t ma
     return (struct compose_at){p->source, {(uint32_t)mark.line + 1, (uint32_t)mark.column + 1}};
 }
 
+/* libyaml does not name these characters, and notices a no-break space only on a later line. */
+static bool report_wrong_space(struct parser *p, struct compose_at at)
+{
+    struct bytes text = p->source->text;
+    uint32_t last = at.at.line;
+    bool is_indentation = true;
+
+    at.at = (struct spec_at){1, 1};
+    for (size_t i = 0; i < text.len && at.at.line <= last; i++) {
+        bool is_tab = text.data[i] == '\t' && is_indentation && at.at.line == last;
+        bool is_no_break =
+            bytes_starts(bytes_of(text.data + i, text.len - i), bytes_str("\xc2\xa0")) &&
+            (is_indentation || text.data[i - 1] == ':') && at.at.line + 1 >= last;
+
+        if (is_tab || is_no_break) {
+            compose_error(p->c, at, "invalid YAML: replace this %s with spaces",
+                          is_tab ? "tab" : "no-break space (U+00A0)");
+            return true;
+        }
+        is_indentation = text.data[i] == '\n' || (is_indentation && text.data[i] == ' ');
+        at.at = text.data[i] == '\n' ? (struct spec_at){at.at.line + 1, 1}
+                                     : (struct spec_at){at.at.line, at.at.column + 1};
+    }
+    return false;
+}
+
 static void report_syntax(struct parser *p)
 {
     const char *problem = p->yaml.problem ? p->yaml.problem : "invalid YAML";
     struct compose_at at = position_of_mark(p, p->yaml.problem_mark);
 
     if (p->yaml.error != YAML_READER_ERROR) {
-        compose_error(p->c, at, "invalid YAML: %s%s%s", problem, p->yaml.context ? " " : "",
-                      p->yaml.context ? p->yaml.context : "");
+        if (!report_wrong_space(p, at))
+            compose_error(p->c, at, "invalid YAML: %s%s%s", problem, p->yaml.context ? " " : "",
+                          p->yaml.context ? p->yaml.context : "");
         return;
     }
     at.at = (struct spec_at){1, 1};

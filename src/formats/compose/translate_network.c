@@ -103,6 +103,10 @@ static void translate_names(struct translation *t, struct network_spec *network)
     TREE_EACH (item, extra) {
         size_t len = strcspn(item->text, "=");
 
+        if (strcmp(item->text + len, "=host-gateway") == 0)
+            translation_note_item(
+                t, bytes_of(item->text, len),
+                "this name reaches only the replica's own host; a placement constraint chooses it");
         hosts[t->spec->container.extra_hosts_n++] = (struct pair){
             bytes_of(item->text, len), compose_escape(t->mem, bytes_str(item->text + len + 1))};
     }

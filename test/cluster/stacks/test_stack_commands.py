@@ -48,6 +48,15 @@ def a_deploy_fails_when_no_host_takes_a_service(cluster):
     p.kith("down", "--volumes")
 
 
+def the_plan_names_what_may_be_unreachable(cluster):
+    """An external network may be misspelt, and the host behind host-gateway depends on the placement."""
+    p = Project(cluster, "lonely", """services:
+  app: {image: "oci:%s:plain", networks: [porxy], extra_hosts: ["db:host-gateway"]}
+networks: {porxy: {external: true}}
+""" % cluster.layout)
+    has("".join(piped(p, "deploy", "--dry-run")[1:]), "no other stack is on the network porxy", "app (db): this name reaches only")
+
+
 def a_raised_reservation_is_reported(cluster):
     """A replica keeps running when its new reservation exceeds its host, and the plan and `kith why` say so."""
     p = Project(cluster, "grown", "services: {app: {<<: *base, mem_reservation: '${MEMORY}'}}", MEMORY="8m")
@@ -292,7 +301,7 @@ def main():
         return story(*on(cluster, unknown_names_fail, run_passes_its_streams, logs_have_timestamps, sync_copies_local_changes,
                          down_reports_the_volumes, commands_that_wait_accept_the_flag, a_failed_copy_names_its_cause,
                          an_import_can_make_a_stack, a_deploy_fails_when_no_host_takes_a_service, a_raised_reservation_is_reported,
-                         a_service_is_down_with_the_host_of_its_volume))
+                         the_plan_names_what_may_be_unreachable, a_service_is_down_with_the_host_of_its_volume))
 
 
 if __name__ == "__main__":

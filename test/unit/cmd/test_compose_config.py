@@ -184,6 +184,7 @@ class BadInput(Case):
                                 ("image: ${TAG", "${ without }"), ("image: x\n    image: y", ":4:5: duplicate key"),
                                 ("image: x\n    ports: ['1-3:1-2']", ":4:13: ports: invalid port"),
                                 ("image: x\n    mem_limit: much", "must be a size"), ("image: [", "invalid YAML"),
+                                ("image: x\n\tuser: y", "replace this tab"), ("image:\u00a0x\n    user: y", "no-break space"),
                                 ("image: x\n    volumes: ['v:/v']", "is not declared"), ("user: x", "it has no image"),
                                 ("image: x\n    depends_on: [a]", "cycle"), ("extends: a", "cycle: a -> a")):
             with self.subTest(service):

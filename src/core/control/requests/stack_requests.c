@@ -10,6 +10,7 @@
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/preflight.h"
+#include "core/control/network/attachment.h"
 #include "core/control/network/spec_isolation.h"
 #include "core/control/placement/host_fit.h"
 #include "core/control/placement/host_select.h"
@@ -524,6 +525,38 @@ static void add_dropped_volumes(struct changes *changes, const struct service_sp
     }
 }
 
+static bool is_used_outside(const struct catalog *c, struct bytes stack, struct bytes network,
+                            struct arena *mem)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
+            continue;
+        struct network_attachment other = attachment_of(service_spec(c, s), mem);
+
+        if (!bytes_equal(other.stack, stack) &&
+            attachment_is_on(&other, stack,
+                             &(struct network_use){.name = network, .external = true}))
+            return true;
+    }
+    return false;
+}
+
+/* Docker refuses an unknown external network. Here its first user creates it, which would hide a misspelt name. */
+static void add_unused_networks(struct changes *changes, const struct catalog *c,
+                                const struct service_spec *spec, struct arena *mem)
+{
+    for (uint32_t k = 0; k < spec->network.networks_n; k++) {
+        const struct network_use *use = &spec->network.networks[k];
+
+        if (use->external && !is_used_outside(c, spec->stack.name, use->name, mem))
+            add_change(changes, arena_printf(mem, "no other stack is on the network " BYTES_FMT,
+                                             BYTES_ARG(use->name)));
+    }
+}
+
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
                                      const struct service_spec *spec, const struct bundle *bundle,
                                      const char *overcommit, struct arena *mem)
@@ -533,8 +566,12 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     struct changes *changes = arena_alloc(mem, sizeof(*changes));
     struct bundle previous;
 
-    if (!s)
+    if (!s) {
+        add_unused_networks(changes, &c->catalog, spec, mem);
+        step.changes = changes->items;
+        step.changes_n = changes->count;
         return step;
+    }
     const struct service_spec *current = service_spec(&c->catalog, s);
     struct service_spec next = resize_inherit(current, spec);
 
@@ -550,6 +587,8 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         compare_variables(changes, &previous, bundle, mem);
         bundles_wipe(&previous);
     }
+    if (changes->count)
+        add_unused_networks(changes, &c->catalog, spec, mem);
     if (overcommit)
         add_change(changes, overcommit);
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
