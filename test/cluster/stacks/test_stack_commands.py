@@ -54,7 +54,7 @@ def the_plan_names_what_may_be_unreachable(cluster):
   app: {image: "oci:%s:plain", networks: [porxy], extra_hosts: ["db:host-gateway"]}
 networks: {porxy: {external: true}}
 """ % cluster.layout)
-    has("".join(piped(p, "deploy", "--dry-run")[1:]), "no other stack is on the network porxy", "app (db): this name reaches only")
+    has(str(piped(p, "deploy", "--dry-run")), "no other stack is on the network porxy", "app (db): this name reaches only")
 
 
 def a_raised_reservation_is_reported(cluster):
