@@ -348,7 +348,6 @@ static void apply_service_rows(struct catalog *c, struct service *s,
     const struct service_spec *spec = rows->decoded_spec;
 
     s->has_count = rows->has_count;
-    s->count = (struct service_count){rows->decoded_count.count, rows->decoded_count.every_host};
     c->with_row_n += (uint32_t)rows->has_service - (uint32_t)s->has_row;
     s->has_row = rows->has_service;
     s->undecodable = rows->undecodable;
@@ -367,6 +366,10 @@ static void apply_service_rows(struct catalog *c, struct service *s,
     s->lookup_round = 0; /* its name may have changed */
     s->spec_count =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
+    /* A service can outlive its count row, if one side of a partition removed it and the other changed it. */
+    s->count = s->has_count ? (struct service_count){rows->decoded_count.count,
+                                                     rows->decoded_count.every_host}
+                            : s->spec_count;
     spec_cache_evict(c->spec_cache, s->contents[1]);
     replace_content_ref(&s->contents[0], s->has_row ? content_of(&rows->service) : NULL);
     replace_content_ref(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
