@@ -123,9 +123,10 @@ void image_copies_on_row(struct image_copies *images, struct context *c, const s
     bool is_host_row = row->table == TABLE_ID_IMAGE || row->table == TABLE_ID_MEMBER ||
                        row->table == TABLE_ID_VERDICT;
 
+    /* A fetch that ends after the last service is gone leaves an image without a row. */
     if (row->table == TABLE_ID_CLUSTER && bytes_equal_str(row->key, PRUNE_KEY) &&
         t->wall_us - hlc_wall_us(row->version.minor) < IMAGE_COPIES_PRUNE_FRESH &&
-        state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self)))
+        (images->catalog_sent_us || state_first(t->state, TABLE_ID_IMAGE, ulid_bytes(&c->self))))
         images->prune_due = images->catalog_stale = c->dirty = true;
     if (row->table == TABLE_ID_SPEC && images->services_loaded)
         track_service(&images->services, row);

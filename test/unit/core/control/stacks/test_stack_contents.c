@@ -270,9 +270,22 @@ static void test_a_rollback_or_undo_without_the_image_changes_nothing(void **sta
     world_free(w);
 }
 
+static void a_prune_reaches_a_host_whose_image_has_no_row_yet(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    assert_true(push(w, 1));
+    world_pass(w, KITH_MIN);
+    assert_non_null(world_question(w, 0, WIRE_PRUNE_IMAGES, &(struct prune_images){0}));
+    assert_true(report_inventory(w, 1, 1, /* disk_pressure= */ false));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_prune_reaches_a_host_whose_image_has_no_row_yet),
         cmocka_unit_test(test_every_reference_of_a_specification_is_an_item),
         cmocka_unit_test(test_a_stack_has_only_its_own_items),
         cmocka_unit_test(test_five_good_versions_and_the_last_bad_one_are_protected),
