@@ -98,9 +98,10 @@ static int check_file(const struct survey *s, const struct service_spec *spec, s
                       const struct modified_file *file)
 {
     const struct mount_spec *next = mount_find(spec, file->target);
-    bool in_use =
-        ships_file(mount_find(deployed_mounts_find(s->deployed, spec->name), file->target), file) &&
-        path_placement_may_run_on(s->deployed, spec->name, host);
+    const struct service_spec *deployed = deployed_mounts_find(s->deployed, spec->name);
+    /* After `kith down`, a replica returns to its modified file. */
+    bool in_use = ships_file(deployed ? mount_find(deployed, file->target) : next, file) &&
+                  path_placement_may_run_on(s->deployed, spec->name, host);
     const char *local = next ? upload_unsynced_file(s->uploads, next) : NULL;
 
     if (in_use && ships_file(next, file)) {

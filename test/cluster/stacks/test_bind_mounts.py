@@ -104,7 +104,7 @@ def a_modified_file_follows_its_replica(cluster):
     wait("the alert", lambda: "replica-pinned" in cluster.peers[0].kith("alerts", check=False).stdout, 120)
     wait("its exposure", lambda: "modified files of proxy-app/0" in cluster.peers[0].kith("exposure", check=False).stdout, 120)
     p.kith("down")
-    p.kith("deploy")
+    has(piped(p, "deploy")[2], "has written to /conf, and keeps that copy")
     expect("the file", p.inside("app", "cat /conf"), "edited")
     p.inside("late", "printf edited >/conf")
     p.kith("down", "--volumes")
