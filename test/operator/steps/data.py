@@ -84,6 +84,7 @@ def backup(world: World, store: str) -> None:
 def clone(world: World) -> None:
     """Clones the stack, writes to the clone, and removes it."""
     require(world.project.copies != "off" and not world.recovering and world.in_effect)
+    require(world.project.protects("worker"))  # Kith refuses to clone a volume without snapshots
     name = f"staging{next(world.numbers)}"
     checkout = Checkout(world.directory / name, name, world.checkout.debian_images, world.checkout.backups)
     project = replace(world.project, port=CLONE_PORT, ingress=False, backups=False, uploads="none")
