@@ -103,7 +103,9 @@ const char *snapshot_why_unavailable(const struct catalog *c, const struct volum
     if (!volume_is_pooled(v) || !ulid_equal(&v->pool.set, &loc->set))
         return "the volume has left the copy set that the snapshot is of";
     if (!ulid_equal(&v->home, &loc->node))
-        return arena_printf(mem, "it is on " BYTES_FMT ", and the volume is on " BYTES_FMT,
+        return arena_printf(mem,
+                            "it is on " BYTES_FMT ", and the volume is on " BYTES_FMT
+                            " until `kith volume move` brings it back",
                             BYTES_ARG(node_display_name(c, &loc->node)),
                             BYTES_ARG(node_display_name(c, &v->home)));
     return NULL;
@@ -226,7 +228,10 @@ const char *snapshot_wait_reason(const struct state *state, const struct volume 
                 : row.versions_n == SNAPSHOT_ROW_VERSIONS_MAX_ITEMS)
         return NULL;
     if (allowed && allowed->restore_error.len)
-        return arena_printf(mem, ", whose data cannot be rolled back: " BYTES_FMT,
-                            BYTES_ARG(allowed->restore_error));
+        return arena_printf(
+            mem,
+            ", whose data cannot be rolled back: " BYTES_FMT
+            "; to keep the present data, take a `kith volume snapshot` and `kith volume restore` it",
+            BYTES_ARG(allowed->restore_error));
     return ": a snapshot is taken before a new version starts";
 }

@@ -409,6 +409,34 @@ static void a_snapshot_from_a_later_image_or_schema_is_refused(void **state)
     cluster_free(w);
 }
 
+static void a_restore_that_a_failover_has_lost_can_be_given_up(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+    unsigned home = world_host_of(w, "shop-db"), other = (home + 1) % 3;
+    struct change_volume_snapshot request = {.id = {{1}}, .volume = bytes_str("shop_orders")};
+
+    shop_release(w, with_snapshots(15, 2));
+    ROLL_BACK(w, .with_data = true);
+    world_pass(w, 3 * LATENCY);
+    cluster_power_off(w, home);
+    world_pass(w, 2 * KITH_MIN);
+    assert_int_equal(world_running(w, "shop-db"), 0);
+    for (int restores = 0; restores <= 1; restores++) {
+        struct buf payload = {0};
+
+        request.action = restores ? SNAPSHOT_ACTION_RESTORE : SNAPSHOT_ACTION_CREATE;
+        change_volume_snapshot_encode(&payload, &request);
+        world_request(w, other, WIRE_CHANGE_VOLUME_SNAPSHOT, buf_bytes(&payload));
+        buf_deinit(&payload);
+        world_pass(w, SOON);
+        request.snapshot = request.id;
+        request.id.b[0]++;
+    }
+    assert_true(runs(w, "shop-db", 15));
+    cluster_free(w);
+}
+
 static void later_code_never_returns_to_restored_data(void **state)
 {
     (void)state;
@@ -585,6 +613,7 @@ int main(void)
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
         cmocka_unit_test(a_rollback_with_data_needs_the_snapshot_of_the_next_release),
         cmocka_unit_test(a_snapshot_from_a_later_image_or_schema_is_refused),
+        cmocka_unit_test(a_restore_that_a_failover_has_lost_can_be_given_up),
         cmocka_unit_test(later_code_never_returns_to_restored_data),
         cmocka_unit_test(the_container_of_kith_run_is_in_no_release),
         cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
