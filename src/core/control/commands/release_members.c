@@ -88,14 +88,22 @@ static bool restore_service(struct cmd_txn *cmd, const struct release_row *r,
     return true;
 }
 
-static bool restore_services(struct cmd_txn *cmd, const struct release_row *r,
-                             enum release_role role)
+/* A release inherits the orphans of an unfinished one, which the target may have removed meanwhile. */
+static bool is_removed_by(const struct release_row *target, const struct release_service *e)
+{
+    const struct release_service *own = release_find_service(target, e->name);
+
+    return own && own->role == RELEASE_ROLE_REMOVED && ulid_equal(&own->id, &e->id);
+}
+
+static bool restore_services(struct cmd_txn *cmd, const struct release_row *target,
+                             const struct release_row *r, enum release_role role)
 {
     const struct catalog *c = &cmd->control->context.catalog;
     bool restored = false;
 
     for (uint32_t k = 0; k < r->services_n; k++) {
-        if (r->services[k].role == role)
+        if (r->services[k].role == role && !is_removed_by(target, &r->services[k]))
             restored |= restore_service(cmd, r, &r->services[k]);
     }
     /* Only now is it known which of them others wait for. */
@@ -128,9 +136,10 @@ void release_members_reconcile(struct cmd_txn *cmd, const struct release_row *ne
         return;
     /* The failed release knows best what its orphans were, unless a concurrent one has succeeded. */
     if (target->order == newest->fallback_order)
-        (void)restore_services(cmd, newest, RELEASE_ROLE_REMOVED);
+        (void)restore_services(cmd, target, newest, RELEASE_ROLE_REMOVED);
     /* A stopped service can still be examined, but it keeps the names that its predecessor needs back. */
-    bool removes = restore_services(cmd, target, RELEASE_ROLE_DEPLOYED) || has_orphans(newest);
+    bool removes =
+        restore_services(cmd, target, target, RELEASE_ROLE_DEPLOYED) || has_orphans(newest);
 
     for (uint32_t k = 0; k < names.count; k++) {
         const struct service *s = catalog_find_current(c, names.items[k]);

@@ -371,8 +371,8 @@ static void run_seeds(void **state)
     }
 }
 #else
-static const uint64_t regressions[] = {3379, 3469, 4569,
-                                       4930, 7029, 7503}; /* seeds that have found a fault */
+/* Seeds that have found a fault. */
+static const uint64_t regressions[] = {3379, 3469, 4569, 4930, 7029, 7503, 8139};
 
 static void run_seeds(void **state)
 {
