@@ -61,7 +61,13 @@ static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog 
     struct ingress_name *names = arena_array(mem, count, sizeof(*names));
 
     for (uint32_t k = 0; k < count; k++) {
-        if (!ingress_claims_winner(c, s, k))
+        /* A service that is being removed has no claims left to compare. */
+        const struct ingress_claim *winner =
+            s->row.desired == DESIRED_REMOVED
+                ? ingress_claims_owner(c, ingress_route_of(service_spec(c, s), k, mem))
+                : ingress_claims_winner(c, s, k);
+
+        if (!winner)
             names[kept++] = ingress_names_get(spec, k);
     }
     ingress_names_set(spec, names, kept);

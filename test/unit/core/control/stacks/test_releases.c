@@ -1,4 +1,5 @@
 #include "core/control/alerts/alert_inputs.h"
+#include "core/control/endpoints/discovery_mesh.h"
 
 #include "copy_cluster.h"
 #include "shop.h"
@@ -437,6 +438,43 @@ static void a_restore_that_a_failover_has_lost_can_be_given_up(void **state)
     cluster_free(w);
 }
 
+static void a_service_that_is_being_removed_leaves_its_route_to_the_other(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct port_spec port = {.name = bytes_str("p"), .container_port = 80};
+    struct lookup_service names[] = {{.name = bytes_str("shop-site")},
+                                     {.name = bytes_str("shop-web")}};
+    struct effect_lookup published = {.services = names, .services_n = 2};
+
+    world_trait(w, "shop-site", TRAIT_DEAF);
+    for (int renamed = 0; renamed <= 1; renamed++) {
+        struct service_spec spec = shop_spec(w, renamed ? "web" : "site", 1, /* crashes= */ false);
+        struct deployment deployment = {.stack = spec.stack.name,
+                                        .remove_orphans = true,
+                                        .bundles = &(struct bundle){0},
+                                        .bundles_n = 1};
+
+        spec.ports = &port;
+        spec.ports_n = 1;
+        spec.mesh = (struct mesh_spec){
+            .kind = MESH_KIND_HTTP, .port = port.name, .host = bytes_str("shop.example")};
+        world_pass(w, SOON);
+        ask(w, 0, WIRE_APPLY,
+            &(struct apply){.specs = &spec, .specs_n = 1, .deployment = &deployment});
+        accepted(w, "");
+    }
+    world_until(w, world_service(w, 0, "shop-site")->row.desired == DESIRED_REMOVED, SOON);
+    struct turn t = world_begin(w->nodes);
+
+    discovery_mesh_fill(&w->nodes->control->endpoints, &w->nodes->control->context, &t, &published,
+                        &w->kept);
+    assert_int_equal(published.mesh_n, 2);
+    assert_true(!published.mesh[0].spec.host.len && published.mesh[1].spec.host.len);
+    world_finish(w->nodes, &t);
+    world_free(w);
+}
+
 static void later_code_never_returns_to_restored_data(void **state)
 {
     (void)state;
@@ -614,6 +652,7 @@ int main(void)
         cmocka_unit_test(a_rollback_with_data_needs_the_snapshot_of_the_next_release),
         cmocka_unit_test(a_snapshot_from_a_later_image_or_schema_is_refused),
         cmocka_unit_test(a_restore_that_a_failover_has_lost_can_be_given_up),
+        cmocka_unit_test(a_service_that_is_being_removed_leaves_its_route_to_the_other),
         cmocka_unit_test(later_code_never_returns_to_restored_data),
         cmocka_unit_test(the_container_of_kith_run_is_in_no_release),
         cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
