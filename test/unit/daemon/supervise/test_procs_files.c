@@ -131,9 +131,8 @@ static void symlinks_cannot_escape_the_directory(void **state)
     host_deinit(&h);
 }
 
-static void killed_exec_session_has_no_deadline_in_the_past(void **state)
+static bool check_deadline_after_kill(void)
 {
-    (void)state;
     struct host h;
     struct pollset set;
     struct buf payload = {0};
@@ -172,7 +171,16 @@ static void killed_exec_session_has_no_deadline_in_the_past(void **state)
     send_signal(&h, 1, 15);
     assert_int_equal(await_exit(&h, 1), -15);
     host_deinit(&h);
-    assert_true(deadline_us > now_us && deadline_us != KITH_NEVER);
+    assert_true(deadline_us > now_us);
+    return deadline_us != KITH_NEVER;
+}
+
+/* An attempt shows nothing if the program dies before the first tick, because its session is then gone. */
+static void killed_exec_session_has_no_deadline_in_the_past(void **state)
+{
+    (void)state;
+    for (int attempts = 1; !check_deadline_after_kill(); attempts++)
+        assert_true(attempts < 100);
 }
 
 static void failed_write_is_retried_at_the_next_update(void **state)
