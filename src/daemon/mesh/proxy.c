@@ -95,10 +95,11 @@ static bool find_program(char ret[RUNDIR_PATH_MAX])
     if (asprintf(&all, "%s:/usr/local/sbin:/usr/sbin:/sbin", path != NULL ? path : "") < 0)
         return false;
     bool found = false;
+    struct stat st;
     for (char *rest = all, *dir; !found && (dir = strsep(&rest, ":")) != NULL;)
         found = *dir == '/' &&
                 snprintf(ret, RUNDIR_PATH_MAX, "%s/haproxy", dir) < RUNDIR_PATH_MAX &&
-                access(ret, X_OK) == 0;
+                access(ret, X_OK) == 0 && stat(ret, &st) == 0 && S_ISREG(st.st_mode);
     free(all);
     return found;
 }
