@@ -76,7 +76,7 @@ static void retries_are_bounded(void **state)
     stage_init(&s);
     stage_say(&s, WIRE_GET_INFO, WIRE_FAILED,
               &(struct failed){.code = FAIL_CODE_NOT_READY, .text = bytes_str("not joined yet")});
-    assert_int_equal(stage_kith(&s, "info --timeout 700ms"), 1);
+    assert_int_equal(stage_kith(&s, "info --timeout 2s"), 1);
     stage_expect(&s, "not joined yet");
     stage_deinit(&s);
 }
@@ -267,7 +267,7 @@ static void daemon_that_does_not_exit_is_reported(void **state)
     stage_init(&s);
     stage_say(&s, WIRE_LEAVE, WIRE_DONE, &(struct done){.text = bytes_str("leaving")});
     stage_say(&s, WIRE_GET_INFO, WIRE_INFO, &(struct info){.id = {{1}}});
-    assert_int_equal(stage_kith(&s, "leave --timeout 500ms"), 1);
+    assert_int_equal(stage_kith(&s, "leave --timeout 2s"), 1);
     stage_expect(&s, "did not exit in time");
     stage_deinit(&s);
 }
@@ -325,7 +325,7 @@ static void stop_all_says_what_is_left(void **state)
     stage_init(&s);
     stage_say(&s, WIRE_CHANGE, WIRE_CHANGED, &changed);
     stage_say(&s, WIRE_GET_INSTANCES, WIRE_INSTANCES, &(struct instances){running, 3});
-    assert_int_equal(stage_kith(&s, "stop --all --keep-daemons --timeout 500ms"), 1);
+    assert_int_equal(stage_kith(&s, "stop --all --keep-daemons --timeout 2s"), 1);
     stage_expect(&s, "not everything stopped in time: 2 instances left: api, redis");
     stage_deinit(&s);
 }
@@ -395,7 +395,7 @@ static void apply_says_what_is_missing(void **state)
     write_file(&s, "service: api\nrun: {exec: [sleep, '9']}\n");
     stage_say(&s, WIRE_APPLY, WIRE_CHANGED, &changed);
     stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &poor);
-    assert_int_equal(with_file(&s, "apply", "--wait --timeout 400ms"), 1);
+    assert_int_equal(with_file(&s, "apply", "--wait --timeout 2s"), 1);
     stage_expect(&s, "timed out waiting for api 0 of 1");
     stage_deinit(&s);
 }

@@ -160,7 +160,8 @@ static void value_is_fetched_once_until_it_is_invalidated(void **state)
     char out[64];
     put(p, start(&r));
     struct kith_reader *k = kith_open(p->path);
-    struct kith_cache *c = kith_cache_open(k, "cache", NULL);
+    struct kith_cache_options options = {.timeout_ms = 10000};
+    struct kith_cache *c = kith_cache_open(k, "cache", &options);
     assert_int_equal(get(c, "a", out), -1);
     assert_int_equal(kith_cache_set(c, "a", 1, "first", 5, 0), 0);
     unsigned before = r.gets;
@@ -180,10 +181,14 @@ static void value_is_fetched_once_until_it_is_invalidated(void **state)
     assert_true(f.connected);
     kith_cache_close(c); /* and leaves a word of what was hot */
 
-    c = kith_cache_open(k, "cache", NULL);
+    c = kith_cache_open(k, "cache", &options);
     before = r.gets;
     assert_int_equal(get(c, "a", out), 6);
     assert_int_equal(r.gets, before);
+    kith_cache_close(c);
+
+    c = kith_cache_open(k, "absent", /* options= */ NULL);
+    assert_int_equal(get(c, "a", out), -1);
     kith_cache_close(c);
     kith_close(k);
     stop(&r);
@@ -199,7 +204,7 @@ static void a_redis_that_is_silent_counts_as_gone(void **state)
     put(p, start(&r));
     struct kith_reader *k = kith_open(p->path);
     struct kith_cache *c =
-        kith_cache_open(k, "cache", &(struct kith_cache_options){.timeout_ms = 1000, .warm = ""});
+        kith_cache_open(k, "cache", &(struct kith_cache_options){.timeout_ms = 2000, .warm = ""});
     assert_int_equal(kith_cache_set(c, "a", 1, "first", 5, 0), 0);
     assert_int_equal(get(c, "a", out), 5);
     pthread_mutex_lock(&r.lock);

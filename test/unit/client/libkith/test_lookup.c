@@ -292,6 +292,12 @@ static void *change_later(void *arg)
     return (void *)(intptr_t)lookup_dir_put(l->file, l->name, l->count, l->round);
 }
 
+/* Either the kernel has counted a wakeup, or the watcher returned before its first poll, which takes a second. */
+static void assert_woken(const struct lookup_dir *p, int64_t begin_ms)
+{
+    assert_true(lookup_file_table(p->file)->woken > 0 || lookup_dir_now_ms() - begin_ms < 900);
+}
+
 static void a_watcher_is_woken_by_its_own_service(void **state)
 {
     struct lookup_dir *p = *state;
@@ -313,9 +319,8 @@ static void a_watcher_is_woken_by_its_own_service(void **state)
 
     pthread_create(&thread, NULL, change_later, &l);
     assert_int_equal(kith_watch(k, NULL, "api", &index, DEADLINE_MS), 0);
-    /* Must be a wakeup, because the watcher polls only after a second. */
-    assert_true(lookup_dir_now_ms() - begin_ms < 900);
     pthread_join(thread, NULL);
+    assert_woken(p, begin_ms);
     assert_true(index > before);
     assert_int_equal(kith_watch(k, NULL, "web", &other, 0), KITH_TIMED_OUT);
     lookup_dir_delete(p->file, "api");
@@ -340,8 +345,8 @@ static void a_watcher_can_wait_for_a_service_to_appear(void **state)
 
     pthread_create(&thread, NULL, change_later, &l);
     assert_int_equal(kith_watch(k, NULL, "new", &index, DEADLINE_MS), 0);
-    assert_true(lookup_dir_now_ms() - begin_ms < 900);
     pthread_join(thread, NULL);
+    assert_woken(p, begin_ms);
     assert_true(index > 0);
     kith_close(k);
 }

@@ -119,7 +119,8 @@ static void requests_go_where_the_service_has_moved(void **state)
     for (int64_t until_ms = lookup_dir_now_ms() + WAIT_MS; strcmp(is, "4") != 0;) {
         assert_true(lookup_dir_now_ms() < until_ms);
         say(s, "coffee"); /* abandons the previous request, whose server may be gone */
-        if (zmq_recv(other.socket, is, sizeof(is), 0) >= 0)
+        /* Answer every queued request, or one late request would make all later replies stale. */
+        while (zmq_recv(other.socket, is, sizeof(is), 0) >= 0)
             say(other.socket, "4");
         memset(is, 0, sizeof(is));
         zmq_recv(s, is, sizeof(is) - 1, 0);

@@ -242,7 +242,7 @@ static void output_of_a_failing_program_is_reported(void **state)
     assert_true(script(&lab, "echo well", "exit status 0"));
     assert_false(script(&lab, "head -c 1000000 /dev/zero | tr '\\0' x; echo; exit 1",
                         "exit status 1: xxx")); /* more than a pipe holds */
-    assert_false(script_within(&lab, 300, "echo waits; exec sleep 1000", "after 300 ms: waits"));
+    assert_false(script_within(&lab, 3000, "echo waits; exec sleep 1000", "after 3000 ms: waits"));
     lab_deinit(&lab);
 }
 

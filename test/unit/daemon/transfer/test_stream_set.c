@@ -287,13 +287,14 @@ static void a_reader_that_stops_stops_the_writer(void **state)
     open_stage(&st);
     assert_non_null(call_for(&st, &here, "test"));
     AWAIT(&st, st.taken.in > 0);
-    do { /* until for so many turns nothing more went in */
+    kith_time deadline_us = clock_now_us() + RIG_DEADLINE_US;
+    do { /* until the window is full and 50 turns have added nothing */
         before = put_in;
         for (int i = 0; i < 50; i++) {
             push(&here, &put_in, WORDS);
             turn(&st);
         }
-    } while (put_in > before);
+    } while (put_in > before || (put_in * 4ull < FLOW_WINDOW && clock_now_us() < deadline_us));
     assert_true(put_in * 4ull < FLOW_WINDOW + (1u << 20)); /* and what sockets hold */
     assert_true(put_in * 4ull >= FLOW_WINDOW);
 
