@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/stacks/release_rows.h"
 #include "lib/base/plant.h"
 
 static bool is_current(const struct instance *i, const struct instance_row *row,
@@ -185,12 +186,30 @@ struct ulid start_order_find_last_run(const struct state *state, const struct se
     return version;
 }
 
+/* An automatic rollback selects the version that was written before, which may be from a deploy that never had its
+ * migration. The release corrects that, once its coordinator has seen the rollback. */
+static bool awaits_revert(const struct state *state, const struct service *s, struct bytes stack)
+{
+    struct ulid applied = service_applied_version(s);
+
+    if (!s->migration_refs_n || ulid_equal(&applied, &s->row.spec))
+        return false;
+    struct arena mem = {0};
+    const struct release_row *r = release_read_newest(state, stack, &mem);
+    const struct release_service *e = release_find_service(r, s->row.name);
+    bool awaits = e && r->stage == RELEASE_STAGE_ROLLING && ulid_equal(&e->version, &applied);
+
+    arena_deinit(&mem);
+    return awaits;
+}
+
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
 
-    if (!spec || s->is_job || s->has_verdict || !start_order_find_unmet(c, spec) ||
+    if (!spec || s->is_job || s->has_verdict ||
+        (!start_order_find_unmet(c, spec) && !awaits_revert(state, s, spec->stack.name)) ||
         name_refs_is_migration(c, s))
         return s->row.spec;
     /* A service that was stopped for the deploy stays down. The baseline is 1 + the slots that were healthy then. */
