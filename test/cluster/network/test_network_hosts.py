@@ -226,13 +226,14 @@ def limited(cluster):
     cluster.apply(artifact % ("trusted-fetch", "1" * 64))  # with the same sum it would wait for the other download
     wait("an admin's service to get the page", lambda: "its checksum is" in first.kith("why", "trusted-fetch"), 60)
     expect_not_in("the limited token's service gets it", "its checksum is", first.kith("why", "team-fetch"))
-    image = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
+    image = "localhost/box@sha256:" + "0" * 64  # pinned, because there is no registry
     container = "service: team-box\nrun: {image: '" + image + "'}\nnetwork: %s\n"
     for network, lacks in (("private", "<owner>"), ("{networks: {default: {external: true}}}", "<owner>"),
                            ("{service: web}\nplace: {with: [web]}", "web")):
         expect_in("the refusal of " + network, "run on service:" + lacks, apply(container % network).stderr)
     expect_in("a network without an owner", "run on node:*", apply(container % "{networks: {edge: {external: true}}}").stderr)
-    expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr, "")
+    expect("a network of its own", apply(container % "{networks: [team]}\ncount: 0").stderr,
+           "note: the image of team-box could not be read, so its StopSignal and VOLUME do not apply\n")
 
 
 def limited_to_a_stack():

@@ -28,7 +28,7 @@ rules:
   - {may: write, on: "secret:b-*"}
 """
 INGRESS, FIXED, PUBLISHED, ROOTS = 8080, 18080, 15432, 18099
-NOT_PULLED = "localhost/box@sha256:" + "0" * 64  # pinned, so that no registry is asked
+NOT_PULLED = "localhost/box@sha256:" + "0" * 64  # pinned, because there is no registry
 NAMES_OF_B = ("b-shop", "b-db", "b-first")
 QUICK = {"stop": {"grace": "100ms", "after": "off"}, "min_up": "100ms"}
 # What a program of A tries. It prints a marker or BREACH for each success.
