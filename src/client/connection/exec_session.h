@@ -17,8 +17,8 @@ enum exec_terminal {
     EXEC_TERMINAL_NEVER,
 };
 
-/* For a service with several instances, returns SERVICE/SLOT of the first that has a process, in `mem`. Otherwise
- * returns `instance`. */
+/* For a service with several instances, returns SERVICE/SLOT of the first healthy one, or else of the first with a
+ * process, in `mem`. Otherwise returns `instance`. */
 const char *exec_choose_replica(struct connection *conn, const char *instance, struct arena *mem);
 
 /* Uses this process's standard input and output. A terminal is put into raw mode for the session. Handles SIGINT and

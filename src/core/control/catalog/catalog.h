@@ -51,7 +51,7 @@ struct service {
     struct ulid id; /* must be first: the id index points here */
     /* Borrows from `contents`; row.spec is the version in effect (versions.h). */
     struct service_row row;
-    struct service_count count;      /* from its count row */
+    struct service_count count;      /* from its count row, or else spec_count */
     struct service_count spec_count; /* from its specification */
     /* `name_refs_n` items for its name and dependencies, then `affinity_refs_n` for its affinity rules, then
      * `migration_refs_n` for the services whose completion it awaits. */
