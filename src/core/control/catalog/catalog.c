@@ -497,6 +497,7 @@ void catalog_apply_row(struct catalog *c, const struct state *state, const struc
 {
     struct ulid id;
 
+    c->state = state;
     c->last_instance = NULL;
     c->last_row_local = c->last_row_irrelevant = false;
     switch (row->table) {

@@ -106,6 +106,8 @@ struct bus_users { /* zero-initialize before use */
 struct catalog {
     const struct members *members;
     const struct lost_hosts *lost_hosts; /* borrowed */
+    const struct state
+        *state; /* borrowed, for earlier versions of services; NULL before the first row */
     struct ulid self;
     struct stalled_nodes stalled_nodes;
     struct sorted_list services; /* by id; see SERVICES_FOREACH */
