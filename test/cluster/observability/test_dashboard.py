@@ -497,6 +497,25 @@ def far_hosts_are_on_a_map(cluster, b):
     well(b)
 
 
+def a_stalled_response_does_not_freeze_the_page(cluster, b):
+    """A slow list is read less often, but a later change still appears."""
+    peer = cluster.peers[0]
+    b.open(ui(peer, "changes"))
+    b.sees("api: from 2 to 3")
+    b.run("""const ask = fetch;
+        window.fetch = async (path, options) => {
+            if (String(path).endsWith("/commands")) {
+                window.fetch = ask;
+                await new Promise((done) => setTimeout(done, 4000));
+            }
+            return ask(path, options);
+        };""")
+    peer.kith("scale", "web", "4")
+    b.sees("web: from 2 to 4")
+    peer.kith("scale", "web", "2", "--wait", timeout=90)
+    b.sees("web: from 4 to 2")
+
+
 def services_are_grouped_by_stack(cluster, b):
     """The page Stacks lists a stack's services by their short names, and links to them."""
     peer = cluster.peers[0]
@@ -729,7 +748,7 @@ STORY = (
     status_dashboard_and_alerts_agree, hosts_show_their_disks, alerts_are_looked_after_and_silenced,
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
-    services_are_grouped_by_stack, logs_are_searched,
+    a_stalled_response_does_not_freeze_the_page, services_are_grouped_by_stack, logs_are_searched,
     settings_follow_a_person, what_services_say_is_odd, every_page_fits_and_is_for_everybody, another_site_changes_and_reads_nothing,
     a_peer_that_is_away_and_comes_back, a_holder_is_shown_what_he_may_see_and_do)
 

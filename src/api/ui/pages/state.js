@@ -7,6 +7,7 @@ import {chosen, readChoices} from "./settings.js";
 
 const SOON_MS = 150; /* several things mostly happen at once */
 const APART = 15; /* a list that takes long to read is read so much more rarely */
+const MAX_DELAY_MS = 5000; /* one stalled response must not freeze a live page */
 const RETRY_MS = 3000;
 
 /** @typedef {{position: number, at: string, what: string, subject: string, text: string}} Happened */
@@ -38,7 +39,7 @@ export class Resource {
         this.dirty = true;
         if (this.timer || this.reading || this.used !== drawn || document.hidden)
             return;
-        const due = this.at + this.took * APART;
+        const due = this.at + Math.min(this.took * APART, MAX_DELAY_MS);
         this.timer = window.setTimeout(() => {
             this.timer = 0;
             void this.read();
