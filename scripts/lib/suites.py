@@ -10,6 +10,7 @@ import os
 import re
 import subprocess
 import sys
+import tempfile
 import time
 
 import scheduler
@@ -24,6 +25,9 @@ COVERED = ["unit", "sim"]  # what --coverage runs
 SLOW_S = 30  # a test that takes longer is reported with its duration
 TALLY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
 CMOCKA = re.compile(r"^\[  (PASSED|FAILED|SKIPPED) +\] (\d+) test", re.M)
+FAILURE = re.compile(r"^(FAILED: |SUMMARY: |killed after|[\w.]+(Error|Failed|Exception|Expired): |\[ +(ERROR|LINE) +\])")
+SUMMARY_LINES = 5
+SUMMARY_WIDTH = 600
 
 
 class Tally:
@@ -87,6 +91,13 @@ def report(result, tally):
                 say(f"    {name}: {line.strip()}")
 
 
+def summarize_failure(result):
+    """The lines that name what failed, or else the last ones."""
+    lines = result.output.strip().splitlines()
+    named = [line for line in lines if FAILURE.search(line)] or lines
+    return "\n".join([f"failed: {result.job.name}", *(f"    {line[:SUMMARY_WIDTH]}" for line in named[-SUMMARY_LINES:])])
+
+
 def fail_unlisted_skips(result, tally):
     """Otherwise a machine without root or btrfs would pass CI without running the tests that need them."""
     lines = skips.missing_lines(result.job.name, result.output, tally.skipped)
@@ -96,9 +107,20 @@ def fail_unlisted_skips(result, tally):
         result.output += f"\nA skip fails in CI. Provide what is missing, or add to {skips.ALLOWED}:\n" + "\n".join(lines)
 
 
+def keep_failures(failures):
+    """CI systems shorten a long log, and delete the checkout. So its end lists the failures, and a file has their output."""
+    if not failures:
+        return
+    with tempfile.NamedTemporaryFile("w", encoding="utf-8", prefix="kith-failures-", suffix=".log", delete=False) as file:
+        for result in failures:
+            file.write(f"--- {result.job.name} FAILED\n{result.output}\n")
+            say(summarize_failure(result))
+    say(f"their output is also in {file.name}")
+
+
 def run_tests(tests):
     """Their total, and the result of each job."""
-    total, by_suite, results = Tally(), collections.defaultdict(Tally), []
+    total, by_suite, results, failures = Tally(), collections.defaultdict(Tally), [], []
     for result in scheduler.run(testplan.ready_to_run(tests), len(os.sched_getaffinity(0))):
         is_build = result.job.name in testplan.BUILDS
         tally = Tally() if is_build and result.status == 0 else tally_of(result.output, result.status)
@@ -108,6 +130,9 @@ def run_tests(tests):
         total.add(tally)
         by_suite[suite_of(result.job.name)].add(tally)
         results.append(result)
+        if tally.failed:
+            failures.append(result)
+    keep_failures(failures)
     for suite in SUITES:
         if suite in by_suite:
             cpu_seconds = sum(result.cpu_seconds for result in results if suite_of(result.job.name) == suite)
