@@ -52,7 +52,7 @@ static bool resolve_movable_slot(struct cmd_txn *cmd, const struct change *reque
     uint64_t number = 0;
 
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct volume *volume = volumes_find_pinning(c, service_spec(c, m->service));
+    const struct volume *volume = slot_data_find_pinning_volume(c, m->service);
 
     if (volume && request->empty && volume_is_directory(volume->name))
         return refuse_move(
@@ -91,9 +91,7 @@ static bool resolve_movable_slot(struct cmd_txn *cmd, const struct change *reque
         return refuse_move(cmd, request->service,
                            "that slot has no host yet: `kith why` shows the reason");
     m->data = slot_data_locate(&cmd->control->context.catalog, m->placement);
-    m->has_data = slot_data_follows_slot(&cmd->control->context.catalog,
-                                         service_spec(&cmd->control->context.catalog, m->service),
-                                         m->placement);
+    m->has_data = slot_data_has_directory(&cmd->control->context.catalog, m->service, m->placement);
     return true;
 }
 

@@ -1,6 +1,7 @@
 #include "core/control/placement/slot_data.h"
 
 #include "core/control/services/references.h"
+#include "core/control/stacks/start_order.h"
 #include "core/wire/mount_traits.h"
 
 bool slot_data_is_tracked(const struct service_spec *spec)
@@ -38,6 +39,17 @@ bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *
 {
     return slot_data_is_tracked(spec) ||
            (mount_has_writable_file(spec) && slot_data_is_pinned(c, p));
+}
+
+bool slot_data_is_persistent(const struct catalog *c, const struct service *s,
+                             const struct placement *p)
+{
+    struct arena mem = {0};
+    const struct service_spec *spec = start_order_choose_spec(c, s, &mem);
+    bool is_persistent = spec && spec->data == DATA_KIND_PERSISTENT;
+
+    arena_deinit(&mem);
+    return is_persistent || slot_data_is_pinned(c, p);
 }
 
 bool spec_is_stateful(const struct service_spec *spec)
@@ -137,16 +149,37 @@ static bool is_slot_bound(const struct catalog *c, const struct lost_hosts *lost
            (node_is_alive(c, ret) || !has_data_wait_expired(lost_hosts, t, spec, ret, at_us));
 }
 
+const struct volume *slot_data_find_pinning_volume(const struct catalog *c, const struct service *s)
+{
+    if (!c->volumes.count)
+        return NULL;
+    struct arena mem = {0};
+    const struct service_spec *spec = start_order_choose_spec(c, s, &mem);
+    const struct volume *volume = volumes_find_pinning(c, spec);
+
+    if (!volume && spec != service_spec(c, s)) {
+        /* Starting where the waiting version has to run saves a move. */
+        const struct volume *next = volumes_find_pinning(c, service_spec(c, s));
+
+        volume = next && node_is_alive(c, &next->home) ? next : NULL;
+    }
+    arena_deinit(&mem);
+    return volume;
+}
+
 bool slot_data_find_bound_host(const struct catalog *c, const struct lost_hosts *lost_hosts,
                                const struct turn *t, const struct service *s,
                                const struct placement *previous, struct ulid *ret, kith_time *at_us)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    struct arena mem = {0};
+    const struct service_spec *spec = previous ? start_order_choose_spec(c, s, &mem) : NULL;
+    bool is_bound = spec && !slot_data_find_volume(c, previous) &&
+                    is_slot_bound(c, lost_hosts, t, spec, previous, ret, at_us);
 
-    if (spec && previous && !slot_data_find_volume(c, previous) &&
-        is_slot_bound(c, lost_hosts, t, spec, previous, ret, at_us))
+    arena_deinit(&mem);
+    if (is_bound)
         return true;
-    const struct volume *pinning_volume = volumes_find_pinning(c, spec);
+    const struct volume *pinning_volume = slot_data_find_pinning_volume(c, s);
 
     if (pinning_volume)
         *ret = pinning_volume->home;
@@ -171,12 +204,23 @@ static bool adopt_instance_data(const struct catalog *c, struct placement_row *r
     return ret;
 }
 
+bool slot_data_has_directory(const struct catalog *c, const struct service *s,
+                             const struct placement *p)
+{
+    struct arena mem = {0};
+    bool has_data = slot_data_follows_slot(c, service_spec(c, s), p) ||
+                    slot_data_is_tracked(start_order_choose_spec(c, s, &mem));
+
+    arena_deinit(&mem);
+    return has_data;
+}
+
 void slot_data_fill_placement(const struct catalog *c, const struct service *s,
                               const struct placement *previous, struct placement_row *row)
 {
     struct data_location current = slot_data_locate(c, previous);
 
-    if (!previous || !slot_data_follows_slot(c, service_spec(c, s), previous))
+    if (!previous || !slot_data_has_directory(c, s, previous))
         return;
     row->previous_lineage = previous->row.previous_lineage;
     if (!ulid_is_zero(&row->node) && adopt_instance_data(c, row)) {

@@ -18,6 +18,8 @@
  * Otherwise a slot is bound to the host of its named volumes, if it has any (catalog/volumes.h). While its data
  * directory is itself a volume (storage/directory_volumes.h), that volume determines where the data is.
  *
+ * While a new version waits for its dependencies, the data of the version that still runs decides (start_order.h).
+ *
  * Lineages are tracked for services with `data: state` or ${data}. A slot of another service gets one when it modifies
  * a shipped file (host/file_watch.h). That slot is then pinned: it waits and moves as with `data: state`.
  */
@@ -41,6 +43,12 @@ bool slot_data_is_pinned(const struct catalog *c, const struct placement *p);
 /* Whether the slot's directory moves with it: `spec` is tracked, or the slot is pinned. */
 bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *spec,
                             const struct placement *p);
+/* The same for the desired version, or for the previous one while that still runs. */
+bool slot_data_has_directory(const struct catalog *c, const struct service *s,
+                             const struct placement *p);
+/* Whether the slot waits for the host of its directory: it has `data: state`, or is pinned. */
+bool slot_data_is_persistent(const struct catalog *c, const struct service *s,
+                             const struct placement *p);
 
 /* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
 bool spec_is_stateful(const struct service_spec *spec);
@@ -59,6 +67,10 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
 /* Whether `lineage` on `node` is the current data of the slot that `row` names. */
 bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
                           const struct ulid *node, const struct ulid *lineage);
+
+/* Returns a volume that binds all slots of the service to its home, or NULL. */
+const struct volume *slot_data_find_pinning_volume(const struct catalog *c,
+                                                   const struct service *s);
 
 /* Stores the host that the slot is bound to in *ret, or returns false if it is unbound. Lowers *at_us to when the
  * binding times out. */

@@ -7,6 +7,8 @@
 #include "lib/base/hlc.h"
 #include "lib/base/mem.h"
 
+#define WAITING_VERSION_RECHECK (5 * KITH_SEC)
+
 static void schedule_recheck(struct scheduler *sched, kith_time at_us)
 {
     sched->recheck_us = kith_time_min(sched->recheck_us, at_us);
@@ -260,7 +262,7 @@ static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
 static bool has_failed_over(const struct catalog *c, struct slot_eval *eval)
 {
     const struct volume *volume =
-        c->volumes.pooled_n ? volumes_find_pinning(c, service_spec(c, eval->service)) : NULL;
+        c->volumes.pooled_n ? slot_data_find_pinning_volume(c, eval->service) : NULL;
 
     if (!volume || !volume_is_pooled(volume) ||
         ulid_equal(&volume->home, &eval->previous->row.node))
@@ -287,9 +289,8 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
         (!node_is_alive(c, &previous->row.node) &&
          migration_lock_pins_slot(c, t->state, eval->service)))
         return false;
-    const struct volume *volume = sched->host_backoffs.count && c->volumes.count
-                                      ? volumes_find_pinning(c, service_spec(c, eval->service))
-                                      : NULL;
+    const struct volume *volume =
+        sched->host_backoffs.count ? slot_data_find_pinning_volume(c, eval->service) : NULL;
 
     if (volume && !ulid_equal(&volume->home, &previous->row.node))
         host_backoff_clear(&sched->host_backoffs, previous, &volume->home);
@@ -315,9 +316,16 @@ static bool waits_for_data(struct scheduler *sched, const struct catalog *c, con
 {
     struct ulid data_host;
 
-    return slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous,
-                                     &data_host, &sched->recheck_us) &&
-           !node_is_alive(c, &data_host);
+    if (!slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous,
+                                   &data_host, &sched->recheck_us) ||
+        node_is_alive(c, &data_host))
+        return false;
+    struct ulid version = start_order_choose_version(c, t->state, eval->service);
+
+    /* The waiting version may not need that host, and no row of this service shows when it can start. */
+    if (!ulid_equal(&version, &eval->service->row.spec))
+        schedule_recheck(sched, t->now_us + WAITING_VERSION_RECHECK);
+    return true;
 }
 
 /* Finds an instance of the slot that still runs on the target of a move, because the slot has only just left that

@@ -55,7 +55,7 @@ static bool would_fail_over(const struct loss_simulation *sim, const struct serv
 {
     const struct catalog *c = &sim->context->catalog;
     const struct service_spec *spec = service_spec(c, s);
-    const struct volume *volume = c->volumes.pooled_n ? volumes_find_pinning(c, spec) : NULL;
+    const struct volume *volume = c->volumes.pooled_n ? slot_data_find_pinning_volume(c, s) : NULL;
 
     if (!volume || (!volume_is_directory(volume->name) &&
                     (spec->data == DATA_KIND_PERSISTENT || spec->partition == PARTITION_OWNER)))

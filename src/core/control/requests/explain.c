@@ -87,7 +87,7 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
                                    &at_us) ||
         node_is_alive(&c->catalog, &data_host))
         return false;
-    const struct volume *volume = volumes_find_pinning(&c->catalog, service_spec(&c->catalog, s));
+    const struct volume *volume = slot_data_find_pinning_volume(&c->catalog, s);
     struct buf slot = {0};
 
     if (volume && ulid_equal(&volume->home, &data_host) && volume->pool.standbys_n) {
@@ -110,8 +110,7 @@ static bool explain_data(struct buf *text, const struct scheduler *scheduler,
             BYTES_ARG(volume->name));
         return true;
     }
-    if (service_spec(&c->catalog, s)->data != DATA_KIND_PERSISTENT &&
-        !slot_data_is_pinned(&c->catalog, p)) {
+    if (!slot_data_is_persistent(&c->catalog, s, p)) {
         buf_printf(
             text,
             "that host is unreachable, and may still run it: `partition: owner` waits for that host. `kith forget " BYTES_FMT

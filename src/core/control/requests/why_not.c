@@ -93,15 +93,13 @@ static void explain_capacity(struct text_reply *l, const struct service_spec *sp
 static void explain_binding(struct text_reply *l, const struct context *c,
                             const struct slot_eval *eval, struct bytes host)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, eval->service);
-
-    if (volumes_find_pinning(&c->catalog, spec)) {
+    if (slot_data_find_pinning_volume(&c->catalog, eval->service)) {
         text_reply_add(l,
                        "it mounts a volume that is on " BYTES_FMT "; `kith volume move` moves both",
                        BYTES_ARG(host));
         return;
     }
-    if (spec->data != DATA_KIND_PERSISTENT && !slot_data_is_pinned(&c->catalog, eval->previous)) {
+    if (!slot_data_is_persistent(&c->catalog, eval->service, eval->previous)) {
         text_reply_add(l,
                        "slot %s waits for " BYTES_FMT
                        ", which may still run it: with `partition: owner` no other host starts it",

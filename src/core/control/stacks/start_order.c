@@ -52,6 +52,23 @@ bool start_order_is_finished_task(const struct catalog *c, const struct service 
     return service_desired_count(c, s) && start_order_has_completed(c, s);
 }
 
+bool start_order_keeps_pool(const struct catalog *c, const struct volume_group *group,
+                            struct arena *mem)
+{
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        const struct service *s = group->services[k];
+
+        if (!service_is_active(c, s) || !start_order_awaits_migration(c, service_spec(c, s)))
+            continue;
+        struct ulid version = start_order_find_last_run(c->state, s, s->row.spec);
+        const struct service_spec *running = version_spec(c->state, &s->id, &version, mem);
+
+        if (running && running->copies)
+            return true;
+    }
+    return false;
+}
+
 static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
 {
     if (!volume_is_pooled(v) || v->conversion_failed)
@@ -59,9 +76,10 @@ static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
     struct arena mem = {0};
     struct volume_group group = volumes_group(c, v->name, &mem);
     struct copies_spec policy = copy_policy_of(c, &group);
+    bool is_leaving = !copy_policy_needs_pool(&policy) && !start_order_keeps_pool(c, &group, &mem);
 
     arena_deinit(&mem);
-    return !copy_policy_needs_pool(&policy);
+    return is_leaving;
 }
 
 bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec)
@@ -216,6 +234,16 @@ struct ulid start_order_choose_version(const struct catalog *c, const struct sta
     bool was_running = s->row.healthy_baseline > 1 || has_started(s, /* version= */ NULL);
 
     return was_running ? start_order_find_last_run(state, s, s->row.spec) : s->row.spec;
+}
+
+const struct service_spec *start_order_choose_spec(const struct catalog *c, const struct service *s,
+                                                   struct arena *mem)
+{
+    struct ulid version = start_order_choose_version(c, c->state, s);
+    const struct service_spec *previous =
+        ulid_equal(&version, &s->row.spec) ? NULL : version_spec(c->state, &s->id, &version, mem);
+
+    return previous ? previous : service_spec(c, s);
 }
 
 bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,

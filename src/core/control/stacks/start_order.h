@@ -28,6 +28,10 @@ bool start_order_awaits_migration(const struct catalog *c, const struct service_
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s);
 
+/* Its specification, or NULL. Borrowed as from service_spec(), or in `mem`. */
+const struct service_spec *start_order_choose_spec(const struct catalog *c, const struct service *s,
+                                                   struct arena *mem);
+
 /* The newest version up to this one that has run and was not rolled back. */
 struct ulid start_order_find_last_run(const struct state *state, const struct service *s,
                                       struct ulid version);
@@ -40,6 +44,10 @@ bool start_order_has_begun(const struct service *s, const struct ulid *spec_id,
 bool start_order_has_completed(const struct catalog *c, const struct service *s);
 /* The same, but false for a job and for a service that is stopped. */
 bool start_order_is_finished_task(const struct catalog *c, const struct service *s);
+
+/* Whether a service of the group still runs with copies or snapshots, because its next version awaits a migration. */
+bool start_order_keeps_pool(const struct catalog *c, const struct volume_group *group,
+                            struct arena *mem);
 
 /* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
 bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec);

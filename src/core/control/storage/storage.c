@@ -1,6 +1,7 @@
 #include "core/control/storage/storage.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/storage/copy_convert.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
@@ -48,7 +49,8 @@ void storage_load_volumes(struct context *c, struct turn *t)
     *all = next;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->has_row && spec_uses_volumes(all, service_spec(&c->catalog, s)))
+        if (s->has_row && (spec_uses_volumes(all, service_spec(&c->catalog, s)) ||
+                           slot_data_find_pinning_volume(&c->catalog, s)))
             catalog_mark_dirty(&c->catalog, s);
     }
     c->dirty = true;

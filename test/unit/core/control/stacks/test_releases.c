@@ -515,17 +515,19 @@ static void the_container_of_kith_run_is_in_no_release(void **state)
 }
 
 /* `volumes` is as in cluster_spec(). */
-static void deploy_volumes(struct world *w, unsigned version, const char *volumes)
+static void deploy_volumes(struct world *w, unsigned version, const char *volumes, uint32_t copies)
 {
     struct start_dependency after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false};
     struct service_spec specs[] = {shop_spec(w, "web", version, false),
                                    shop_spec(w, "migrate", version, false)};
     struct bundle bundles[2] = {0};
     struct deployment deployment = {.stack = bytes_str("shop"), .bundles = bundles, .bundles_n = 2};
-    struct service_spec with_data = cluster_spec(w, "web", volumes, 1, /* manual= */ false);
+    struct service_spec with_data =
+        cluster_spec(w, "web", volumes, *volumes ? copies : 0, /* manual= */ false);
 
     specs[0].container = with_data.container;
     specs[0].copies = with_data.copies;
+    specs[0].data = with_data.data;
     specs[0].depends_on = &after;
     specs[0].depends_on_n = 1;
     specs[1].on_exit = ON_EXIT_NEVER;
@@ -536,18 +538,60 @@ static void deploy_volumes(struct world *w, unsigned version, const char *volume
 static void a_site_fails_over_while_a_version_with_other_volumes_waits(void **state)
 {
     (void)state;
-    static const char *const edits[][2] = {{"a", "ab"}, {"a", "ba"}, {"ab", "a"}};
+    static const char *const edits[][2] = {{"a", "ab"}, {"a", "ba"}, {"ab", "a"}, {"a", "b"},
+                                           {"a", ""},   {"0", "a"},  {"0", ""},   {"", "a"}};
 
     for (size_t k = 0; k < sizeof(edits) / sizeof(*edits); k++) {
         struct world *w = cluster_new(3);
 
-        deploy_volumes(w, 1, edits[k][0]);
+        deploy_volumes(w, 1, edits[k][0], /* copies= */ 1);
         run_migration(w, 1, 0);
-        deploy_volumes(w, 2, edits[k][1]);
+        deploy_volumes(w, 2, edits[k][1], /* copies= */ 1);
         world_pass(w, SOON);
         cluster_power_off(w, world_host_of(w, "shop-web"));
         world_pass(w, 2 * KITH_MIN);
-        assert_true(runs(w, "shop-web", 1));
+        if (!runs(w, "shop-web", 1))
+            fail_msg("no failover from \"%s\" to \"%s\"", edits[k][0], edits[k][1]);
+        cluster_free(w);
+    }
+}
+
+static void copies_end_only_after_the_migration(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+    const struct volumes *volumes = &w->nodes->control->context.catalog.volumes;
+
+    deploy_volumes(w, 1, "a", /* copies= */ 1);
+    run_migration(w, 1, 0);
+    deploy_volumes(w, 2, "a", /* copies= */ 0);
+    world_pass(w, 2 * KITH_MIN);
+    assert_int_equal(volumes->pooled_n, 1);
+    run_migration(w, 2, 0);
+    world_pass(w, 2 * KITH_MIN);
+    assert_int_equal(volumes->pooled_n, 0);
+    assert_string_equal(history(w), "2 live, 1 replaced");
+    cluster_free(w);
+}
+
+static void the_previous_version_never_starts_without_its_data(void **state)
+{
+    (void)state;
+    static const char *const edits[][2] = {{"0", ""}, {"0", "b"}, {"a", ""}, {"a", "b"}};
+
+    for (size_t k = 0; k < sizeof(edits) / sizeof(*edits); k++) {
+        struct world *w = cluster_new(3);
+
+        deploy_volumes(w, 1, edits[k][0], /* copies= */ 0);
+        run_migration(w, 1, 0);
+        deploy_volumes(w, 2, edits[k][1], /* copies= */ 0);
+        world_pass(w, SOON);
+        assert_int_not_equal(world_host_of(w, "shop-web"), world_host_of(w, "shop-migrate"));
+        cluster_power_off(w, world_host_of(w, "shop-web"));
+        world_pass(w, 2 * KITH_MIN);
+        assert_int_equal(world_running(w, "shop-web"), 0);
+        run_migration(w, 2, 0);
+        assert_true(runs(w, "shop-web", 2));
         cluster_free(w);
     }
 }
@@ -656,6 +700,8 @@ int main(void)
         cmocka_unit_test(later_code_never_returns_to_restored_data),
         cmocka_unit_test(the_container_of_kith_run_is_in_no_release),
         cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
+        cmocka_unit_test(the_previous_version_never_starts_without_its_data),
+        cmocka_unit_test(copies_end_only_after_the_migration),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
