@@ -18,7 +18,7 @@ import tempfile
 import time
 from collections.abc import Iterator
 
-REAL_TIME_SHARE = 0.7  # of the CPUs. The rest absorbs the bursts that an average hides
+REAL_TIME_SHARE = 0.6  # of the CPUs. The rest absorbs the bursts that an average hides
 REAL_TIME_JOBS_PER_CPU = 5
 BATCH_NICE = 10
 
