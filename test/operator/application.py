@@ -22,11 +22,11 @@ from pathlib import Path
 from typing import Any
 
 PORT = 8000
-TIMEOUT_S = 3
 SHUTDOWN_S = 1.5  # a database writes a checkpoint before it exits
 BACKFILL_BATCHES = 100
-MIGRATION_S = {"backfill": 0, "good": 1, "slow": 20, "failing": 4}
+MIGRATION_S = {"backfill": 0, "good": 4, "slow": 20, "failing": 4}  # long enough for the scan of processes to see them
 ROLE = os.environ["APP_ROLE"]
+TIMEOUT_S = 30 if ROLE == "migrate" else 3  # a migration has a single attempt
 RELEASE = json.loads(Path("/app/release.json").read_text())
 
 
@@ -46,7 +46,7 @@ def query_orders(statement: str = "SELECT", path: str = "/orders") -> list[int]:
     import psycopg2  # type: ignore[import]
     connection = psycopg2.connect(host=os.environ["APP_DATABASE"], user="postgres", connect_timeout=TIMEOUT_S)
     with contextlib.closing(connection), connection, connection.cursor() as cursor:
-        cursor.execute("SET idle_in_transaction_session_timeout = '3s'; SELECT pg_advisory_xact_lock(1);"
+        cursor.execute(f"SET idle_in_transaction_session_timeout = '{TIMEOUT_S}s'; SELECT pg_advisory_xact_lock(1);"
                        f"CREATE TABLE IF NOT EXISTS orders (id int); {statement}; SELECT id FROM orders")
         return [row[0] for row in cursor]
 

@@ -151,7 +151,7 @@ class World:
     def kith(self, command: str, *words: str, via: Server | None = None, kill_after_s: float = 0, may_fail: bool = False) -> Outcome:
         """Runs a command. It has to end, to explain a long wait, and to succeed unless something disturbs it."""
         began, calm, disturbances = now(), not self.recovering, self.disturbances
-        timeout_s = TIMEOUT_S * (3 if self.project.postgres else 1)
+        timeout_s = TIMEOUT_S * (3 if self.project.postgres or calm else 1)
         status, output = self.execute([*command.split(), "--timeout", f"{timeout_s}s", *words], via, kill_after_s or timeout_s + OVERRUN_S)
         outcome = Outcome(status, output, calm and disturbances == self.disturbances)
         self.log(f"$ kith {command} {' '.join(words)}: status {status} after {now() - began:.1f} s\n{output}")
