@@ -97,7 +97,7 @@ class Callers(threading.Thread):
         chance, due = random.Random(1), time.monotonic()
         while not self.ended.wait(max(0.0, due - time.monotonic())):
             threading.Thread(target=answers, args=(self.peer, self.service, "/work"), daemon=True).start()
-            due += chance.expovariate(self.rate)
+            due = max(due, time.monotonic() - 0.1) + chance.expovariate(self.rate)  # catching up after a stall would be a burst
 
 
 def counts_after_step(peer: Peer) -> Iterator[tuple[float, int]]:

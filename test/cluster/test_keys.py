@@ -98,7 +98,9 @@ def many_keys_go_at_once(cluster):
     """Thousands of keys below one prefix, with lists of them that clients wait for, are deleted by one request."""
     peer, other = cluster.peers[:2]
     for i in range(0, MANY, IN_ONE):
-        expect("set", transact(peer, cluster.folder, *[("set", "many/%06d" % k, b"v") for k in range(i, min(i + IN_ONE, MANY))])[0], 200)
+        sets = [("set", "many/%06d" % k, b"v") for k in range(i, min(i + IN_ONE, MANY))]
+        # The voters of a new cluster may still change, which delays a transaction beyond its deadline.
+        wait("the keys to be set", lambda sets=sets: transact(peer, cluster.folder, *sets)[0] == 200, 60)
     wait("all there", lambda: len(get(other, "/v1/kv/many/?keys")[0]) == MANY, 30)
     expect("folded", get(peer, "/v1/kv/?keys&separator=/")[0], ["many/"])
     expect("too many for a majority's word", curl(url(peer, "/v1/kv/many/?recurse&consistent"))[0], 400)

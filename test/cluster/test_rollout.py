@@ -24,6 +24,8 @@ restart: {backoff: [200ms], max: 0}
 """
 CHECK = "check: {http: /, every: 200ms, timeout: 2s}"
 SERVES = "exec /usr/bin/python3 -m http.server --bind $A $P"
+# A client needs time between its lookup and its call.
+DRAIN = "\nstop: {after: 5s}"
 ENDPOINTS = "/api/v1/services/web/endpoints?passing"
 
 
@@ -119,11 +121,11 @@ def slow_to_listen():
         cluster.start("--insecure")
         cluster.wait_alive(60)
         peer, stop, seen = cluster.peers[0], threading.Event(), []
-        expect("first", apply(cluster, 1, SERVES, "one", CHECK, "--wait", "--timeout", "120s").returncode, 0)
+        expect("first", apply(cluster, 1, SERVES, "one", CHECK + DRAIN, "--wait", "--timeout", "120s").returncode, 0)
         client = start_client(stop, peer, seen)
         try:
-            expect("slow", apply(cluster, 1, "sleep 3; " + SERVES, "two", "", "--wait", "--timeout", "120s").returncode, 0)
-            expect("never listens", apply(cluster, 1, "exec sleep 1000", "bad", "", "--wait", "--timeout", "120s").returncode, 1)
+            expect("slow", apply(cluster, 1, "sleep 3; " + SERVES, "two", DRAIN, "--wait", "--timeout", "120s").returncode, 0)
+            expect("never listens", apply(cluster, 1, "exec sleep 1000", "bad", DRAIN, "--wait", "--timeout", "120s").returncode, 1)
         finally:
             stop.set()
             client.join()

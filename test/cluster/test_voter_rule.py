@@ -112,6 +112,7 @@ def leave_gives_up_the_vote(lab):
     """`kith leave` removes the host from the voter set, down to one voter. Hosts that return get their votes back."""
     for n, peer in enumerate(lab.peers[:2]):
         peer.kith("leave", timeout=90)
+        peer.wait_end(60)  # its socket closes before it unlocks the data directory
         wait_votes(lab.peers[n + 1:], 2 - n, 2 - n)
         wait_decides(lab.peers[2])
     boot(*lab.peers[:2])

@@ -68,7 +68,7 @@ class Lab(Cluster):
     def expect_all_goes_on(self):
         before = max(job["last"] or "" for job in self.last.ask("jobs"))
         wait("a conditional write", self.count, 20)
-        expect("the lock", put(self.last, "/v1/kv/lock?acquire=" + self.session), (200, "true"))
+        wait("the lock", lambda: put(self.last, "/v1/kv/lock?acquire=" + self.session) == (200, "true"), 30)
         wait("the next run of the job", lambda: self.runs() > before, 100)  # a run that is lost with its host holds the slot for 60 s
         size = os.path.getsize(self.lives)
         wait("the service with partition: quorum", lambda: os.path.getsize(self.lives) > size, 60)

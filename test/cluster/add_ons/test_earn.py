@@ -263,8 +263,8 @@ def it_can_be_switched_off(cluster):
 
 
 def main():
-    if time.gmtime(time.time() + 120).tm_mon != time.gmtime().tm_mon:
-        time.sleep(120)  # the mocks know of no new month
+    while time.gmtime(time.time() + 300).tm_mon != time.gmtime().tm_mon:
+        time.sleep(5)  # the mocks know of no new month
     with Cluster(3) as cluster, STACK:
         use_own_secrets(cluster)
         cluster.start().wait_alive(PATIENCE_S)

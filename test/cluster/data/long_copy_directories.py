@@ -191,6 +191,7 @@ def snapshots_need_no_copies(cluster):
     solo.await_writer(1)
     lost_by(solo, lambda: apply(cluster, solo, data={"snapshots": 2}, env={"VERSION": "2"}))
     before = solo.writers[-1].found
+    cluster.let_react(0)
     lost_by(solo, lambda: cluster.run("rollback", "solo", "--with-data"))
     expect("its commits", solo.writers[-1].found, before)
     found, former = cluster.volume("solo/0"), cluster.home("solo/0")

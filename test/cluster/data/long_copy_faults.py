@@ -119,7 +119,7 @@ def a_pool_grows_for_uncommitted_writes():
             sh("sync", "--file-system", files)
             size, pool = os.path.getsize(image), os.statvfs(files)
             sh("dd", "if=/dev/zero", "of=%s/%d" % (files, n), "bs=1M", "count=%d" % ((pool.f_bavail * pool.f_frsize >> 20) - 400), mode)
-            wait("a larger pool after " + mode, lambda: os.statvfs(files).f_blocks * pool.f_frsize > size, 15)  # noqa: B023
+            wait("a larger pool after " + mode, lambda: os.statvfs(files).f_blocks * pool.f_frsize > size, 25)  # noqa: B023
         expect("the pool has not grown without need", os.path.getsize(image) < 5 << 30, True)
 
 

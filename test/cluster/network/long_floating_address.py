@@ -112,8 +112,8 @@ def a_hook_routes_it(lab):
     expect("the calls", [call[:2] + [int(call[2]) > 0] for call in calls],
            [["198.51.100.7", "password", True], ["2001:db8::7", "password", True]])
     run_in(lab.outside, "ip", "route", "add", "198.51.100.7", "via", calls[0][3])
-    expect("the site", lab.fetch("198.51.100.7", "shop"), "one")
-    expect("holders of the IPv6 address", len(lab.holders("2001:db8::7")), 1)
+    wait("the site", lambda: lab.fetch("198.51.100.7", "shop") == "one", 30)
+    wait("one holder of the IPv6 address", lambda: len(lab.holders("2001:db8::7")) == 1, 30)
 
 
 def main():

@@ -511,9 +511,9 @@ def a_stalled_response_does_not_freeze_the_page(cluster, b):
             return ask(path, options);
         };""")
     peer.kith("scale", "web", "4")
-    b.sees("web: from 2 to 4")
-    peer.kith("scale", "web", "2", "--wait", timeout=90)
-    b.sees("web: from 4 to 2")
+    b.sees("web: from 1 to 4")
+    peer.kith("scale", "web", "1", "--wait", timeout=90)
+    b.sees("web: from 4 to 1")
 
 
 def services_are_grouped_by_stack(cluster, b):

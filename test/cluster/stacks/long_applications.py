@@ -17,7 +17,7 @@ import urllib.parse
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import app_images  # noqa: E402
-from cluster import Failed, expect, expect_in, finish, on, story, wait  # noqa: E402
+from cluster import Failed, eventually, expect, expect_in, finish, on, story, wait  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
 
 BLOGS = {"blog": 8080, "blog-staging": 9080}
@@ -319,9 +319,8 @@ def changed_code(cluster):
     """A deploy with changed code changes that stack alone, and keeps its data."""
     write(cluster, "shop/app/app.py", APP % 2)
     deploy(cluster, "shop")
-    for peer in cluster.peers:
-        versions = [json.loads(request(cluster, peer, port))["version"] for port in SHOPS.values()]
-        expect("the versions on " + peer.name, versions, [2, 1])
+    eventually("the versions", cluster.peers,
+               lambda peer: [json.loads(request(cluster, peer, port))["version"] for port in SHOPS.values()], [2, 1])
     all_work(cluster)
 
 

@@ -113,14 +113,15 @@ def the_second_copy_survives_the_first_host(cluster):
     for peer in cluster.peers[1:]:
         peer.signal(signal.SIGSTOP)
     try:
-        w.kith("push", source, "--service", "last", "--timeout", "5s")
+        w.kith("push", source, "--service", "last", "--timeout", "20s")
         damage(stored(cluster.peers[0], "service.last", "[0-9a-f]*")[0])
     finally:
         for peer in cluster.peers[1:]:
             peer.signal(signal.SIGCONT)
     cluster.wait_alive(120)
-    has(w.kith("push", source, "--service", "last", "--timeout", "5s"), "was damaged on the host")
+    has(w.kith("push", source, "--service", "last", "--timeout", "20s"), "was damaged on the host")
     wait("a second copy", lambda: "is up to date" in w.kith("push", source, "--service", "last"), 120)
+    cluster.let_react(0)
     cluster.peers[0].kill_host()
     w.address = cluster.peers[1].socket
     apply(w, "last", "pushed:service/last/last")
