@@ -9,6 +9,7 @@
 #include <string.h>
 
 #define PRUNE_TIMEOUT_MS 60000
+#define PRUNE_REPEAT     (10 * KITH_SEC)
 
 static int cmd_images(struct kith *k)
 {
@@ -31,13 +32,22 @@ static int count_unused(struct kith *k, uint32_t *ret)
 static int cmd_images_prune(struct kith *k)
 {
     kith_time until_us = clock_now_us() + cli_timeout_ms(k, PRUNE_TIMEOUT_MS) * KITH_MS;
-    uint32_t before, left;
+    kith_time sweep_us = 0;
+    uint32_t before, left = 0;
     int status = count_unused(k, &before);
 
-    if (status || !cli_request(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
-        return status;
-    while (!(status = count_unused(k, &left)) && left && clock_now_us() < until_us)
+    while (!status) {
+        /* A sweep skips images that are locked, or that arrive after it, so it is repeated. */
+        if (clock_now_us() >= sweep_us) {
+            if (!cli_request(k, WIRE_PRUNE_IMAGES, &(struct prune_images){0}, WIRE_DONE, &status))
+                return status;
+            sweep_us = clock_now_us() + PRUNE_REPEAT;
+        }
+        status = count_unused(k, &left);
+        if (!left || clock_now_us() >= until_us)
+            break;
         connection_pause();
+    }
     if (status)
         return status;
     if (left)
