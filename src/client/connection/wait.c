@@ -28,13 +28,33 @@ static bool is_serving_old_version(const struct rollout *r)
     return r->desired && r->healthy >= r->desired && !r->updated;
 }
 
+/* A timeout means an earlier release only if it repeats after the daemon has answered something else. Otherwise the
+ * daemon has stalled, and the counts alone would report an unfinished rollout as complete. */
+static struct conn_result request_rollout(struct connection *conn, struct bytes name,
+                                          bool *ret_unsupported)
+{
+    struct get_rollout request = {name};
+    struct conn_result res = connection_try(conn, WIRE_GET_ROLLOUT, &request, POLL_TIMEOUT_MS);
+
+    *ret_unsupported = false;
+    if (res.result != KITH_CLIENT_TIMEOUT)
+        return res;
+    res = connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                         POLL_TIMEOUT_MS);
+    if (res.result != KITH_CLIENT_OK)
+        return res;
+    res = connection_try(conn, WIRE_GET_ROLLOUT, &request, POLL_TIMEOUT_MS);
+    *ret_unsupported = res.result == KITH_CLIENT_TIMEOUT;
+    return res;
+}
+
 /* Appends the service's progress to `line`, unless it has settled. Returns KITH_FAILED after reporting a permanent
  * failure. */
 static int poll_service(struct connection *conn, const struct wait *w, struct bytes name,
                         struct buf *line)
 {
-    struct conn_result res =
-        connection_try(conn, WIRE_GET_ROLLOUT, &(struct get_rollout){name}, POLL_TIMEOUT_MS);
+    bool unsupported;
+    struct conn_result res = request_rollout(conn, name, &unsupported);
     const char *comma = line->len ? ", " : "";
 
     if (res.result == KITH_CLIENT_OK && res.kind == WIRE_ROLLOUT) {
@@ -61,7 +81,7 @@ static int poll_service(struct connection *conn, const struct wait *w, struct by
         if (f->code != FAIL_CODE_NOT_READY && f->code != FAIL_CODE_BUSY)
             return kith_failed(BYTES_FMT, BYTES_ARG(f->text));
         buf_printf(line, "%s" BYTES_FMT, comma, BYTES_ARG(f->text));
-    } else if (res.result != KITH_CLIENT_TIMEOUT || !poll_service_legacy(conn, w, name, line)) {
+    } else if (!unsupported || !poll_service_legacy(conn, w, name, line)) {
         buf_printf(line, "%sthe host does not respond", comma);
     }
     if (res.result == KITH_CLIENT_UNREACHABLE)

@@ -37,6 +37,12 @@ void stage_say(struct stage *s, enum wire_kind to, enum wire_kind kind, const vo
     wire_encode(&line->payload, frame_kind(kind)->type, answer);
 }
 
+void stage_ignore(struct stage *s, enum wire_kind to)
+{
+    assert_true(s->lines_n < STAGE_MAX);
+    s->lines[s->lines_n++] = (struct stage_line){.to = to, .times = 1, .ignored = true};
+}
+
 void stage_leave(struct stage *s)
 {
     s->lines[s->lines_n - 1].then_leave = true;
@@ -99,7 +105,7 @@ static bool serve(struct stage *s)
 
     if (r == 0)
         keep(s, &f);
-    if (line)
+    if (line && !line->ignored)
         answer(s, &id, &f, line);
     zframe_destroy(&id);
     zframe_destroy(&body);

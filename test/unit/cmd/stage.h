@@ -14,7 +14,8 @@ struct stage_line { /* what is said to one kind of request */
     enum wire_kind to, kind;
     struct buf payload;
     bool then_leave; /* the socket closes after this answer */
-    unsigned times;  /* left; the last line of a kind is said again and again */
+    bool ignored;
+    unsigned times; /* left; the last line of a kind is said again and again */
 };
 
 struct stage {
@@ -36,6 +37,8 @@ void stage_deinit(struct stage *s);
 
 /* To a request of kind `to`, answers with this struct. Earlier lines of the kind are said first, once each. */
 void stage_say(struct stage *s, enum wire_kind to, enum wire_kind kind, const void *answer);
+/* The next request of this kind gets no response. */
+void stage_ignore(struct stage *s, enum wire_kind to);
 
 /* After the line that was added last the daemon ends. */
 void stage_leave(struct stage *s);

@@ -463,6 +463,23 @@ static void a_peer_of_an_earlier_release_is_waited_for_as_well(void **state)
     stage_deinit(&s);
 }
 
+static void a_stalled_daemon_is_not_taken_for_an_earlier_release(void **state)
+{
+    (void)state;
+    struct stage s;
+    struct service_info old_version = {
+        .id = {{1}}, .name = bytes_str("api"), .count = 2, .healthy = 2, .running = 2};
+
+    stage_init(&s);
+    stage_say(&s, WIRE_CHANGE, WIRE_CHANGED, &changed);
+    stage_say(&s, WIRE_GET_SERVICES, WIRE_SERVICES, &(struct services){&old_version, 1});
+    stage_ignore(&s, WIRE_GET_ROLLOUT);
+    stage_say(&s, WIRE_GET_ROLLOUT, WIRE_ROLLOUT, &(struct rollout){.desired = 2});
+    assert_int_equal(stage_kith(&s, "restart api --wait --timeout 3s"), 1);
+    stage_expect(&s, "timed out waiting");
+    stage_deinit(&s);
+}
+
 static void changes_wait_until_they_take_effect(void **state)
 {
     (void)state;
@@ -632,6 +649,7 @@ int main(void)
         cmocka_unit_test(a_busy_host_leaves_the_tag_unresolved),
         cmocka_unit_test(apply_fails_as_soon_as_the_version_is_bad),
         cmocka_unit_test(a_peer_of_an_earlier_release_is_waited_for_as_well),
+        cmocka_unit_test(a_stalled_daemon_is_not_taken_for_an_earlier_release),
         cmocka_unit_test(changes_wait_until_they_take_effect),
         cmocka_unit_test(read_only_commands_print_their_results),
         cmocka_unit_test(check_exit_status_reflects_the_result),
