@@ -428,6 +428,21 @@ static void add_change(struct changes *changes, const char *what)
         changes->items[changes->count - 1] = bytes_str("and more");
 }
 
+/* A file has two keys for this field. */
+static void compare_copies(struct changes *changes, const struct service_spec *current,
+                           const struct service_spec *next)
+{
+    struct copies_spec a = current->copies ? *current->copies : (struct copies_spec){0};
+    struct copies_spec b = next->copies ? *next->copies : (struct copies_spec){0};
+    bool snapshots_differ = a.snapshots != b.snapshots;
+
+    a.snapshots = b.snapshots;
+    if (!snapshots_differ || ((a.count || b.count) && !wire_equal(&copies_spec_struct, &a, &b)))
+        add_change(changes, "copies");
+    if (snapshots_differ)
+        add_change(changes, "snapshots");
+}
+
 static void compare_fields(struct changes *changes, const struct wire_struct *type,
                            const void *current, const void *next)
 {
@@ -438,6 +453,8 @@ static void compare_fields(struct changes *changes, const struct wire_struct *ty
             continue;
         if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
             compare_fields(changes, f->sub, wire_field_at(f, current), wire_field_at(f, next));
+        else if (f->sub == &copies_spec_struct)
+            compare_copies(changes, current, next);
         else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
             add_change(changes, f->name);
     }
@@ -513,15 +530,46 @@ static void add_dropped_names(struct changes *changes, const struct mesh_spec *c
     }
 }
 
-/* A renamed volume is a new and empty one, which the generic change "mounts" would not reveal. */
-static void add_dropped_volumes(struct changes *changes, const struct service_spec *current,
-                                const struct service_spec *next, struct arena *mem)
+/* Whether `spec` still has the data of `m`, at any target. */
+static bool keeps_data(const struct service_spec *spec, const struct mount_spec *m)
 {
-    for (const struct mount_spec *m = NULL; (m = volumes_next_mount(current, m)) != NULL;) {
-        if (!spec_mounts_volume(next, m->volume))
-            add_change(changes,
-                       arena_printf(mem, "stops using the volume " BYTES_FMT,
-                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *other = &spec->container.mounts[k];
+
+        if (other->kind == m->kind &&
+            (m->kind == MOUNT_KIND_HOST ? mount_path_is_within(other->host, m->host)
+                                        : bytes_equal(other->volume, m->volume)))
+            return true;
+    }
+    return false;
+}
+
+static void add_abandoned_mount(struct changes *changes, const struct mount_spec *m,
+                                struct arena *mem)
+{
+    if (m->kind == MOUNT_KIND_VOLUME)
+        add_change(changes,
+                   arena_printf(mem, "stops using the volume " BYTES_FMT,
+                                BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+    else if (mount_is_host_data(m) && !m->read_only)
+        add_change(changes, arena_printf(mem, "stops using the host path " BYTES_FMT,
+                                         BYTES_ARG(wire_text_clip(m->host, PLAN_VOLUME_NAME_MAX))));
+    else if (m->kind == MOUNT_KIND_SLOT || mount_is_writable_file(m))
+        add_change(changes,
+                   arena_printf(mem, "leaves its " BYTES_FMT " on its host",
+                                BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+}
+
+/* A mount with another source starts empty, which the generic change "mounts" would not reveal. The client names
+ * shipped files, because only their hosts know whether they were modified. */
+static void add_abandoned_data(struct changes *changes, const struct service_spec *current,
+                               const struct service_spec *next, struct arena *mem)
+{
+    for (uint32_t k = 0; k < current->container.mounts_n; k++) {
+        const struct mount_spec *m = &current->container.mounts[k];
+
+        if (m->kind != MOUNT_KIND_CONTENT && !keeps_data(next, m))
+            add_abandoned_mount(changes, m, mem);
     }
 }
 
@@ -592,7 +640,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     if (overcommit)
         add_change(changes, overcommit);
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
-    add_dropped_volumes(changes, current, spec, mem);
+    add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;
     step.changes_n = changes->count;
     step.action = changes->count             ? PLAN_ACTION_UPDATE
@@ -601,10 +649,12 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     return step;
 }
 
-static bool is_mounted_by(const struct apply *request, struct bytes volume)
+static bool is_taken_over(const struct apply *request, const struct mount_spec *m)
 {
+    if (m->kind != MOUNT_KIND_VOLUME && m->kind != MOUNT_KIND_HOST)
+        return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (spec_mounts_volume(&request->specs[k], volume))
+        if (keeps_data(&request->specs[k], m))
             return true;
     }
     return false;
@@ -621,14 +671,8 @@ static struct plan_step plan_orphan(const struct apply *request, const struct se
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
 
-        if (m->kind == MOUNT_KIND_VOLUME && !is_mounted_by(request, m->volume))
-            add_change(changes,
-                       arena_printf(mem, "stops using the volume " BYTES_FMT,
-                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
-        else if (m->kind == MOUNT_KIND_SLOT || mount_is_writable_file(m))
-            add_change(changes,
-                       arena_printf(mem, "leaves its " BYTES_FMT " on its host",
-                                    BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+        if (!is_taken_over(request, m))
+            add_abandoned_mount(changes, m, mem);
     }
     return (struct plan_step){spec->stack.service, PLAN_ACTION_REMOVE, changes->items,
                               changes->count};

@@ -174,6 +174,70 @@ static void an_update_without_the_image_keeps_the_mounts_of_its_volumes(void **s
     world_free(w);
 }
 
+static struct service_spec mounting(struct world *w, enum mount_kind kind, const char *source)
+{
+    struct service_spec spec = member(w, "shop", "db");
+    struct mount_spec *m = arena_alloc(&w->kept, sizeof(*m));
+
+    *m = (struct mount_spec){.kind = kind, .target = bytes_str("/db")};
+    *(kind == MOUNT_KIND_HOST ? &m->host : &m->volume) = bytes_str(source);
+    spec.container = (struct container_spec){.image = bytes_str("db"), .mounts = m, .mounts_n = 1};
+    return spec;
+}
+
+/* `expected` has a semicolon after each change. */
+static void assert_plan(struct world *w, struct service_spec spec, const char *expected)
+{
+    struct bundle_entry variable = {bytes_str("PASSWORD"), bytes_str("")};
+    struct bundle bundle = {.env = &variable, .env_n = 1};
+    struct get_plan request = {
+        .specs = &spec,
+        .specs_n = 1,
+        .deployment = {.stack = spec.stack.name, .bundles = &bundle, .bundles_n = 1}};
+    const struct deploy_plan *plan = world_question(w, 0, WIRE_GET_PLAN, &request);
+    const char *changes = "";
+
+    assert_non_null(plan);
+    for (uint32_t k = 0; k < plan->steps->changes_n; k++)
+        changes =
+            arena_printf(&w->kept, "%s" BYTES_FMT ";", changes, BYTES_ARG(plan->steps->changes[k]));
+    assert_string_equal(changes, expected);
+}
+
+static void the_plan_names_abandoned_data(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+
+    deploy(w, 0, mounting(w, MOUNT_KIND_SLOT, "anon.db"), "");
+    assert_plan(w, mounting(w, MOUNT_KIND_SLOT, "anon.db"), "");
+    assert_plan(w, mounting(w, MOUNT_KIND_VOLUME, "rows"), "mounts;leaves its /db on its host;");
+    deploy(w, 0, mounting(w, MOUNT_KIND_HOST, "/srv/a"), "");
+    assert_plan(w, mounting(w, MOUNT_KIND_HOST, "/srv/a"), "");
+    assert_plan(w, mounting(w, MOUNT_KIND_HOST, "/srv/b"),
+                "mounts;stops using the host path /srv/a;");
+    deploy(w, 0, mounting(w, MOUNT_KIND_VOLUME, "rows"), "");
+    assert_plan(w, mounting(w, MOUNT_KIND_VOLUME, "other"), "mounts;stops using the volume rows;");
+    world_free(w);
+}
+
+static void the_plan_tells_snapshots_from_copies(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec spec = mounting(w, MOUNT_KIND_VOLUME, "rows");
+    struct copies_spec copies = {.interval_ms = 10000, .max_loss_ms = 60000, .snapshots = 2};
+
+    deploy(w, 0, spec, "");
+    spec.copies = &copies;
+    assert_plan(w, spec, "snapshots;");
+    copies.count = 1;
+    assert_plan(w, spec, "copies;snapshots;");
+    copies.snapshots = 0;
+    assert_plan(w, spec, "copies;");
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -183,6 +247,8 @@ int main(void)
         cmocka_unit_test(both_sides_of_a_partition_may_create_the_stack),
         cmocka_unit_test(names_and_data_stay_with_their_owner),
         cmocka_unit_test(an_update_without_the_image_keeps_the_mounts_of_its_volumes),
+        cmocka_unit_test(the_plan_names_abandoned_data),
+        cmocka_unit_test(the_plan_tells_snapshots_from_copies),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }
