@@ -34,7 +34,7 @@ struct upload {
     const char *written;
     const char **excludes; /* options for tar */
     uint32_t excludes_n;
-    bool skip, sync_requested;
+    bool skip, sync_requested, synced;
     struct bytes sync_volume;  /* the volume to copy the files into; may be empty */
     const char *sync_location; /* HOST:PATH of that volume, relative to the data directory */
     struct arena mem;
@@ -468,20 +468,26 @@ const char *upload_unsynced_file(const struct upload_set *set, const struct moun
     return NULL;
 }
 
-int upload_sync(const struct upload_set *set,
+int upload_sync(struct upload_set *set,
                 int (*sync)(void *user, struct bytes volume, struct bytes digest), void *user)
 {
-    int status = KITH_DONE;
+    for (struct upload *u = set->first; u; u = u->next) {
+        if (!u->sync_volume.len)
+            continue;
+        int status = sync(user, u->sync_volume, u->blob.digest);
 
-    for (const struct upload *u = set->first; u && status == KITH_DONE; u = u->next)
-        status = u->sync_volume.len ? sync(user, u->sync_volume, u->blob.digest) : KITH_DONE;
-    return status;
+        if (status != KITH_DONE)
+            return status;
+        u->synced = true;
+        kith_progress("synced %s into the volume " BYTES_FMT, u->path, BYTES_ARG(u->sync_volume));
+    }
+    return KITH_DONE;
 }
 
 void upload_report_synced(const struct upload_set *set)
 {
     for (struct upload *u = set->first; u; u = u->next) {
-        if (!u->sync_volume.len)
+        if (!u->synced)
             continue;
         kith_progress("note: the files that --sync has copied stay in the volume " BYTES_FMT
                       "%s. To go back, sync the earlier version of %s",

@@ -55,8 +55,9 @@ int upload_keep_seeds(struct upload_set *set, struct connection *conn);
 /* Calls upload_keep_seeds(), sends what the cluster lacks, and waits until shipped files have their copies. */
 int upload_finish(struct upload_set *set, struct connection *conn);
 
-/* After upload_finish(): calls `sync` for each marked directory whose volume exists, until one call fails. */
-int upload_sync(const struct upload_set *set,
+/* After upload_finish(): calls `sync` for each marked directory whose volume exists, until one call fails. Prints
+ * each success, because a later failure does not undo it. */
+int upload_sync(struct upload_set *set,
                 int (*sync)(void *user, struct bytes volume, struct bytes digest), void *user);
 
 /* After a deploy has failed: says that the synced files stay, and where the replaced ones are. They are not restored,

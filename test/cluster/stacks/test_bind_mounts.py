@@ -48,16 +48,18 @@ def files_keep_their_writes(cluster):
 
 def a_sync_spares_live_data(cluster):
     """A sync copies only local changes, skips a database's directory, and refuses a conflict."""
-    p = Project(cluster, "site", "services: {web: {<<: *base, volumes: [./app:/app, ./app/db:/db]}}")
-    write(p, {"app/code": "1", "app/settings": "1", "app/db/rows": "1"})
+    p = Project(cluster, "site", "services: {web: {<<: *base, volumes: [./theme:/theme, ./app:/app, ./app/db:/db]}}")
+    write(p, {"app/code": "1", "app/settings": "1", "app/db/rows": "1", "theme/style": "1"})
     p.kith("deploy")
     p.inside("web", "printf A >/app/settings; printf B >/db/rows")
     write(p, {"app/code": "2", "app/db/rows": "2"})
     p.kith("deploy", "--sync", "app")
     expect_not_in("a warning after it", "NOT deployed", piped(p, "deploy", "--dry-run")[2])
     has(p.kith("deploy", "--sync", "app/db", status=1), "./db/rows has changed both")
-    write(p, {"app/code": "3", "app/settings": "3"})
-    has(p.kith("deploy", "--sync", "app", status=1), "./settings has changed both", "kith cp")
+    write(p, {"app/code": "3", "app/settings": "3", "theme/style": "3"})
+    output = p.kith("deploy", "--sync", "app", "--sync", "theme", status=1)
+    has(output, "./settings has changed both", "kith cp", "stay in the volume site_dir.theme")
+    expect_not_in("a report of the refused volume", "stay in the volume site_dir.app", output)
     expect("the files", p.inside("web", "cat /app/code /app/settings /db/rows"), "2AB")
     for index in on_disk(cluster, "_volumes/*/index"):  # as in a volume of version 0.3.0
         index.unlink()

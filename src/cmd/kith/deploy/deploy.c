@@ -212,13 +212,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */
     d->images.work.interrupt_message = NULL;
-    if (status)
+    if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
         return status;
-    if (!cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status)) {
-        if (!object_is_requested(k))
-            upload_report_synced(&k->uploads);
-        return status;
-    }
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
@@ -233,8 +228,6 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .count = request.specs_n});
     if (status == KITH_DONE)
         print_urls(request.specs, request.specs_n);
-    else if (!object_is_requested(k))
-        upload_report_synced(&k->uploads);
     return status;
 }
 
@@ -259,6 +252,8 @@ int kith_deploy(struct kith *k)
         status = handle_docker_volumes(k, &d);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit_deployment(k, &d);
+    if (status != KITH_DONE && !object_is_requested(k))
+        upload_report_synced(&k->uploads);
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;
