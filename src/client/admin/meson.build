@@ -14,6 +14,7 @@ kith_admin = static_library(
         'log_feed.c',
         'log_printer.c',
         'log_sources.c',
+        'omitted_data.c',
         'shutdown.c',
         'stack_clone.c',
         'volume_changes.c',

@@ -1,5 +1,6 @@
 #include "client/admin/stack_clone.h"
 
+#include "client/admin/omitted_data.h"
 #include "client/admin/volume_changes.h"
 #include "core/control/catalog/spec_items.h"
 
@@ -143,6 +144,8 @@ int stack_clone(struct connection *conn, const char *stack, const char *from, bo
             stack);
     int status = plan_clones(&c, specs, count);
 
+    for (uint32_t i = 0; status == KITH_DONE && i < count; i++)
+        omitted_data_warn_of_clone(&specs[i], from);
     for (uint32_t i = 0; status == KITH_DONE && i < c.count; i++) {
         kith_progress(BYTES_FMT " starts as a copy of " BYTES_FMT,
                       BYTES_ARG(c.items[i].request.name), BYTES_ARG(c.items[i].source->name));

@@ -1,4 +1,5 @@
 /* `kith backups` and `kith restore`. */
+#include "client/admin/omitted_data.h"
 #include "client/connection/operator_dir.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/access/secrets.h"
@@ -266,8 +267,17 @@ static int cmd_backups_run(struct kith *k)
                                    .service = parse_target(k).service,
                                    .slot = parse_target(k).slot,
                                    .force = args_has(&k->args, FLAG_FORCE)};
+    int status = request_and_wait(k, WIRE_START_BACKUP, &request, &request.id);
 
-    return request_and_wait(k, WIRE_START_BACKUP, &request, &request.id);
+    if (status != KITH_DONE)
+        return status;
+    const struct services *found = connection_query(
+        &k->conn, WIRE_GET_SERVICES, &(struct get_services){.service = request.service},
+        WIRE_SERVICES, CONN_TIMEOUT_MS);
+
+    if (found && found->services_n && found->services->spec)
+        omitted_data_warn_of_backup(found->services->spec);
+    return KITH_DONE;
 }
 
 static bool read_time(const char *text, int64_t *ret_ms)
