@@ -10,6 +10,7 @@
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
 #include "core/wire/gen/push.h"
+#include "core/wire/mount_traits.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/model_json.h"
@@ -218,6 +219,26 @@ static void add_note(json_t *notes, const char *line, struct arena *mem)
     json_array_append_new(notes, json_stringn((const char *)text.data, text.len));
 }
 
+/* Only `kith deploy` asks the hosts which of them has a path (client/deploy/path_placement.h). */
+static void warn_of_host_paths(json_t *notes, struct compose_job *job,
+                               const struct service_spec *spec)
+{
+    if (spec->require_n || spec->every_host || spec->distinct_hosts ||
+        deployed_mounts_find(&job->request.options.mounts, spec->name))
+        return;
+    for (uint32_t i = 0; i < spec->container.mounts_n; i++) {
+        const struct mount_spec *m = &spec->container.mounts[i];
+
+        if (mount_is_host_data(m))
+            add_note(notes,
+                     arena_printf(&job->mem,
+                                  "warning: " BYTES_FMT " may start on a host that lacks " BYTES_FMT
+                                  ": add the constraint `node.hostname == HOST`",
+                                  BYTES_ARG(spec->stack.service), BYTES_ARG(m->host)),
+                     &job->mem);
+    }
+}
+
 static json_t *collect_notes(struct compose_job *job)
 {
     char *rest = arena_str(&job->mem, buf_bytes(&job->c.warnings));
@@ -228,6 +249,8 @@ static json_t *collect_notes(struct compose_job *job)
         add_note(notes, line, &job->mem);
     TREE_EACH (note, job->services.notes)
         add_note(notes, note->key, &job->mem);
+    for (uint32_t i = 0; i < job->services.count; i++)
+        warn_of_host_paths(notes, job, &job->services.specs[i]);
     return notes;
 }
 

@@ -59,7 +59,7 @@ int mount_survey_read_deployed(struct connection *conn, const struct stack_info 
     return KITH_DONE;
 }
 
-/* Returns a report for each host, which is NULL if the host gave none. A host that is down must not block a deploy. */
+/* Returns a report for each host, which is NULL if the host gave none. */
 static const struct mount_report **inspect_hosts(struct survey *s, const struct service_spec *spec)
 {
     const struct mount_report **reports =

@@ -8,6 +8,9 @@
 #define WEIGHT_READABLE (UINT64_C(1) << 20)
 #define WEIGHT_WRITABLE (UINT64_C(1) << 40)
 
+#define CHOOSE_A_HOST                                                                              \
+    "choose a host with `deploy: {placement: {constraints: [node.hostname == HOST]}}`"
+
 struct planner {
     const struct member_list *hosts;
     const struct deployed_mounts *deployed;
@@ -205,10 +208,9 @@ static int place_service(const struct planner *p, const struct choice *c, struct
     if (find_deployed(p->deployed, spec->name))
         return KITH_DONE;
     if (c->rival)
-        return kith_failed(
-            "%s mounts %s, and both " BYTES_FMT " and " BYTES_FMT
-            " have data there: choose a host with `deploy: {placement: {constraints: [node.hostname == HOST]}}`",
-            name, paths, BYTES_ARG(c->best->name), BYTES_ARG(c->rival->name));
+        return kith_failed("%s mounts %s, and both " BYTES_FMT " and " BYTES_FMT
+                           " have data there: " CHOOSE_A_HOST,
+                           name, paths, BYTES_ARG(c->best->name), BYTES_ARG(c->rival->name));
     if ((p->shares_path || (c->matters && c->weight)) &&
         compose_pin_to_host(spec, c->best->name, p->mem))
         kith_progress("note: %s: runs on " BYTES_FMT ", %s %s", name, BYTES_ARG(c->best->name),
@@ -216,10 +218,56 @@ static int place_service(const struct planner *p, const struct choice *c, struct
     return KITH_DONE;
 }
 
+/* Returns a host that was not inspected, although the group could run there; NULL if there is none. A constraint means
+ * that the user has chosen. */
+static const struct member_info *find_unchecked_host(const struct planner *p)
+{
+    for (uint32_t h = 0; h < p->hosts->members_n; h++) {
+        bool unchecked = false, possible = true;
+
+        for (uint32_t i = 0; i < p->group_n; i++) {
+            const struct path_user *user = p->group[i];
+
+            unchecked |= user->reports && !user->reports[h];
+            possible &=
+                !user->spec->require_n &&
+                path_placement_may_run_on(p->deployed, user->spec->name, p->hosts->members[h].name);
+        }
+        if (unchecked && possible)
+            return &p->hosts->members[h];
+    }
+    return NULL;
+}
+
+/* A service that started empty would stay on its host, and its writes could not be merged with the real data. */
+static int check_empty_start(const struct planner *p)
+{
+    const struct member_info *host = find_unchecked_host(p);
+
+    for (uint32_t i = 0; host && i < p->group_n; i++) {
+        const struct service_spec *spec = p->group[i]->spec;
+
+        if (spec->data != DATA_KIND_PERSISTENT || find_deployed(p->deployed, spec->name))
+            continue;
+        for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+            if (!spec->container.mounts[k].read_only && is_local_path(p, p->group[i], k))
+                return kith_failed(
+                    BYTES_FMT
+                    " would start with an empty " BYTES_FMT ", but " BYTES_FMT
+                    " does not respond and may have its data: wait for it, or " CHOOSE_A_HOST,
+                    BYTES_ARG(spec->stack.service), BYTES_ARG(spec->container.mounts[k].host),
+                    BYTES_ARG(host->name));
+        }
+    }
+    return KITH_DONE;
+}
+
 static int place_group(const struct planner *p)
 {
     struct choice choice = choose_host(p);
 
+    if (choice.weight < WEIGHT_WRITABLE && check_empty_start(p) != KITH_DONE)
+        return KITH_FAILED;
     for (uint32_t i = 0; i < p->group_n; i++) {
         const char *paths = list_local_paths(p, p->group[i]);
 

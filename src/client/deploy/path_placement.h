@@ -23,7 +23,7 @@ bool path_placement_may_run_on(const struct deployed_mounts *deployed, struct by
                                struct bytes host);
 
 /* Adds the constraints, in `mem`, and prints them. Returns an exit status: it is an error if several hosts have data
- * that a new service would write to. */
+ * that a new service would write to, or if only a host without a report may have them. */
 int path_placement_run(const struct path_user *users, uint32_t count,
                        const struct member_list *hosts, const struct deployed_mounts *deployed,
                        struct arena *mem);

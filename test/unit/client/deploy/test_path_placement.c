@@ -8,7 +8,7 @@
  * (d) or is on a network file system (n), or the host is ineligible (x) or does not respond (?). */
 struct example {
     const char *path, *disks;
-    bool read_only;
+    bool read_only, constrained, cache;
 };
 
 static struct path_user make_user(const char *name, struct example e, struct arena *mem)
@@ -22,6 +22,10 @@ static struct path_user make_user(const char *name, struct example e, struct are
     *user.spec = (struct service_spec){.name = bytes_str(name),
                                        .stack.service = bytes_str(name),
                                        .container = {.mounts = mount, .mounts_n = 1}};
+    if (!e.cache)
+        user.spec->data = DATA_KIND_PERSISTENT;
+    if (e.constrained)
+        assert_true(compose_pin_to_host(user.spec, bytes_str("2"), mem));
     for (uint32_t h = 0; h < HOSTS; h++) {
         struct mount_report *report = arena_alloc(mem, sizeof(*report));
         struct host_path_info *path = arena_alloc(mem, sizeof(*path));
@@ -61,12 +65,12 @@ static void assert_hosts(struct example a, struct example b, const char *host_of
 
 static struct example writer(const char *path, const char *disks)
 {
-    return (struct example){path, disks, false};
+    return (struct example){.path = path, .disks = disks};
 }
 
 static struct example reader(const char *path, const char *disks)
 {
-    return (struct example){path, disks, true};
+    return (struct example){.path = path, .disks = disks, .read_only = true};
 }
 
 static void a_service_runs_where_its_path_is(void **state)
@@ -98,6 +102,20 @@ static void network_and_system_paths_are_exempt(void **state)
     assert_hosts(writer("/dev/shm", "ddd"), writer("/etc/localtime", "ddd"), NULL, "--");
 }
 
+static void a_new_writer_does_not_start_empty_while_a_host_is_down(void **state)
+{
+    (void)state;
+    struct example other = reader("/srv/b", "?--");
+
+    assert_hosts(writer("/srv/a", "?--"), other, NULL, "refused");
+    assert_hosts(writer("/srv/a", "?e-"), other, NULL, "refused");
+    assert_hosts(writer("/srv/a", "?-d"), other, NULL, "3-");
+    assert_hosts(writer("/srv/a", "?nn"), other, NULL, "--");
+    assert_hosts(writer("/srv/a", "?--"), writer("/srv/a", "?--"), "3", "-3");
+    assert_hosts((struct example){"/srv/a", "?-x", .constrained = true}, other, NULL, "2-");
+    assert_hosts((struct example){"/srv/a", "?--", .cache = true}, other, NULL, "--");
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -105,6 +123,7 @@ int main(void)
         cmocka_unit_test(a_writer_runs_with_its_readers),
         cmocka_unit_test(data_on_several_hosts_needs_a_constraint),
         cmocka_unit_test(network_and_system_paths_are_exempt),
+        cmocka_unit_test(a_new_writer_does_not_start_empty_while_a_host_is_down),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
