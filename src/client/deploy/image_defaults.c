@@ -3,6 +3,7 @@
 #include "client/connection/connection.h"
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
+#include "core/wire/image_volumes.h"
 #include "core/wire/mount_traits.h"
 #include "formats/compose/bind_sources.h"
 #include "formats/spec/signals.h"
@@ -50,46 +51,20 @@ static struct mount_spec make_mount(struct bytes path, struct arena *mem)
     while (path.len > 1 && path.data[path.len - 1] == '/')
         path.len--;
     const char *name =
-        arena_printf(mem, MOUNT_OF_IMAGE_PREFIX "%s", bind_sources_name(mem, arena_str(mem, path)));
+        arena_printf(mem, IMAGE_VOLUMES_PREFIX "%s", bind_sources_name(mem, arena_str(mem, path)));
 
     return (struct mount_spec){
         .kind = MOUNT_KIND_SLOT, .target = arena_bytes(mem, path), .volume = bytes_str(name)};
 }
 
-/* Returns false if the specification would become invalid. */
-static bool add_mount(const struct applied_service *s, struct mount_spec mount, struct arena *mem)
-{
-    struct container_spec *container = &s->spec->container;
-    struct buf why = {0};
-    bool is_valid = container_rules_check_mount(&mount, &why);
-
-    buf_deinit(&why);
-    if (!is_valid || container->mounts_n == CONTAINER_SPEC_MOUNTS_MAX_ITEMS)
-        return false;
-    struct mount_spec *mounts = arena_array(mem, container->mounts_n + 1, sizeof(*mounts));
-
-    for (uint32_t i = 0; i < container->mounts_n; i++)
-        mounts[i] = container->mounts[i];
-    mounts[container->mounts_n++] = mount;
-    container->mounts = mounts;
-    if (!s->explicit_keys.data || s->spec->copies)
-        s->spec->data = DATA_KIND_PERSISTENT;
-    return true;
-}
-
 static void keep_volumes(const struct applied_service *s, struct arena *mem)
 {
-    for (uint32_t i = 0; s->current && i < s->current->container.mounts_n; i++) {
+    (void)image_volumes_keep(&s->spec->container, &s->current->container, mem);
+    for (uint32_t i = 0; i < s->current->container.mounts_n; i++) {
         const struct mount_spec *m = &s->current->container.mounts[i];
-
-        if (m->kind != MOUNT_KIND_SLOT ||
-            !bytes_equal(m->volume, make_mount(m->target, mem).volume))
-            continue;
         const struct mount_spec *next = mount_find(s->spec, m->target);
 
-        if (next && bytes_equal(next->volume, m->volume))
-            continue;
-        if (container_rules_is_mounted(&s->spec->container, m->target) || !add_mount(s, *m, mem))
+        if (image_volumes_is_mount(m) && !(next && bytes_equal(next->volume, m->volume)))
             kith_progress("warning: " BYTES_FMT " stops using its data in " BYTES_FMT
                           "; they stay in its data directory",
                           BYTES_ARG(s->spec->name), BYTES_ARG(m->target));
@@ -106,7 +81,9 @@ static void add_volumes(const struct applied_service *s, struct arena *mem)
 
         if (container_rules_is_mounted(&s->spec->container, path))
             continue;
-        if (!may_add || !add_mount(s, make_mount(path, mem), mem))
+        struct mount_spec mount = make_mount(path, mem);
+
+        if (!may_add || !image_volumes_add(&s->spec->container, &mount, mem))
             kith_progress("warning: no mount of " BYTES_FMT
                           " covers a VOLUME of its image, so data there is lost "
                           "with the container: add `volumes: [{data: " BYTES_FMT "}]`",
@@ -120,7 +97,13 @@ static void add_volumes(const struct applied_service *s, struct arena *mem)
 
 void image_defaults_apply(const struct applied_service *s, struct arena *mem)
 {
+    uint32_t explicit_mounts_n = s->spec->container.mounts_n;
+
     apply_stop_signal(s);
-    keep_volumes(s, mem);
+    if (s->current)
+        keep_volumes(s, mem);
     add_volumes(s, mem);
+    if (s->spec->container.mounts_n > explicit_mounts_n &&
+        (!s->explicit_keys.data || s->spec->copies))
+        s->spec->data = DATA_KIND_PERSISTENT;
 }

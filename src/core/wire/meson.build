@@ -9,6 +9,7 @@ kith_wire = static_library(
         'effect.c',
         'frame.c',
         'image_reference.c',
+        'image_volumes.c',
         'ingress_names.c',
         'mount_traits.c',
         'unknown_fields.c',

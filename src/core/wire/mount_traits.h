@@ -20,7 +20,4 @@ bool mount_has_writable_file(const struct service_spec *spec);
 /* Returns the service's mount at `target`, or NULL. `spec` may be NULL. */
 const struct mount_spec *mount_find(const struct service_spec *spec, struct bytes target);
 
-/* Begins the name of a slot mount that `kith apply` has added for a VOLUME of the image. */
-#define MOUNT_OF_IMAGE_PREFIX "image."
-
 #endif

@@ -12,9 +12,8 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/pki/sealed.h"
-#include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
-#include "core/wire/mount_traits.h"
+#include "core/wire/image_volumes.h"
 #include "core/wire/text.h"
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
@@ -201,26 +200,9 @@ static void keep_digest(struct container_spec *next, const struct container_spec
 static void keep_image_volumes(struct service_spec *next, const struct service_spec *current,
                                struct arena *mem)
 {
-    struct container_spec *container = &next->container;
-
-    for (uint32_t k = 0;
-         k < current->container.mounts_n && container->mounts_n < CONTAINER_SPEC_MOUNTS_MAX_ITEMS;
-         k++) {
-        const struct mount_spec *m = &current->container.mounts[k];
-
-        if (m->kind != MOUNT_KIND_SLOT ||
-            !bytes_starts(m->volume, bytes_str(MOUNT_OF_IMAGE_PREFIX)) ||
-            container_rules_is_mounted(container, m->target))
-            continue;
-        struct mount_spec *mounts = arena_array(mem, container->mounts_n + 1, sizeof(*mounts));
-
-        for (uint32_t j = 0; j < container->mounts_n; j++)
-            mounts[j] = container->mounts[j];
-        wire_copy(mem, &mount_spec_struct, &mounts[container->mounts_n++], m);
-        container->mounts = mounts;
-        if (current->data == DATA_KIND_PERSISTENT)
-            next->data = DATA_KIND_PERSISTENT;
-    }
+    if (image_volumes_keep(&next->container, &current->container, mem) &&
+        current->data == DATA_KIND_PERSISTENT)
+        next->data = DATA_KIND_PERSISTENT;
 }
 
 static bool prepare_service(const struct prepare_args *p, struct service_spec *spec,
