@@ -6,6 +6,7 @@
 
 #include "../stacks/shop.h"
 #include "core/control/host/data_dirs.h"
+#include "core/control/host/host.h"
 #include "daemon/lineage.h"
 #include "daemon/transfer/file_check.h"
 #include "lib/base/volume_names.h"
@@ -35,6 +36,7 @@ static struct story {
     char root[32];
     unsigned version, file_version, writes;
     bool disposable;
+    uint32_t cpu_millis;
     struct {
         struct ulid instance;
         int fd;
@@ -265,6 +267,7 @@ static void deploy_app(void)
     spec.container.mounts = &file;
     spec.container.mounts_n = 1;
     spec.disposable_files = s.disposable;
+    spec.resources.cpu_millis = s.cpu_millis;
     for (unsigned host = 0; host < HOSTS; host++)
         store_blob(host, file.content);
     ask(s.w, 0, WIRE_APPLY,
@@ -366,6 +369,53 @@ static void a_move_and_an_update_check_first(void **state)
         assert_false(fails_over());
         end_story();
     }
+}
+
+static unsigned pin_app(void)
+{
+    append_on(app_host());
+    world_pass(s.w, 2 * FILE_WATCH_INTERVAL);
+    return app_host();
+}
+
+static void a_pinned_replica_starts_again_on_a_full_host(void **state)
+{
+    (void)state;
+    for (int pinned = 0; pinned < 2; pinned++) {
+        begin_story(/* disposable= */ !pinned);
+        s.cpu_millis = 500;
+        deploy_app();
+        settle();
+        unsigned host = pin_app();
+
+        world_change(s.w, 0, COMMAND_KIND_STOP, APP, 0, /* cascade= */ false);
+        world_pass(s.w, SOON);
+        assert_int_equal(world_running(s.w, APP), 0);
+        s.w->nodes[host].control->context.allocatable.cpu_millis = s.cpu_millis - 1;
+        world_change(s.w, 0, COMMAND_KIND_START, APP, 0, /* cascade= */ false);
+        settle();
+        assert_int_equal(app_host() == host, pinned);
+        assert_string_equal(read_text(mounted_on(app_host())), pinned ? SHIPPED "<0>" : SHIPPED);
+        end_story();
+    }
+}
+
+static void a_shutdown_awaits_no_successor_of_a_pinned_replica(void **state)
+{
+    (void)state;
+    begin_story(false);
+    unsigned host = pin_app();
+    kith_time began_us = s.w->now_us;
+
+    world_shut_down(s.w, host);
+    assert_true(s.w->now_us - began_us < HOST_HANDOVER_TIMEOUT);
+    world_pass(s.w, SOON);
+    assert_int_equal(world_running(s.w, APP), 0);
+    world_restart_empty(s.w, host);
+    settle();
+    assert_int_equal(app_host(), host);
+    assert_string_equal(read_text(mounted_on(host)), SHIPPED "<0>");
+    end_story();
 }
 
 /* As `kith down --volumes` does, this repeats the request as soon as the service is gone. */
@@ -533,6 +583,8 @@ int main(void)
         cmocka_unit_test(a_removed_stack_leaves_no_copies),
         cmocka_unit_test(no_write_is_lost_silently),
         cmocka_unit_test(the_seeds_catch_a_missing_check_at_exit),
+        cmocka_unit_test(a_pinned_replica_starts_again_on_a_full_host),
+        cmocka_unit_test(a_shutdown_awaits_no_successor_of_a_pinned_replica),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
