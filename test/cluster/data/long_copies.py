@@ -113,7 +113,9 @@ def interrupted_passes_leave_complete_copies(cluster):
     """Either end of a pass is killed at random moments. Every snapshot that has a name is whole, and passes resume."""
     dice, standby = random.Random(36), cluster.named(cluster.volume("db")["copies"][0]["host"])
     for _ in range(8):
-        in_volume(cluster, "head -c 40M /dev/urandom > new; sha256sum new | cut -c 1-64 > sum; cat sum new > both; mv both checked")
+        # A snapshot is like a power loss: without the sync, it can have the new name before the contents.
+        in_volume(cluster, "head -c 40M /dev/urandom > new; sha256sum new | cut -c 1-64 > sum; cat sum new > both; "
+                           "sync both; mv both checked")
         wait("a pass", lambda: pool_tasks(cluster), 120, 0.002)
         time.sleep(dice.uniform(0, 0.15))
         for pid in pool_tasks(cluster)[-1:]:
