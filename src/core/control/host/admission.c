@@ -121,7 +121,10 @@ bool admission_admit(const struct local_instances *locals, const struct context 
 bool admission_readmit(const struct local_instances *locals, const struct context *c,
                        struct local_instance *i)
 {
-    return spec_is_stateful(i->spec) || slot_data_is_pinned(&c->catalog, local_own_placement(c, i))
+    bool was_interrupted = !i->gave_up_reservation && !i->scheduled_run_ms;
+
+    return was_interrupted || spec_is_stateful(i->spec) ||
+                   slot_data_is_pinned(&c->catalog, local_own_placement(c, i))
                ? admission_assign_devices(locals, c, i)
                : admission_admit(locals, c, i);
 }

@@ -20,7 +20,7 @@ bool admission_affinity_ok(const struct local_instances *locals, const struct co
 bool admission_admit(const struct local_instances *locals, const struct context *c,
                      struct local_instance *i);
 /* Like admission_admit(), for an instance that was admitted before. One with data may overcommit the host, because it
- * cannot start elsewhere. */
+ * cannot start elsewhere. So may one that only an expired lease or a restart of the daemon has left stopped. */
 bool admission_readmit(const struct local_instances *locals, const struct context *c,
                        struct local_instance *i);
 /* Assigns the requested devices; false if they are not available. Call before each start, since the specification

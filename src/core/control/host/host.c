@@ -300,6 +300,7 @@ static void reconcile_idle(struct scheduler *scheduler, struct local_instances *
     if (i->state != INSTANCE_STATE_PENDING) {
         if (!rolling_load_startable_version(c, t, i))
             return;
+        i->gave_up_reservation |= i->done || i->state != INSTANCE_STATE_STOPPED;
         i->done = false; /* or the last exit would count as the result of the next process */
         restart_reset_history(&i->exit_history);
         i->retry_us = t->now_us;
@@ -348,6 +349,7 @@ static void reconcile_running(struct context *c, struct turn *t, struct local_in
 {
     const char *why = "";
 
+    i->gave_up_reservation = false;
     if (!instance_deps_enforce(c, t, i, at_us))
         return;
     switch (rolling_update_decide(c, t, i, &why, at_us)) {
@@ -385,6 +387,7 @@ static void stop_instance(struct local_instances *locals, struct context *c, str
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
 
+    i->gave_up_reservation = true;
     switch (i->phase) {
     case PHASE_IDLE:
         if (i->state == INSTANCE_STATE_PENDING) {

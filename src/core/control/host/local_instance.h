@@ -134,6 +134,7 @@ struct local_instance {
     enum instance_state state;
     enum process_phase phase;
     bool known_at_start;          /* was here before this daemon started */
+    bool gave_up_reservation;     /* it ended or was not wanted, so it must fit again */
     bool will_restart;            /* PHASE_ENDING: restart after the exit */
     bool unwanted;                /* PHASE_ENDING: no longer wanted, so the stop may be cancelled */
     bool killed;                  /* PHASE_ENDING: SIGKILL was sent after the grace period */

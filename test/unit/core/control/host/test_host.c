@@ -232,6 +232,33 @@ static void test_a_raised_request_does_not_keep_an_instance_from_its_data(void *
     world_free(w);
 }
 
+static void test_a_raised_request_does_not_prevent_a_restart_in_place(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec specs[] = {world_spec("api", 1, NULL), world_spec("web", 1, NULL)};
+
+    specs[0].resources.memory_bytes = specs[1].resources.memory_bytes = 400;
+    world_apply(w, 0, specs, 2);
+    world_pass(w, 10 * KITH_SEC);
+    specs[0].resources.memory_bytes = 800;
+    world_apply(w, 0, specs, 2);
+    world_change(w, 0, COMMAND_KIND_RESTART, "api", 0, false);
+    world_until(w, world_healthy(w, 0, "api") == 0, KITH_MIN);
+    world_until(w, world_healthy(w, 0, "api") == 1, KITH_MIN);
+    world_pass(w, KITH_MIN);
+
+    /* The host loses power while the instance stops for a restart. */
+    world_change(w, 0, COMMAND_KIND_RESTART, "api", 0, false);
+    world_until(w, world_healthy(w, 0, "api") == 0, KITH_MIN);
+    world_kill(w, 0);
+    world_restart(w, 0);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(world_healthy(w, 0, "api"), 1);
+    assert_int_equal(world_healthy(w, 0, "web"), 1);
+    world_free(w);
+}
+
 static uint32_t local_count(struct world *w)
 {
     struct local_instance *i;
@@ -269,6 +296,7 @@ int main(void)
         cmocka_unit_test(test_undecodable_service_is_left_alone),
         cmocka_unit_test(test_host_capacity_is_never_exceeded),
         cmocka_unit_test(test_a_raised_request_does_not_keep_an_instance_from_its_data),
+        cmocka_unit_test(test_a_raised_request_does_not_prevent_a_restart_in_place),
         cmocka_unit_test(test_host_with_overstated_capacity_refuses_and_is_avoided),
         cmocka_unit_test(test_ended_instances_are_shown_for_a_while),
     };
