@@ -3,9 +3,11 @@
 #include "lib/base/default_ports.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "lib/os/spawn.h"
 #include "lib/os/tcp.h"
 
 #include <errno.h>
+#include <limits.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -30,17 +32,9 @@ static const unsigned peer_ports[] = {0, 1, PORT_OFFSET(PORT_CLIENT)};
 
 const char *host_checks_find_program(const char *name, struct arena *mem)
 {
-    const char *path = getenv("PATH");
-    const char *rest = arena_printf(mem, "%s:/usr/local/sbin:/usr/sbin:/sbin", path ? path : "");
+    char path[PATH_MAX];
 
-    for (size_t len; *rest; rest += len + (rest[len] == ':')) {
-        len = strcspn(rest, ":");
-        const char *file = arena_printf(mem, "%.*s/%s", (int)len, rest, name);
-
-        if (len && access(file, X_OK) == 0)
-            return file;
-    }
-    return NULL;
+    return spawn_find_program(path, sizeof(path), name) ? arena_str(mem, bytes_str(path)) : NULL;
 }
 
 void host_check_programs(struct findings *f)

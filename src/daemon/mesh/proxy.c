@@ -11,6 +11,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
 #include "lib/os/log.h"
+#include "lib/os/spawn.h"
 #include "workload/runtime/outlog_reader.h"
 #include "workload/runtime/rundir.h"
 
@@ -87,21 +88,9 @@ const char *proxy_problem(const struct proxy *p)
 
 /* ---- setup ---- */
 
-/* Also searches the sbin directories: Debian installs HAProxy outside of ordinary users' PATH. */
 static bool find_program(char ret[RUNDIR_PATH_MAX])
 {
-    const char *path = getenv("PATH");
-    char *all = NULL;
-    if (asprintf(&all, "%s:/usr/local/sbin:/usr/sbin:/sbin", path != NULL ? path : "") < 0)
-        return false;
-    bool found = false;
-    struct stat st;
-    for (char *rest = all, *dir; !found && (dir = strsep(&rest, ":")) != NULL;)
-        found = *dir == '/' &&
-                snprintf(ret, RUNDIR_PATH_MAX, "%s/haproxy", dir) < RUNDIR_PATH_MAX &&
-                access(ret, X_OK) == 0 && stat(ret, &st) == 0 && S_ISREG(st.st_mode);
-    free(all);
-    return found;
+    return spawn_find_program(ret, RUNDIR_PATH_MAX, "haproxy");
 }
 
 static void adopt_running(struct proxy *p, struct procs *procs)

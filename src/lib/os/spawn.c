@@ -8,6 +8,9 @@
 #include <poll.h>
 #include <signal.h>
 #include <spawn.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/ioctl.h>
 #include <sys/mman.h>
 #include <sys/prctl.h>
@@ -154,6 +157,28 @@ static int start_forked(pid_t *ret, const struct spawn_plan *p)
 }
 
 /* ---- common ---- */
+
+static bool search_directories(char *ret, size_t size, const char *dirs, const char *name)
+{
+    while (*dirs) {
+        size_t len = strcspn(dirs, ":");
+        struct stat st;
+
+        if (*dirs == '/' && (size_t)snprintf(ret, size, "%.*s/%s", (int)len, dirs, name) < size &&
+            access(ret, X_OK) == 0 && stat(ret, &st) == 0 && S_ISREG(st.st_mode))
+            return true;
+        dirs += len + (dirs[len] == ':');
+    }
+    return false;
+}
+
+bool spawn_find_program(char *ret, size_t size, const char *name)
+{
+    const char *path = getenv("PATH");
+
+    return (path && search_directories(ret, size, path, name)) ||
+           search_directories(ret, size, "/usr/local/sbin:/usr/sbin:/sbin", name);
+}
 
 int spawn_start(pid_t *ret, const struct spawn_plan *plan)
 {

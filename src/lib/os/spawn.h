@@ -57,6 +57,10 @@ struct spawn_plan {
 /* For an argv of `char *`, which C does not convert implicitly. */
 #define SPAWN_ARGV(argv) ((const char *const *)(argv))
 
+/* Finds an executable file in the absolute directories of PATH, and then in the sbin directories, which Debian omits
+ * from the PATH of ordinary users. A path that does not fit into `size` bytes is skipped. */
+bool spawn_find_program(char *ret, size_t size, const char *name);
+
 /* Returns 0 or an errno. The caller must reap the child. */
 int spawn_start(pid_t *ret, const struct spawn_plan *plan);
 /* Like spawn_start(), with a new pipe. On success, *ret_fd is its read end. */

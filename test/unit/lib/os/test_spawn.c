@@ -1,5 +1,7 @@
 #include "lib/os/spawn.h"
 
+#include "../../daemon/store/temp_dir.h"
+#include "lib/base/arena.h"
 #include "lib/base/rng.h"
 #include "test.h"
 
@@ -10,6 +12,7 @@
 #include <stdlib.h>
 #include <string.h>
 #include <sys/mman.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -243,6 +246,38 @@ static void a_child_dies_with_its_parent(void **state)
     close(ends[0]);
 }
 
+static void only_executable_files_in_absolute_directories_are_found(void **state)
+{
+    (void)state;
+    struct temp_dir dir;
+    struct arena mem = {0};
+    char found[512];
+    const char *path = getenv("PATH");
+    const char *saved = arena_str(&mem, bytes_str(path ? path : "/usr/bin:/bin"));
+
+    temp_dir_create(&dir);
+    const char *decoy = arena_printf(&mem, "%s/sh", dir.path);
+
+    setenv("PATH", arena_printf(&mem, ":../../../../../../../../bin:%s:/bin", dir.path), 1);
+    assert_int_equal(mkdir(decoy, 0700), 0);
+    assert_true(spawn_find_program(found, sizeof(found), "sh"));
+    assert_string_equal(found, "/bin/sh");
+    assert_int_equal(rmdir(decoy), 0);
+    assert_int_equal(mknod(decoy, S_IFREG | 0600, 0), 0);
+    assert_true(spawn_find_program(found, sizeof(found), "sh"));
+    assert_string_equal(found, "/bin/sh");
+    assert_int_equal(unlink(decoy), 0);
+    assert_int_equal(symlink("/bin/sh", decoy), 0);
+    assert_true(spawn_find_program(found, sizeof(found), "sh"));
+    assert_string_equal(found, decoy);
+    assert_false(spawn_find_program(found, sizeof("/bin/sh"), "sh-with-a-long-name"));
+    unsetenv("PATH");
+    assert_true(spawn_find_program(found, sizeof(found), "ldconfig")); /* it is in sbin */
+    setenv("PATH", saved, 1);
+    temp_dir_remove(&dir);
+    arena_deinit(&mem);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -254,6 +289,7 @@ int main(void)
         cmocka_unit_test(a_monitor_separates_streams_and_can_cancel),
         cmocka_unit_test(a_descendant_does_not_delay_the_result),
         cmocka_unit_test(a_child_dies_with_its_parent),
+        cmocka_unit_test(only_executable_files_in_absolute_directories_are_found),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
