@@ -1325,6 +1325,7 @@ components:
         keep: {type: array, items: {type: string}, description: Services that stay as they are.}
         downgrade: {type: boolean, description: Data services may return to an earlier image.}
         with_data: {type: boolean, description: Volumes with snapshots return to what that release left.}
+        user: {type: string, description: The unverified author of the release. The name of a token takes precedence.}
     Stack:
       type: object
       description: A named set of services that are deployed together.

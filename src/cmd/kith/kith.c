@@ -7,12 +7,14 @@
 #include "cmd/kith/short_names.h"
 #include "cmd/kith/terminal.h"
 #include "core/pki/keys.h"
+#include "core/wire/text.h"
 #include "lib/base/version.h"
 
 #include <errno.h>
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -37,6 +39,17 @@ int kith_print(struct kith *k)
 const char *kith_word(const struct kith *k, int i)
 {
     return i < k->args.words_n ? k->args.words[i] : NULL;
+}
+
+struct bytes kith_login_name(struct arena *mem, size_t max_bytes)
+{
+    const char *names[] = {getenv("SUDO_USER"), getenv("USER")};
+
+    for (size_t i = 0; i < sizeof(names) / sizeof(*names); i++) {
+        if (names[i] && *names[i] && strcmp(names[i], "root") != 0)
+            return wire_text_sanitize(mem, bytes_str(names[i]), max_bytes);
+    }
+    return (struct bytes){0};
 }
 
 /* Runs the command in another program, which is next to this one or in libexec. Returns only after a failure. */

@@ -69,6 +69,8 @@ int kith_print(struct kith *k);
 
 /* Returns positional argument i, or NULL if it is absent. */
 const char *kith_word(const struct kith *k, int i);
+/* Returns $SUDO_USER or $USER as valid text, or nothing. root is skipped, because it identifies no person. */
+struct bytes kith_login_name(struct arena *mem, size_t max_bytes);
 
 /* The command handlers for the tables of cmd/kith/verbs.h. */
 int kith_status(struct kith *k);

@@ -11,7 +11,7 @@ from concurrent.futures import ThreadPoolExecutor
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
-from api_client import owner_token, request  # noqa: E402
+from api_client import request  # noqa: E402
 from cluster import Cluster, expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 
 BASE = """x-base: &base {image: "${IMAGES}:plain", network_mode: host, stop_grace_period: 200ms, x-kith: {stop: {after: "off"}}}
@@ -36,7 +36,7 @@ class Project:
 
     def kith(self, *words, status=0, token=None):
         env = {**os.environ, "KITH_DIR": self.cluster.operator, "PATH": "%s:%s" % (self.path, os.environ["PATH"]),
-               **({"KITH_TOKEN": token} if token else {})}
+               "SUDO_USER": "ada", **({"KITH_TOKEN": token} if token else {})}
         done = subprocess.run([self.cluster.program("kith"), "-a", self.cluster.peers[0].socket, *words], cwd=self.path, env=env,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240, check=False)
         expect("kith %s: %s%s" % (" ".join(words), done.stdout, done.stderr), done.returncode, status)
@@ -233,6 +233,7 @@ def a_deploy_that_is_undone_fails(cluster):
         wait("the deploy", lambda: last_command(cluster) != before, 60)
         p.kith("undo", last_command(cluster))
         has(deploy.result(), "release 2 was superseded by release 3")
+    expect("the author of the undo", json.loads(p.kith("release", "show", "-o", "json"))["by"], "ada (unverified)")
     p.kith("down")
 
 
@@ -275,12 +276,17 @@ services:
     has(p.kith("release", "rollback", "9", status=1), "no such release")
 
     peer, path = cluster.peers[0], "/api/v1/stacks/news/"
-    token = owner_token(peer)
-    status, accepted, _ = request(peer, "POST", path + "rollback", token, b'{"release": "1", "keep": ["worker"]}')
+    token = peer.ask("token", "create", "releaser", "--role", "admin")["token"]
+    status, accepted, _ = request(peer, "POST", path + "rollback", token, b'{"release": "1", "keep": ["worker"], "user": "eve"}')
     expect("the rollback", status, 202)
     wait("it to be live", lambda: history()[:2] == ["live", "replaced"], 60)
     shown = json.loads(request(peer, "GET", path + "releases/" + json.loads(accepted)["command"], token)[1])
     expect("its release", [shown[key] for key in ("release", "commit", "description")], ["5", commit, "rollback to 1"])
+    expect("the author with a token", shown["by"], "releaser")
+    expect("the other authors", {release["by"] for release in json.loads(p.kith("releases", "-o", "json"))[1:]}, {"ada (unverified)"})
+    manifests = json.loads(pathlib.Path(cluster.layout, "index.json").read_text())["manifests"]
+    expect("its digests", {service["digest"] for service in shown["services"]},
+           {manifest["digest"] for manifest in manifests if "plain" in manifest["annotations"].values()})
     expect("after it", versions(), ["1", "1"])
     p.kith("down")
 

@@ -281,6 +281,7 @@ int kith_undo(struct kith *k)
     char *end;
 
     request.force = args_has(&k->args, FLAG_FORCE);
+    request.user = kith_login_name(&k->mem, CHANGE_USER_MAX);
     if (ulid_parse(&request.command, bytes_str(text)) == 0)
         return run_change_command(k, request);
     request.conflict = strtoull(text, &end, 16);

@@ -93,6 +93,7 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     deployment->origin = wire_text_sanitize(
         &d->mem, bytes_str(compose_origin(&d->project, &d->mem)), DEPLOYMENT_ORIGIN_MAX);
     deployment->commit = bytes_str(compose_commit(&d->project, &d->mem));
+    deployment->user = kith_login_name(&d->mem, DEPLOYMENT_USER_MAX);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);

@@ -101,6 +101,7 @@ int kith_release_rollback(struct kith *k)
                                         .downgrade = args_has(&k->args, FLAG_DOWNGRADE),
                                         .with_data = args_has(&k->args, FLAG_WITH_DATA)};
 
+    request.user = kith_login_name(&k->mem, ROLL_BACK_RELEASE_USER_MAX);
     for (uint32_t i = 0; i < request.keep_n; i++)
         keep[i] = bytes_str(k->args.list[FLAG_KEEP][i]);
     if (args_has(&k->args, FLAG_DETACH))

@@ -69,16 +69,11 @@ int kith_alerts(struct kith *k)
 
 /* ---- acknowledgements and silences ---- */
 
-/* Returns --by, or else the local user name. root is skipped, because it identifies no person. */
-static struct bytes operator_name(const struct kith *k)
+static struct bytes operator_name(struct kith *k)
 {
-    const char *names[] = {k->args.text[FLAG_BY], getenv("SUDO_USER"), getenv("USER")};
+    const char *by = k->args.text[FLAG_BY];
 
-    for (unsigned i = 0; i < 3; i++) {
-        if (names[i] && *names[i] && (i == 0 || strcmp(names[i], "root") != 0))
-            return bytes_str(names[i]);
-    }
-    return (struct bytes){0};
+    return by && *by ? bytes_str(by) : kith_login_name(&k->mem, MARK_ALERT_BY_MAX);
 }
 
 /* Sends the request, and prints the response and any warning in it. */

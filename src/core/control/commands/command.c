@@ -238,8 +238,10 @@ void command_run_apply(struct control *c, struct turn *t, const struct incoming 
     cmd_txn_begin(&cmd, c, t, in, &request->id, COMMAND_KIND_APPLY, &request->ack,
                   request->specs_n);
     set_meta(&cmd, meta, &request->cause);
-    if (request->deployment)
+    if (request->deployment) {
+        cmd.meta.user = request->deployment->user;
         cmd_txn_add_arg(&cmd, "stack", request->deployment->stack);
+    }
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service *s = catalog_find_current(&c->context.catalog, request->specs[k].name);
         struct ulid id = s ? s->id : cmd_txn_derive_id(&cmd.id, DERIVED_SERVICE, k);
@@ -560,6 +562,7 @@ void command_run_change(struct control *c, struct turn *t, const struct incoming
     cmd_txn_begin(&cmd, c, t, in, &request->id, kind, &request->ack,
                   COMMAND_ROW_SERVICES_MAX_ITEMS);
     set_meta(&cmd, meta, &request->cause);
+    cmd.meta.user = request->user;
     record_args(&cmd, request);
     if (cmd_txn_admit(&cmd))
         execute_change(&cmd, request);

@@ -34,6 +34,7 @@ struct command_meta {
     struct bytes skip_reason;
     struct bytes rollback_target; /* The name of the release that this deploy returns to. */
     struct bytes notes;           /* Begins the response. */
+    struct bytes user;            /* The login name that the client reports. */
     /* For each specification, the snapshot to restore or zero. NULL: none is restored. */
     const struct ulid *snapshots;
 };

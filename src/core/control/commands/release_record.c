@@ -363,6 +363,14 @@ static bool repeats_live_release(const struct release_draft *d)
     return last && last->stage == RELEASE_STAGE_LIVE && bytes_equal(last->commit, d->row.commit);
 }
 
+/* A caller on the local socket has no name of its own, unless it presents a token. */
+static struct bytes describe_author(struct cmd_txn *cmd)
+{
+    if (cmd->in->who.kind != PRINCIPAL_KIND_LOCAL || !cmd->meta.user.len)
+        return cmd->in->who.name;
+    return bytes_str(arena_printf(&cmd->mem, BYTES_FMT " (unverified)", BYTES_ARG(cmd->meta.user)));
+}
+
 void release_draft_commit(struct release_draft *d)
 {
     struct cmd_txn *cmd = d->cmd;
@@ -382,7 +390,7 @@ void release_draft_commit(struct release_draft *d)
         complete_entry(d, &d->services[k]);
     if (cmd->meta.snapshots) /* the later code would not find its schema */
         row->fallback = 0;
-    row->author = wire_text_clip(cmd->in->who.name, RELEASE_ROW_AUTHOR_MAX);
+    row->author = wire_text_clip(describe_author(cmd), RELEASE_ROW_AUTHOR_MAX);
     row->commit = d->request ? d->request->deployment->commit : (struct bytes){0};
     row->description = bytes_str(d->request ? "deploy" : "undo");
     if (cmd->meta.rollback_target.len)

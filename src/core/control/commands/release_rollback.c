@@ -299,7 +299,8 @@ static void plan_deployment(const struct planner *p)
                              .inactive = inactive,
                              .images = stack.images,
                              .images_n = stack.images_n,
-                             .commit = p->target->commit};
+                             .commit = p->target->commit,
+                             .user = p->request->user};
     for (uint32_t k = 0; k < names.count; k++) {
         const struct release_service *then = release_find_service(p->target, names.items[k]);
         const struct service *s = catalog_find_current(c, names.items[k]);
