@@ -15,7 +15,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
 import images  # noqa: E402
-from cluster import Failed, Skipped, eventually, expect, finish, on, story  # noqa: E402
+from cluster import Failed, Skipped, eventually, expect, expect_in, finish, on, story  # noqa: E402
 from copy_lab import copy_time_ms, isolate_mounts, sh  # noqa: E402
 from drivers.pebble import Pebble  # noqa: E402
 from networked import NetworkedCluster, socket_in  # noqa: E402
@@ -66,7 +66,9 @@ class Shop(NetworkedCluster):
     def deploy(self, password):
         path = pathlib.Path(self.folder, "compose.yaml")
         path.write_text(COMPOSE % (password, self.backups))
-        self.run("deploy", "-f", str(path))
+        done = self.running()[0].kith("deploy", "-f", str(path), timeout=660, check=False)
+        expect(done.stderr, done.returncode, 0)
+        return done.stderr
 
     def page(self, peer):
         with socket_in(self.outside, seconds=20) as plain, contextlib.closing(http.client.HTTPConnection(NAME)) as connection:
@@ -148,6 +150,8 @@ def hosts_are_upgraded_in_turn(shop):
         expect("the version of " + peer.name, peer.ask("info")["version"], shop.kith("--version").split()[1])
         shop.write_row("after-" + peer.name)
         shop.await_page("sealed after-" + peer.name)
+        if peer is shop.peers[0]:
+            expect_in("a deploy", "warning: deploys make no releases until the host h", shop.deploy("sealed"))
     expect("the processes", shop.processes(), processes)
     eventually("the certificate", shop.peers, lambda peer: shop.ca.handshake(peer.addr, NAME), serial)
 

@@ -17,6 +17,8 @@
 #include "formats/compose/deployment.h"
 #include "formats/compose/origin.h"
 
+#include <string.h>
+
 #define NOT_DEPLOYED "nothing was deployed"
 
 struct deploy_state {
@@ -200,6 +202,22 @@ static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
     return volume_sync(conn, volume, digest);
 }
 
+/* Prints the warnings that end the host's response. The plan has already reported overcommitted hosts. */
+static void print_warnings(const struct changed *accepted, struct arena *mem)
+{
+    static const char separator[] = "; warning: ";
+
+    for (char *next = strstr(arena_str(mem, accepted->text), separator); next;) {
+        char *warning = next + strlen(separator);
+
+        next = strstr(warning, separator);
+        if (next)
+            *next = '\0';
+        if (!strstr(warning, " overcommits "))
+            kith_progress("warning: %s", warning);
+    }
+}
+
 static int commit_deployment(struct kith *k, struct deploy_state *d)
 {
     struct apply request = {.id = connection_new_id(),
@@ -216,8 +234,13 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */
     d->images.work.interrupt_message = NULL;
-    if (status || !cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status))
+    if (status)
         return status;
+    const struct changed *accepted = cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status);
+
+    if (!accepted)
+        return status;
+    print_warnings(accepted, &d->mem);
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;

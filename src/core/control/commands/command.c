@@ -161,19 +161,28 @@ static void warn_of_references(struct cmd_txn *cmd, const struct apply *request)
     }
 }
 
+/* Returns NULL if the request loses nothing at that feature level. */
+static const char *describe_missing_safeguard(const struct apply *request, uint32_t level)
+{
+    for (uint32_t k = 0; level < FEATURE_IMAGES && k < request->specs_n; k++) {
+        if (request->specs[k].container.image.len)
+            return "image tags are not pinned";
+    }
+    if (level < FEATURE_VERSIONS)
+        return "failed updates are not rolled back";
+    return request->deployment && level < FEATURE_RELEASES ? "deploys make no releases" : NULL;
+}
+
 /* Names a host whose old release turns off a safeguard for the whole cluster. A dead host counts too. */
 static void warn_of_old_host(struct cmd_txn *cmd, const struct apply *request)
 {
     const struct member *m = members_find_oldest_release(cmd->control->context.catalog.members);
-    bool has_image = false;
+    const char *missing = m ? describe_missing_safeguard(request, m->row->feature_level) : NULL;
 
-    for (uint32_t k = 0; k < request->specs_n; k++)
-        has_image = has_image || request->specs[k].container.image.len;
-    if (!m || m->row->feature_level >= (has_image ? FEATURE_IMAGES : FEATURE_VERSIONS))
-        return;
-    buf_printf(&cmd->text, "; warning: %s until the host " BYTES_FMT " is upgraded or forgotten",
-               has_image ? "image tags are not pinned" : "failed updates are not rolled back",
-               BYTES_ARG(m->row->name));
+    if (missing)
+        buf_printf(&cmd->text,
+                   "; warning: %s until the host " BYTES_FMT " is upgraded or forgotten", missing,
+                   BYTES_ARG(m->row->name));
 }
 
 static void warn_of_overcommit(struct cmd_txn *cmd, const struct apply *request,
