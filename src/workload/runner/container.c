@@ -174,6 +174,19 @@ static int mount_root(const struct start *s)
     return rc;
 }
 
+/* Programs look for this file to tell that they run in a container. runc makes the root read-only only later. O_EXCL
+ * does not follow a link that the image has there. */
+static int create_dockerenv(const struct start *s)
+{
+    int fd = open(arena_printf(s->mem, "%s/root/.dockerenv", s->run->dir),
+                  O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0755);
+    if (fd < 0)
+        return errno == EEXIST ? 0 : fail_start(s, CHILD_HOST_ERROR, "cannot create /.dockerenv");
+    (void)fchmod(fd, 0755); /* regardless of the umask */
+    close(fd);
+    return 0;
+}
+
 static bool is_oom_protected(void)
 {
     char text[16] = "";
@@ -432,6 +445,8 @@ static int set_up_container(struct start *s)
             network_open(&s->network, s->intent, s->data, s->run->dir, s->mem, s->why, s->why_size);
     if (rc == 0)
         rc = mount_root(s);
+    if (rc == 0 && spec->in_stack)
+        rc = create_dockerenv(s);
     if (rc == 0)
         rc = write_config(s);
     if (rc == 0)
