@@ -37,6 +37,7 @@ services:
     x-kith: {ingress: shop.example}
   db:
     image: app:1
+    container_name: store
     command: httpd -f -p 0.0.0.0:80 -h /rows
     restart: always
     volumes: ["rows:/rows"]
@@ -159,7 +160,8 @@ def hosts_are_upgraded_in_turn(shop):
 def the_same_file_changes_nothing(shop):
     """The new version deploys the unchanged Compose file without a restart."""
     processes = shop.processes()
-    shop.deploy("sealed")
+    expect("the last line", shop.deploy("sealed").splitlines()[-1], "web: http://%s/" % NAME)
+    expect_in("a file, by container_name", "after-", shop.run("exec", "store", "--", "cat", "/rows/row"))
     expect("the processes", shop.processes(), processes)
 
 

@@ -330,7 +330,10 @@ int help_check_usage(const struct verb *verb, const struct args *args, int words
             return KITH_USAGE;
         }
     if (n < verb->words_min)
-        buf_printf(why, "kith %s needs %s", aliases_preferred_name(verb), verb->words);
+        buf_printf(why, "kith %s needs %s%s", aliases_preferred_name(verb), verb->words,
+                   strcmp(verb->name, "undo") == 0
+                       ? ": `kith commands` and `kith conflicts` list their ids"
+                       : "");
     else if (n > verb->words_max)
         buf_printf(why, "kith %s: unexpected argument '%s'%s", aliases_preferred_name(verb),
                    args->words[words + verb->words_max],

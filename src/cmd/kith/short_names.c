@@ -5,6 +5,7 @@
 #include "core/wire/gen/volume.h"
 #include "lib/base/volume_names.h"
 
+#include <stdlib.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -44,14 +45,56 @@ static struct bytes service_part(const char *word)
     return bytes_of(word, strcspn(word, "/"));
 }
 
-/* Returns the argument with the service's full name, or NULL if the stack has no such service. */
+/* Returns the argument with the service's full name, or NULL if it does not name that service. */
+typedef const char *name_expander(const struct stack_info *stack, const struct stack_service *s,
+                                  const char *word, struct arena *mem);
+
+static const char *expand_short_name(const struct stack_info *stack, const struct stack_service *s,
+                                     const char *word, struct arena *mem)
+{
+    (void)stack;
+    if (!bytes_equal(s->name, service_part(word)))
+        return NULL;
+    return arena_printf(mem, BYTES_FMT "%s", BYTES_ARG(s->service), word + s->name.len);
+}
+
+/* Returns NULL if the stack has no such service. */
 static const char *expand_in_stack(const struct stack_info *stack, const char *word,
                                    struct arena *mem)
 {
-    for (uint32_t i = 0; i < stack->services_n; i++) {
-        if (bytes_equal(stack->services[i].name, service_part(word)))
-            return arena_printf(mem, BYTES_FMT "%s", BYTES_ARG(stack->services[i].service),
-                                word + service_part(word).len);
+    const char *full = NULL;
+
+    for (uint32_t i = 0; !full && i < stack->services_n; i++)
+        full = expand_short_name(stack, &stack->services[i], word, mem);
+    return full;
+}
+
+/* Returns N of PROJECT-SERVICE-N, which counts from 1, or 0 for any other word. */
+static unsigned long parse_replica_number(const struct stack_info *stack,
+                                          const struct stack_service *s, const char *word,
+                                          struct arena *mem)
+{
+    struct bytes prefix = bytes_str(
+        arena_printf(mem, BYTES_FMT "-" BYTES_FMT "-", BYTES_ARG(stack->name), BYTES_ARG(s->name)));
+
+    if (!bytes_starts(bytes_str(word), prefix))
+        return 0;
+    const char *digits = word + prefix.len;
+
+    return digits[strspn(digits, "0123456789")] ? 0 : strtoul(digits, NULL, 10);
+}
+
+static const char *expand_container_name(const struct stack_info *stack,
+                                         const struct stack_service *s, const char *word,
+                                         struct arena *mem)
+{
+    unsigned long number = parse_replica_number(stack, s, word, mem);
+
+    if (number)
+        return arena_printf(mem, BYTES_FMT "/%lu", BYTES_ARG(s->service), number - 1);
+    for (uint32_t i = 0; i < s->aliases_n; i++) {
+        if (bytes_equal_str(s->aliases[i], word))
+            return arena_str(mem, s->service);
     }
     return NULL;
 }
@@ -125,9 +168,8 @@ static void resolve_directory(struct kith *k, struct arena *mem)
     }
 }
 
-int short_names_resolve(struct kith *k, struct arena *mem)
+static int resolve_services(struct kith *k, struct arena *mem)
 {
-    resolve_directory(k, mem);
     bool mutates =
         count_names(k) &&
         is_command_among(k, " exec move restart restore rm rollback run scale start stop ");
@@ -158,34 +200,79 @@ int short_names_resolve(struct kith *k, struct arena *mem)
     return KITH_DONE;
 }
 
-/* Returns the full name if exactly one stack has the service, otherwise NULL. Prints a hint if several do. */
-static const char *find_unique_match(struct kith *k, const struct stack_list *all, const char *word)
+/* Returns whether any service matches. *ret is its full name, or NULL after a hint that several do. */
+static bool find_match(struct kith *k, const struct stack_list *all, name_expander *expand,
+                       const char *word, const char **ret)
 {
-    const char *match = NULL;
-
+    *ret = NULL;
     for (uint32_t i = 0; i < all->stacks_n; i++) {
-        const char *full = expand_in_stack(&all->stacks[i], word, &k->mem);
+        const struct stack_info *stack = &all->stacks[i];
 
-        if (full && match) {
-            kith_progress("%s could mean %s or %s: use a full name, or -p STACK", word, match,
-                          full);
-            return NULL;
+        for (uint32_t n = 0; n < stack->services_n; n++) {
+            const char *full = expand(stack, &stack->services[n], word, &k->mem);
+
+            if (full && *ret) {
+                kith_progress("%s could mean %s or %s: use a full name, or -p STACK", word, *ret,
+                              full);
+                *ret = NULL;
+                return true;
+            }
+            *ret = full ? full : *ret;
         }
-        match = full ? full : match;
     }
-    return match;
+    return *ret != NULL;
 }
 
-/* `kith logs STACK` means `kith logs -p STACK`. Returns that flag, or NULL. */
-static const char *find_stack_flag(struct kith *k, const struct stack_list *all, const char *word)
+/* `kith exec` cannot be retried, because it has read its input by then. */
+static void resolve_container(struct kith *k, struct arena *mem)
 {
-    if (!is_command_among(k, " logs ") || k->args.words_n != 1)
-        return NULL;
+    const char *word = kith_word(k, 0), *full = NULL, *other;
+    const struct stack_list *all =
+        strchr(word, '/') || is_full_name(k, word) ? NULL : list_stacks(k, "", REQUEST_MS);
+
+    if (!all || !find_match(k, all, expand_container_name, word, &full) || !full)
+        return;
+    /* An alias must not capture the short name of another service. */
+    if (!find_match(k, all, expand_short_name, word, &other) || (other && strcmp(other, full) == 0))
+        k->args.words[0] = arena_str(mem, bytes_str(full));
+}
+
+int short_names_resolve(struct kith *k, struct arena *mem)
+{
+    resolve_directory(k, mem);
+    const char *word = kith_word(k, 0);
+    int status = resolve_services(k, mem);
+
+    if (status == KITH_DONE && count_names(k) && is_command_among(k, " exec ") &&
+        word == kith_word(k, 0))
+        resolve_container(k, mem);
+    return status;
+}
+
+static bool is_stack(const struct stack_list *all, const char *word)
+{
     for (uint32_t i = 0; i < all->stacks_n; i++) {
         if (bytes_equal_str(all->stacks[i].name, word))
-            return arena_printf(&k->mem, "--stack=%s", word);
+            return true;
     }
-    return NULL;
+    return false;
+}
+
+/* Returns the argument to use instead of `word`, or NULL. */
+static const char *find_replacement(struct kith *k, const struct stack_list *all, const char *word)
+{
+    const char *full;
+    bool is_short_name = find_match(k, all, expand_short_name, word, &full);
+
+    if (full)
+        return full;
+    if (is_command_among(k, " logs ") && k->args.words_n == 1 && is_stack(all, word))
+        return arena_printf(&k->mem, "--stack=%s", word);
+    if (is_command_among(k, " rollback ") && is_stack(all, word))
+        kith_progress("%s is a stack: use `kith release rollback -p %s`", word, word);
+    if (!is_short_name && is_command_among(k, " logs "))
+        (void)find_match(k, all, expand_container_name, word, &full);
+    return full;
 }
 
 void short_names_retry(struct kith *k)
@@ -195,10 +282,8 @@ void short_names_retry(struct kith *k)
     bool replaced = false;
 
     for (int i = 0; all && i < count_names(k); i++) {
-        const char *word = k->args.words[i], *full = find_unique_match(k, all, word);
+        const char *word = k->args.words[i], *full = find_replacement(k, all, word);
 
-        if (!full)
-            full = find_stack_flag(k, all, word);
         if (!full || is_full_name(k, word))
             continue;
         if (is_command_among(k, " rm ")) { /* a repeated `kith rm db` must not reach into a stack */

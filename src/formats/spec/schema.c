@@ -365,6 +365,9 @@ static void read_pairs(struct schema_context *c, const struct schema_key *key,
             schema_refuse(c, key, item->key_at, "a key must have 1 to %d bytes", PAIR_KEY_MAX);
         else if (item->kind == YAML_TEXT && item->text.len > PAIR_VALUE_MAX)
             schema_refuse(c, key, item->at, "a value can have at most %d bytes", PAIR_VALUE_MAX);
+        else if (item->kind == YAML_NULL)
+            schema_refuse(c, key, item->at, "%.*s has no value (an empty one is \"\")",
+                          QUOTE(item->key));
         else if (schema_expect(c, key, item, YAML_TEXT))
             *pair = (struct pair){.key = item->key, .value = item->text};
     }

@@ -77,7 +77,7 @@ def a_raised_reservation_is_reported(cluster):
 
 def unknown_names_fail(cluster):
     """Every command exits with 1 for a stack or service that does not exist."""
-    p = Project(cluster, "names", "services: {app: *base}")
+    p = Project(cluster, "names", "services: {app: {<<: *base, read_only: true}}")
     for words in (("volumes", "absent"), ("ps", "absent"), ("down", "absent"), ("logs", "-p", "absent"), ("logs",), ("ps",)):
         has(p.kith(*words, status=1), "there is no stack")
     p.kith("deploy")
@@ -85,6 +85,14 @@ def unknown_names_fail(cluster):
     for words in (("absent",), ("app", "absent"), ("-p", "names", "absent")):
         has(p.kith("logs", *words, status=1), "absent")
     cluster.peers[0].kith("logs", "names")
+    p.inside("app", "test -f /.dockerenv")
+    expect("Docker's name of a replica", piped(p, "exec", "names-app-1", "--", "cat", data=b"input")[:2], (0, b"input"))
+    p.kith("logs", "names-app-1")
+    for name in ("names-app-0", "names-app-2", "names-app-1x"):
+        p.kith("exec", name, "--", "true", status=1)
+    has(piped(p, "logs", "app", "--tail", "20")[2], "-n 20")
+    has(p.kith("rollback", "names", status=1), "`kith release rollback -p names`")
+    has(p.kith("undo", status=2), "`kith commands`")
     has(p.kith("down", "nmaes", status=1), "there is no stack nmaes", "did you mean names?")
     has(p.kith("down", "app", status=1), "app is a service of the stack names")
     for words in (("scale", "apq", "3"), ("logs", "apq"), ("rename", "app", "other"),

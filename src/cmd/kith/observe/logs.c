@@ -4,7 +4,9 @@
 #include "cmd/kith/deploy/stacks.h"
 
 #include <string.h>
-#include <unistd.h>
+
+/* A --tail up to this was probably meant as lines, as in Docker. */
+#define LIKELY_LINES_MAX 1000
 
 /* ---- logs ---- */
 
@@ -54,7 +56,7 @@ static int read_flags(struct kith *k, struct log_options *o)
         return kith_usage(k, "--until is earlier than --since");
     if (o->has_tail && (o->has_lines || o->since_ms))
         kith_progress("warning: --tail counts bytes, and has no effect with -n or --since");
-    else if (a->number[FLAG_TAIL] > 0 && isatty(STDERR_FILENO))
+    else if (a->number[FLAG_TAIL] > 0 && a->number[FLAG_TAIL] <= LIKELY_LINES_MAX)
         kith_progress("note: --tail counts bytes; -n %lld shows so many lines",
                       (long long)a->number[FLAG_TAIL]);
     return KITH_DONE;

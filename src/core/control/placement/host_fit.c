@@ -123,9 +123,7 @@ void host_fit_explain(struct buf *out, const struct catalog *c, const struct ser
     else if (fits && any_conflict && (spec->every_host || spec_is_stateful(spec)))
         buf_str(out, "a slot has no host yet, and is bound to one host");
     else if (fits)
-        buf_str(
-            out,
-            "a slot has no host yet: it is being placed, or the hosts with capacity have refused it");
+        buf_str(out, "waits for a host to accept an instance");
     else if (all_barred && !runs_image)
         print_wrong_arch(out, c, spec, &ranking->hosts[0].node);
     else if (all_barred)

@@ -105,7 +105,7 @@ void rollout_print_wait_reason(struct buf *out, const struct scheduler *schedule
     } else if (p->unhealthy) {
         print_location(out, c, p->unhealthy);
         if (p->unhealthy->state == INSTANCE_STATE_RUNNING)
-            buf_str(out, " has not been up for min_up, or does not listen yet");
+            buf_str(out, " has just started, or does not listen yet");
         else
             buf_printf(out, ": %s, " BYTES_FMT,
                        instance_state_name((enum instance_state)p->unhealthy->state),

@@ -254,6 +254,10 @@ static void list_resources(const struct stack_listing *l, const struct service *
     }
     ret->ports = ports;
     ret->volumes = volumes;
+    if (spec->network.networks_n) {
+        ret->aliases = spec->network.networks[0].aliases;
+        ret->aliases_n = spec->network.networks[0].aliases_n;
+    }
 }
 
 /* Until an instance runs the current image, shows the one that still runs. */

@@ -285,7 +285,7 @@ static void test_keys_and_types(void **state)
     refuse(LEAST "stop:\n", "3:1: stop: has no value; write stop: {");
     refuse(LEAST "tags: [\"\"]\n", "3:9: tags: is empty");
     refuse(LEAST "meta: {\"\": x}\n", "3:9: meta: a key must have 1 to 128 bytes");
-    refuse(LEAST "meta: {a: }\n", "3:8: meta: has no value");
+    refuse(LEAST "meta: {a: }\n", "3:8: meta: a has no value");
     refuse(LEAST "meta: [a]\n", "3:7: meta: must be a map, not a list");
     refuse(LEAST "rollback: never\n",
            "3:11: rollback: \"never\" is not a number; write rollback: 5m, or off");
