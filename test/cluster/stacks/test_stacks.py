@@ -302,7 +302,9 @@ def a_deploy_prints_little(cluster):
 
     lines = deploy("sh", "-c").splitlines()
     expect_in("the progress", "e 1/1 running", lines)
-    expect("further lines", [line for line in lines if "starting: " not in line][25:], [])  # a slow start adds its reason
+    # Only a stalled start adds its reason, which test_deploy_progress.c checks with a simulated clock.
+    expect("further lines", [line for line in lines if "starting: " not in line][25:], [])
+    expect("the last line", lines[-1], "release 1 of brief is live")
     p.kith("stop", "e", "--wait")
     has(deploy("script", "/dev/null", "-qec"), "e 0/1 starting", "\033[5A", "e 1/1 running")
     p.kith("down")

@@ -75,6 +75,15 @@ def run(world: World) -> None:
     world.expect_effect("exec", inside, lambda: "a flag had no effect" * ("7 b /dev" not in inside.output), within_s=0)
 
 
+@step("lifecycle")
+def inspect(world: World) -> None:
+    """The commands that only read must succeed."""
+    require(world.in_effect)
+    world.kith("logs", STACK)
+    world.kith("logs", f"{STACK}-{world.project.db}-1")
+    world.kith("conflicts")
+
+
 @step("lifecycle", ("keep", "keep", "volumes", "killed"), changes_stack=True)
 def down(world: World, how: str) -> None:
     """Removes the stack, and deploys it again."""

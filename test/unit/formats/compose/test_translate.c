@@ -530,6 +530,18 @@ static void empty_values_and_platform_aliases_are_accepted(void **state)
     refuse("services: {db: {image: db, platform: linux/aarch64}}", options, "does not exist for");
 }
 
+static void a_platform_of_a_multi_platform_image_gets_a_note(void **state)
+{
+    (void)state;
+    struct bytes platforms[] = {bytes_str("linux/amd64"), bytes_str("linux/arm64")};
+    struct image_metadata image = {
+        .reference = bytes_str("db"), .platforms = platforms, .platforms_n = 2};
+
+    assert_non_null(translate("services: {db: {image: db, platform: linux/arm64}}",
+                              (struct translate_options){.images = &image, .images_n = 1}));
+    assert_note("despite `platform`");
+}
+
 static void swap_and_cpu_shares_are_limits(void **state)
 {
     (void)state;
@@ -601,6 +613,7 @@ int main(void)
         cmocka_unit_test(start_first_with_several_replicas_gets_a_note),
         cmocka_unit_test(long_names_stay_apart),
         cmocka_unit_test(empty_values_and_platform_aliases_are_accepted),
+        cmocka_unit_test(a_platform_of_a_multi_platform_image_gets_a_note),
     };
     int failed = cmocka_run_group_tests(tests, NULL, NULL);
 
