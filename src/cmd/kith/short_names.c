@@ -212,8 +212,8 @@ static bool find_match(struct kith *k, const struct stack_list *all, name_expand
             const char *full = expand(stack, &stack->services[n], word, &k->mem);
 
             if (full && *ret) {
-                kith_progress("%s could mean %s or %s: use a full name, or -p STACK", word, *ret,
-                              full);
+                kith_progress("%s could mean %s or %s: use a full name%s", word, *ret, full,
+                              expand == expand_short_name ? ", or -p STACK" : "");
                 *ret = NULL;
                 return true;
             }
@@ -227,8 +227,12 @@ static bool find_match(struct kith *k, const struct stack_list *all, name_expand
 static void resolve_container(struct kith *k, struct arena *mem)
 {
     const char *word = kith_word(k, 0), *full = NULL, *other;
-    const struct stack_list *all =
-        strchr(word, '/') || is_full_name(k, word) ? NULL : list_stacks(k, "", REQUEST_MS);
+
+    if (strchr(word, '/') || is_full_name(k, word))
+        return;
+    /* In the directory of one stack, an alias must not lead into another. */
+    const char *stack = stacks_choose(k, mem).name;
+    const struct stack_list *all = list_stacks(k, stack ? stack : "", REQUEST_MS);
 
     if (!all || !find_match(k, all, expand_container_name, word, &full) || !full)
         return;

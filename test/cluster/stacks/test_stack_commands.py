@@ -88,6 +88,7 @@ def unknown_names_fail(cluster):
     p.inside("app", "test -f /.dockerenv")
     expect("Docker's name of a replica", piped(p, "exec", "names-app-1", "--", "cat", data=b"input")[:2], (0, b"input"))
     p.kith("logs", "names-app-1")
+    Project(cluster, "elsewhere", "services: {app: *base}").kith("exec", "names-app-1", "--", "true", status=1)
     for name in ("names-app-0", "names-app-2", "names-app-1x"):
         p.kith("exec", name, "--", "true", status=1)
     has(piped(p, "logs", "app", "--tail", "20")[2], "-n 20")
