@@ -225,8 +225,10 @@ struct ulid start_order_choose_version(const struct catalog *c, const struct sta
                                        const struct service *s)
 {
     const struct service_spec *spec = service_spec(c, s);
+    struct ulid previous;
 
-    if (!spec || s->is_job || s->has_verdict ||
+    if (!spec || s->is_job || s->has_verdict || !spec->depends_on_n ||
+        !version_find_previous(state, &s->id, &s->row.spec, &previous) ||
         (!start_order_find_unmet(c, spec) && !awaits_revert(state, s, spec->stack.name)) ||
         name_refs_is_migration(c, s))
         return s->row.spec;
