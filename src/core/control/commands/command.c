@@ -114,7 +114,7 @@ static bool warn_of_reference(struct cmd_txn *cmd, const struct service_spec *sp
     if (target ? bytes_equal(target->row.name, ref->name) ||
                      !validate_has_permission(cmd->in->permissions, ACCESS_PERMISSION_SEE,
                                               target->row.name)
-               : ref->may_be_tag)
+               : ref->may_be_tag || ref->optional)
         return false;
     buf_printf(&cmd->text, "; warning: " BYTES_FMT " has " BYTES_FMT " under `%s:`, which ",
                BYTES_ARG(spec->name), BYTES_ARG(ref->name), ref->field_name);

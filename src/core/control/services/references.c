@@ -23,7 +23,10 @@ static bool visit_reference(void *arg, const struct spec_value *value)
         key = affinity_kind_name(((const struct affinity_rule *)value->owner)->kind);
     else if (bytes_equal_str(bytes_str(key), "service"))
         key = value->top->name;
-    *search->found = (struct reference){key, *value->text, may_be_tag};
+    bool optional = spec_value_is(value, "start_dependency.service") &&
+                    ((const struct start_dependency *)value->owner)->optional;
+
+    *search->found = (struct reference){key, *value->text, may_be_tag, optional};
     return false;
 }
 

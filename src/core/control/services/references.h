@@ -14,6 +14,7 @@ struct reference {
     const char *field_name; /* the field in the service file */
     struct bytes name;
     bool may_be_tag; /* the name may also be a tag */
+    bool optional;   /* a dependency with `required: false` */
 };
 
 /* Iterates over the references. Start with `*at` set to 0. Returns false at the end. */

@@ -120,6 +120,25 @@ static void old_name_used_across_a_partition_still_resolves(void **state)
     world_free(w);
 }
 
+static void a_missing_optional_dependency_gets_no_warning(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct start_dependency debug = {.service = bytes_str("debug")};
+    struct service_spec web = world_spec("web", 1, NULL);
+
+    web.depends_on = &debug;
+    web.depends_on_n = 1;
+    for (int optional = 0; optional < 2; optional++) {
+        debug.optional = optional;
+        const struct changed *response =
+            world_question(w, 0, WIRE_APPLY, &(struct apply){.specs = &web, .specs_n = 1});
+
+        assert_int_equal(!strstr(arena_str(&w->kept, response->text), "warning"), optional);
+    }
+    world_free(w);
+}
+
 static void dangling_reference_resolves_when_its_target_appears(void **state)
 {
     (void)state;
@@ -188,6 +207,7 @@ int main(void)
         cmocka_unit_test(a_former_name_is_free_once_nothing_refers_to_it),
         cmocka_unit_test(data_stay_with_the_service),
         cmocka_unit_test(old_name_used_across_a_partition_still_resolves),
+        cmocka_unit_test(a_missing_optional_dependency_gets_no_warning),
         cmocka_unit_test(dangling_reference_resolves_when_its_target_appears),
         cmocka_unit_test(a_name_whose_service_is_gone_is_resolved_again),
         cmocka_unit_test(rejected_rename_reports_the_reason),
