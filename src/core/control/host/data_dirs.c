@@ -231,7 +231,8 @@ static bool is_data_superseded(const struct context *c, const struct local_insta
     const struct placement *p = local_slot_placement(c, i);
     struct data_location location = slot_data_locate(&c->catalog, p);
     /* A slot that continues with unmodified shipped files has no lineage. */
-    bool is_known = !ulid_is_zero(&location.lineage) || !slot_data_is_tracked(i->spec);
+    bool is_known = !ulid_is_zero(&location.lineage) ||
+                    (!slot_data_is_tracked(i->spec) && mount_has_writable_file(i->spec));
 
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&location.node) &&
            !ulid_equal(&location.node, &c->self) && is_known &&

@@ -328,24 +328,39 @@ static void set_being_replaced(struct context *c, struct turn *t, struct local_i
     local_instance_publish(c, t, i);
 }
 
-/* A healthy instance is restarted only once the preflight check has passed and the new version's volumes are ready. */
-static bool can_start_new_version(struct context *c, struct turn *t, struct local_instance *i,
-                                  kith_time *at_us)
+static bool can_run_on(struct scheduler *scheduler, struct context *c, struct turn *t,
+                       const struct local_instance *i, const struct ulid *node)
+{
+    struct ulid ignored;
+
+    return node_is_alive(&c->catalog, node) && !drains_has(&c->drains, node) &&
+           scheduler_pick_target(scheduler, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
+                                 node, &ignored);
+}
+
+/* A healthy instance is restarted only once the preflight check has passed and the new version's data is ready. If
+ * that is on another host, this one then refuses the new version, and the slot is placed there. */
+static bool can_start_new_version(struct scheduler *scheduler, struct context *c, struct turn *t,
+                                  struct local_instance *i, kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     const struct service_spec *next = service_spec(&c->catalog, s);
-    /* This host then refuses the new version, and the slot is placed at its volumes. If a replacement was requested,
-     * that host has no capacity for it. */
-    bool follows_volumes =
-        !i->being_replaced && !spec_has_volumes(i->spec) && volume_mounts_are_elsewhere(c, next);
+    struct data_location data;
 
-    return i->state != INSTANCE_STATE_RUNNING ||
-           (preflight_allows(c, t, i, s, at_us) &&
-            (follows_volumes || volume_mounts_are_ready(c, t, next)));
+    if (i->state != INSTANCE_STATE_RUNNING)
+        return true;
+    if (!preflight_allows(c, t, i, s, at_us) ||
+        (slot_data_find_left_behind(&c->catalog, local_own_placement(c, i), &data) &&
+         !can_run_on(scheduler, c, t, i, &data.node)))
+        return false;
+    /* If a replacement was requested, the host of the volumes has no capacity for it. */
+    if (i->being_replaced || !volume_mounts_are_elsewhere(c, next))
+        return volume_mounts_are_ready(c, t, next);
+    return can_run_on(scheduler, c, t, i, &volumes_find_pinning(&c->catalog, next)->home);
 }
 
-static void reconcile_running(struct context *c, struct turn *t, struct local_instance *i,
-                              kith_time *at_us)
+static void reconcile_running(struct scheduler *scheduler, struct context *c, struct turn *t,
+                              struct local_instance *i, kith_time *at_us)
 {
     const char *why = "";
 
@@ -358,7 +373,7 @@ static void reconcile_running(struct context *c, struct turn *t, struct local_in
             set_being_replaced(c, t, i, true);
         break;
     case ROLLING_RESTART:
-        if (!can_start_new_version(c, t, i, at_us))
+        if (!can_start_new_version(scheduler, c, t, i, at_us))
             break;
         i->being_replaced = false;
         restart_reset_history(&i->exit_history);
@@ -518,7 +533,7 @@ static enum instance_goal reconcile_instance(struct scheduler *scheduler,
         if (i->phase == PHASE_IDLE)
             reconcile_idle(scheduler, locals, c, t, i, at_us);
         else if (i->phase == PHASE_UP && !i->scheduled_run_ms)
-            reconcile_running(c, t, i, at_us);
+            reconcile_running(scheduler, c, t, i, at_us);
         else if (i->phase == PHASE_STARTING)
             lifecycle_cancel_stale_fetch(c, t, i);
         break;

@@ -296,7 +296,16 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
 {
     const struct volume *pinning_volume = volumes_find_pinning(&c->catalog, i->spec);
     const struct mount_spec *content = find_missing_content(c, t, i->spec);
+    struct data_location data;
 
+    if (i->spec->data == DATA_KIND_PERSISTENT &&
+        slot_data_find_left_behind(&c->catalog, local_own_placement(c, i), &data) &&
+        !ulid_equal(&data.node, &c->self)) {
+        local_instance_set_reason(i, "its data is on " BYTES_FMT,
+                                  BYTES_ARG(node_display_name(&c->catalog, &data.node)));
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_REFUSED);
+        return true;
+    }
     if (pinning_volume && !ulid_equal(&pinning_volume->home, &c->self) && !has_slot_data(c, i)) {
         local_instance_set_reason(i, "the volume " BYTES_FMT " is on " BYTES_FMT,
                                   BYTES_ARG(pinning_volume->name),

@@ -4,6 +4,8 @@
 #include "core/control/stacks/start_order.h"
 #include "core/wire/mount_traits.h"
 
+#include <string.h>
+
 bool slot_data_is_tracked(const struct service_spec *spec)
 {
     return spec && (spec->data == DATA_KIND_PERSISTENT || spec_uses_variable(spec, "data"));
@@ -99,12 +101,76 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
     return volumes_directory_of(&c->volumes, service_spec(c, s));
 }
 
+static bool had_version_without_directory(const struct catalog *c, const struct service *s,
+                                          struct arena *mem)
+{
+    for (const struct row *row = state_first(c->state, TABLE_ID_SPEC, ulid_bytes(&s->id)); row;
+         row = state_next(c->state, row, ulid_bytes(&s->id))) {
+        const struct service_spec *spec = spec_cache_decode(content_of(row), mem);
+
+        if (spec && !slot_data_is_tracked(spec))
+            return true;
+    }
+    return false;
+}
+
+/* Returns zeros unless exactly one host reports a directory of the slot. Of two, the stale one could replace the other. */
+static struct data_location find_only_directory(const struct catalog *c, struct bytes dir,
+                                                const struct slot *slot, struct arena *mem)
+{
+    struct data_location found = {0};
+    struct buf name = {0};
+    uint32_t count = 0;
+
+    slot_print(&name, slot);
+    for (struct row row = {0}; state_walk(c->state, TABLE_ID_DATA, &row);) {
+        struct data_row data;
+        struct wire_error err;
+
+        if (row.key.len != 2 * sizeof(struct ulid) ||
+            data_row_decode(&data, row.value, mem, &err) != 0 || data.retained || data.incoming ||
+            !bytes_equal(data.service, dir) || !bytes_equal(data.slot, buf_bytes(&name)))
+            continue;
+        memcpy(found.node.b, row.key.data, sizeof(found.node.b));
+        memcpy(found.lineage.b, row.key.data + sizeof(found.node.b), sizeof(found.lineage.b));
+        count++;
+    }
+    buf_deinit(&name);
+    return count == 1 ? found : (struct data_location){0};
+}
+
+bool slot_data_find_left_behind(const struct catalog *c, const struct placement *p,
+                                struct data_location *ret)
+{
+    const struct service *s =
+        p && ulid_is_zero(&p->row.lineage) ? catalog_get(c, &p->service) : NULL;
+    const struct service_spec *spec = s && s->has_row && !s->is_job ? service_spec(c, s) : NULL;
+
+    if (!spec || spec->data != DATA_KIND_PERSISTENT || slot_data_find_volume(c, p))
+        return false;
+    struct data_location placed = slot_data_locate_placed(c, p), found = {0};
+    struct arena mem = {0};
+
+    if (ulid_is_zero(&placed.lineage) && had_version_without_directory(c, s, &mem))
+        found = find_only_directory(c, spec_data_dir(spec), &p->slot, &mem);
+    arena_deinit(&mem);
+    if (ulid_is_zero(&found.node) || ulid_equal(&found.node, &placed.node))
+        return false;
+    *ret = found;
+    return true;
+}
+
 struct data_location slot_data_locate(const struct catalog *c, const struct placement *p)
 {
     const struct volume *v = slot_data_find_volume(c, p);
 
-    return v ? (struct data_location){.node = v->home, .lineage = v->id}
-             : slot_data_locate_placed(c, p);
+    if (v)
+        return (struct data_location){.node = v->home, .lineage = v->id};
+    struct data_location data = slot_data_locate_placed(c, p);
+
+    if (ulid_is_zero(&data.lineage))
+        (void)slot_data_find_left_behind(c, p, &data);
+    return data;
 }
 
 /* Whether the host has been lost for longer than the service waits for its data. */
@@ -208,8 +274,7 @@ bool slot_data_has_directory(const struct catalog *c, const struct service *s,
                              const struct placement *p)
 {
     struct arena mem = {0};
-    bool has_data = slot_data_follows_slot(c, service_spec(c, s), p) ||
-                    slot_data_is_tracked(start_order_choose_spec(c, s, &mem));
+    bool has_data = slot_data_follows_slot(c, start_order_choose_spec(c, s, &mem), p);
 
     arena_deinit(&mem);
     return has_data;

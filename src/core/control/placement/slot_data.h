@@ -43,7 +43,7 @@ bool slot_data_is_pinned(const struct catalog *c, const struct placement *p);
 /* Whether the slot's directory moves with it: `spec` is tracked, or the slot is pinned. */
 bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *spec,
                             const struct placement *p);
-/* The same for the desired version, or for the previous one while that still runs. */
+/* The same for the version that would start now. */
 bool slot_data_has_directory(const struct catalog *c, const struct service *s,
                              const struct placement *p);
 /* Whether the slot waits for the host of its directory: it has `data: state`, or is pinned. */
@@ -61,6 +61,10 @@ const struct mount_spec *slot_data_find_host_path(const struct service_spec *spe
 struct data_location slot_data_locate(const struct catalog *c, const struct placement *p);
 /* Like slot_data_locate(), but uses only the placement and its instance, and ignores volumes. */
 struct data_location slot_data_locate_placed(const struct catalog *c, const struct placement *p);
+/* A version without a data directory moves without it, and its placements forget it. Returns true if the desired
+ * version needs that directory again, as after a rollback, and the placement does not lead to it. `p` may be NULL. */
+bool slot_data_find_left_behind(const struct catalog *c, const struct placement *p,
+                                struct data_location *ret);
 /* Returns the volume that serves as the slot's data directory, or NULL. */
 const struct volume *slot_data_find_volume(const struct catalog *c, const struct placement *p);
 

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
+#include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/stored_rows.h"
 
@@ -47,7 +48,8 @@ static void add_mounting_services(const struct catalog *c, struct volume_info *i
     info->services = names;
     for (uint32_t k = 0; k < services_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
         if (info->state != VOLUME_STATE_REMOVING &&
-            spec_mounts_volume(service_spec(c, services[k]), info->name))
+            (spec_mounts_volume(service_spec(c, services[k]), info->name) ||
+             spec_mounts_volume(start_order_choose_spec(c, services[k], mem), info->name)))
             names[info->services_n++] = services[k]->row.name;
     }
 }
@@ -78,7 +80,8 @@ static const struct service **list_mounting_services(const struct catalog *c, ui
     SERVICES_FOREACH(s, c)
     {
         if (c->volumes.count && service_exists(c, s) &&
-            spec_uses_volumes(&c->volumes, service_spec(c, s)))
+            (spec_uses_volumes(&c->volumes, service_spec(c, s)) ||
+             spec_uses_volumes(&c->volumes, start_order_choose_spec(c, s, mem))))
             services[(*ret_n)++] = s;
     }
     return services;

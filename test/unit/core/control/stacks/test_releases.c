@@ -596,6 +596,42 @@ static void the_previous_version_never_starts_without_its_data(void **state)
     }
 }
 
+static void a_rollback_returns_to_the_data_that_a_version_left_behind(void **state)
+{
+    (void)state;
+    static const char *const edits[][2] = {{"0", ""}, {"0", "b"}, {"a", ""}, {"a", "b"}};
+
+    for (size_t k = 0; k < sizeof(edits) / sizeof(*edits); k++) {
+        struct world *w = cluster_new(3);
+
+        deploy_volumes(w, 1, edits[k][0], /* copies= */ 0);
+        run_migration(w, 1, 0);
+        unsigned home = world_host_of(w, "shop-web");
+
+        deploy_volumes(w, 2, edits[k][1], /* copies= */ 0);
+        world_pass(w, SOON);
+        if (*edits[k][0] == 'a')
+            assert_int_equal(cluster_info(w, 0, "aa")->services_n, 1);
+        cluster_power_off(w, home);
+        world_pass(w, KITH_MIN);
+        run_migration(w, 2, 0);
+        ask(w, (home + 1) % 3, WIRE_ROLL_BACK_RELEASE,
+            &(struct roll_back_release){.stack = bytes_str("shop")});
+        accepted(w, "");
+        world_pass(w, KITH_MIN);
+        assert_true(runs(w, "shop-web", 2));
+        const struct rollout *rollout = world_question(
+            w, (home + 1) % 3, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str("shop-web")});
+
+        assert_non_null(strstr(arena_str(&w->kept, rollout->waiting_for), "its data is on"));
+        world_restart_empty(w, home);
+        world_pass(w, 2 * KITH_MIN);
+        if (!runs(w, "shop-web", 1) || world_host_of(w, "shop-web") != home)
+            fail_msg("no return from \"%s\" to \"%s\"", edits[k][1], edits[k][0]);
+        cluster_free(w);
+    }
+}
+
 static void a_first_volume_does_not_pin_the_previous_version(void **state)
 {
     (void)state;
@@ -702,6 +738,7 @@ int main(void)
         cmocka_unit_test(a_site_fails_over_while_a_version_with_other_volumes_waits),
         cmocka_unit_test(the_previous_version_never_starts_without_its_data),
         cmocka_unit_test(copies_end_only_after_the_migration),
+        cmocka_unit_test(a_rollback_returns_to_the_data_that_a_version_left_behind),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
