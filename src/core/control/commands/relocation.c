@@ -11,7 +11,7 @@
 
 #include <string.h>
 
-#define DROP_KEY_PREFIX      DATA_DIRS_DROP_PREFIX
+#define DROP_KEY_PREFIX      SLOT_DATA_DROP_PREFIX
 #define DRAIN_KEY_PREFIX     DRAINED_PREFIX
 #define REBALANCE_KEY_PREFIX "rebalance/" /* Followed by the zero id. */
 

@@ -144,17 +144,6 @@ void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *
 
 /* ---- retained data ---- */
 
-bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data)
-{
-    struct buf key = {0};
-
-    buf_printf(&key, DATA_DIRS_DROP_PREFIX "%s", ulid_text(data).s);
-    bool dropped = state_get(t->state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
-
-    buf_deinit(&key);
-    return dropped;
-}
-
 /* Only the last directory of a cache is useful, and older ones would fill the disk. */
 static void drop_older_caches(struct context *c, struct turn *t, const struct data_row *last)
 {
@@ -207,7 +196,8 @@ void data_dirs_retain(struct local_instances *locals, struct context *c, struct 
         if (spec->data == DATA_KIND_CACHE &&
             (spec->disposable_files || !mount_has_writable_file(spec)))
             drop_older_caches(c, t, &row);
-        if (data_dirs_are_dropped(t, data)) /* dropped while this host still considered it in use */
+        if (slot_data_is_dropped(t->state,
+                                 data)) /* dropped while this host still considered it in use */
             data_dirs_drop(locals, c, t, data);
     }
     arena_deinit(&mem);
@@ -397,7 +387,7 @@ void data_dirs_drop(struct local_instances *locals, struct context *c, struct tu
 void data_dirs_retire(struct local_instances *locals, struct context *c, struct turn *t,
                       const struct local_instance *i)
 {
-    if (!ulid_is_zero(&i->data_lineage) && data_dirs_are_dropped(t, &i->data_lineage))
+    if (!ulid_is_zero(&i->data_lineage) && slot_data_is_dropped(t->state, &i->data_lineage))
         data_dirs_drop(locals, c, t, &i->data_lineage);
 }
 

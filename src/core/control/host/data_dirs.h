@@ -12,9 +12,6 @@
 
 struct context;
 
-/* Key prefix in table cluster, followed by a lineage. The row records that a user dropped that data. */
-#define DATA_DIRS_DROP_PREFIX "drop/"
-
 /* Fills in the data fields of a start effect. */
 void data_dirs_prepare_start(const struct context *c, const struct local_instance *i,
                              struct effect_start *run);
@@ -58,7 +55,6 @@ bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes 
 /* Deletes this host's row, and leaves the disk alone. */
 void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *data);
 
-bool data_dirs_are_dropped(const struct turn *t, const struct ulid *data);
 /* Removes data that a user dropped, if it is on this host and not in use. */
 void data_dirs_drop(struct local_instances *locals, struct context *c, struct turn *t,
                     const struct ulid *data);

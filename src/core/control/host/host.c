@@ -331,11 +331,12 @@ static void set_being_replaced(struct context *c, struct turn *t, struct local_i
 static bool can_run_on(struct scheduler *scheduler, struct context *c, struct turn *t,
                        const struct local_instance *i, const struct ulid *node)
 {
+    struct service *s = catalog_get(&c->catalog, &i->service);
+    bool may_preempt = service_spec(&c->catalog, s)->priority != 0;
     struct ulid ignored;
 
-    return node_is_alive(&c->catalog, node) && !drains_has(&c->drains, node) &&
-           scheduler_pick_target(scheduler, c, t, catalog_get(&c->catalog, &i->service), &i->slot,
-                                 node, &ignored);
+    return node_is_alive(&c->catalog, node) &&
+           (may_preempt || scheduler_pick_target(scheduler, c, t, s, &i->slot, node, &ignored));
 }
 
 /* A healthy instance is restarted only once the preflight check has passed and the new version's data is ready. If

@@ -101,6 +101,17 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
     return volumes_directory_of(&c->volumes, service_spec(c, s));
 }
 
+bool slot_data_is_dropped(const struct state *state, const struct ulid *data)
+{
+    struct buf key = {0};
+
+    buf_printf(&key, SLOT_DATA_DROP_PREFIX "%s", ulid_text(data).s);
+    bool dropped = state_get(state, TABLE_ID_CLUSTER, buf_bytes(&key)) != NULL;
+
+    buf_deinit(&key);
+    return dropped;
+}
+
 static bool had_version_without_directory(const struct catalog *c, const struct service *s,
                                           struct arena *mem)
 {
@@ -131,9 +142,14 @@ static struct data_location find_only_directory(const struct catalog *c, struct 
             data_row_decode(&data, row.value, mem, &err) != 0 || data.retained || data.incoming ||
             !bytes_equal(data.service, dir) || !bytes_equal(data.slot, buf_bytes(&name)))
             continue;
-        memcpy(found.node.b, row.key.data, sizeof(found.node.b));
-        memcpy(found.lineage.b, row.key.data + sizeof(found.node.b), sizeof(found.lineage.b));
-        count++;
+        struct data_location one;
+
+        memcpy(one.node.b, row.key.data, sizeof(one.node.b));
+        memcpy(one.lineage.b, row.key.data + sizeof(one.node.b), sizeof(one.lineage.b));
+        if (!slot_data_is_dropped(c->state, &one.lineage)) {
+            found = one;
+            count++;
+        }
     }
     buf_deinit(&name);
     return count == 1 ? found : (struct data_location){0};
@@ -294,6 +310,12 @@ void slot_data_fill_placement(const struct catalog *c, const struct service *s,
             row->lineage = previous->row.lineage; /* the lineage it is starting with */
         if (!ulid_is_zero(&row->lineage) && !ulid_equal(&row->lineage, &current.lineage))
             row->previous_lineage = current.lineage;
+        /* `kith move --empty` has asked for a new lineage while a version without data still runs. */
+        if (ulid_is_zero(&row->lineage) && ulid_is_zero(&previous->row.node) &&
+            ulid_is_zero(&previous->row.data_node) && !ulid_is_zero(&previous->row.lineage)) {
+            row->lineage = row->instance;
+            row->data_node = (struct ulid){0};
+        }
     } else if (ulid_is_zero(&current.node)) { /* no data yet: keep a request for a new lineage */
         row->lineage = ulid_is_zero(&previous->row.lineage) ? previous->row.lineage : row->instance;
     } else if (ulid_is_zero(&row->node) || ulid_equal(&row->node, &current.node)) {

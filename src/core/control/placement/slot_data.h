@@ -27,6 +27,8 @@
 #include "core/control/catalog/service_status.h"
 
 #define SLOT_DATA_HANDOVER_EPOCHS 10000u /* epochs that a placement skips when its data has moved */
+/* Key prefix in table cluster, followed by a lineage. The row records that a user dropped that data. */
+#define SLOT_DATA_DROP_PREFIX "drop/"
 
 struct data_location {
     struct ulid node;    /* the host that has the data; zero if there is no data yet */
@@ -67,6 +69,8 @@ bool slot_data_find_left_behind(const struct catalog *c, const struct placement 
                                 struct data_location *ret);
 /* Returns the volume that serves as the slot's data directory, or NULL. */
 const struct volume *slot_data_find_volume(const struct catalog *c, const struct placement *p);
+
+bool slot_data_is_dropped(const struct state *state, const struct ulid *data);
 
 /* Whether `lineage` on `node` is the current data of the slot that `row` names. */
 bool slot_data_is_current(const struct catalog *c, const struct data_row *row,

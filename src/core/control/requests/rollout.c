@@ -98,9 +98,7 @@ static void print_data_host(struct buf *out, const struct catalog *c, const stru
 
     (void)slot_data_find_left_behind(c, catalog_placement(i->service, &slot), &data);
     if (!ulid_equal(&data.node, instance_node(i)))
-        buf_printf(out,
-                   "; its data is on " BYTES_FMT
-                   ", which has to be up, schedulable and have capacity",
+        buf_printf(out, "; its data is on " BYTES_FMT ", which has to be up and have capacity",
                    BYTES_ARG(node_display_name(c, &data.node)));
 }
 

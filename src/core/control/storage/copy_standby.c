@@ -2,9 +2,9 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/data_dirs.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
@@ -195,7 +195,7 @@ static const struct ulid *find_purged(const struct volume_ctx *w, const struct c
     for (uint32_t k = 0; k < row->retained_volumes_n; k++) {
         const struct ulid *id = &row->retained_volumes[k];
 
-        if (!volumes_get(w->draft.base, id) && data_dirs_are_dropped(w->turn, id))
+        if (!volumes_get(w->draft.base, id) && slot_data_is_dropped(w->turn->state, id))
             return id;
     }
     return NULL;

@@ -130,7 +130,7 @@ static void reconcile_volume(struct volume_ctx *w, const struct volume *v)
     bool is_home = ulid_equal(&v->home, &w->context->self) && v->state != VOLUME_STATE_REMOVING;
 
     reconcile_data_row(w, v, is_home);
-    if (v->state != VOLUME_STATE_REMOVING && data_dirs_are_dropped(w->turn, &v->id) &&
+    if (v->state != VOLUME_STATE_REMOVING && slot_data_is_dropped(w->turn->state, &v->id) &&
         !volume_ctx_find_service(w, v))
         volume_ctx_remove(w, v);
     else if (is_home && v->state == VOLUME_STATE_CREATING)

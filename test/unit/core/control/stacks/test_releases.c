@@ -632,6 +632,34 @@ static void a_rollback_returns_to_the_data_that_a_version_left_behind(void **sta
     }
 }
 
+static void a_rollback_goes_on_once_those_data_are_given_up(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+
+    deploy_volumes(w, 1, "0", /* copies= */ 0);
+    run_migration(w, 1, 0);
+    unsigned home = world_host_of(w, "shop-web"), other = (home + 1) % 3;
+
+    deploy_volumes(w, 2, "", /* copies= */ 0);
+    world_pass(w, SOON);
+    cluster_power_off(w, home);
+    world_pass(w, KITH_MIN);
+    run_migration(w, 2, 0);
+    ask(w, other, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("shop")});
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 2));
+    ask(w, other, WIRE_CHANGE,
+        &(struct change){
+            .kind = COMMAND_KIND_MOVE, .service = bytes_str("shop-web"), .empty = true});
+    accepted(w, "without the data");
+    world_pass(w, KITH_MIN);
+    assert_true(runs(w, "shop-web", 1));
+    assert_int_equal(times_logged(w, "a data directory that was written to begins again"), 1);
+    assert_int_equal(times_logged(w, "WRONG"), 1); /* that loss was requested */
+    world_free(w);
+}
+
 static void a_first_volume_does_not_pin_the_previous_version(void **state)
 {
     (void)state;
@@ -739,6 +767,7 @@ int main(void)
         cmocka_unit_test(the_previous_version_never_starts_without_its_data),
         cmocka_unit_test(copies_end_only_after_the_migration),
         cmocka_unit_test(a_rollback_returns_to_the_data_that_a_version_left_behind),
+        cmocka_unit_test(a_rollback_goes_on_once_those_data_are_given_up),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
