@@ -275,14 +275,15 @@ static void fill_slot(struct scheduler *scheduler, struct context *c, struct tur
     arena_deinit(&mem);
 }
 
-/* Whether the placed instance exists on a live host. This holds until a row of the slot or a member changes. */
+/* Whether a live host has accepted the placed instance. This holds until a row of the slot or a member changes. */
 static bool is_filled(const struct catalog *c, const struct slot_eval *v)
 {
     const struct instance *i = v->action == SLOT_ACTION_NONE && v->previous
                                    ? catalog_placed_instance(c, v->previous)
                                    : NULL;
 
-    return i && instance_is_in_slot(i, &v->slot) && node_is_alive(c, instance_node(i));
+    return i && i->state != INSTANCE_STATE_REFUSED && instance_is_in_slot(i, &v->slot) &&
+           node_is_alive(c, instance_node(i));
 }
 
 /* Returns false if the slot must be rechecked even if none of its rows changes. */

@@ -229,6 +229,18 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
     return ret;
 }
 
+void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i)
+{
+    const struct volume *volume = volumes_find_pinning(c, service_spec(c, i->service));
+    struct slot slot = instance_slot(i);
+    struct data_location data = {.node = volume ? volume->home : *instance_node(i)};
+
+    (void)slot_data_find_left_behind(c, catalog_placement(i->service, &slot), &data);
+    if (!ulid_equal(&data.node, instance_node(i)))
+        buf_printf(out, "; its data is on " BYTES_FMT ", which has to be up and have capacity",
+                   BYTES_ARG(node_display_name(c, &data.node)));
+}
+
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
                                  struct ranking *ranking)
 {
@@ -457,6 +469,18 @@ static void add_overcommit_warning(struct text_reply *l, const struct catalog *c
     }
 }
 
+static void add_waiting_update(struct text_reply *l, const struct catalog *c,
+                               const struct instance *i)
+{
+    struct buf clause = {0};
+
+    if (i && instance_is_running(c, i) && !ulid_equal(instance_spec(i), &i->service->row.spec))
+        explain_next_data_host(&clause, c, i);
+    if (clause.len)
+        text_reply_add(l, "  its next version waits%s", buf_cstr(&clause));
+    buf_deinit(&clause);
+}
+
 static void add_service(struct text_reply *l, const struct scheduler *scheduler, struct context *c,
                         struct turn *t, const struct service *s)
 {
@@ -494,6 +518,7 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
             continue;
         add_placement(l, c, p);
         add_rule_violation(l, &c->catalog, s, p, &ranking);
+        add_waiting_update(l, &c->catalog, i);
         if (i)
             text_reply_add(l, "  %s is %s: %s", ulid_text(instance_id(i)).s,
                            state_text(&c->catalog, i), reason_text(l, &c->catalog, i));

@@ -20,4 +20,7 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
                                  struct ranking *ranking);
 
+/* Appends a clause about the host with the data that the instance's next version needs, if that is another host. */
+void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i);
+
 #endif

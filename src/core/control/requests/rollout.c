@@ -3,7 +3,6 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/dep_order.h"
-#include "core/control/placement/slot_data.h"
 #include "core/control/requests/explain.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/start_order.h"
@@ -89,19 +88,6 @@ static bool print_migration(struct buf *out, const struct catalog *c, const stru
     return true;
 }
 
-/* Names the host with the data that the next version of the instance needs, if that is another one. */
-static void print_data_host(struct buf *out, const struct catalog *c, const struct instance *i)
-{
-    const struct volume *volume = volumes_find_pinning(c, service_spec(c, i->service));
-    struct slot slot = instance_slot(i);
-    struct data_location data = {.node = volume ? volume->home : *instance_node(i)};
-
-    (void)slot_data_find_left_behind(c, catalog_placement(i->service, &slot), &data);
-    if (!ulid_equal(&data.node, instance_node(i)))
-        buf_printf(out, "; its data is on " BYTES_FMT ", which has to be up and have capacity",
-                   BYTES_ARG(node_display_name(c, &data.node)));
-}
-
 void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
                                const struct context *c, const struct turn *t,
                                const struct service *s, const struct progress *p)
@@ -127,7 +113,7 @@ void rollout_print_wait_reason(struct buf *out, const struct scheduler *schedule
     } else if (p->next_to_update) {
         print_location(out, c, p->next_to_update);
         buf_str(out, " is next");
-        print_data_host(out, &c->catalog, p->next_to_update);
+        explain_next_data_host(out, &c->catalog, p->next_to_update);
     } else {
         print_surplus(out, c, s);
     }

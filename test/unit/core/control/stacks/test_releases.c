@@ -624,6 +624,9 @@ static void a_rollback_returns_to_the_data_that_a_version_left_behind(void **sta
             w, (home + 1) % 3, WIRE_GET_ROLLOUT, &(struct get_rollout){bytes_str("shop-web")});
 
         assert_non_null(strstr(arena_str(&w->kept, rollout->waiting_for), "its data is on"));
+        ask(w, (home + 1) % 3, WIRE_GET_WHY, &(struct get_why){.target = bytes_str("shop-web")});
+        assert_non_null(
+            memmem(w->reply.data, w->reply.len, "version waits", strlen("version waits")));
         world_restart_empty(w, home);
         world_pass(w, 2 * KITH_MIN);
         if (!runs(w, "shop-web", 1) || world_host_of(w, "shop-web") != home)
@@ -658,6 +661,31 @@ static void a_rollback_goes_on_once_those_data_are_given_up(void **state)
     assert_int_equal(times_logged(w, "a data directory that was written to begins again"), 1);
     assert_int_equal(times_logged(w, "WRONG"), 1); /* that loss was requested */
     world_free(w);
+}
+
+static void a_refused_slot_follows_its_replaced_volume(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+
+    deploy_volumes(w, 1, "a", /* copies= */ 0);
+    run_migration(w, 1, 0);
+    unsigned home = world_host_of(w, "shop-web"), other = (home + 1) % 3;
+
+    deploy_volumes(w, 2, "b", /* copies= */ 0);
+    world_pass(w, SOON);
+    cluster_power_off(w, home);
+    world_pass(w, KITH_MIN);
+    run_migration(w, 2, 0);
+    ask(w, other, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("shop")});
+    world_pass(w, KITH_SEC);
+    end_processes(w, "shop-web", 1);
+    world_pass(w, SOON);
+    assert_int_equal(world_running(w, "shop-web"), 0);
+    cluster_ask(w, other, VOLUME_ACTION_REPLACE, "aa", "");
+    world_pass(w, SOON);
+    assert_true(runs(w, "shop-web", 1));
+    cluster_free(w);
 }
 
 static void a_first_volume_does_not_pin_the_previous_version(void **state)
@@ -768,6 +796,7 @@ int main(void)
         cmocka_unit_test(copies_end_only_after_the_migration),
         cmocka_unit_test(a_rollback_returns_to_the_data_that_a_version_left_behind),
         cmocka_unit_test(a_rollback_goes_on_once_those_data_are_given_up),
+        cmocka_unit_test(a_refused_slot_follows_its_replaced_volume),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
         cmocka_unit_test(a_renamed_site_serves_until_its_successor_is_healthy),
         cmocka_unit_test(a_failover_never_leaves_new_code_on_the_old_schema),
