@@ -125,7 +125,7 @@ static bool had_version_without_directory(const struct catalog *c, const struct 
     return false;
 }
 
-/* Returns zeros unless exactly one host reports a directory of the slot. Of two, the stale one could replace the other. */
+/* Returns zeros unless exactly one host has a directory of the slot: a stale one must not replace the current one. */
 static struct data_location find_only_directory(const struct catalog *c, struct bytes dir,
                                                 const struct slot *slot, struct arena *mem)
 {
