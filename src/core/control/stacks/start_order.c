@@ -110,6 +110,19 @@ static bool is_ahead_of(const struct catalog *c, const struct service_spec *spec
     return ahead;
 }
 
+/* A rollback skips the migration for its own services. That does not cover those of a release that it supersedes,
+ * which may still be desired here because rows arrive in any order. */
+static bool is_covered_by_skip(const struct catalog *c, const struct service_spec *spec,
+                               const struct service *migration)
+{
+    struct arena mem = {0};
+    const struct release_row *r = release_read_newest(c->state, spec->stack.name, &mem);
+    bool is_superseded = r && release_is_open(r) && r->order < migration->row.migrates_for;
+
+    arena_deinit(&mem);
+    return !is_superseded && !release_is_stray(c, c->state, catalog_find(c, spec->name));
+}
+
 static bool is_satisfied(const struct catalog *c, const struct service_spec *spec,
                          const struct start_dependency *d)
 {
@@ -119,7 +132,7 @@ static bool is_satisfied(const struct catalog *c, const struct service_spec *spe
         is_ahead_of(c, spec, s))
         return false;
     if (s && s->row.skipped)
-        return true;
+        return d->optional || is_covered_by_skip(c, spec, s);
     if (!s || !service_is_active(c, s))
         return d->optional;
     if (!s->is_job && !service_desired_count(c, s))
