@@ -33,6 +33,7 @@ static enum release_stage stage_of(const struct row *row)
 
 struct release_tally {
     uint32_t live, unfinished, failed;
+    bool limits_unfinished;
 };
 
 /* Call for each release in order, the newest first. */
@@ -42,16 +43,17 @@ static bool is_next_protected(struct release_tally *count, enum release_stage st
         return count->live++ < RELEASES_PROTECTED;
     /* A superseded release may have succeeded on the other side of a partition. */
     if (stage == RELEASE_STAGE_ROLLING)
-        return count->live < RELEASES_PROTECTED && count->unfinished++ < RELEASES_PROTECTED;
+        return count->live < RELEASES_PROTECTED &&
+               count->unfinished++ < (count->limits_unfinished ? RELEASES_PROTECTED : RELEASES_MAX);
     return count->failed++ == 0;
 }
 
+/* With a `tally`, reads only the protected releases. */
 static struct releases read_releases(const struct state *state, struct bytes stack,
-                                     bool only_protected, struct arena *mem)
+                                     struct release_tally *tally, struct arena *mem)
 {
     struct bytes prefix = prefix_of(stack, mem);
     const struct row *row;
-    struct release_tally count = {0};
     uint32_t rows = 0;
 
     for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
@@ -61,7 +63,7 @@ static struct releases read_releases(const struct state *state, struct bytes sta
 
     for (row = state_first(state, TABLE_ID_RELEASE, prefix); row;
          row = state_next(state, row, prefix)) {
-        if (only_protected && !is_next_protected(&count, stage_of(row)))
+        if (tally && !is_next_protected(tally, stage_of(row)))
             continue;
         const struct release_row *r = decode_release(row, mem);
 
@@ -73,13 +75,13 @@ static struct releases read_releases(const struct state *state, struct bytes sta
 
 struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem)
 {
-    return read_releases(state, stack, /* only_protected= */ false, mem);
+    return read_releases(state, stack, /* tally= */ NULL, mem);
 }
 
 struct releases releases_read_protected(const struct state *state, struct bytes stack,
                                         struct arena *mem)
 {
-    return read_releases(state, stack, /* only_protected= */ true, mem);
+    return read_releases(state, stack, &(struct release_tally){.limits_unfinished = true}, mem);
 }
 
 struct release_row *release_read_newest(const struct state *state, struct bytes stack,
@@ -256,7 +258,7 @@ bool release_protects_spec_row(const struct state *state, const struct row *row)
 
     memcpy(version.b, row->key.data + sizeof(version.b), sizeof(version.b));
     if (!spec_row_decode(&decoded, row->value, &mem, &err) && decoded.spec.stack.name.len)
-        all = releases_read_protected(state, decoded.spec.stack.name, &mem);
+        all = read_releases(state, decoded.spec.stack.name, &(struct release_tally){0}, &mem);
     bool is_protected = releases_protect(&all, &version);
 
     arena_deinit(&mem);

@@ -24,7 +24,7 @@ struct releases {
 
 /* These copy their result into `mem`. */
 struct releases releases_read(const struct state *state, struct bytes stack, struct arena *mem);
-/* Only those that releases_protect() looks at. */
+/* Only the protected ones, with at most RELEASES_PROTECTED that are unfinished, because their images take space. */
 struct releases releases_read_protected(const struct state *state, struct bytes stack,
                                         struct arena *mem);
 /* NULL if the stack has no release. */
@@ -72,8 +72,8 @@ bool release_is_stray(const struct catalog *c, const struct state *state, const 
 bool release_separates(const struct state *state, const struct service_spec *running,
                        struct bytes starting, const struct ulid *version);
 
-/* Whether the version belongs to a protected release: the last failed one, or one of the last RELEASES_PROTECTED
- * successful or unfinished ones. Such a version outlives its service. */
+/* Whether the version belongs to a protected release: the last failed one, one of the last RELEASES_PROTECTED
+ * successful ones, or an unfinished one since the oldest of those. Such a version outlives its service. */
 bool releases_protect(const struct releases *all, const struct ulid *version);
 /* The same for a row of table spec. */
 bool release_protects_spec_row(const struct state *state, const struct row *row);

@@ -94,20 +94,40 @@ bool start_order_awaits_conversion(const struct catalog *c, const struct service
     return false;
 }
 
-/* Rows arrive in any order, so a version may be here before the migration that was deployed with it. */
-static bool is_ahead_of(const struct catalog *c, const struct service_spec *spec,
-                        const struct service *migration)
+/* Whether the release of the migration is about to replace or remove the version, which it has never seen. */
+static bool has_lost_to(const struct catalog *c, const struct service *s,
+                        const struct service *migration, struct arena *mem)
+{
+    struct ulid applied = service_applied_version(s);
+
+    if (s->has_verdict || !ulid_equal(&applied, &s->row.spec))
+        return false;
+    const struct release_row *r =
+        release_read_newest(c->state, service_spec(c, s)->stack.name, mem);
+    const struct release_service *e = release_find_service(r, s->row.name);
+
+    return r && r->order == migration->row.migrates_for && r->stage == RELEASE_STAGE_ROLLING &&
+           (!e || (e->role != RELEASE_ROLE_UNTOUCHED && !ulid_equal(&e->version, &applied) &&
+                   !ulid_equal(&e->previous_version, &applied)));
+}
+
+/* Rows arrive in any order, so a version may be here before the migration that was deployed with it. After
+ * concurrent deploys, that migration may never arrive. */
+static bool needs_other_migration(const struct catalog *c, const struct service_spec *spec,
+                                  const struct service *migration)
 {
     const struct service *s = catalog_find(c, spec->name);
     struct arena mem = {0};
     struct spec_row row;
     struct wire_error err;
-    bool ahead = s && service_has_spec(s) &&
-                 !spec_row_decode(&row, content_value(s->contents[1]), &mem, &err) &&
-                 row.awaited_release > migration->row.migrates_for;
+    bool needs =
+        s && service_has_spec(s) &&
+        !spec_row_decode(&row, content_value(s->contents[1]), &mem, &err) && row.awaited_release &&
+        row.awaited_release != migration->row.migrates_for &&
+        (row.awaited_release > migration->row.migrates_for || has_lost_to(c, s, migration, &mem));
 
     arena_deinit(&mem);
-    return ahead;
+    return needs;
 }
 
 /* A rollback skips the migration for its own services. That does not cover those of a release that it supersedes,
@@ -129,7 +149,7 @@ static bool is_satisfied(const struct catalog *c, const struct service_spec *spe
     const struct service *s = catalog_find(c, d->service);
 
     if (s && s->row.migrates_for && d->condition == START_CONDITION_COMPLETED && !d->optional &&
-        is_ahead_of(c, spec, s))
+        needs_other_migration(c, spec, s))
         return false;
     if (s && s->row.skipped)
         return d->optional || is_covered_by_skip(c, spec, s);
