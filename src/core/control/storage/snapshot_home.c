@@ -16,6 +16,8 @@
 #include <string.h>
 
 #define TIMEOUT_MESSAGE "the pool has not answered in time"
+#define LATE_MESSAGE                                                                               \
+    "the rollback arrived late, and would discard the writes since it was requested"
 
 static const struct ulid zero_id;
 
@@ -185,12 +187,40 @@ static const char *recent_failure(struct set_ctx *ctx, const struct service *s)
     return NULL;
 }
 
+/* Whether the services have kept writing long after the request, as behind a partition. The verdict stands when they
+ * stop. A rollback that began in time may take any time. */
+static bool is_rollback_late(struct set_ctx *ctx, const struct service *s,
+                             const struct ulid *source)
+{
+    const struct turn *t = ctx->w->turn;
+    const struct data_version *admitted = snapshot_version_of(&ctx->editor.row, &s->id);
+    kith_time applied_us = version_applied_us(t->state, &s->id, &s->row.spec);
+    const struct volume *v;
+    bool in_use = false;
+
+    if (admitted && admitted->restore_error.len)
+        return bytes_starts(admitted->restore_error, bytes_str(LATE_MESSAGE));
+    for (uint32_t k = 0; k < ctx->editor.row.snapshots_n; k++) {
+        const struct volume_snapshot *attempt = &ctx->editor.snapshots[k];
+
+        if (ulid_equal(&attempt->source, source) && attempt->time_ms >= applied_us / KITH_MS)
+            return false;
+    }
+    COPY_SET_FOREACH(v, ctx->w, ctx->editor.first_volume)
+    in_use |= volume_mounts_in_use(ctx->locals, v->name);
+    return in_use && applied_us < t->wall_us - SNAPSHOT_ROLLBACK_DELAY_MAX;
+}
+
 static void begin_rollback(struct set_ctx *ctx, const struct service *s, const struct ulid *source)
 {
     const struct catalog *c = &ctx->w->context->catalog;
     const struct volume *v = snapshot_volume_of(c, service_spec(c, s));
     const char *why = recent_failure(ctx, s);
 
+    if (!why && is_rollback_late(ctx, s, source))
+        why = arena_printf(&ctx->editor.mem,
+                           LATE_MESSAGE "; `kith volume restore " BYTES_FMT " %s` completes it",
+                           BYTES_ARG(ctx->editor.first_volume->name), ulid_text(source).s);
     if (!why)
         why = snapshot_why_blocked(c, ctx->w->turn->state, v ? v : ctx->editor.first_volume, source,
                                    &ctx->editor.mem);

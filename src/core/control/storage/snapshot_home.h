@@ -18,6 +18,8 @@
 
 #define SNAPSHOT_TIMEOUT       (20 * KITH_SEC) /* how long a new version waits for its snapshot */
 #define SNAPSHOT_RESTORE_RETRY (1 * KITH_MIN)  /* each attempt stops all users of the data */
+/* A rollback with data that takes longer to reach the home waits for the operator. */
+#define SNAPSHOT_ROLLBACK_DELAY_MAX (20 * KITH_SEC)
 
 /* Call after copy_home_reconcile(). */
 void snapshot_home_reconcile(struct volume_ctx *w, struct local_instances *locals);

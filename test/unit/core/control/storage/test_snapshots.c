@@ -202,6 +202,34 @@ static void restore_newest(struct world *w)
     buf_deinit(&out);
 }
 
+static void test_a_rollback_behind_a_partition_waits_for_the_operator(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+    struct service_spec spec = cluster_spec(w, "db", "a", 1, /* manual= */ true);
+    struct copies_spec policy = *spec.copies;
+
+    pool_disks_settings(w)->allows_deletion = true;
+    policy.snapshots = 2;
+    spec.copies = &policy;
+    for (int k = 0; k < 2; k++) {
+        spec.container.image = bytes_str(k ? "two" : "one");
+        world_apply(w, 0, &spec, 1);
+        world_pass(w, KITH_MIN);
+    }
+    unsigned home = world_host_of(w, "db");
+
+    cluster_isolate(w, home);
+    assert_true(roll_back(w, (home + 1) % 3));
+    world_pass(w, 30 * KITH_SEC);
+    cluster_heal(w);
+    world_pass(w, KITH_MIN);
+    assert_false(world_logged(w, "data replaced@", 0));
+    restore_newest(w);
+    world_until(w, runs_image(w, "one"), KITH_MIN);
+    cluster_free(w);
+}
+
 static void test_a_failover_does_not_undo_a_restore(void **state)
 {
     (void)state;
@@ -254,6 +282,7 @@ int main(void)
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
         cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
+        cmocka_unit_test(test_a_rollback_behind_a_partition_waits_for_the_operator),
         cmocka_unit_test(test_a_rollback_keeps_the_copies_unless_they_are_the_only_change),
         cmocka_unit_test(test_a_slow_snapshot_is_given_up),
         cmocka_unit_test(test_a_restore_is_done_once_whenever_the_daemon_restarts),
