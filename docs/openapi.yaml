@@ -4517,6 +4517,30 @@ paths:
       security:
       - token: []
       - consul: []
+  /volumes/{volume}/verify:
+    parameters:
+    - name: volume
+      in: path
+      description: The name of the volume.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: verifyVolume
+      tags: [services]
+      summary: Verify the standby copies of a volume.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: A majority has accepted the request. Each copy has `verifying` until it has a result.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /voters/reset:
     post:
       operationId: resetVoters
@@ -5644,6 +5668,8 @@ components:
               time: {type: [string, 'null'], format: date-time, description: The time of the standby's copy. Null if it has none.}
               age_ms: {type: [integer, 'null']}
               error: {type: string}
+              verified: {type: [string, 'null'], format: date-time, description: When the copy was last found sound.}
+              verifying: {type: boolean, description: A requested verification has no result yet.}
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}

@@ -969,6 +969,8 @@ components:
               time: {type: [string, 'null'], format: date-time, description: The time of the standby's copy. Null if it has none.}
               age_ms: {type: [integer, 'null']}
               error: {type: string}
+              verified: {type: [string, 'null'], format: date-time, description: When the copy was last found sound.}
+              verifying: {type: boolean, description: A requested verification has no result yet.}
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}

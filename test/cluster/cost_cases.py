@@ -218,7 +218,7 @@ BODIES = [
     (BYTES, "PUT /v1/kv/*, POST /api/v1/topics/*, PUT /v1/event/fire/:, POST /ui/session"),
     (JSON, "POST /api/v1/commands, POST /api/v1/login, POST /v1/acl/login, PUT /v1/catalog/register"),
     (JSON[:1], """POST /api/v1/members/:/drain, POST /api/v1/members/:/undrain, POST /api/v1/rebalance, PUT /api/v1/volumes/:,
-     POST /api/v1/volumes/:/move, POST /api/v1/volumes/:/replace, POST /api/v1/volumes/:/promote,
+     POST /api/v1/volumes/:/move, POST /api/v1/volumes/:/replace, POST /api/v1/volumes/:/promote, POST /api/v1/volumes/:/verify,
      POST /api/v1/volumes/:/snapshots, POST /api/v1/volumes/:/snapshots/:/restore,
      POST /api/v1/jobs/:/run, POST /api/v1/services/:/move,
      POST /api/v1/services/:/scale, POST /api/v1/services/:/stop, POST /api/v1/services/:/start, POST /api/v1/services/:/restart,

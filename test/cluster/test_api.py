@@ -757,6 +757,7 @@ def volumes_are_created_moved_and_removed(cluster):
     wait("the move", lambda: ready_on("h3"), 60)
     expect("a replacement on a live host", call(peer, "POST", "/volumes/rows/replace")[0] >= 400, True)
     expect("a promotion without copies", call(peer, "POST", "/volumes/rows/promote")[0], 409)
+    expect("a verification without copies", call(peer, "POST", "/volumes/rows/verify")[0], 409)
     expect("its snapshots", get(peer, "/volumes/rows/snapshots"), [])
     for method, path in (("POST", ""), ("POST", "/01M7Z0HGBWPFX2XEMCVK5DT8PA/restore"), ("DELETE", "/01M7Z0HGBWPFX2XEMCVK5DT8PA")):
         expect("%s of a snapshot outside the pool" % method, call(peer, method, "/volumes/rows/snapshots" + path)[0] in (404, 409), True)

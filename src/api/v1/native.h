@@ -66,6 +66,7 @@ void native_create_volume(struct exchange *x);
 void native_move_volume(struct exchange *x);
 void native_replace_volume(struct exchange *x);
 void native_promote_volume(struct exchange *x);
+void native_verify_volume(struct exchange *x);
 void native_remove_volume(struct exchange *x);
 void native_create_snapshot(struct exchange *x);
 void native_restore_snapshot(struct exchange *x);

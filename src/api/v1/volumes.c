@@ -35,6 +35,11 @@ void native_promote_volume(struct exchange *x)
     send_volume_change(x, VOLUME_ACTION_PROMOTE);
 }
 
+void native_verify_volume(struct exchange *x)
+{
+    send_volume_change(x, VOLUME_ACTION_VERIFY);
+}
+
 void native_remove_volume(struct exchange *x)
 {
     send_volume_change(x, VOLUME_ACTION_REMOVE);

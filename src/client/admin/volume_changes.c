@@ -200,6 +200,54 @@ int volume_promote(struct connection *conn, struct change_volume request, bool f
     return status == KITH_DONE ? await_promotion(conn, request.name, previous) : status;
 }
 
+static bool is_being_verified(const struct volume_info *v)
+{
+    for (uint32_t k = 0; k < v->copies_n; k++) {
+        const struct copy_info *copy = &v->copies[k];
+
+        if (copy->up && copy->verifying && copy->time_ms)
+            return true;
+    }
+    return false;
+}
+
+static int report_copies(const struct volume_info *v)
+{
+    for (uint32_t k = 0; k < v->copies_n; k++) {
+        const struct copy_info *copy = &v->copies[k];
+        struct bytes why = copy->error.len ? copy->error : bytes_str("it has no copy yet");
+
+        if (!copy->up)
+            why = bytes_str("it is down, and verifies its copy when it is back");
+        if (copy->verifying || !copy->verified_ms)
+            return kith_failed(BYTES_FMT ": " BYTES_FMT, BYTES_ARG(copy->host), BYTES_ARG(why));
+        kith_progress("the copy on " BYTES_FMT " is sound", BYTES_ARG(copy->host));
+    }
+    return KITH_DONE;
+}
+
+int volume_verify(struct connection *conn, struct bytes name)
+{
+    kith_time until_us = clock_now_us() + connection_timeout_ms(conn, INT_MAX) * KITH_MS;
+    int status =
+        request_change(conn, (struct change_volume){.action = VOLUME_ACTION_VERIFY, .name = name});
+
+    for (; status == KITH_DONE; connection_pause()) {
+        arena_reset(conn->mem);
+        const struct volume_info *v = volume_find(conn, name, &status);
+
+        if (!v || !v->copies_n)
+            return status ? status
+                          : kith_failed(BYTES_FMT " has no copies any more", BYTES_ARG(name));
+        if (!is_being_verified(v))
+            return report_copies(v);
+        if (clock_now_us() >= until_us)
+            return kith_failed_with(
+                "wait_timeout", "the verification continues, and `kith volumes` shows any damage");
+    }
+    return status;
+}
+
 int volume_await_services(struct connection *conn, struct bytes name)
 {
     int status = KITH_DONE;

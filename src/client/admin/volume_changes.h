@@ -22,6 +22,8 @@ int volume_move(struct connection *conn, struct change_volume request);
 /* For VOLUME_ACTION_PROMOTE. With `force` it resets the voters if only the lack of a majority prevents the promotion.
  * It resets conn->mem. */
 int volume_promote(struct connection *conn, struct change_volume request, bool force);
+/* Fails unless every standby has a sound copy. It resets conn->mem. */
+int volume_verify(struct connection *conn, struct bytes name);
 
 /* Waits for the services that mount a volume. After a move or promotion, the volume is ready before they are. */
 int volume_await_services(struct connection *conn, struct bytes name);

@@ -113,6 +113,23 @@ void host_check_clock(struct findings *f, const struct info *daemon)
         findings_add(f, FINDING_OK, "clock", NULL, "it is synchronized");
 }
 
+/* Since Linux 6.15, btrfs buffers the direct writes to files with checksums. */
+static void check_pool(struct findings *f, const char *data_directory)
+{
+    struct utsname system;
+    struct statfs fs;
+
+    if (statfs(arena_printf(&f->mem, "%s/data/_pool", data_directory), &fs) == 0 &&
+        (uint32_t)fs.f_type == BTRFS_SUPER_MAGIC && uname(&system) == 0 &&
+        strverscmp(system.release, "6.15") < 0)
+        findings_add(
+            f, FINDING_WARNING, "pool",
+            "Give such programs buffered I/O, use Linux 6.15 or later, or set "
+            "`plain-pool: true` and drain this host once.",
+            "on Linux %s, btrfs loses blocks that a program changes during an O_DIRECT write, as virtual machines can",
+            system.release);
+}
+
 void host_check_disk(struct findings *f, const char *data_directory)
 {
     char *path = arena_printf(&f->mem, "%s", data_directory), *slash;
@@ -139,6 +156,7 @@ void host_check_disk(struct findings *f, const char *data_directory)
     if (!local)
         findings_add(f, FINDING_FAILED, "disk", "Set `data` to a directory on a local disk.",
                      "%s is on %s", data_directory, fs.f_type == TMPFS_MAGIC ? "tmpfs" : "NFS");
+    check_pool(f, data_directory);
 }
 
 /* ---- the network ---- */

@@ -49,13 +49,15 @@ int main(int argc, char **argv)
 
     if (argc == 2 && strcmp(argv[1], "--version") == 0)
         return printf("kith-backup %s\n", kith_version) < 0;
-    if (argc != 3) {
+    bool plain_pool = argc == 4 && strcmp(argv[3], "--plain-pool") == 0;
+
+    if (argc != 3 && !plain_pool) {
         fputs(
-            "usage: kith-backup DATA KITH_RUN\nkithd runs it; use `kith backups` and `kith restore`.\n",
+            "usage: kith-backup DATA KITH_RUN [--plain-pool]\nkithd runs it; use `kith backups` and `kith restore`.\n",
             stderr);
         return argc == 2 && strcmp(argv[1], "--help") == 0 ? 0 : 2;
     }
-    struct backup_job job = {.data = argv[1], .kith_run = argv[2]};
+    struct backup_job job = {.data = argv[1], .kith_run = argv[2], .plain_pool = plain_pool};
 
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     keys_init();

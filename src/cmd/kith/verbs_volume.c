@@ -38,6 +38,10 @@ static const struct verb verbs[] = {
      "reset --force`. Make sure that the missing hosts are off: a host that is only partitioned keeps\n"
      "writing to the volume.\n",
      "kith volume promote shop_db --wait", kith_volume_promote},
+    {"volume verify", "NAME", 1, 1, 0, "verify the standby copies of a volume",
+     "Each standby reads its whole copy from its disk, as it does once a day. The command waits for that,\n"
+     "and fails unless every copy is sound. A damaged copy is replaced automatically.\n",
+     "kith volume verify shop_db", kith_volume_verify},
     {"volume snapshot", "NAME", 1, 1, F(REMOVE), "take a snapshot of a volume, or remove one",
      "The volume needs `copies` or `snapshots` under `data`. The snapshot also has the volumes that are\n"
      "tied to it, and the services keep running. It stays on the volume's present host until --remove\n"

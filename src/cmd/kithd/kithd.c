@@ -394,6 +394,7 @@ static void open_actors(struct daemon *d)
                                               .kith_run = d->kith_run,
                                               .default_user = d->flags.user,
                                               .image_bytes = d->flags.image_bytes,
+                                              .plain_pool = d->flags.plain_pool,
                                               .rate = d->flags.stream_rate};
     d->parts.streams = &d->streams;
     d->remediator = (struct remediator_config){d->flags.data, d->kith_run, d->flags.hook};

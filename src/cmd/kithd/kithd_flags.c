@@ -44,6 +44,7 @@ static const struct flag main_flags[] = {
     {"--fold", "SIZE", "checkpoint the write-ahead log at this size (default 16MiB)"},
     {"--stream-rate", "SIZE", "limit per second for data transfers to other hosts (default 64MiB)"},
     {"--image-size", "SIZE", "maximum size of a container image (default 10GiB)"},
+    {"--plain-pool", NULL, "create the pool for standby copies and snapshots without btrfs"},
     {"--hook", "PROGRAM", "program that auto-remediation workflows may run on this host"},
     {"--devices", "NAME=N[:MODEL]",
      "devices that services may request, such as gpu=4:A100 (at most 16)"},
@@ -347,6 +348,7 @@ static void merge_config_file(struct config *c, const struct config *file)
     if (c->port_base == 0)
         c->port_base = file->port_base;
     c->insecure = c->insecure || file->insecure;
+    c->plain_pool = c->plain_pool || file->plain_pool;
     c->messages = c->messages || file->messages;
     c->bus_listeners = file->bus_listeners; /* only the file can set these */
     c->bus_listeners_n = file->bus_listeners_n;
@@ -522,6 +524,7 @@ static int resolve_settings(struct flags *f, const struct config *c, struct aren
     f->hook = text_or_default(c->hook, NULL, mem);
     f->image_bytes = c->image_bytes != 0 ? c->image_bytes : IMAGE_BYTES_DEFAULT;
     f->insecure = c->insecure;
+    f->plain_pool = c->plain_pool;
     f->bind_by_default = c->binds_n == 0;
     f->check_scripts = c->check_scripts;
     f->check_other_hosts = c->check_other_hosts;

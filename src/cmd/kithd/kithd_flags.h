@@ -48,6 +48,7 @@ struct flags { /* strings point into the arena of flags_read(), or into argv */
     const char *hook;          /* program that remediation workflows may run; NULL: none */
     uint64_t stream_rate;      /* bytes per second */
     uint64_t image_bytes;      /* maximum size of a container image */
+    bool plain_pool;
     /* From --devices, --reserve and --overcommit. */
     struct host_shares shares;
     uint16_t port_base, port_low, port_high;

@@ -3,7 +3,11 @@
 /*
  * Enlarges the pool, the file system image that holds volumes with standby copies, before its writers fill it, also
  * between replication passes. The less free space the pool has, the more often it is measured. A host without a pool
- * image measures nothing.
+ * image measures nothing. A pool that has had excess space for a while is shrunk.
+ *
+ * A pool that has run out of space is reported to helpers->done(), with COPIES_POOL_FULL_NUMBER.
+ *
+ * Measuring a mounted pool reads only the kernel's counters. All disk I/O is left to kith-backup.
  */
 #include "daemon/transfer/helper_tasks.h"
 
@@ -14,7 +18,12 @@ struct pool_watch { /* The caller sets the first three fields, which are borrowe
     kith_time next_check_us;     /* time of the next measurement; 0: not watching */
     kith_time image_deadline_us; /* stop watching if no pool image exists by then */
     kith_time retry_us;          /* earliest time for the next attempt to grow */
-    bool growing;
+    kith_time ahead_us;          /* the same while the pool still has its headroom */
+    kith_time needed_us;         /* when the pool last had no excess space, or failed to shrink */
+    kith_time measured_us;       /* time of the last measurement; 0: none */
+    uint64_t used_bytes;         /* at that time */
+    uint64_t full_bytes; /* the size at which the pool was reported as full; 0: it is not full */
+    bool growing, shrinking;
 };
 
 /* Starts watching. Call it whenever a pool task starts. */

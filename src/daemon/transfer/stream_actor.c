@@ -118,7 +118,8 @@ static void init_pool(struct stream_actor *a)
     a->pool_relay = (struct pool_relay){
         .helpers = &a->helpers,
         .streams = a->streams,
-        .plan = {.argv = {helper_path(a, "kith-backup", &a->mem), config->data, config->kith_run},
+        .plan = {.argv = {helper_path(a, "kith-backup", &a->mem), config->data, config->kith_run,
+                          config->plain_pool ? "--plain-pool" : NULL},
                  .too_large_error = "the repository has too much to list: use restic itself"}};
     a->pool_watch = (struct pool_watch){
         .helpers = &a->helpers, .plan = &a->pool_relay.plan, .data = config->data};

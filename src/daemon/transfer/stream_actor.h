@@ -20,7 +20,8 @@ struct stream_actor_config { /* the strings are borrowed until the actor exits *
     const char *kith_run;
     const char *default_user;
     uint64_t image_bytes;
-    uint64_t rate; /* total bytes per second that this host's streams send; 0: no limit */
+    uint64_t rate;   /* total bytes per second that this host's streams send; 0: no limit */
+    bool plain_pool; /* a new pool does not use btrfs */
 };
 
 /* `context` is the ZeroMQ context of the peer's sockets. Copies `keys`. */

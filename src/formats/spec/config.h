@@ -96,7 +96,8 @@ struct config { /* unset keys are zero or empty */
     kith_time back_within_us;  /* 0: not given */
     uint64_t checkpoint_bytes; /* the key `fold`; 0: not given */
     struct bytes hook;
-    uint64_t stream_rate;             /* 0: not given */
+    uint64_t stream_rate; /* 0: not given */
+    bool plain_pool;
     uint64_t image_bytes;             /* 0: not given */
     struct bytes devices;             /* NAME=COUNT[:MODEL] */
     struct bytes reserve, overcommit; /* cpu=N,memory=N,disk=N */

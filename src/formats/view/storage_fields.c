@@ -33,6 +33,8 @@ static const struct column copy_items[] = {
     {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
     {.name = "age_ms", .as = COLUMN_COMPUTED, .make = copy_age_ms},
     {.name = "error", .title = "ERROR", .field = "error"},
+    {.name = "verified", .field = "verified_ms", .as = COLUMN_TIME},
+    {.name = "verifying", .field = "verifying"},
 };
 static COLUMNS(copy, copy_info);
 

@@ -1,6 +1,7 @@
 #ifndef KITH_BASE_COPY_LIMITS_H
 #define KITH_BASE_COPY_LIMITS_H
 /* The bounds of `data: {copies: N}`, which service files and the API have in common. */
+#include <stdint.h>
 
 #define COPIES_MAX          3u
 #define COPIES_EVERY_MIN_MS 1000u
@@ -8,5 +9,8 @@
 /* A copy keeps aging until the lease of the volume's dead host expires, so `max_loss` must exceed `every` by at
  * least this much. */
 #define COPIES_FAILOVER_MS 30000u
+
+/* The number of an EVENT_DATA_MOVED that answers no effect: the host's pool has run out of space. */
+#define COPIES_POOL_FULL_NUMBER UINT64_MAX
 
 #endif

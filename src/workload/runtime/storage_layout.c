@@ -156,6 +156,7 @@ bool pool_layout_measure(const char *root, struct pool_space *ret)
     ret->left = metadata_left < METADATA_LEFT_MIN
                     ? 0
                     : sub_or_zero((uint64_t)fs.f_bavail * fs.f_frsize, uncommitted);
+    ret->excess = sub_or_zero(ret->left, 2 * headroom_of(sub_or_zero(ret->size, ret->left)));
     return true;
 }
 

@@ -36,6 +36,8 @@ void storage_restrict_modes(const char *data);
  *     DATA/data/_pool/              its mount point
  *         SET/live-GENERATION/ID/   a writable subvolume, with a directory per volume of the set
  *         SET/snap/SNAPSHOT/d/      a complete read-only snapshot
+ *         SET/older-SNAPSHOT/ID/    an older snapshot of a standby (workload/storage/pool_older.h)
+ *         SET/checksums             only in a plain pool (workload/storage/pool_verify.h)
  *         SET/incoming/             a snapshot that is being received
  *         SET/mirror/, SET/draft/   only in a plain pool (workload/storage/pool_plain.h),
  *                                   which has the file .plain
@@ -56,6 +58,7 @@ struct pool_space {
     uint64_t size;
     uint64_t left;        /* writable bytes, after subtracting uncommitted writes */
     uint64_t headroom;    /* the pool is enlarged when less is left */
+    uint64_t excess;      /* what the pool can give back without having to grow again soon */
     uint64_t metadata;    /* size of the metadata chunks; 0: unknown */
     uint64_t unallocated; /* in no chunk yet */
 };

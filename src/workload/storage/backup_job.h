@@ -27,6 +27,7 @@
 struct backup_job {
     struct backup_order order;
     const char *data, *kith_run;
+    bool plain_pool; /* a new pool does not use btrfs */
     const char *root, *workspace;
     struct backup_result result;
     struct buf why;

@@ -23,6 +23,7 @@
 
 #define FIRST_BYTES         (UINT64_C(1) << 30)
 #define STEP_BYTES          (UINT64_C(64) << 20)
+#define SHRINK_BYTES        (UINT64_C(1) << 30) /* at a time, because the pool cannot grow meanwhile */
 #define MKFS_METADATA_BYTES (UINT64_C(8) << 20)
 #define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
 #define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -62,7 +63,7 @@ bool pool_exists(struct backup_job *job)
     return access(p.image, F_OK) == 0 || is_btrfs(p.root) || pool_plain_read_reason(&p);
 }
 
-/* Serializes mounts and resizes. Returns a descriptor that the caller closes, or -1. */
+/* Serializes mounts and growth. Returns a descriptor that the caller closes, or -1. */
 static int lock_image(struct pool *p)
 {
     int fd = open(p->parent_dir, DIRECTORY);
@@ -332,6 +333,23 @@ static bool reserve_in_image(struct pool *p, uint64_t bytes)
     return space.left >= wanted || grow_image(p, &image, wanted - space.left, space.headroom);
 }
 
+/* Excludes a shrink, which locks the image file. Passes that have enough space do not wait for it. */
+static bool reserve_beside_shrink(struct pool *p, uint64_t bytes)
+{
+    struct pool_space space;
+    bool has_space = pool_layout_measure(p->root, &space) && space.left >= bytes + space.headroom;
+    int image = open(p->image, O_RDONLY | O_CLOEXEC);
+
+    if (image < 0)
+        return fail_pool(p, "open", p->image);
+    bool ok = flock(image, has_space ? LOCK_EX | LOCK_NB : LOCK_EX) == 0
+                  ? reserve_in_image(p, bytes)
+                  : has_space || fail_pool(p, "lock", p->image);
+
+    close(image);
+    return ok;
+}
+
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
 {
     struct pool_space space;
@@ -339,7 +357,7 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
     if (!p->image)
         return !bytes || backup_job_check_space(p->job, p->root, bytes, "the pool");
     int lock = lock_image(p);
-    bool ok = lock >= 0 && reserve_in_image(p, bytes);
+    bool ok = lock >= 0 && reserve_beside_shrink(p, bytes);
 
     if (lock >= 0) {
         enlarge_metadata(p);
@@ -351,6 +369,88 @@ bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning)
         arena_printf(&p->job->mem, "the pool has %" PRIu64 " MiB free and cannot grow: %s",
                      space.left >> 20, buf_cstr(&p->job->why));
     return true;
+}
+
+void pool_grow_ahead(struct pool *p, uint64_t bytes)
+{
+    struct disk_space disk = disk_measure(p->parent_dir);
+    uint64_t kept = disk.total / DISK_PRESSURE_DIVISOR;
+    const char *warning = NULL;
+    struct pool_space space;
+
+    if (!bytes || !p->image || disk.free <= kept || !pool_layout_measure(p->root, &space))
+        return;
+    uint64_t possible = space.left + disk.free - kept,
+             margin = 2 * space.headroom; /* grow_image() */
+
+    if (possible > margin)
+        (void)pool_reserve(p, bytes < possible - margin ? bytes : possible - margin, &warning);
+}
+
+/* ---- shrinking ---- */
+
+/* Only space outside of chunks can be given back, so this merges a few that are mostly empty. */
+static void compact_chunks(int root)
+{
+    struct btrfs_ioctl_balance_args args = {
+        .flags = BTRFS_BALANCE_DATA,
+        .data = {
+            .flags = BTRFS_BALANCE_ARGS_USAGE | BTRFS_BALANCE_ARGS_LIMIT, .usage = 50, .limit = 4}};
+
+    (void)ioctl(root, BTRFS_IOC_BALANCE_V2, &args);
+}
+
+/* The image is cut only once the smaller file system is on disk. After a crash before that, reserve_in_image() restores
+ * the previous size. */
+static bool cut_image(struct pool *p, int root, int image, uint64_t bytes)
+{
+    struct btrfs_ioctl_dev_info_args device = {.devid = 1};
+    struct btrfs_ioctl_vol_args size = {0};
+
+    snprintf(size.name, sizeof(size.name), "%" PRIu64, bytes);
+    if (ioctl(root, BTRFS_IOC_RESIZE, &size) != 0 || ioctl(root, BTRFS_IOC_SYNC) != 0 ||
+        fsync(image) != 0 || ioctl(root, BTRFS_IOC_DEV_INFO, &device) != 0)
+        return fail_pool(p, "shrink", p->root);
+    if (device.total_bytes != bytes)
+        return backup_job_fail(p->job, "%s has not shrunk", p->root);
+    if (ftruncate(image, (off_t)bytes) != 0 || fsync(image) != 0)
+        return fail_pool(p, "shrink", p->image);
+    return resize_filesystem(p); /* updates the loop device */
+}
+
+/* The headroom stays outside of chunks, or the pool would soon count as full (daemon/transfer/pool_watch.c). */
+static bool shrink_image(struct pool *p, int root, int image)
+{
+    struct pool_space space;
+
+    if (pool_layout_measure(p->root, &space) && space.unallocated >= BALANCE_BYTES &&
+        space.unallocated < SHRINK_BYTES + space.headroom)
+        compact_chunks(root);
+    if (!pool_layout_measure(p->root, &space))
+        return fail_pool(p, "measure", p->root);
+    if (space.excess < STEP_BYTES || space.unallocated < space.headroom + STEP_BYTES)
+        return backup_job_fail(p->job, "%s has no space to give back", p->root);
+    uint64_t less = space.excess < SHRINK_BYTES ? space.excess : SHRINK_BYTES;
+
+    if (less > space.unallocated - space.headroom)
+        less = space.unallocated - space.headroom;
+    return cut_image(p, root, image, space.size - less / STEP_BYTES * STEP_BYTES);
+}
+
+bool pool_shrink(struct pool *p)
+{
+    if (!p->image)
+        return true;
+    int root = open(p->root, DIRECTORY), image = open(p->image, O_WRONLY | O_CLOEXEC);
+    bool ok = root >= 0 && image >= 0 && flock(image, LOCK_EX) == 0
+                  ? shrink_image(p, root, image)
+                  : fail_pool(p, "lock", p->image);
+
+    if (image >= 0)
+        close(image);
+    if (root >= 0)
+        close(root);
+    return ok;
 }
 
 /* ---- subvolumes ---- */
@@ -449,6 +549,19 @@ bool pool_subvolume_pin(const char *path)
     int lock = open(path, DIRECTORY);
 
     return lock >= 0 && flock(lock, LOCK_SH) == 0 && access(path, F_OK) == 0;
+}
+
+bool pool_subvolume_has_nested(const char *path)
+{
+    struct btrfs_ioctl_get_subvol_rootref_args nested = {0};
+    int fd = open(path, DIRECTORY);
+
+    if (fd < 0)
+        return false;
+    /* It also fills the list when it fails because there are too many. */
+    (void)ioctl(fd, BTRFS_IOC_GET_SUBVOL_ROOTREF, &nested);
+    close(fd);
+    return nested.num_items > 0;
 }
 
 bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret)

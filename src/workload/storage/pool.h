@@ -2,7 +2,7 @@
 #define KITH_BACKUP_POOL_H
 /*
  * The pool is the btrfs file system, usually in an image file, where a host stores volumes that have snapshots or
- * standby copies (workload/runtime/storage_layout.h). This module creates, mounts, grows and removes it, and manages
+ * standby copies (workload/runtime/storage_layout.h). This module creates, mounts, resizes and removes it, and manages
  * its subvolumes. A set is a group of volumes that share one subvolume.
  *
  * The image is preallocated, because a full disk below a sparse one makes the whole pool read-only. An image that
@@ -34,6 +34,10 @@ bool pool_exists(struct backup_job *job);
 bool pool_open(struct pool *p, struct backup_job *job, bool create);
 /* Grows the pool so that `bytes` fit in addition to the headroom. A lack of headroom alone is only a warning. */
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning);
+/* Like pool_reserve() for writes that are only expected: it takes no space that the disk cannot spare. */
+void pool_grow_ahead(struct pool *p, uint64_t bytes);
+/* Returns some of the image's excess space to the disk. One call does a limited amount of work. */
+bool pool_shrink(struct pool *p);
 /* Does nothing unless the pool is empty. Fails if it is empty and another task has it open. */
 bool pool_remove_if_empty(struct pool *p);
 
@@ -47,6 +51,8 @@ bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, i
 /* Protects a subvolume from deletion until this process exits. Returns false, without setting a reason, if it does
  * not exist. */
 bool pool_subvolume_pin(const char *path);
+/* Whether it contains another subvolume, which a snapshot omits. */
+bool pool_subvolume_has_nested(const char *path);
 /* Returns false, without setting a reason, if the path is not a subvolume. */
 bool pool_subvolume_info(const char *path, struct btrfs_ioctl_get_subvol_info_args *ret);
 

@@ -5,6 +5,7 @@
 #include "lib/os/file.h"
 #include "workload/runtime/rundir.h"
 #include "workload/storage/pool_mirror.h"
+#include "workload/storage/pool_older.h"
 #include "workload/storage/subprocess.h"
 #include "workload/storage/tree_scan.h"
 
@@ -51,6 +52,8 @@ static bool lacks_loop_device(struct pool *p)
 
 const char *pool_plain_detect_reason(struct pool *p, bool is_on_btrfs)
 {
+    if (p->job->plain_pool)
+        return "kithd runs with --plain-pool";
     if (geteuid() != 0)
         return "kithd does not run as root";
     if (lacks_program(p, "btrfs") || (!is_on_btrfs && lacks_program(p, "mkfs.btrfs")))
@@ -162,6 +165,7 @@ bool pool_plain_snapshot(struct pool *p, const char *from, const char *path, boo
                pool_plain_link(p, arena_printf(&job->mem, "%s/d", mirror), path);
     uint64_t bytes = tree_scan_compare(job, from, /* old= */ NULL, /* settled_s= */ 0).bytes;
 
+    pool_older_release(p, bytes);
     return discard_draft(p, path) && backup_job_check_space(job, p->root, bytes, "the volume") &&
            copy_tree(p, "--reflink=auto", from, path);
 }

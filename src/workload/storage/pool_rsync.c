@@ -97,6 +97,8 @@ static const char *choose_basis(struct pool_set *s, const struct header *h)
 
     if (!ulid_is_zero(&h->parent))
         return pool_set_snapshot_path(s, &h->parent);
+    if (!ulid_is_zero(&s->order->repair))
+        return NULL;
     for (size_t i = all.count; i-- > 0;) {
         const char *snapshot = pool_set_path(s, "snap/%s/d", all.items[i].name);
 

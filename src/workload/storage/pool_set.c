@@ -4,6 +4,7 @@
 #include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_older.h"
 #include "workload/storage/pool_plain.h"
 #include "workload/storage/tree_scan.h"
 
@@ -48,6 +49,8 @@ static void set_warning(struct pool_set *s, const char *text)
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes)
 {
     const char *warning = NULL;
+
+    pool_older_release(&s->pool, bytes);
     bool ok = pool_reserve(&s->pool, bytes, &warning);
 
     if (warning)

@@ -5,8 +5,10 @@
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_convert.h"
+#include "workload/storage/pool_older.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/pool_transfer.h"
+#include "workload/storage/pool_verify.h"
 
 #include <errno.h>
 #include <string.h>
@@ -40,7 +42,13 @@ static bool pool_claim_directory(struct pool_set *s)
 
 static bool grow_pool(struct pool_set *s)
 {
+    pool_grow_ahead(&s->pool, s->order->bytes);
     return pool_set_reserve(s, 0);
+}
+
+static bool shrink_pool(struct pool_set *s)
+{
+    return pool_shrink(&s->pool);
 }
 
 /* ---- on the home ---- */
@@ -127,6 +135,10 @@ static bool take_snapshot(struct pool_set *s)
         (void)backup_job_remove(
             s->job, pool_set_volume_path(s, &order->directories[k].volume, POOL_RETIRED));
     pool_set_prune_snapshots(s);
+    pool_older_expire(s);
+    if (!s->pool.no_btrfs_reason && pool_subvolume_has_nested(live))
+        s->result.warning = bytes_str(
+            "copies and snapshots omit a btrfs subvolume inside the volume: replace it with a directory");
     s->pool.writers_stopped = order->snapshot.final || !ulid_is_zero(&order->snapshot.move);
     s->result.snapshot = order->snapshot;
     return pool_set_prune_generations(s) && pool_set_reserve(s, 0) &&
@@ -147,12 +159,14 @@ static bool drop_set(struct pool_set *s)
             return false;
         pool_set_remove_links(s);
         pool_set_prune_snapshots(s);
-        if (!pool_set_drop_mirror(s))
+        if (!pool_older_drop(s) || !pool_set_drop_mirror(s))
             return false;
         if (rmdir(pool_set_path(s, "snap")) != 0 && errno != ENOENT)
             return backup_job_fail(s->job, "cannot delete the snapshots in %s: %s", s->directory,
                                    strerror(errno));
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+        (void)unlink(pool_set_path(s, POOL_CHECKSUMS));
+        (void)unlink(pool_set_path(s, POOL_CHECKSUMS ".new"));
         (void)rmdir(s->directory);
     }
     (void)rmdir(arena_printf(&s->job->mem, "%s/" BACKUP_REPLACED, s->pool.root));
@@ -189,7 +203,7 @@ static bool remove_volume(struct pool_set *s)
                 ok = remove_from_generation(s, all.items[k].path);
         }
     }
-    return ok;
+    return ok && pool_older_remove_volume(&s->pool, &s->order->volume);
 }
 
 /* ---- all tasks ---- */
@@ -211,6 +225,8 @@ static const struct {
     [POOL_TASK_SWITCH] = {pool_convert_switch, FAILS},
     [POOL_TASK_REMOVE] = {remove_volume, SUCCEEDS},
     [POOL_TASK_CLAIM] = {pool_claim_directory, RUNS},
+    [POOL_TASK_VERIFY] = {pool_verify_snapshot, FAILS},
+    [POOL_TASK_SHRINK] = {shrink_pool, SUCCEEDS},
 };
 
 static bool run_task(struct pool_set *s)
@@ -238,11 +254,23 @@ static bool run_task(struct pool_set *s)
     return tasks[order->task].run(s);
 }
 
+static void list_sets(struct pool_set *s)
+{
+    struct backup_entries all = backup_job_list(s->job, s->pool.root);
+    struct ulid *ids = arena_array(&s->job->mem, all.count + 1, sizeof(*ids));
+
+    s->result.sets = ids;
+    for (size_t i = 0; i < all.count && s->result.sets_n < POOL_RESULT_SETS_MAX_ITEMS; i++)
+        s->result.sets_n += ulid_parse(&ids[s->result.sets_n], bytes_str(all.items[i].name)) == 0;
+}
+
 bool pool_tasks_run(struct backup_job *job, struct buf *out)
 {
     struct pool_set s = {.job = job, .order = &job->order.pool};
     bool ok = run_task(&s) || s.pool.needs_pause;
 
+    if (ok && s.pool.root)
+        list_sets(&s);
     if (s.pool.needs_pause)
         s.result = (struct pool_result){.needs_pause = true};
     s.result.fallback = bytes_str(s.pool.no_btrfs_reason ? s.pool.no_btrfs_reason : "");

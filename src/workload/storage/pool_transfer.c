@@ -1,6 +1,7 @@
 #include "workload/storage/pool_transfer.h"
 
 #include "lib/os/file.h"
+#include "workload/storage/pool_older.h"
 #include "workload/storage/pool_rsync.h"
 #include "workload/storage/subprocess.h"
 
@@ -69,7 +70,9 @@ void pool_transfer_refuse(struct backup_job *job)
 static void offer_parents(struct pool_set *s)
 {
     struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
-    size_t count = access(pool_set_path(s, POOL_NO_PARENT), F_OK) == 0 ? 0 : all.count;
+    bool is_full =
+        !ulid_is_zero(&s->order->repair) || access(pool_set_path(s, POOL_NO_PARENT), F_OK) == 0;
+    size_t count = is_full ? 0 : all.count;
 
     for (size_t i = 0; i < count && i < OFFERS_MAX; i++) {
         if (strlen(all.items[i].name) == ULID_TEXT_LEN &&
@@ -141,6 +144,7 @@ static bool receive_snapshot(struct pool_set *s)
     if (receive_stream(s, incoming) && backup_job_sync(job, incoming) &&
         backup_job_rename(job, incoming, path)) {
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+        s->result.repaired = s->order->repair;
         return true;
     }
     const char *why = arena_str(&job->mem, buf_bytes(&job->why));
@@ -162,6 +166,7 @@ bool pool_transfer_receive(struct pool_set *s)
         return false;
     pool_set_remove_links(s);
     pool_set_prune_snapshots(s);
+    pool_older_rotate(s);
     s->result.snapshot = s->order->snapshot;
     return true;
 }

@@ -108,7 +108,8 @@ def full_disks_are_reported():
 
 def a_pool_grows_for_uncommitted_writes():
     """Large extents take all chunks of a small pool, and statvfs counts a write only when btrfs commits, up to 30 s later."""
-    with CopyCluster(1) as cluster:
+    with CopyCluster(1, disks={1: ("40G", "ext4")}) as cluster:
+        fill(cluster.peers[0], 7500)  # with a fifth of the disk free, the pool would grow ahead of these writes
         cluster.start().wait_alive(60)
         service = cluster.bank("db").service(cluster.image, data={"copies": 1, "every": "1h"})
         cluster.run("apply", cluster.service_file(service | {"run": {"image": cluster.image, "exec": ["sleep", "3000"]}}))

@@ -31,6 +31,7 @@ def a_snapshot_is_taken_restored_and_removed(cluster):
     cluster.deploy(bank, data={"copies": 1, "every": "1s", "failover": "manual"})
     writer = bank.await_writer(1)
     cluster.await_protected("db", "manual")
+    send(cluster, "POST", "db/verify")
     since, taken = writer.acks[-1][0], "01ARZ3NDEKTSV4RRFFQ69G5FAW"
     for _ in range(2):
         expect("the snapshot", send(cluster, "POST", "db/snapshots?id=" + taken)["id"], taken)
@@ -54,7 +55,7 @@ def bad_requests_change_nothing(cluster):
         send(cluster, method, path, 404)
     viewer = cluster.run("token", "create", "viewer", "--role", "viewer", "--ack", "all").strip()
     for method, path in (("POST", "db/snapshots"), ("POST", "db/snapshots/%s/restore" % kept), ("DELETE", "db/snapshots/" + kept),
-                         ("POST", "db/promote")):
+                         ("POST", "db/promote"), ("POST", "db/verify")):
         send(cluster, method, path, 403, viewer)
     said = send(cluster, "POST", "db/promote", 409)
     expect_in(said, "which is up", said)

@@ -142,9 +142,10 @@ class Bank:
 class DiskHost(Peer):
     """Its data directory is a file system in an image."""
     lacks = ""  # "root", or a key of HIDDEN
+    plain_pool = False
 
     def command(self, *flags: str) -> list[str]:
-        command: list[str] = super().command(*flags)
+        command: list[str] = super().command(*flags, *["--plain-pool"] * self.plain_pool)
         if self.lacks == "root":
             for path in (self.data, self.cluster.token(self.number)):
                 os.chown(path, USER + self.number, USER + self.number)

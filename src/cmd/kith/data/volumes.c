@@ -179,6 +179,16 @@ int kith_volume_promote(struct kith *k)
     return status == KITH_DONE ? show_volume(k, request.name) : status;
 }
 
+int kith_volume_verify(struct kith *k)
+{
+    struct bytes name = bytes_str(kith_word(k, 0));
+    int status = check_name(k, kith_word(k, 0));
+
+    if (status == KITH_DONE)
+        status = volume_verify(&k->conn, name);
+    return status == KITH_DONE ? show_volume(k, name) : status;
+}
+
 int kith_volume_rm(struct kith *k)
 {
     int status = KITH_DONE;

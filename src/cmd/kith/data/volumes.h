@@ -10,6 +10,7 @@ int kith_volume_create(struct kith *k);
 int kith_volume_import(struct kith *k);
 int kith_volume_move(struct kith *k);
 int kith_volume_promote(struct kith *k);
+int kith_volume_verify(struct kith *k);
 int kith_volume_rm(struct kith *k);
 int kith_volume_snapshot(struct kith *k);
 int kith_volume_snapshots(struct kith *k);

@@ -54,6 +54,18 @@ static inline bool copy_is_before_restore(const struct copy_row *home,
     return !ulid_is_zero(&home->restored) && ulid_compare(&snapshot->id, &home->restored) < 0;
 }
 
+/* A copy counts as damaged until its replacement has been verified (storage/copy_verify.h). */
+static inline bool copy_is_damaged(const struct copy_row *row)
+{
+    return !ulid_is_zero(&row->check.damaged);
+}
+
+/* Returns whether the next transfer has to be a full one. */
+static inline bool copy_needs_repair(const struct copy_row *row)
+{
+    return copy_is_damaged(row) && !ulid_equal(&row->check.damaged, &row->check.repaired);
+}
+
 /* Lists, in `mem`, the hosts that retain data of the volume from before a failover. Returns their number. */
 uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,
                               const struct ulid *volume, struct arena *mem);

@@ -33,18 +33,24 @@ static bool is_newer(const struct volume *v, const struct copy_snapshot *a,
             ulid_compare(&a->generation, &b->generation) > 0);
 }
 
+static bool is_better(const struct volume *v, const struct copy_row *a, const struct copy_row *b)
+{
+    return copy_is_damaged(a) == copy_is_damaged(b) ? is_newer(v, &a->snapshot, &b->snapshot)
+                                                    : copy_is_damaged(b);
+}
+
 bool copy_status_find_best(const struct catalog *c, const struct turn *t, const struct volume *v,
                            struct ulid *ret)
 {
-    struct copy_snapshot best = {0};
+    struct copy_row best = {0};
     struct arena mem = {0};
     bool found = false;
 
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
-        struct copy_snapshot own = copy_row_of(t->state, node, &v->pool.set, &mem).snapshot;
+        struct copy_row own = copy_row_of(t->state, node, &v->pool.set, &mem);
 
-        if (copy_status_can_serve(c, t, v, node) && (!found || is_newer(v, &own, &best))) {
+        if (copy_status_can_serve(c, t, v, node) && (!found || is_better(v, &own, &best))) {
             best = own;
             *ret = *node;
             found = true;
@@ -79,10 +85,13 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
                             BYTES_ARG(uncopied->name));
     if (!copy_status_find_best(c, t, v, ret))
         return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
-    struct copy_snapshot copy = copy_row_clamped(t->state, ret, v, mem).snapshot;
+    struct copy_row best = copy_row_clamped(t->state, ret, v, mem);
+    struct copy_snapshot copy = best.snapshot;
     struct copy_row home = copy_row_clamped(t->state, &v->home, v, mem);
     uint64_t age_ms = copy_age_ms(&copy, t->wall_us / KITH_MS);
 
+    if (copy_is_damaged(&best))
+        return "every copy on a live host is damaged";
     if (age_ms > v->pool.policy.max_loss_ms)
         return arena_printf(mem, "the newest copy is %llu s old, more than max_loss",
                             (unsigned long long)(age_ms / 1000));
@@ -195,7 +204,10 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
             .up = node_is_alive(c, node),
             .time_ms = has_copy ? row.snapshot.time_ms : 0,
             .age_ms = has_copy ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
-            .error = row.error};
+            .verified_ms = row.check.error.len ? 0 : row.check.time_ms,
+            .verifying =
+                !ulid_equal(&row.check.request, &v->pool.verify) && !copy_needs_repair(&row),
+            .error = row.error.len ? row.error : row.check.error};
     }
 }
 

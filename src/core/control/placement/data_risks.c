@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#define POOL_FULL_ALERT_MS (10 * KITH_MIN / KITH_MS)
+
 struct volume_use {
     bool mounted;
     uint32_t copies;
@@ -58,6 +60,18 @@ static uint64_t copy_age_on_host(const struct turn *t, const struct volume *v,
     return copy_age_ms(&row.snapshot, t->wall_us / KITH_MS);
 }
 
+/* The pool has usually grown by now, but a service may not have recovered from the failed write. */
+static struct bytes describe_full_pool(const struct turn *t, const struct volume *v,
+                                       struct arena *mem)
+{
+    int64_t full_ms =
+        volume_is_pooled(v) ? copy_row_of(t->state, &v->home, &v->pool.set, mem).full_ms : 0;
+
+    if (!full_ms || full_ms < t->wall_us / KITH_MS - POOL_FULL_ALERT_MS)
+        return (struct bytes){0};
+    return bytes_str("its pool ran out of space: `kith logs` shows whether writes have failed");
+}
+
 static struct volume_risk assess_volume(const struct catalog *c, const struct turn *t,
                                         const struct volume *v, struct volume_use use,
                                         struct arena *mem)
@@ -70,6 +84,8 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
     struct ulid best;
 
     copy_status_describe(&info, c, t, v, use.copies, mem);
+    if (!info.problem.len && !risk.unavailable)
+        info.problem = describe_full_pool(t, v, mem);
     risk.degraded = !risk.unavailable && info.problem.len;
     risk.why = info.problem;
     if (risk.unavailable)
@@ -100,7 +116,7 @@ uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct ca
         if (is_abandoned(c, &c->volumes.items[k], uses[k], mem))
             continue;
         risks[n] = assess_volume(c, t, &c->volumes.items[k], uses[k], mem);
-        n += risks[n].replicated || risks[n].unavailable;
+        n += risks[n].replicated || risks[n].unavailable || risks[n].degraded;
     }
     *ret = risks;
     return n;

@@ -7,14 +7,14 @@
 struct volume_risk {
     const struct volume *volume;
     bool unavailable;     /* a service mounts it, and its host is down */
-    bool degraded;        /* available, but a standby copy is missing or behind */
+    bool degraded;        /* available, but its standby copies or its pool have a problem */
     struct bytes why;     /* the reason for `unavailable` or `degraded` */
     bool replicated;      /* standby copies exist or are configured */
     bool has_copy;        /* a live standby could take over */
     uint64_t copy_age_ms; /* age of that standby's copy */
 };
 
-/* Lists the volumes that are `replicated` or `unavailable`, in `mem`. Returns the count. */
+/* Lists the volumes that are `replicated`, `degraded` or `unavailable`, in `mem`. Returns the count. */
 uint32_t data_risks_list_volumes(const struct volume_risk **ret, const struct catalog *c,
                                  const struct turn *t, struct arena *mem);
 

@@ -4,6 +4,7 @@
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/storage/copy_pause.h"
+#include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
 
@@ -189,10 +190,11 @@ static void snapshot_regularly(const struct set_ctx *ctx)
     struct copy_row own = pool_ops_row_after_task(ctx->w, &ctx->first->pool.set, task);
     kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
-    /* Use the short interval if a move is under way, the writers have just stopped, or the last snapshot predates a
-     * restore or lacks a volume. */
+    /* Use the short interval if a move is under way, the writers have just stopped, a copy is damaged, or the last
+     * snapshot predates a restore or lacks a volume. */
     if (ctx->first->state == VOLUME_STATE_COPYING || copy_is_before_restore(&own, &own.snapshot) ||
         (policy->count && has_become_idle(ctx, task)) ||
+        copy_verify_awaits_snapshot(ctx->w, ctx->first, &own.snapshot.id) ||
         !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot))
         interval_us = kith_time_min(interval_us, COPY_MOVE_INTERVAL);
     if (ctx->first->state == VOLUME_STATE_COPYING)
@@ -269,7 +271,7 @@ enum standby_health {
     STANDBY_FAILING,
     /* Up and catching up, or down with a recent copy. */
     STANDBY_USABLE,
-    /* Up, with a recent copy: of this generation, and within the policy's maximum data loss. */
+    /* Up, with a verified and recent copy: of this generation, and within the policy's maximum data loss. */
     STANDBY_CURRENT
 };
 
@@ -290,9 +292,10 @@ static enum standby_health classify_standby(const struct set_ctx *ctx,
         return recent                                   ? STANDBY_USABLE
                : age_ms < COPY_ABSENT_MAX_AGE / KITH_MS ? STANDBY_ABSENT
                                                         : STANDBY_GONE;
-    if (drains_has(&c->drains, node) || row.unfit || (row.error.len && !recent))
+    if (drains_has(&c->drains, node) || row.unfit || row.check.persistent ||
+        (row.error.len && !recent))
         return STANDBY_FAILING;
-    return recent ? STANDBY_CURRENT : STANDBY_USABLE;
+    return recent && copy_verify_is_trusted(ctx->w, &row) ? STANDBY_CURRENT : STANDBY_USABLE;
 }
 
 static uint32_t count_copies(const struct volume_ctx *w, const struct ulid *node)

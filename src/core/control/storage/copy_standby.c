@@ -94,6 +94,7 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
     if (!should_fetch)
         return;
     struct ulid base = is_set_mounted(w, first) ? (struct ulid){0} : pool->base;
+    struct ulid repair = copy_needs_repair(&row) ? row.check.damaged : (struct ulid){0};
 
     if (home_snapshot.time_ms >
         now_ms) /* the home's clock is ahead; do not understate the copy's age */
@@ -105,6 +106,7 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
                              .snapshot = home_snapshot,
                              .keep = &row.snapshot.id, /* a promotion may choose it meanwhile */
                              .keep_n = 1,
+                             .repair = repair,
                              .superseded = pool->superseded,
                              .base = base},
         &first->home);

@@ -62,6 +62,9 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     struct buf encoded = {0}, header = {0};
     struct backup_order wrapper = {.task = BACKUP_TASK_POOL, .pool = *order};
 
+    if (order->task == POOL_TASK_VERIFY) /* it runs beside the other tasks of its set */
+        e.workspace =
+            bytes_str(arena_printf(&w->draft.mem, "%s.%s", name.s, ulid_text(&task->key).s));
     list_directories(w, &wrapper.pool);
     backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);
@@ -113,6 +116,8 @@ struct copy_row pool_ops_row_after_task(struct volume_ctx *w, const struct ulid 
 
     if (!ulid_is_zero(&result.snapshot.id))
         row.snapshot = result.snapshot;
+    if (!ulid_is_zero(&result.repaired))
+        row.check.repaired = result.repaired;
     /* `retained` describes the data that this host retains from before a failover. */
     if (task->run_count > task->failures) {
         row.retained = result.retained;

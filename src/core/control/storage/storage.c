@@ -6,7 +6,9 @@
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_standby.h"
+#include "core/control/storage/copy_verify.h"
 #include "core/control/storage/directory_volumes.h"
+#include "core/control/storage/pool_reports.h"
 #include "core/control/storage/snapshot_home.h"
 #include "core/control/storage/volume_home.h"
 #include "core/control/storage/volume_move.h"
@@ -83,6 +85,7 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
         copy_pause_on_result(&s->tasks, t, e))
         return;
     image_copies_on_result(&s->images, c, t, e);
+    pool_reports_on_result(&s->tasks, c, t, e);
     if (!tasks_on_result(&s->tasks, t, e) && !image_tags_on_result(&s->tags, t, e))
         (void)blobs_on_result(&s->blobs, c, t, e);
 }
@@ -104,6 +107,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     volume_requests_reconcile(&s->requests, &w);
     volume_move_reconcile(&w);
     copy_standby_reconcile(&w);
+    copy_verify_reconcile(&w);
     copy_convert_reconcile(&w);
     s->delays_shutdown = copy_home_reconcile(&w);
     snapshot_home_reconcile(&w, locals);

@@ -36,6 +36,7 @@ enum task_kind {
     TASK_RESTORE_MARKER,
     TASK_IDLE_TIMER,
     TASK_FETCH,
+    TASK_VERIFY,
     TASK_DROP_SET,
     TASK_PURGE,
     /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */

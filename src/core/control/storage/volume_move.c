@@ -10,6 +10,7 @@
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_standby.h"
+#include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 
@@ -301,6 +302,7 @@ static void run_live_passes(struct volume_ctx *w, const struct volume *first)
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v)) {
             all_done &= is_nearly_fetched(w, first, v);
+            all_done &= copy_verify_allows_move(w, v);
             continue;
         }
         struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY, &v->id, &v->move);

@@ -199,6 +199,26 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
     return RESULT_PENDING;
 }
 
+static enum result handle_verify(struct volume_ctx *w, struct volume_request *r,
+                                 const struct volume *v)
+{
+    struct volume_pool pool = v->pool;
+
+    if (members_feature_level(w->context->catalog.members) < FEATURE_DURABILITY)
+        return set_response(
+            r, RESULT_REJECTED,
+            "some hosts run a version that cannot verify copies: upgrade them first");
+    if (!pool.standbys_n)
+        return set_response(r, RESULT_REJECTED, BYTES_FMT " has no standby copies",
+                            BYTES_ARG(v->name));
+    if (ulid_equal(&pool.verify, &r->change.id))
+        return set_response(r, RESULT_DONE, "verifying the copies of " BYTES_FMT,
+                            BYTES_ARG(v->name));
+    pool.verify = r->change.id;
+    pool_ops_update_set(w, v, &pool);
+    return RESULT_PENDING;
+}
+
 static enum result handle_sync(struct volume_ctx *w, struct volume_request *r,
                                const struct volume *v)
 {
@@ -371,6 +391,8 @@ static enum result evaluate_request(struct volume_ctx *w, struct volume_request 
                             BYTES_ARG(change->name));
     if (change->action == VOLUME_ACTION_SYNC)
         return handle_sync(w, r, v);
+    if (change->action == VOLUME_ACTION_VERIFY)
+        return handle_verify(w, r, v);
     if (change->action == VOLUME_ACTION_PROMOTE)
         return handle_promote(w, r, v, &host);
     return change->action == VOLUME_ACTION_MOVE ? handle_move(w, r, v, &host)
@@ -464,7 +486,7 @@ static const char *validate_change(const struct context *c, const struct change_
     if (members_feature_level(c->catalog.members) < FEATURE_STORAGE &&
         (change->action != VOLUME_ACTION_REMOVE || change->name.len))
         return "some hosts run a version without volumes: upgrade them first";
-    if (change->action > VOLUME_ACTION_PROMOTE)
+    if (change->action > VOLUME_ACTION_VERIFY)
         return "this host does not know that action";
     bool named_only =
         change->action == VOLUME_ACTION_CREATE || change->action == VOLUME_ACTION_SYNC;

@@ -100,6 +100,7 @@ unit_modules = [
     'stacks/start_order',
     'storage/copies',
     'storage/copy_seeds',
+    'storage/copy_verify',
     'storage/image_catalog',
     'storage/snapshots',
     'storage/volumes',

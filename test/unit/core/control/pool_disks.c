@@ -655,6 +655,20 @@ static const char *work(struct node *n, struct running_task *task)
     }
 }
 
+static void add_findings(struct pool_result *result, struct node *n, const struct pool_order *order)
+{
+    struct pool_settings *settings = &n->world->pools->settings;
+    unsigned *damaged = &settings->damaged[n->index];
+
+    if (*damaged && !ulid_is_zero(&order->repair))
+        (*damaged)--;
+    if (*damaged && order->task == POOL_TASK_VERIFY)
+        result->damage = bytes_str("Input/output error");
+    result->repaired = order->repair;
+    result->sets = settings->stray_set;
+    result->sets_n = settings->stray_set != NULL;
+}
+
 static void answer(struct node *n, struct running_task *task, const char *why)
 {
     struct pool_result result = {.since_ms = n->world->now_us / KITH_MS};
@@ -679,6 +693,8 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         if (has)
             aside[result.retained_volumes_n++] = n->world->pools->volumes[k];
     }
+    if (!why)
+        add_findings(&result, n, order);
     if (pause_ms)
         result.fallback = bytes_str("the kernel has no btrfs");
     result.paused_ms = task->pauses ? pause_ms : 0;

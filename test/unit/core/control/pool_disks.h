@@ -19,7 +19,9 @@ struct pool_settings { /* a test may change these at any time */
     /* Each a set of POOL_TASK_BIT(), by host. */
     unsigned failing[WORLD_NODES_MAX];  /* they change nothing */
     unsigned killed[WORLD_NODES_MAX];   /* they do their work, and are killed before they answer */
+    unsigned damaged[WORLD_NODES_MAX];  /* its copy is damaged until so many full transfers */
     uint32_t pause_ms[WORLD_NODES_MAX]; /* not 0: its pool is plain, and a pause takes so long */
+    const struct ulid *stray_set;       /* every pool reports that it has this set */
     unsigned slowdown;                  /* tasks take so many times longer */
     kith_time max_loss_us;              /* 0: a failover may lose any amount */
     bool allows_two_writers;            /* an operator promotes a copy without a lease */

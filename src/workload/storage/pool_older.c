@@ -1,0 +1,229 @@
+#include "workload/storage/pool_older.h"
+
+#include "lib/os/disk_usage.h"
+#include "lib/os/file.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_plain.h"
+#include "workload/storage/subprocess.h"
+
+#include <fcntl.h>
+#include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
+#include <sys/file.h>
+#include <sys/ioctl.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define DRAFT         "older.new"
+#define TRASH         "older.trash" /* only in a plain pool */
+#define MINUTE_MS     INT64_C(60000)
+#define DAY_MS        (MINUTE_MS * 60 * 24)
+#define PERIODS_KEPT  2
+#define SHORT_DIVISOR 10 /* space is short below 10 % of the disk */
+#define CLEANER_WAIT  (3 * KITH_SEC)
+
+static const int64_t periods_ms[] = {5 * MINUTE_MS, 60 * MINUTE_MS, DAY_MS};
+
+struct older {
+    const char *set, *path;
+    int64_t time_ms;
+};
+
+struct older_list { /* oldest first */
+    struct older *items;
+    size_t count;
+};
+
+static int compare_times(const void *a, const void *b)
+{
+    const struct older *x = a, *y = b;
+
+    return (x->time_ms > y->time_ms) - (x->time_ms < y->time_ms);
+}
+
+static void collect_set(struct buf *found, struct backup_job *job, const char *set)
+{
+    struct backup_entries all = backup_job_list(job, set);
+    struct ulid id;
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *name = all.items[i].name;
+
+        if (bytes_starts(bytes_str(name), bytes_str(POOL_OLDER)) &&
+            ulid_parse(&id, bytes_str(name + strlen(POOL_OLDER))) == 0)
+            buf_append(found, &(struct older){set, all.items[i].path, ulid_ms(&id)},
+                       sizeof(struct older));
+    }
+}
+
+/* `set` is the directory of one set, or NULL for all. */
+static struct older_list list_older(struct pool *p, const char *set)
+{
+    struct backup_entries sets = backup_job_list(p->job, p->root);
+    struct buf found = {0};
+
+    for (size_t i = 0; i < sets.count; i++) {
+        if (!set || strcmp(set, sets.items[i].path) == 0)
+            collect_set(&found, p->job, sets.items[i].path);
+    }
+    struct older_list all = {.count = found.len / sizeof(struct older)};
+
+    all.items = arena_array(&p->job->mem, all.count + 1, sizeof(*all.items));
+    if (found.len)
+        memcpy(all.items, found.data, found.len);
+    qsort(all.items, all.count, sizeof(*all.items), compare_times);
+    buf_deinit(&found);
+    return all;
+}
+
+/* ---- deleting ---- */
+
+/* In a plain pool, pool_subvolume_delete() needs the lock of the set, which a transfer may hold for hours. */
+static bool delete_older(struct pool *p, const struct older *older)
+{
+    if (!p->no_btrfs_reason)
+        return pool_subvolume_delete(p, older->path);
+    const char *trash = arena_printf(&p->job->mem, "%s/" TRASH, older->set);
+    int lock = open(older->path, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+    bool ok = (lock >= 0 && flock(lock, LOCK_EX | LOCK_NB) == 0) ||
+              backup_job_fail(p->job, "cannot delete %s: it is in use", older->path);
+
+    ok = ok && backup_job_remove(p->job, trash) && backup_job_rename(p->job, older->path, trash) &&
+         (file_sync_directory_of(trash) == 0 ||
+          backup_job_fail(p->job, "cannot sync %s", older->set)) &&
+         backup_job_remove(p->job, trash);
+    if (lock >= 0)
+        close(lock);
+    return ok;
+}
+
+static bool delete_leftovers(struct pool_set *s)
+{
+    return pool_subvolume_delete(&s->pool, pool_set_path(s, DRAFT)) &&
+           backup_job_remove(s->job, pool_set_path(s, TRASH));
+}
+
+static bool delete_before(struct pool_set *s, int64_t time_ms)
+{
+    struct older_list all = list_older(&s->pool, s->directory);
+    bool ok = delete_leftovers(s);
+
+    for (size_t i = 0; ok && i < all.count && all.items[i].time_ms < time_ms; i++)
+        ok = delete_older(&s->pool, &all.items[i]);
+    return ok;
+}
+
+void pool_older_expire(struct pool_set *s)
+{
+    (void)delete_before(s, ulid_ms(&s->order->snapshot.id) - PERIODS_KEPT * DAY_MS);
+}
+
+bool pool_older_drop(struct pool_set *s)
+{
+    return delete_before(s, INT64_MAX);
+}
+
+bool pool_older_remove_volume(struct pool *p, const struct ulid *volume)
+{
+    struct older_list all = list_older(p, /* set= */ NULL);
+
+    for (size_t i = 0; i < all.count; i++) {
+        const char *path =
+            arena_printf(&p->job->mem, "%s/%s", all.items[i].path, ulid_text(volume).s);
+
+        if (access(path, F_OK) == 0 && !delete_older(p, &all.items[i]))
+            return false;
+    }
+    return true;
+}
+
+/* ---- space ---- */
+
+static bool is_space_short(const struct pool *p, uint64_t bytes)
+{
+    struct disk_space disk = disk_measure(p->parent_dir);
+    struct pool_space image = {0};
+
+    if (disk.error || (p->image && !pool_layout_measure(p->root, &image)))
+        return false;
+    return disk.free + image.left < bytes + image.headroom + disk.total / SHORT_DIVISOR;
+}
+
+/* btrfs frees a deleted subvolume in the background. Unlike syncfs(), this ioctl starts that work. */
+static void await_cleaner(struct pool *p)
+{
+    struct subprocess wait = {.argv = (const char *[]){"btrfs", "subvolume", "sync", p->root, NULL},
+                              .timeout_us = CLEANER_WAIT};
+    int root = open(p->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (root < 0)
+        return;
+    (void)ioctl(root, BTRFS_IOC_SYNC);
+    (void)subprocess_run(&wait, &p->job->mem);
+    (void)ioctl(root, BTRFS_IOC_SYNC);
+    close(root);
+}
+
+void pool_older_release(struct pool *p, uint64_t bytes)
+{
+    if (!is_space_short(p, bytes))
+        return;
+    struct older_list all = list_older(p, /* set= */ NULL);
+
+    for (size_t i = 0; i < all.count && is_space_short(p, bytes); i++) {
+        if (delete_older(p, &all.items[i]) && !p->no_btrfs_reason)
+            await_cleaner(p);
+    }
+}
+
+/* ---- rotation ---- */
+
+static bool begins_period(const struct older_list *all, size_t i, int64_t period_ms)
+{
+    return i == 0 || all->items[i - 1].time_ms / period_ms != all->items[i].time_ms / period_ms;
+}
+
+/* Snapshots after `now_ms` come from a wrong clock, and displace no others. */
+static bool is_kept(const struct older_list *all, size_t i, int64_t now_ms)
+{
+    for (size_t k = 0; k < sizeof(periods_ms) / sizeof(*periods_ms); k++) {
+        unsigned later = 0;
+
+        for (size_t next = i + 1; next < all->count && all->items[next].time_ms <= now_ms; next++)
+            later += begins_period(all, next, periods_ms[k]);
+        if (begins_period(all, i, periods_ms[k]) && later < PERIODS_KEPT)
+            return true;
+    }
+    return false;
+}
+
+/* The mode keeps out the services' users, who can traverse the set on a host that has been its home. */
+static bool create_older(struct pool_set *s, const struct ulid *id)
+{
+    struct pool *p = &s->pool;
+    const char *from = pool_set_snapshot_path(s, id), *draft = pool_set_path(s, DRAFT);
+
+    return (p->no_btrfs_reason ? pool_plain_link(p, from, draft)
+                               : pool_subvolume_snapshot(p, from, draft, /* read_only= */ false)) &&
+           chmod(draft, 0700) == 0 && pool_subvolume_seal(p, draft) &&
+           rename(draft, pool_set_path(s, POOL_OLDER "%s", ulid_text(id).s)) == 0;
+}
+
+void pool_older_rotate(struct pool_set *s)
+{
+    const struct copy_snapshot *snapshot = &s->order->snapshot;
+    struct older_list all = list_older(&s->pool, s->directory);
+    int64_t now_ms = ulid_ms(&snapshot->id);
+    bool is_due = true;
+
+    if (snapshot->final || !ulid_is_zero(&snapshot->move)) /* the services are waiting */
+        return;
+    for (size_t i = 0; i < all.count; i++) {
+        is_due &= all.items[i].time_ms / periods_ms[0] != now_ms / periods_ms[0];
+        if (!is_kept(&all, i, now_ms))
+            (void)delete_older(&s->pool, &all.items[i]);
+    }
+    if (delete_leftovers(s) && is_due && !is_space_short(&s->pool, /* bytes= */ 0))
+        (void)create_older(s, &snapshot->id);
+}

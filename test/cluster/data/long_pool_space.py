@@ -1,0 +1,61 @@
+#!/usr/bin/python3
+"""A pool grows after a refusal, and gives space back when its disk is nearly full."""
+import os
+import subprocess
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+from cluster import expect, finish, on, story, wait  # noqa: E402
+from copy_lab import CopyCluster, sh  # noqa: E402
+
+
+def fill(peer, left_mib):
+    disk = os.statvfs(peer.data)
+    sh("fallocate", "--length", str(disk.f_bavail * disk.f_frsize - (left_mib << 20)), peer.data + "/filler")
+
+
+def a_refusal_enlarges_the_pool(cluster):
+    """An allocation that is larger than the pool is reported, and succeeds when it is repeated."""
+    cluster.run("volume", "create", "db", "--host", "h1")
+    cluster.deploy(cluster.db, data={"copies": 1, "every": "2s"})
+    cluster.db.await_writer(1)
+    cluster.await_protected("db", "manual")
+    allocate = ["fallocate", "--length", "1200M", cluster.files("db") + "/large"]
+    expect("the first attempt", subprocess.run(allocate, capture_output=True, check=False).returncode, 1)
+    wait("the event", lambda: "ran out of space" in cluster.run("events", "-n", "100"), 30, 0.5)
+    wait("a larger pool", lambda: os.statvfs(cluster.peers[0].pool).f_bavail * 4096 > 2 << 30, 30)
+    sh("sh", "-c", '"$@" && rm "$4"', "sh", *allocate)
+
+
+def the_pool_shrinks(cluster):
+    """The database keeps running, and has all its commits after a power loss."""
+    home = cluster.peers[0]
+    fill(home, 1000)
+    wait("a smaller image", lambda: os.path.getsize(home.pool + ".img") < 2 << 30, 240, 0.2)
+    expect("starts", len(cluster.db.writers), 1)
+    home.lose_power()
+    sh("btrfs", "check", "--readonly", home.pool + ".img")
+    home.start()
+    expect("seconds of lost commits", cluster.db.handover(2)[0], 0)
+    cluster.await_pass("db")
+
+
+def older_snapshots_make_room(cluster):
+    """A standby whose disk is nearly full gives them up, and keeps its copy."""
+    standby = cluster.peers[1]
+    expect("it has some", standby.in_pool("*/older-*") != [], True)
+    fill(standby, 300)
+    wait("none", lambda: not standby.in_pool("*/older-*"), 240, 0.2)
+    cluster.await_pass("db")
+
+
+def main():
+    with CopyCluster(2, disks={2: ("40G", "ext4")}) as cluster:
+        cluster.db = cluster.bank("db")
+        cluster.start().wait_alive(60)
+        return story(*on(cluster, a_refusal_enlarges_the_pool, the_pool_shrinks, older_snapshots_make_room))
+
+
+if __name__ == "__main__":
+    finish(main)
