@@ -9,6 +9,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
+import bench_outages
 from bench_rows import Rows
 from cluster import Failed, wait
 from copy_lab import Bank, CopyCluster, sh
@@ -88,8 +89,6 @@ def planned(rows: Rows, rounds: int | None) -> None:
             cluster.await_protected("db")
             standby = cluster.await_pass("db")["copies"][0]["host"]
             interruption(rows, "move, 2 GB", bank, 3, functools.partial(cluster.run, "volume", "move", "db", standby, "--wait"))
-        cluster.await_protected("db")
-        interruption(rows, "reboot", bank, None, cluster.home("db").shut_down)
 
 
 @contextlib.contextmanager
@@ -161,6 +160,7 @@ def traffic(rows: Rows, rounds: int | None) -> None:
 
 
 PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic}
+PARTS |= {name: functools.partial(bench_outages.measure, name) for name in bench_outages.CASES}
 
 
 def data(options: argparse.Namespace) -> Rows:

@@ -27,6 +27,15 @@ class Container:
     def role(self) -> str:
         return self.variables["APP_ROLE"]
 
+    def is_frozen(self) -> bool:
+        """Also true once it has exited."""
+        group = read_proc(self.pid, "cgroup").decode().partition("0::")[2].strip()
+        for root in ("/sys/fs/cgroup", "/sys/fs/cgroup/unified"):
+            with contextlib.suppress(OSError):
+                if Path(f"{root}{group}/cgroup.freeze").read_text() == "1\n":
+                    return True
+        return not read_proc(self.pid, "cmdline")
+
 
 def read_proc(pid: int, name: str) -> bytes:
     """Empty if the process or the file is gone."""

@@ -38,7 +38,7 @@ class Project:
     port: int = 8080
     ingress: bool = False
     cache: bool = False
-    tuned: bool = False  # the cache has TUNING, which version 0.3.0 refuses
+    tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
     db: str = "db"
     web: str = "web"
 
@@ -121,6 +121,8 @@ class Checkout:
         for role in filter(project.protects, ("db", "worker")):
             if project.copies != "off":
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}
+                if project.tuned:
+                    roles[role]["x-kith"]["data"]["lease"] = "8s"
             if project.backups:
                 roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
         volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]

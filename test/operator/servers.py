@@ -46,6 +46,7 @@ class Server:
         self.token = directory / f"{self.name}.token"
         self.disks = {directory / f"{self.name}.{n}.img": path for n, path in enumerate([self.data, self.data / "data"][:disks])}
         self.init = 0  # the pid of its process 1; 0 while it is off
+        self.hung = ""
         self.faults: set[str] = set()
         self.daemon: subprocess.Popen[bytes] | None = None  # None unless it should be running
         self.data.mkdir()
@@ -98,6 +99,7 @@ class Server:
         self.daemon = None
         self.faults.add("power-off")
         sh("ip", "link", "del", self.name)
+        self.resume_disk()
         for path in [] if sync else reversed(self.mounted):
             self.fail_disk(path)
         os.kill(self.init, signal.SIGKILL)
@@ -129,6 +131,16 @@ class Server:
                 fcntl.ioctl(disk, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
             finally:
                 os.close(disk)
+
+    def hang_disk(self, path: Path) -> None:
+        """Writes block until resume_disk()."""
+        self.hung = self.own_disk(path)
+        sh("fsfreeze", "--freeze", self.hung)
+
+    def resume_disk(self) -> None:
+        if self.hung:
+            sh("fsfreeze", "--unfreeze", self.hung)
+        self.hung = ""
 
     def fill_disks(self) -> None:
         for path in map(self.own_disk, self.mounted):

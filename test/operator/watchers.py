@@ -100,7 +100,8 @@ class Watchers:
             world.failing.pop(key, None)
 
     def count_writers(self) -> None:
-        able = [(c, c.server.name) for c in self.world.running() if c.server and not c.server.faults & {"fail-disk", "power-off"}]
+        able = [(c, c.server.name) for c in self.world.running()
+                if c.server and not c.server.faults & {"fail-disk", "power-off"} and not c.is_frozen()]
         for role in ("db", "worker", "migrate"):
             found = {container.pid: host for container, host in able if container.role == role}
             if len(found) > 1:
@@ -122,7 +123,7 @@ class Watchers:
             key = (store, world.disturbances)
             if now() - since < OUTAGE_S or key in self.reported:
                 continue
-            problems = status_problems(world, server if server.daemon and "fail-disk" not in server.faults else None)
+            problems = status_problems(world, server if server.daemon and not server.faults & {"fail-disk", "hang-disk"} else None)
             names = {"db": "db|store|orders", "worker": "worker|notes|dir"}[role]
             if any(re.search(rf"\bh\d+\b|any host|{STACK}[-_](web|site|{names})", problem) for problem in problems):
                 continue

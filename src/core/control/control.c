@@ -535,10 +535,21 @@ void control_leave(struct control *c, struct turn *t)
     c->context.dirty = true;
 }
 
+kith_time control_prepare_restart(struct control *c, kith_time downtime_us)
+{
+    if (!c->context.pool_access.lease_until_us)
+        return 0;
+    c->storage.lease.downtime_us = downtime_us;
+    c->context.dirty = true;
+    return WRITE_LEASE_RESTART_WAIT;
+}
+
 bool control_is_idle(const struct control *c)
 {
     struct service *s;
 
+    if (c->storage.lease.downtime_us && !c->context.leaving)
+        return !c->storage.lease.delays_restart;
     if (!host_is_idle(&c->local_instances) || c->kv.reconfig.resigning ||
         c->storage.delays_shutdown)
         return false;

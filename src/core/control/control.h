@@ -88,7 +88,9 @@ bool control_reconcile(struct control *c, struct turn *t);
 void control_publish_changes(struct control *c, struct turn *t);
 /* Starts leaving the cluster: accepts no new instances, and stops the local ones, dependants first. */
 void control_leave(struct control *c, struct turn *t);
-/* Returns true once no instance runs on this host (leave) or on any host (halt). */
+/* Requests a write lease for the downtime of this daemon. Returns how long to wait for control_is_idle(). */
+kith_time control_prepare_restart(struct control *c, kith_time downtime_us);
+/* Returns true once no instance runs on this host (leave) or on any host (halt), or the restart is prepared. */
 bool control_is_idle(const struct control *c);
 /* Returns when the last grace period of the stopping local instances expires, or 0 if there is none. */
 kith_time control_grace_end(const struct control *c);

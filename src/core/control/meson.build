@@ -356,6 +356,8 @@ kith_control_sources = files(
     'storage/backup_runs.c',
     'storage/blobs.c',
     'storage/copy_convert.c',
+    'storage/copy_handover.c',
+    'storage/copy_health.c',
     'storage/copy_home.c',
     'storage/copy_pause.c',
     'storage/copy_standby.c',

@@ -334,7 +334,9 @@ static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time do
         return;
     }
     if (!leave) {
-        termination_pause(&p->termination, t->now_us, downtime_us);
+        termination_pause(&p->termination,
+                          t->now_us + control_prepare_restart(p->control, downtime_us),
+                          downtime_us);
         return;
     }
     p->termination.leave = true;

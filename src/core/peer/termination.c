@@ -8,14 +8,14 @@ void termination_stop(struct termination *term)
     term->deadline_us = 0;
 }
 
-void termination_pause(struct termination *term, kith_time now_us, kith_time downtime_us)
+void termination_pause(struct termination *term, kith_time latest_us, kith_time downtime_us)
 {
     if (term->stage != TERMINATION_NONE) {
         termination_stop(term);
         return;
     }
     term->stage = TERMINATION_LEAVING;
-    term->deadline_us = now_us;
+    term->deadline_us = latest_us;
     term->downtime_us = downtime_us;
 }
 

@@ -36,8 +36,9 @@ struct termination { /* valid when zeroed: running */
 };
 
 void termination_stop(struct termination *term); /* exits immediately; services keep running */
-/* Stops after announcing a return within downtime_us. If a shutdown is already in progress, exits immediately. */
-void termination_pause(struct termination *term, kith_time now_us, kith_time downtime_us);
+/* Announces a return within downtime_us once the peer is idle, or at latest_us, and stops. If a shutdown is already
+ * in progress, exits immediately. */
+void termination_pause(struct termination *term, kith_time latest_us, kith_time downtime_us);
 /* leave or halt; ignored during a shutdown */
 void termination_leave(struct termination *term, kith_time now_us);
 bool termination_awaits_instances(const struct termination *term);

@@ -292,6 +292,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->stop = e->stop;
     ret->limits = e->limits;
     ret->lease_us = e->lease_us;
+    ret->lease_freezes = e->lease_freezes;
     ret->lease_grace_ms = e->lease_grace_ms;
     ret->open_files = p->open_files;
     /* kith-run is to report the started process directly to this daemon. */
@@ -494,7 +495,7 @@ static void extend_lease(struct procs *p, const struct effect_lease *e)
     struct run_lease lease = {.until_us = e->until_us};
     struct buf out = {0};
     run_lease_encode(&out, &lease);
-    if (i != NULL && rundir_write(i->dir, "lease", buf_bytes(&out), /* sync= */ false) != 0)
+    if (i != NULL && rundir_swap(i->dir, "lease", buf_bytes(&out)) != 0)
         log_line(LOG_WARN_, "cannot write %s/lease: %s", i->dir, strerror(errno));
     buf_deinit(&out);
 }
@@ -707,6 +708,7 @@ static void adopt_instance(struct adoption_scan *scan, const char *name)
     struct found_instance *i = add_found(scan);
     *i = (struct found_instance){.instance = a.intent.instance, .running = a.running};
     i->started_ms = a.state.started_ms;
+    i->lease_freezes = a.intent.lease_freezes;
     i->ports = a.intent.ports;
     i->ports_n = a.intent.ports_n;
     i->exit_status = EXIT_UNKNOWN;

@@ -385,6 +385,10 @@ static void write_data(struct buf *out, const struct service_spec *s)
         print_ms(out, s->copies->interval_ms);
         buf_str(out, ", max_loss: ");
         print_ms(out, s->copies->max_loss_ms);
+        if (s->copies->lease_ms) {
+            buf_str(out, ", lease: ");
+            print_ms(out, s->copies->lease_ms);
+        }
         buf_printf(out, ", failover: %s, snapshots: %u}\n",
                    s->copies->manual ? "manual" : "automatic", s->copies->snapshots);
     } else if (s->data_wait_ms) {

@@ -9,6 +9,10 @@
 /* A copy keeps aging until the lease of the volume's dead host expires, so `max_loss` must exceed `every` by at
  * least this much. */
 #define COPIES_FAILOVER_MS 30000u
+/* The term of the write lease. It is no shorter than kith-run's poll of an unlimited lease. */
+#define COPIES_LEASE_MIN_MS     3000u
+#define COPIES_LEASE_DEFAULT_MS 5000u
+#define COPIES_LEASE_MAX_MS     20000u
 
 /* The number of an EVENT_DATA_MOVED that answers no effect: the host's pool has run out of space. */
 #define COPIES_POOL_FULL_NUMBER UINT64_MAX

@@ -1,5 +1,7 @@
 #include "workload/runner/guard.h"
 
+#include "lib/base/mem.h"
+#include "lib/os/clock.h"
 #include "lib/os/procfs.h"
 #include "lib/os/spawn.h"
 #include "workload/runtime/confine.h"
@@ -7,11 +9,14 @@
 
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
 #include <sys/wait.h>
 #include <unistd.h>
+
+#define RECHECK (250 * KITH_MS)
 
 /* False after a normal exit, and when kithd has already cleaned the directory or started the instance again. */
 static bool was_killed(const char *dir, pid_t runner)
@@ -26,14 +31,47 @@ static bool was_killed(const char *dir, pid_t runner)
     return killed;
 }
 
+static void kill_processes(pid_t runner)
+{
+    struct procfs_process *all;
+    size_t count = procfs_descendants(runner, &all);
+
+    for (size_t i = 0; i < count; i++)
+        kill(all[i].pid, SIGKILL);
+    mem_free(all);
+}
+
+/* Returns when kith-run has exited. */
+static void enforce_expiries(const char *group, pid_t runner)
+{
+    kith_time until_us = KITH_NEVER;
+    bool was_expired = false;
+
+    for (;;) {
+        kith_time left_us = until_us - clock_boot_us();
+        bool expired = left_us <= 0;
+        /* The timeout of poll() does not count a suspend. */
+        int timeout_ms = (int)(kith_time_min(expired ? RECHECK : left_us, RECHECK) / KITH_MS) + 1;
+
+        if (expired && !confine_freeze(group, /* frozen= */ true))
+            kill_processes(runner);
+        else if (was_expired && !expired)
+            (void)confine_freeze(group, /* frozen= */ false);
+        was_expired = expired;
+        if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1,
+                 until_us == KITH_NEVER ? -1 : timeout_ms) > 0 &&
+            read(STDIN_FILENO, &until_us, sizeof until_us) != (ssize_t)sizeof until_us)
+            return;
+    }
+}
+
 /* Standard input is a pipe whose other end only kith-run has. */
 static void run_guard(const char *dir, const struct ulid *instance, pid_t runner)
 {
     struct ulid_text id = ulid_text(instance);
-    char marker[64], byte;
+    char marker[64];
 
-    while (read(STDIN_FILENO, &byte, 1) < 0 && errno == EINTR)
-        ;
+    enforce_expiries(id.s, runner);
     if (!was_killed(dir, runner))
         return;
     snprintf(marker, sizeof marker, "%s=%s", RUNDIR_MARKER, id.s);
@@ -55,13 +93,13 @@ static int detach_guard(int pipe_end)
     return 0;
 }
 
-bool guard_start(const char *dir, const struct ulid *instance)
+int guard_start(const char *dir, const struct ulid *instance)
 {
     int ends[2];
     pid_t runner = getpid();
 
-    if (pipe2(ends, O_CLOEXEC) != 0)
-        return false;
+    if (pipe2(ends, O_CLOEXEC | O_NONBLOCK) != 0)
+        return -1;
     pid_t child = spawn_fork(/* death_signal= */ 0);
 
     if (child == 0) {
@@ -79,5 +117,10 @@ bool guard_start(const char *dir, const struct ulid *instance)
     if (error != 0)
         close(ends[1]);
     errno = error;
-    return error == 0;
+    return error == 0 ? ends[1] : -1;
+}
+
+bool guard_set_expiry(int guard, kith_time until_us)
+{
+    return write(guard, &until_us, sizeof until_us) == (ssize_t)sizeof until_us;
 }

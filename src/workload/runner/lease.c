@@ -2,9 +2,13 @@
 #include "core/wire/effect.h"
 #include "lib/base/arena.h"
 #include "lib/os/clock.h"
+#include "workload/runner/guard.h"
 #include "workload/runtime/rundir.h"
 #include <sys/timerfd.h>
 #include <unistd.h>
+
+#define RELAY_POLL      (1 * KITH_SEC)
+#define RELAY_POLL_LATE (100 * KITH_MS) /* near the expiry, and after it */
 
 /* Setting the timer also clears its previous expiration. */
 static bool set_timer(struct run_lease_watch *l, kith_time until_us)
@@ -23,7 +27,7 @@ static bool schedule_unlimited_poll(struct run_lease_watch *l)
 
 bool run_lease_begin(struct run_lease_watch *l, kith_time until_us)
 {
-    *l = (struct run_lease_watch){.fd = -1};
+    *l = (struct run_lease_watch){.fd = -1, .relayed_us = until_us};
     if (until_us == 0)
         return true;
     l->fd = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC | TFD_NONBLOCK);
@@ -69,4 +73,18 @@ enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir
     l->expired = true;
     set_timer(l, now_us + KITH_SEC); /* repeat until all processes are gone */
     return RUN_LEASE_KILL;
+}
+
+bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard)
+{
+    kith_time written_us = read_expiry(dir), now_us = clock_boot_us();
+
+    if (written_us)
+        l->relayed_us = written_us;
+    l->unlimited = l->relayed_us == LEASE_UNLIMITED;
+    l->expired = l->relayed_us <= now_us;
+    set_timer(l, now_us + (l->unlimited                              ? RUN_LEASE_POLL
+                           : l->relayed_us - now_us > 2 * RELAY_POLL ? RELAY_POLL
+                                                                     : RELAY_POLL_LATE));
+    return guard_set_expiry(guard, l->relayed_us);
 }

@@ -6,6 +6,9 @@
  * passed. So it needs no daemon to stop the instance: a daemon that was killed, hangs or is partitioned renews nothing.
  * The instance then gets its stop signal, and is killed after its grace period.
  *
+ * With run_intent.lease_freezes, kith-run instead passes each expiry on to its guard (guard.h). The instance is then
+ * only frozen, and continues under the next lease.
+ *
  * It uses the clock that advances while the host is suspended, so a lease that ran out meanwhile expires immediately on
  * resume.
  */
@@ -20,6 +23,7 @@ struct run_lease_watch {
     kith_time until_us; /* when the timer fires */
     bool expired;
     bool unlimited;
+    kith_time relayed_us; /* the last known expiry, for run_lease_relay() */
 };
 
 enum run_lease_action { RUN_LEASE_NO_ACTION, RUN_LEASE_EXPIRED, RUN_LEASE_KILL };
@@ -30,5 +34,8 @@ bool run_lease_begin(struct run_lease_watch *l, kith_time until_us);
 /* Call when fd is readable. */
 enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir,
                                       kith_time grace_us);
+/* Instead of run_lease_check(); also call it when a process has started. Returns false if the guard is gone, and
+ * run_lease_check() has to take over. */
+bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard);
 
 #endif

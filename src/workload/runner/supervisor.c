@@ -40,7 +40,7 @@ struct run {
     struct run_intent intent;
     struct output output;
     struct output_pipes pipes; /* of a process that has just started */
-    int signal_fd, memory_fd;
+    int signal_fd, memory_fd, guard_fd;
     struct confined confined;
     struct container_run container;
     struct stopper stopper; /* for the first process and its descendants */
@@ -194,10 +194,27 @@ static void on_signals(struct run *r)
     }
 }
 
+static void relay_lease(struct run *r)
+{
+    bool was_expired = r->lease.expired;
+
+    if (!r->intent.lease_freezes)
+        return;
+    r->intent.lease_freezes = run_lease_relay(&r->lease, r->dir, r->guard_fd);
+    if (r->lease.expired != was_expired)
+        output_write_note(&r->output, "lease",
+                          was_expired ? "renewed: the service continues"
+                                      : "expired: the service is frozen");
+}
+
 static void on_lease(struct run *r)
 {
     int signal = r->intent.stop.signal > 0 ? r->intent.stop.signal : SIGTERM;
     kith_time grace_us = r->intent.stop.grace_ms * KITH_MS;
+    if (r->intent.lease_freezes) {
+        relay_lease(r);
+        return;
+    }
     if (r->intent.lease_grace_ms)
         grace_us = kith_time_min(grace_us, r->intent.lease_grace_ms * KITH_MS);
     switch (run_lease_check(&r->lease, r->dir, grace_us)) {
@@ -247,6 +264,10 @@ static void supervise_children(struct run *r)
             isolation_remount(&r->isolation);
         output_process(&r->output);
     }
+    if (r->intent.lease_freezes) { /* runc must be able to work in the cgroup */
+        r->lease.expired = r->lease.relayed_us <= clock_boot_us();
+        (void)guard_set_expiry(r->guard_fd, KITH_NEVER);
+    }
     output_drain(&r->output);
 }
 
@@ -282,6 +303,7 @@ static int run_before_start(struct run *r, char *why, size_t why_size)
         return rc;
     kith_time until_us = clock_now_us() + hook->timeout_ms * KITH_MS;
     r->stopper.kill_us = until_us;
+    relay_lease(r);
     write_state(r); /* for a kithd that starts meanwhile */
     supervise_children(r);
     r->intent.before_stop.argv_n = before_stop_n;
@@ -348,7 +370,7 @@ static int start_instance(struct run *r, char *why, size_t why_size)
         snprintf(why, why_size, "cannot write output into %s: %s", r->dir, strerror(errno));
         return CHILD_HOST_ERROR;
     }
-    if (r->intent.lease_us != 0 && !guard_start(r->dir, &r->intent.instance)) {
+    if (r->intent.lease_us != 0 && (r->guard_fd = guard_start(r->dir, &r->intent.instance)) < 0) {
         snprintf(why, why_size, "cannot start kith-guard: %s", strerror(errno));
         return CHILD_HOST_ERROR;
     }
@@ -385,6 +407,8 @@ static int start_instance(struct run *r, char *why, size_t why_size)
         rc = files_install(&r->files, &r->intent, why, why_size);
     if (in_container)
         return start_container(r, why, why_size);
+    if (r->intent.lease_freezes) /* without the group, an expiry kills the process */
+        (void)confine_make_unified(&r->confined, ulid_text(&r->intent.instance).s);
     if (rc == 0)
         rc = run_before_start(r, why, why_size);
     if (rc != 0)
@@ -418,6 +442,8 @@ int supervisor_run(const char *dir)
     /* `notify_parent` means that kithd accepts the start report before the file `state` exists. */
     bool reported = rc == 0 && r.intent.notify_parent;
     r.started_ms = clock_wall_us() / KITH_MS;
+    if (rc == 0)
+        relay_lease(&r);
     if (reported)
         report_started(&r);
     if (rc == 0 && write_state(&r) != 0) {

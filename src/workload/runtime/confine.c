@@ -415,6 +415,36 @@ int confine_enter(const struct confined *c)
     return c->unified[0] != '\0' && write_control(c->unified, "cgroup.procs", "0") != 0;
 }
 
+/* Returns whether that has reached a process. */
+static bool freeze_group(const char *parent, const char *name, bool frozen)
+{
+    char dir[PATH_MAX + 32], events[64];
+
+    snprintf(dir, sizeof dir, "%s/%s", parent, name);
+    read_control(events, sizeof events, dir, "cgroup.events");
+    return events[0] != '\0' && write_control(dir, "cgroup.freeze", frozen ? "1" : "0") == 0 &&
+           strstr(events, "populated 1") != NULL;
+}
+
+bool confine_freeze(const char *name, bool frozen)
+{
+    struct cgroup_mount mounts[CGROUP_MOUNTS_MAX];
+    unsigned n = cgroup_find_mounts("", mounts);
+    bool done = false;
+
+    for (unsigned i = 0; i < n; i++) {
+        char parent[PATH_MAX];
+
+        if (!mounts[i].v2)
+            continue;
+        find_parent_v2(parent, "", &mounts[i]);
+        done |= freeze_group(parent, name, frozen);
+        find_parent_v1(parent, "", &mounts[i]); /* where runc puts it in hybrid mode */
+        done |= freeze_group(parent, name, frozen);
+    }
+    return done;
+}
+
 bool confine_was_oom_killed(const struct confined *c)
 {
     static const char counter[] = "oom_kill ";

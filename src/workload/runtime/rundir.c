@@ -21,6 +21,24 @@ bool rundir_path(char out[RUNDIR_PATH_MAX], const char *dir, const char *name, c
     return len > 0 && len < RUNDIR_PATH_MAX;
 }
 
+int rundir_swap(const char *dir, const char *file, struct bytes content)
+{
+    char path[RUNDIR_PATH_MAX], spare[RUNDIR_PATH_MAX + 8];
+    if (!rundir_path(path, dir, file, NULL)) {
+        errno = ENAMETOOLONG;
+        return 1;
+    }
+    snprintf(spare, sizeof spare, "%s.new", path);
+    int fd = open(spare, O_WRONLY | O_CREAT | O_CLOEXEC | O_NOFOLLOW, 0600);
+    if (fd < 0)
+        return 1;
+    int rc = file_write_all(fd, content) != 0 || (lseek(fd, 0, SEEK_END) != (off_t)content.len &&
+                                                  ftruncate(fd, (off_t)content.len) != 0);
+    close(fd);
+    return rc != 0 || (renameat2(AT_FDCWD, spare, AT_FDCWD, path, RENAME_EXCHANGE) != 0 &&
+                       rename(spare, path) != 0);
+}
+
 int rundir_sync(const char *dir)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
@@ -124,8 +142,8 @@ int rundir_lock(const char *dir)
 
 void rundir_clean(const char *dir)
 {
-    static const char *const files[] = {"intent", "state", "exit",   "told",
-                                        "files",  "lease", "passwd", "group"};
+    static const char *const files[] = {"intent", "state",     "exit",   "told", "files",
+                                        "lease",  "lease.new", "passwd", "group"};
     char path[RUNDIR_PATH_MAX];
     for (size_t i = 0; i < sizeof files / sizeof *files; i++)
         if (rundir_path(path, dir, files[i], NULL))

@@ -64,6 +64,9 @@ bool rundir_make(const char *dir, mode_t mode);
 /* Atomically replaces `file` in `dir`. With `sync`, it is durable on return. Returns 0, or 1 with errno. */
 int rundir_write(const char *dir, const char *file, struct bytes content, bool sync);
 
+/* Like rundir_write() without `sync`, for a small file that changes often. It alternates between two files, so that a
+ * full disk does not stop it. */
+int rundir_swap(const char *dir, const char *file, struct bytes content);
 /* Makes a directory's entries durable. Returns 0, or 1 with errno. */
 int rundir_sync(const char *dir);
 

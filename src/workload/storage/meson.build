@@ -13,6 +13,7 @@ kith_storage = static_library(
         'pool_mirror.c',
         'pool_older.c',
         'pool_plain.c',
+        'pool_probe.c',
         'pool_rsync.c',
         'pool_set.c',
         'pool_snapshots.c',

@@ -6,6 +6,7 @@
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_convert.h"
 #include "workload/storage/pool_older.h"
+#include "workload/storage/pool_probe.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/pool_transfer.h"
 #include "workload/storage/pool_verify.h"
@@ -77,6 +78,20 @@ static bool link_volume(struct pool_set *s, const struct ulid *volume)
     return lineage_install(draft, path, volume, &found, &job->why) == 0;
 }
 
+/* Lists the newest complete snapshots first. */
+static uint32_t list_snapshots(struct pool_set *s, const struct ulid **ret)
+{
+    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
+    struct ulid *ids = arena_array(&s->job->mem, all.count + 1, sizeof(*ids));
+    uint32_t n = 0;
+
+    for (size_t i = all.count; i-- > 0 && n < COPY_SNAPSHOT_ANCESTORS_MAX_ITEMS;)
+        n += ulid_parse(&ids[n], bytes_str(all.items[i].name)) == 0 &&
+             access(pool_set_snapshot_path(s, &ids[n]), F_OK) == 0;
+    *ret = ids;
+    return n;
+}
+
 static bool open_set(struct pool_set *s)
 {
     const struct pool_order *order = s->order;
@@ -105,6 +120,10 @@ static bool open_set(struct pool_set *s)
         if (!link_volume(s, &order->volumes[k]))
             return false;
     }
+    const struct ulid *snapshots;
+
+    if (list_snapshots(s, &snapshots))
+        s->result.newest = snapshots[0];
     return pool_set_prune_generations(s);
 }
 
@@ -141,12 +160,15 @@ static bool take_snapshot(struct pool_set *s)
             "copies and snapshots omit a btrfs subvolume inside the volume: replace it with a directory");
     s->pool.writers_stopped = order->snapshot.final || !ulid_is_zero(&order->snapshot.move);
     s->result.snapshot = order->snapshot;
-    return pool_set_prune_generations(s) && pool_set_reserve(s, 0) &&
-           backup_job_mkdir(s->job, pool_set_path(s, "snap")) &&
-           backup_job_mkdir(s->job,
-                            pool_set_path(s, "snap/%s", ulid_text(&order->snapshot.id).s)) &&
-           (access(snapshot, F_OK) == 0 ||
-            pool_subvolume_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
+    bool taken =
+        pool_set_prune_generations(s) && pool_set_reserve(s, 0) &&
+        backup_job_mkdir(s->job, pool_set_path(s, "snap")) &&
+        backup_job_mkdir(s->job, pool_set_path(s, "snap/%s", ulid_text(&order->snapshot.id).s)) &&
+        (access(snapshot, F_OK) == 0 ||
+         pool_subvolume_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
+
+    s->result.snapshot.ancestors_n = list_snapshots(s, &s->result.snapshot.ancestors);
+    return taken;
 }
 
 /* ---- deleting ---- */
@@ -227,6 +249,7 @@ static const struct {
     [POOL_TASK_CLAIM] = {pool_claim_directory, RUNS},
     [POOL_TASK_VERIFY] = {pool_verify_snapshot, FAILS},
     [POOL_TASK_SHRINK] = {shrink_pool, SUCCEEDS},
+    [POOL_TASK_PROBE] = {pool_probe_run, RUNS},
 };
 
 static bool run_task(struct pool_set *s)

@@ -132,13 +132,25 @@ static bool receive_stream(struct pool_set *s, const char *incoming)
     return backup_job_fail(job, "%s", subprocess_reason(&receive, &job->mem));
 }
 
+/* As a generation, it is retained like the data of a previous home. A previous home has them already. */
+static bool retain_diverged(struct pool_set *s)
+{
+    const struct copy_snapshot *copy = &s->order->diverged;
+    const char *snapshot = pool_set_snapshot_path(s, &copy->id);
+    const char *retained = pool_set_live_path(s, &copy->id);
+
+    return access(snapshot, F_OK) != 0 || access(retained, F_OK) == 0 ||
+           access(pool_set_live_path(s, &copy->generation), F_OK) == 0 ||
+           pool_subvolume_snapshot(&s->pool, snapshot, retained, /* read_only= */ false);
+}
+
 static bool receive_snapshot(struct pool_set *s)
 {
     struct backup_job *job = s->job;
     const char *incoming = pool_set_path(s, "incoming");
     const char *path = pool_set_path(s, "snap/%s", ulid_text(&s->order->snapshot.id).s);
 
-    if (!pool_transfer_discard(s) || !pool_set_reserve(s, 0) ||
+    if (!pool_transfer_discard(s) || !pool_set_reserve(s, 0) || !retain_diverged(s) ||
         !backup_job_mkdir(job, pool_set_path(s, "snap")) || !backup_job_mkdir(job, incoming))
         return false;
     if (receive_stream(s, incoming) && backup_job_sync(job, incoming) &&

@@ -15,7 +15,7 @@ from backup_lab import Backups  # noqa: E402
 from cluster import Failed, expect, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402
 
-COPIES = {"copies": 1, "every": "1s"}
+COPIES = {"copies": 1, "every": "1s", "lease": "12s"}  # a killed daemon has to be back within the lease
 ODD_FILES = """mkdir odd; cd odd; head -c 30M /dev/urandom > large; ln large hard; ln -s /etc/shadow soft; mkfifo pipe
     truncate -s 1G sparse; echo x > 'line
 break'; chown 123:456 large; chmod 4750 large; python3 -c 'import os; os.setxattr("large", "user.k", b"v")'; touch -d 2001-02-03 sparse"""

@@ -61,6 +61,7 @@ def wait(world: World, seconds: str) -> None:
 def repair(world: World) -> None:
     """Ends all faults, and waits until the cluster has converged."""
     for server in world.servers:
+        server.resume_disk()
         if server.faults & {"fail-disk", "missing-disk"}:
             server.power_off(sync=True)
         if not server.init:
@@ -150,6 +151,12 @@ def fail_disk(world: World, where: str) -> None:
     server.fail_disk(server.mounted[-1])
 
 
+@step("disk", SERVERS, lasts=True)
+def hang_disk(world: World, where: str) -> None:
+    server = break_server(world, where, "hang-disk")
+    server.hang_disk(server.mounted[-1])
+
+
 @step("disk", ("db", "worker", "standby"), lasts=True)
 def missing_disk(world: World, where: str) -> None:
     """The server boots without the disk that has the data of its services."""
@@ -176,6 +183,10 @@ def revert_disk(world: World, where: str) -> None:
     server.revert_disks()
     server.power_on()
     start(world, [server])
+    if world.project.copies == "manual":
+        for _ in range(6):
+            if await_service(world, 10):
+                follow_remedies(world)
 
 
 @step("hosts", SERVERS, may_overlap=False)

@@ -72,6 +72,14 @@ bool copy_is_in_history(const struct volume *v, const struct copy_snapshot *snap
             ulid_is_zero(&snapshot->move));
 }
 
+bool copy_has_diverged(const struct volume *v, const struct copy_snapshot *copy,
+                       const struct copy_snapshot *next)
+{
+    if (ulid_equal(&copy->generation, &next->generation))
+        return next->ancestors_n && !contains_id(next->ancestors, next->ancestors_n, &copy->id);
+    return !copy_is_in_history(v, copy) && ulid_compare(&copy->id, &v->pool.base) > 0;
+}
+
 struct copy_row copy_row_clamped(const struct state *state, const struct ulid *node,
                                  const struct volume *v, struct arena *mem)
 {
@@ -133,6 +141,8 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
             all.max_loss_ms = own->max_loss_ms;
         if (own->count > all.count)
             all.count = own->count;
+        if (own->lease_ms > all.lease_ms)
+            all.lease_ms = own->lease_ms;
         all.manual = all.manual || own->manual;
     }
     return all;

@@ -44,6 +44,9 @@ bool copy_is_complete(const struct volumes *all, const struct volume *first,
 /* Returns whether the snapshot belongs to the history of the current generation. A previous home may take snapshots
  * long after a failover. */
 bool copy_is_in_history(const struct volume *v, const struct copy_snapshot *snapshot);
+/* Returns whether `copy` may have writes that `next`, a snapshot of the current generation, does not descend from. */
+bool copy_has_diverged(const struct volume *v, const struct copy_snapshot *copy,
+                       const struct copy_snapshot *next);
 /* Like copy_row_of(), but caps the time of a snapshot outside that history at the start of the current generation. */
 struct copy_row copy_row_clamped(const struct state *state, const struct ulid *node,
                                  const struct volume *v, struct arena *mem);

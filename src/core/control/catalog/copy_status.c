@@ -4,12 +4,65 @@
 #include "core/control/catalog/versions.h"
 #include "core/wire/text.h"
 
+const char *copy_status_find_disk_fault(const struct catalog *c, const struct volume *v,
+                                        const struct ulid *node, struct arena *mem)
+{
+    if (stalled_nodes_has(&c->stalled_nodes, c->members, node))
+        return "its disk has failed, is full or hangs";
+    if (!volume_is_pooled(v) || !node_is_alive(c, node))
+        return NULL;
+    struct bytes fault = copy_row_of(c->state, node, &v->pool.set, mem).fault;
+
+    return fault.len ? arena_str(mem, fault) : NULL;
+}
+
+const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    struct history_gap gap = copy_row_of(c->state, &v->home, &v->pool.set, &mem).gap;
+    const struct ulid *found = NULL;
+
+    for (uint32_t k = 0; !found && k < v->pool.standbys_n; k++) {
+        struct copy_snapshot copy =
+            copy_row_of(c->state, &v->pool.standbys[k], &v->pool.set, &mem).snapshot;
+
+        if (ulid_equal(&copy.generation, &v->pool.generation) &&
+            ulid_compare(&copy.id, &gap.after) > 0 && ulid_compare(&copy.id, &gap.before) < 0)
+            found = &v->pool.standbys[k];
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
+const char *copy_status_find_home_fault(const struct catalog *c, const struct volume *v,
+                                        struct arena *mem)
+{
+    const struct ulid *ahead =
+        volume_is_pooled(v) && node_is_alive(c, &v->home) ? copy_status_find_ahead(c, v) : NULL;
+
+    if (ahead)
+        return arena_printf(mem,
+                            "its data went back in time, and are older than the copy on " BYTES_FMT,
+                            BYTES_ARG(node_display_name(c, ahead)));
+    return copy_status_find_disk_fault(c, v, &v->home, mem);
+}
+
+bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    bool failed = !node_is_alive(c, &v->home) || copy_status_find_home_fault(c, v, &mem);
+
+    arena_deinit(&mem);
+    return failed;
+}
+
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node)
 {
     struct arena mem = {0};
     struct copy_row row = copy_row_of(t->state, node, &v->pool.set, &mem);
     bool can_serve = copy_is_standby(v, node) && node_is_alive(c, node) &&
+                     !copy_status_find_disk_fault(c, v, node, &mem) &&
                      copy_is_complete(&c->volumes, v, &row.snapshot);
 
     /* A host that is listed as a leftover is about to delete its link to the volume. */
@@ -35,8 +88,11 @@ static bool is_newer(const struct volume *v, const struct copy_snapshot *a,
 
 static bool is_better(const struct volume *v, const struct copy_row *a, const struct copy_row *b)
 {
-    return copy_is_damaged(a) == copy_is_damaged(b) ? is_newer(v, &a->snapshot, &b->snapshot)
-                                                    : copy_is_damaged(b);
+    if (copy_is_damaged(a) != copy_is_damaged(b))
+        return copy_is_damaged(b);
+    if (ulid_equal(&a->snapshot.id, &b->snapshot.id))
+        return b->unfit && !a->unfit;
+    return is_newer(v, &a->snapshot, &b->snapshot);
 }
 
 bool copy_status_find_best(const struct catalog *c, const struct turn *t, const struct volume *v,
@@ -74,6 +130,25 @@ static const struct volume *find_uncopied_volume(const struct catalog *c, const 
     return NULL;
 }
 
+/* For how long the home may have accepted writes that the copy lacks. Its outage does not count. */
+static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
+                                 const struct volume *v, const struct copy_row *home,
+                                 const struct copy_snapshot *copy)
+{
+    const struct observed_lease *lease = copy_lease_of(c, &v->home);
+    int64_t until_ms = t->wall_us / KITH_MS, reopened_ms = ulid_ms(&home->gap.before);
+
+    if (copy_status_find_ahead(c, v) && ulid_compare(&copy->id, &home->gap.after) > 0)
+        return home->snapshot.time_ms > reopened_ms
+                   ? (uint64_t)(home->snapshot.time_ms - reopened_ms)
+                   : 0;
+    if (v->pool.fencing == VOLUME_FENCING_ON && lease &&
+        lease->row.expires_ms >= home->snapshot.time_ms && lease->row.expires_ms > copy->time_ms &&
+        lease->row.expires_ms < until_ms)
+        until_ms = lease->row.expires_ms;
+    return copy_age_ms(copy, until_ms);
+}
+
 /* Returns a deficiency of the copies themselves, which applies to automatic and manual failover alike, or NULL. */
 static const char *find_copy_defect(const struct catalog *c, const struct turn *t,
                                     const struct volume *v, struct ulid *ret, struct arena *mem)
@@ -92,10 +167,15 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
 
     if (copy_is_damaged(&best))
         return "every copy on a live host is damaged";
-    if (age_ms > v->pool.policy.max_loss_ms)
+    /* A promoted host that could not open its copy has added nothing to it. */
+    bool has_never_served = home.fault.len && ulid_is_zero(&home.gap.before) &&
+                            ulid_equal(&home.snapshot.id, &v->pool.base) &&
+                            ulid_equal(&copy.generation, &home.snapshot.generation);
+
+    if (estimate_loss_ms(c, t, v, &home, &copy) > v->pool.policy.max_loss_ms)
         return arena_printf(mem, "the newest copy is %llu s old, more than max_loss",
                             (unsigned long long)(age_ms / 1000));
-    if (!copy_is_in_history(v, &copy))
+    if (!copy_is_in_history(v, &copy) && !has_never_served)
         return "the newest copy is from before the last failover";
     if (copy_is_before_restore(&home, &copy))
         return "no standby has the restored data yet";
@@ -197,6 +277,7 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
         struct copy_row row = copy_row_clamped(t->state, node, v, mem);
+        const char *fault = copy_status_find_disk_fault(c, v, node, mem);
         bool has_copy = copy_has_volume(&row.snapshot, &v->id);
 
         copies[info->copies_n++] = (struct copy_info){
@@ -207,7 +288,9 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
             .verified_ms = row.check.error.len ? 0 : row.check.time_ms,
             .verifying =
                 !ulid_equal(&row.check.request, &v->pool.verify) && !copy_needs_repair(&row),
-            .error = row.error.len ? row.error : row.check.error};
+            .error = fault           ? bytes_str(fault)
+                     : row.error.len ? row.error
+                                     : row.check.error};
     }
 }
 
@@ -267,23 +350,44 @@ static const char *find_standby_problem(const struct volume_info *info, const st
     return good < info->copies_wanted ? why : NULL;
 }
 
+static const char *describe_failover(const struct catalog *c, const struct turn *t,
+                                     const struct volume *v, struct arena *mem)
+{
+    struct ulid best;
+    const char *why = copy_status_why_no_failover(c, t, v, &best, mem);
+
+    if (!why && !quorum_has_majority(quorum_of(c)))
+        why = "there is no majority of the voters";
+    if (!why)
+        return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
+                            BYTES_ARG(node_name(c, &best)));
+    if (!copy_status_find_best(c, t, v, &best))
+        return arena_printf(mem, "no automatic failover: %s", why);
+    return arena_printf(mem, "no automatic failover: %s; see `kith volume promote " BYTES_FMT "`",
+                        why, BYTES_ARG(v->name));
+}
+
 static const char *find_problem(const struct volume_info *info, const struct catalog *c,
                                 const struct turn *t, const struct volume *v, struct arena *mem)
 {
     struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
-    const char *why;
+    const char *why = copy_status_find_home_fault(c, v, mem);
     struct ulid best;
 
-    if (!node_is_alive(c, &v->home)) {
-        why = copy_status_why_no_failover(c, t, v, &best, mem);
-        if (!why && !quorum_has_majority(quorum_of(c)))
-            why = "there is no majority of the voters";
-        if (!why)
-            return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
-                                BYTES_ARG(node_name(c, &best)));
-        return arena_printf(mem, "no automatic failover: %s%s", why,
-                            copy_status_find_best(c, t, v, &best) ? "; see `kith volume promote`"
-                                                                  : "");
+    if (node_is_restarting(c, &v->home))
+        return "it is not copied until the daemon of its host is back";
+    if (!node_is_alive(c, &v->home))
+        return describe_failover(c, t, v, mem);
+    if (why) {
+        why = arena_printf(mem, BYTES_FMT ": %s; %s", BYTES_ARG(info->host), why,
+                           describe_failover(c, t, v, mem));
+        return !copy_status_find_ahead(c, v)
+                   ? why
+                   : arena_printf(
+                         mem,
+                         "%s. To continue with the older data, run `kith volume promote " BYTES_FMT
+                         " " BYTES_FMT "`",
+                         why, BYTES_ARG(v->name), BYTES_ARG(info->host));
     }
     if (error.len)
         return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->host), BYTES_ARG(error));
@@ -313,6 +417,10 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
         describe_fallback(info, c, t, v, mem);
         problem = find_problem(info, c, t, v, mem);
     }
+    const char *fault = info->failover.len ? NULL : copy_status_find_home_fault(c, v, mem);
+
+    if (fault)
+        problem = arena_printf(mem, BYTES_FMT ": %s", BYTES_ARG(info->host), fault);
     if (problem)
         info->problem = wire_text_sanitize(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
 }

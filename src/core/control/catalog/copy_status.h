@@ -6,7 +6,17 @@
 #include "core/control/catalog/copy_rows.h"
 #include "core/state/turn.h"
 
-/* Returns whether `node` is a live standby with a copy of the whole set. */
+/* Returns why the live host `node` cannot write to the volume, in `mem`, or NULL. */
+const char *copy_status_find_disk_fault(const struct catalog *c, const struct volume *v,
+                                        const struct ulid *node, struct arena *mem);
+/* Returns a standby whose copy shows that the home's data went back in time, or NULL. */
+const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct volume *v);
+/* Returns why a live home cannot serve the volume, for either of these reasons, or NULL. */
+const char *copy_status_find_home_fault(const struct catalog *c, const struct volume *v,
+                                        struct arena *mem);
+/* Whether the home is down, or has such a fault. */
+bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v);
+/* Returns whether `node` is a live standby with a working disk and a copy of the whole set. */
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node);
 /* Finds the standby with the newest copy among those that can serve. Returns false if there is none. */

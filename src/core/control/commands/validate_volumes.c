@@ -102,6 +102,8 @@ static bool validate_standbys(const struct service_spec *spec, struct buf *why)
         copies->max_loss_ms < copies->interval_ms + COPIES_FAILOVER_MS)
         buf_printf(why, "data.every is 1 s to 24 h, and data.max_loss is at least %u s more",
                    COPIES_FAILOVER_MS / 1000);
+    else if (copies->lease_ms && copies->lease_ms < COPIES_LEASE_MIN_MS)
+        buf_printf(why, "data.lease is at least %u s", COPIES_LEASE_MIN_MS / 1000);
     else if (host_mount.len)
         buf_printf(
             why,

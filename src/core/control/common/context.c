@@ -11,6 +11,7 @@
 void context_deinit(struct context *c)
 {
     buf_deinit(&c->pool_access.open_generations);
+    buf_deinit(&c->pool_access.withdrawn_generations);
     keys_wipe(&c->host_key_pair, sizeof(c->host_key_pair));
     rolebook_deinit(&c->rolebook);
     drains_deinit(&c->drains);

@@ -10,7 +10,12 @@ struct pool_access { /* A zeroed struct allows nothing. */
     struct buf open_generations;
     /* Expiry of the write lease, on the clock of turn.boot_us; 0 if this daemon has had none. */
     kith_time lease_until_us;
+    kith_time fresh_until_us; /* an instance may start until then */
+    bool has_grace;           /* other hosts wait FENCING_GRACE after the expiry */
     uint64_t fencing_token;
+    /* Like open_generations: those that must not be written to (storage/copy_health.h). */
+    struct buf withdrawn_generations;
+    bool handover_ended; /* on a leaving host: no volume is being moved away any more */
 };
 
 #endif

@@ -40,6 +40,7 @@ static void adopt_running(struct local_instances *locals, struct context *c, str
                           const struct instance_row *row)
 {
     i->phase = PHASE_UP;
+    i->lease.freezes = found->lease_freezes;
     i->pid = found->pid;
     i->started_ms = found->started_ms;
     local_instance_set_ports(i, found->ports, found->ports_n);

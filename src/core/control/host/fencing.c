@@ -1,9 +1,12 @@
 #include "core/control/host/fencing.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/host/lease.h"
 
 #include <string.h>
+
+#define EXPIRED 1 /* for kith-run, where 0 means that no lease is needed */
 
 static const struct volume *find_pooled_volume(const struct context *c, const struct mount_spec *m)
 {
@@ -21,18 +24,23 @@ bool fencing_applies(const struct context *c, const struct local_instance *i)
     return false;
 }
 
-bool fencing_is_pool_open(const struct context *c, const struct volume *v)
+static bool has_generation(const struct buf *generations, const struct volume *v)
 {
-    const struct ulid *generation = &v->pool.generation;
-
-    if (!volume_is_pooled(v))
-        return true;
-    for (size_t at = 0; at < c->pool_access.open_generations.len; at += sizeof(generation->b)) {
-        if (memcmp(c->pool_access.open_generations.data + at, generation->b,
-                   sizeof(generation->b)) == 0)
+    for (size_t at = 0; at < generations->len; at += sizeof(struct ulid)) {
+        if (memcmp(generations->data + at, v->pool.generation.b, sizeof(struct ulid)) == 0)
             return true;
     }
     return false;
+}
+
+bool fencing_is_pool_open(const struct context *c, const struct volume *v)
+{
+    return !volume_is_pooled(v) || has_generation(&c->pool_access.open_generations, v);
+}
+
+static bool is_withdrawn(const struct context *c, const struct volume *v)
+{
+    return has_generation(&c->pool_access.withdrawn_generations, v);
 }
 
 static bool needs_write_lease(const struct volume *v)
@@ -40,35 +48,87 @@ static bool needs_write_lease(const struct volume *v)
     return volume_is_pooled(v) && v->pool.fencing != VOLUME_FENCING_OFF;
 }
 
-/* Returns when this host's write lease for the volume expires; 0 if it has no valid lease. */
+/* For the next process of the instance. */
+static bool will_freeze(const struct context *c, const struct local_instance *i)
+{
+    struct arena mem = {0};
+    bool can = !lease_is_needed(i);
+
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = find_pooled_volume(c, m);
+
+        can &= !v || !copy_row_of(c->catalog.state, &c->self, &v->pool.set, &mem).fallback.len;
+    }
+    arena_deinit(&mem);
+    return can;
+}
+
+static const struct volume *find_leased_volume(const struct context *c,
+                                               const struct local_instance *i)
+{
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, c->catalog.volumes.pooled_n ? i->spec : NULL) {
+        const struct volume *v = find_pooled_volume(c, m);
+
+        if (v && (needs_write_lease(v) || (v->pool.policy.count && !v->pool.policy.manual)))
+            return v;
+    }
+    return NULL;
+}
+
+bool fencing_needs_grace(const struct context *c, const struct local_instance *i)
+{
+    bool has_process = i->phase != PHASE_IDLE && i->phase != PHASE_CHECKING_PORTS;
+
+    return (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING) &&
+           find_leased_volume(c, i) && !(has_process ? i->lease.freezes : will_freeze(c, i));
+}
+
+bool fencing_awaits_handover(const struct context *c, const struct local_instance *i)
+{
+    const struct volume *v = c->pool_access.handover_ended ? NULL : find_leased_volume(c, i);
+
+    return v && (i->phase == PHASE_UP || volume_is_moving(v));
+}
+
+/* Returns when this host's write lease for the volume expires; 0 if that is not known. */
 static kith_time volume_expiry_us(const struct context *c, const struct volume *v)
 {
     if (!ulid_equal(&v->home, &c->self))
-        return 0;
+        return needs_write_lease(v) ? EXPIRED : 0;
+    if (is_withdrawn(c, v))
+        return EXPIRED;
     if (!needs_write_lease(v))
         return LEASE_UNLIMITED;
-    return c->pool_access.fencing_token <= v->pool.term ? c->pool_access.lease_until_us : 0;
+    return c->pool_access.fencing_token <= v->pool.term ? c->pool_access.lease_until_us : EXPIRED;
 }
 
 const char *fencing_wait_reason(const struct context *c, const struct turn *t,
-                                const struct volume *v)
+                                const struct local_instance *i, const struct volume *v)
 {
+    if (is_withdrawn(c, v))
+        return ", which this host cannot serve; `kith volumes` shows why";
     if (!fencing_is_pool_open(c, v))
         return ", whose pool is being opened; if that fails, `kith volumes` shows why";
     if (needs_write_lease(v) &&
-        volume_expiry_us(c, v) - t->boot_us < LEASE_TERM - LEASE_REQUEST_MAX_AGE)
+        (t->boot_us >= kith_time_min(volume_expiry_us(c, v), c->pool_access.fresh_until_us) ||
+         !(c->pool_access.has_grace || will_freeze(c, i))))
         return ", which needs a lease from a majority of the voters";
     return NULL;
 }
 
-bool fencing_must_stop(const struct context *c, const struct turn *t, const struct volume *v)
+/* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
+static bool awaits_first_lease(const struct context *c, const struct turn *t)
 {
-    if (!needs_write_lease(v))
+    return !c->pool_access.lease_until_us && t->now_us < c->started_us + LEASE_TERM;
+}
+
+bool fencing_must_stop(const struct context *c, const struct turn *t,
+                       const struct local_instance *i, const struct volume *v)
+{
+    if (!volume_is_pooled(v) || (i->phase != PHASE_STARTING && i->lease.freezes))
         return false;
-    /* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
-    if (!c->pool_access.lease_until_us && t->now_us < c->started_us + LEASE_TERM)
-        return false;
-    return t->boot_us >= volume_expiry_us(c, v) - LEASE_STOP_MARGIN;
+    return is_withdrawn(c, v) ||
+           (!awaits_first_lease(c, t) && t->boot_us >= volume_expiry_us(c, v) - LEASE_STOP_MARGIN);
 }
 
 /* Returns the earliest expiry of the instance's leases; 0 if one is unknown. */
@@ -90,25 +150,51 @@ void fencing_prepare_start(const struct context *c, struct local_instance *i)
     bool applies = fencing_applies(c, i);
 
     i->launch.lease_us = lease_is_needed(i) ? i->lease.until_us : 0;
-    i->launch.lease_grace_ms = applies ? FENCING_GRACE / KITH_MS : 0;
+    i->lease.frozen = false;
+    i->launch.lease_freezes = i->lease.freezes = applies && will_freeze(c, i);
+    i->launch.lease_grace_ms =
+        applies ? (i->lease.freezes ? FENCING_SHORT_GRACE : FENCING_GRACE) / KITH_MS : 0;
     if (applies) /* a lease lost during the port check gives a time in the past */
-        i->launch.lease_us = instance_expiry_us(c, i) ? instance_expiry_us(c, i) : 1;
+        i->launch.lease_us = instance_expiry_us(c, i) ? instance_expiry_us(c, i) : EXPIRED;
     i->lease.sent_until_us = i->launch.lease_us;
     i->lease.sent_while_running = false;
 }
 
-void fencing_reconcile(const struct context *c, struct turn *t, struct local_instance *i,
+static void set_frozen(struct context *c, struct turn *t, struct local_instance *i, bool frozen)
+{
+    const struct volume *v = find_leased_volume(c, i);
+
+    /* It will never be thawed, so a grace period is of no use. */
+    if (frozen && i->phase == PHASE_ENDING && !i->killed && v && !ulid_equal(&v->home, &c->self))
+        i->kill_us = t->now_us;
+    if (frozen == i->lease.frozen || i->phase != PHASE_UP)
+        return;
+    i->lease.frozen = frozen;
+    local_instance_set_reason(
+        i,
+        !frozen ? "continues after it was frozen"
+        : !v || is_withdrawn(c, v)
+            ? "frozen: this host cannot serve its volume; `kith volumes` shows why"
+            : "frozen: its host's lease has expired, and a majority of the voters must renew it");
+    health_probes_pause(i, i->paused, t->now_us); /* discards the checks in flight */
+    health_probes_update_state(c, t, i);
+}
+
+void fencing_reconcile(struct context *c, struct turn *t, struct local_instance *i,
                        kith_time *at_us)
 {
     if (i->phase == PHASE_IDLE || i->phase == PHASE_CHECKING_PORTS || !fencing_applies(c, i))
         return;
     kith_time until_us = instance_expiry_us(c, i);
+    kith_time left_us = until_us - (i->lease.freezes ? 0 : LEASE_STOP_MARGIN) - t->boot_us;
     bool running = i->phase != PHASE_STARTING;
 
-    if (!c->pool_access.lease_until_us && t->now_us < c->started_us + LEASE_TERM)
+    if (awaits_first_lease(c, t))
         *at_us = kith_time_min(*at_us, c->started_us + LEASE_TERM);
-    if (until_us != LEASE_UNLIMITED && t->boot_us < until_us - LEASE_STOP_MARGIN)
-        *at_us = kith_time_min(*at_us, t->now_us + until_us - LEASE_STOP_MARGIN - t->boot_us);
+    if (until_us != LEASE_UNLIMITED && left_us > 0)
+        *at_us = kith_time_min(*at_us, t->now_us + left_us);
+    if (i->lease.freezes && (until_us || (i->phase == PHASE_UP && !awaits_first_lease(c, t))))
+        set_frozen(c, t, i, left_us <= 0);
     if (!until_us || (until_us == i->lease.sent_until_us && running == i->lease.sent_while_running))
         return;
     i->lease.sent_until_us = until_us;

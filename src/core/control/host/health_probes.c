@@ -45,7 +45,7 @@ static bool awaits_dependency(const struct local_instance *i)
 
 static enum instance_state compute_state(const struct local_instance *i)
 {
-    if (is_ready(i))
+    if (is_ready(i) && !i->lease.frozen)
         return awaits_dependency(i) || i->flap.damped ? INSTANCE_STATE_UNHEALTHY
                                                       : INSTANCE_STATE_RUNNING;
     return i->state == INSTANCE_STATE_STARTING ? INSTANCE_STATE_STARTING : INSTANCE_STATE_UNHEALTHY;
@@ -355,7 +355,8 @@ bool health_probes_on_result(struct context *c, struct turn *t, struct local_ins
     const struct health_tracker *h = e->number & LIVENESS_FLAG ? &i->liveness : &i->health;
     struct event_checked result = *e;
 
-    if (i->phase != PHASE_UP || i->paused || !h->in_flight || h->check_number != e->number)
+    if (i->phase != PHASE_UP || i->paused || i->lease.frozen || !h->in_flight ||
+        h->check_number != e->number)
         return false;
     result.text = get_public_output(e->text);
     if (h == &i->health) {
@@ -423,7 +424,7 @@ static void start_check_if_due(struct context *c, struct turn *t, struct local_i
 
 void health_probes_tick(struct context *c, struct turn *t, struct local_instance *i)
 {
-    if (i->paused)
+    if (i->paused || i->lease.frozen)
         return;
     if (has_readiness_check(i))
         start_check_if_due(c, t, i, &i->health, &i->spec->check);
@@ -443,7 +444,7 @@ kith_time health_probes_deadline(const struct local_instance *i)
 {
     kith_time at_us = get_liveness_spec(i) ? health_deadline(&i->liveness) : KITH_NEVER;
 
-    if (i->paused)
+    if (i->paused || i->lease.frozen)
         return KITH_NEVER;
     if (listen_wait_is_active(&i->listening))
         at_us = kith_time_min(at_us, i->listening.next_us);

@@ -74,7 +74,7 @@ static enum instance_goal decide_goal(const struct context *c, const struct turn
         *ret_why = "the cluster is stopping";
         return GOAL_STOP_IN_ORDER;
     }
-    if (c->leaving) {
+    if (c->leaving && !fencing_awaits_handover(c, i)) {
         *ret_why = "its host is leaving";
         if (!can_hand_over(c, s, i, t->now_us))
             return GOAL_STOP_IN_ORDER;
@@ -496,7 +496,8 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
 /* `needs_replacement` asks the coordinator to place a replacement before this instance stops. */
 static void update_replacement_request(struct context *c, struct turn *t, struct local_instance *i)
 {
-    bool leaving = (c->leaving && !c->halting) || slot_handover_is_leaving(c, i);
+    bool leaving = (c->leaving && !c->halting && !fencing_awaits_handover(c, i)) ||
+                   slot_handover_is_leaving(c, i);
 
     if (i->needs_replacement == leaving || i->scheduled_run_ms ||
         (leaving && !file_watch_allows_leaving(c, t, i)))

@@ -91,6 +91,8 @@ enum lease_step { LEASE_IDLE, LEASE_ACQUIRING, LEASE_RENEWING, LEASE_RELEASING }
 struct lease {               /* zeroed: no lease */
     kith_time sent_until_us; /* the expiry that fencing.h last sent to kith-run */
     bool sent_while_running; /* kith-run was running then, so it has certainly received it */
+    bool freezes;            /* as run_intent.lease_freezes */
+    bool frozen;
     enum lease_step step;
     struct lease_row request; /* the requested row; number 0: not requested */
     struct ulid name_id;      /* leases_name_id() of the service's name */

@@ -71,7 +71,7 @@ static bool is_blocked_by_move(const struct local_instances *locals, const struc
 {
     if (v->state != VOLUME_STATE_STOPPING)
         return v->state == VOLUME_STATE_STOPPED;
-    return (i->scheduled_run_ms && i->phase == PHASE_IDLE) ||
+    return v->urgent || (i->scheduled_run_ms && i->phase == PHASE_IDLE) ||
            !has_unfinished_run(locals, c, &v->move);
 }
 
@@ -129,7 +129,7 @@ const char *volume_mounts_stop_reason(const struct local_instances *locals, cons
             return "its volume moves to another host";
         if (v->state == VOLUME_STATE_SWITCHING)
             return "its volume moves into or out of the pool";
-        if (fencing_must_stop(c, t, v))
+        if (fencing_must_stop(c, t, i, v))
             return "its host's lease has expired: a majority of the voters must renew it";
     }
     return NULL;
@@ -164,7 +164,7 @@ static const char *pool_wait_reason(const struct context *c, const struct turn *
 {
     if (volume_awaits_pool(&c->catalog, i->spec, v))
         return " to move into the pool";
-    return fencing_wait_reason(c, t, v);
+    return fencing_wait_reason(c, t, i, v);
 }
 
 bool volume_mounts_are_ready(const struct context *c, const struct turn *t,

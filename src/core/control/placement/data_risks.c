@@ -180,6 +180,8 @@ struct failover_prediction data_risks_predict_failover(const struct catalog *c,
     prediction.obstacle = copy_status_why_no_failover(c, t, &after, &prediction.standby, mem);
     if (!prediction.obstacle && !keeps_majority(c, lost, lost_n))
         prediction.obstacle = "no majority of the voters would be left";
+    if (!prediction.obstacle && copy_row_of(t->state, &prediction.standby, &v->pool.set, mem).unfit)
+        prediction.obstacle = "its standby cannot run its services";
     prediction.has_copy = copy_status_find_best(c, t, &after, &prediction.standby);
     prediction.age_ms = prediction.has_copy ? copy_age_on_host(t, v, &prediction.standby, mem) : 0;
     return prediction;

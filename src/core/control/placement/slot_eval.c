@@ -299,6 +299,9 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
     /* Wait, or coordinator and host could swap two slots forever. */
     if (serves_other_slot(c, i, &eval->slot))
         return !is_placement_recent(sched, t, previous);
+    if (i && i->unconfirmed &&
+        has_failed_over(c, eval)) /* a host with a failed disk reports no stop */
+        return true;
     if (node_is_alive(c, &previous->row.node))
         return is_slot_released(sched, t, i, eval) &&
                (eval->slot.len != SLOT_NODE_LEN || i->state == INSTANCE_STATE_REFUSED);

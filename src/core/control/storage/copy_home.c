@@ -1,8 +1,11 @@
 #include "core/control/storage/copy_home.h"
 
+#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/host/fencing.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/storage/copy_health.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
@@ -60,7 +63,9 @@ static void publish_outcome(const struct set_ctx *ctx, const struct task *task)
 
     row.fetching = (struct ulid){0};
     row.unfit = false;
-    row.final_failed = task->kind == TASK_SNAPSHOT_FINAL && task->failures;
+    row.final_failed =
+        task->failures && (task->kind == TASK_SNAPSHOT_FINAL ||
+                           (task->kind == TASK_SNAPSHOT_MOVE && ctx->w->context->leaving));
     pool_ops_write_row(ctx->w, &ctx->first->pool.set, &row);
 }
 
@@ -70,7 +75,8 @@ static enum task_state open_set(const struct set_ctx *ctx)
     struct task *task =
         get_task(ctx, ctx->renamed_dir ? TASK_OPEN_RENAMED : TASK_OPEN, &pool->generation);
 
-    if (task->state == TASK_DONE)
+    copy_health_report(ctx->w, ctx->first, task);
+    if (task->state == TASK_DONE && fencing_is_pool_open(ctx->w->context, ctx->first))
         return TASK_DONE;
     publish_outcome(ctx, task);
     if (pool_ops_is_task_due(ctx->w, task))
@@ -118,8 +124,10 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .keep = keep};
 
-    if (task->kind == TASK_SNAPSHOT_MOVE)
+    if (task->kind == TASK_SNAPSHOT_MOVE) {
         order.snapshot.move = v->move;
+        order.snapshot.final = ctx->w->context->leaving;
+    }
     keep_snapshots_for(ctx, &v->home, keep, &order.keep_n);
     for (uint32_t k = 0; k < v->pool.standbys_n; k++)
         keep_snapshots_for(ctx, &v->pool.standbys[k], keep, &order.keep_n);
@@ -242,7 +250,7 @@ static bool send_final_snapshot(const struct set_ctx *ctx)
 static bool take_snapshots(const struct set_ctx *ctx)
 {
     const struct context *c = ctx->w->context;
-    bool stopping = c->leaving || c->halting;
+    bool stopping = (c->leaving && c->pool_access.handover_ended) || c->halting;
     bool stopped = ctx->first->state == VOLUME_STATE_STOPPED;
 
     if (is_being_restored(ctx))
@@ -293,6 +301,7 @@ static enum standby_health classify_standby(const struct set_ctx *ctx,
                : age_ms < COPY_ABSENT_MAX_AGE / KITH_MS ? STANDBY_ABSENT
                                                         : STANDBY_GONE;
     if (drains_has(&c->drains, node) || row.unfit || row.check.persistent ||
+        copy_status_find_disk_fault(&c->catalog, ctx->first, node, &ctx->w->draft.mem) ||
         (row.error.len && !recent))
         return STANDBY_FAILING;
     return recent && copy_verify_is_trusted(ctx->w, &row) ? STANDBY_CURRENT : STANDBY_USABLE;
@@ -386,7 +395,9 @@ static bool is_lease_enforced(const struct set_ctx *ctx)
     return task->state == TASK_DONE &&
            w->context->pool_access.fencing_token <= ctx->first->pool.term &&
            w->lease->granted_us > task->updated_us &&
-           volume_ctx_check_deadline(w, w->lease->granted_us + LEASE_PROPAGATION);
+           volume_ctx_check_deadline(
+               w, get_task(ctx, TASK_ARMING_TIMER, &ctx->first->pool.generation)->updated_us +
+                      LEASE_PROPAGATION);
 }
 
 /* Automatic failover requires fencing, which goes from OFF to ARMING once this host holds the write lease, and to ON
@@ -400,7 +411,8 @@ static void reconcile_fencing(const struct set_ctx *ctx, struct volume_pool *poo
         (wants_failover || pool->fencing != VOLUME_FENCING_OFF) && write_lease_renew(ctx->w);
     bool lease_enforced = pool->fencing == VOLUME_FENCING_ARMING && is_lease_enforced(ctx);
 
-    if (has_lease && c->pool_access.fencing_token > pool->term)
+    if (has_lease && c->pool_access.fencing_token > pool->term &&
+        !copy_health_is_withdrawn(ctx->w, ctx->first))
         pool->term = c->pool_access.fencing_token;
     if (!wants_failover)
         pool->fencing = VOLUME_FENCING_OFF;
@@ -430,12 +442,15 @@ static void reconcile_pool(const struct set_ctx *ctx)
     struct volume_group group = volumes_group(c, ctx->first->name, &w->draft.mem);
     struct copies_spec policy = copy_policy_of(c, &group);
     struct volume_pool pool = ctx->first->pool;
+    bool has_fault = copy_status_find_home_fault(c, ctx->first, &w->draft.mem) != NULL;
 
     if (copy_policy_needs_pool(&policy))
         pool.policy = policy;
-    pool.promote = (struct ulid){0};
+    if (!has_fault || (!ulid_equal(&pool.promote, &c->self) &&
+                       !copy_status_can_serve(c, w->turn, ctx->first, &pool.promote)))
+        pool.promote = (struct ulid){0};
     reconcile_fencing(ctx, &pool);
-    if (!volume_is_moving(ctx->first) && !w->context->leaving)
+    if (!volume_is_moving(ctx->first) && !w->context->leaving && !has_fault)
         choose_standbys(ctx, &group, &pool);
     /* A step of a move in the same draft has changed the pool already. */
     if (!is_same_pool(&pool, &ctx->first->pool) && !volume_draft_is_edited(&w->draft, ctx->first))
@@ -449,17 +464,14 @@ bool copy_home_reconcile(struct volume_ctx *w)
     const struct volume *v;
     bool must_wait = false;
 
-    VOLUMES_FOREACH (v, w) {
-        if (!volume_is_pooled(v) || !ulid_equal(&v->home, &c->self) ||
-            pool_ops_first_volume(w, v) != v)
-            continue;
+    w->lease->delays_restart = false;
+    HOME_SETS_FOREACH (v, w) {
         struct set_ctx ctx = make_set_ctx(w, v);
-
-        reconcile_pool(&ctx);
         enum task_state opening = open_set(&ctx);
 
+        reconcile_pool(&ctx);
         must_wait |= c->leaving && opening == TASK_RUNNING;
-        if (opening != TASK_DONE)
+        if (opening != TASK_DONE || copy_status_find_ahead(&c->catalog, v))
             continue;
         buf_append(&open_generations, v->pool.generation.b, sizeof(v->pool.generation.b));
         must_wait |= take_snapshots(&ctx);

@@ -3,9 +3,10 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/preflight.h"
-#include "core/control/host/volume_mounts.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_handover.h"
+#include "core/control/storage/copy_health.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
 #include "core/wire/text.h"
@@ -20,13 +21,32 @@ struct task *copy_standby_fetch_task(struct volume_ctx *w, const struct volume *
                      &pool_ops_first_volume(w, v)->move);
 }
 
+/* One failure is not enough, because a rolling update takes more room for a moment. */
+static const char *check_fit(struct volume_ctx *w, const struct volume *first,
+                             const struct volume_group *group)
+{
+    struct task *task =
+        tasks_get(w->tasks, w->turn, TASK_FIT_TIMER, &first->pool.set, &first->pool.generation);
+
+    if (volume_ctx_check_deadline(w, task->updated_us + COPY_FIT_INTERVAL)) {
+        const struct service *s = volume_ctx_find_unplaceable(w, group, &w->context->self);
+
+        task_end(task, w->turn, /* bytes= */ 0, s ? s->row.name : (struct bytes){0});
+        (void)volume_ctx_check_deadline(w, task->updated_us + COPY_FIT_INTERVAL);
+    }
+    if (task->failures < 2)
+        return "";
+    return arena_printf(&w->draft.mem, "it lacks the resources for %s, or breaks its constraints",
+                        buf_cstr(&task->error));
+}
+
 /* Runs preflight checks for the set's services. Returns why one of them could not start on this host, or an empty
  * string. */
 static struct bytes preflight_services(struct volume_ctx *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_group group = volumes_group(c, first->name, &w->draft.mem);
-    const char *why = "";
+    const char *why = check_fit(w, first, &group);
 
     for (uint32_t k = 0; k < group.services_n; k++) {
         const struct service *s = group.services[k];
@@ -47,16 +67,6 @@ static struct bytes preflight_services(struct volume_ctx *w, const struct volume
     return wire_text_sanitize(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
 }
 
-static bool is_set_mounted(const struct volume_ctx *w, const struct volume *first)
-{
-    const struct volume *v;
-    bool used = false;
-
-    COPY_SET_FOREACH(v, w, first)
-    used |= volume_mounts_in_use(w->instances, v->name);
-    return used;
-}
-
 /* Whether this host may have proposed a takeover from its copy. Consensus can commit that proposal as long as the
  * volume table is unchanged, so the copy must not be replaced. */
 static bool is_takeover_pending(const struct volume_ctx *w, const struct volume *first,
@@ -68,6 +78,22 @@ static bool is_takeover_pending(const struct volume_ctx *w, const struct volume 
            (first->pool.fencing != VOLUME_FENCING_OFF &&
             copy_fence_of(&c->catalog, &first->home) > first->pool.term) ||
            (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
+}
+
+/* A home that went back in time announces its old snapshot before it has examined its disk. If it reports no such
+ * fault afterwards, only its clock was set back. */
+static bool may_follow_home(struct volume_ctx *w, const struct volume *first,
+                            const struct copy_snapshot *copy, const struct copy_snapshot *next)
+{
+    if (copy_status_find_ahead(&w->context->catalog, first))
+        return false;
+    if (!ulid_equal(&copy->generation, &next->generation) ||
+        ulid_compare(&next->id, &copy->id) > 0 || !copy_has_diverged(first, copy, next))
+        return true;
+    const struct task *timer =
+        tasks_get(w->tasks, w->turn, TASK_OLDER_TIMER, &first->pool.set, &copy->id);
+
+    return volume_ctx_check_deadline(w, timer->updated_us + COPY_OLDER_WAIT);
 }
 
 static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
@@ -82,6 +108,7 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
                         ulid_equal(&home_snapshot.generation, &pool->generation) &&
                         !ulid_equal(&home_snapshot.id, &row.snapshot.id) &&
                         !is_takeover_pending(w, first, &row.snapshot) &&
+                        may_follow_home(w, first, &row.snapshot, &home_snapshot) &&
                         (task->state == TASK_DONE || pool_ops_is_task_due(w, task));
 
     if (!row.error.len || (row.unfit && !task->run_count))
@@ -93,8 +120,11 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
     pool_ops_write_row(w, &pool->set, &row);
     if (!should_fetch)
         return;
-    struct ulid base = is_set_mounted(w, first) ? (struct ulid){0} : pool->base;
     struct ulid repair = copy_needs_repair(&row) ? row.check.damaged : (struct ulid){0};
+    struct copy_snapshot diverged = copy_has_diverged(first, &row.snapshot, &home_snapshot)
+                                        ? row.snapshot
+                                        : (struct copy_snapshot){0};
+    struct ulid base = pool_ops_is_mounted(w, first) ? (struct ulid){0} : pool->base;
 
     if (home_snapshot.time_ms >
         now_ms) /* the home's clock is ahead; do not understate the copy's age */
@@ -108,6 +138,7 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
                              .keep_n = 1,
                              .repair = repair,
                              .superseded = pool->superseded,
+                             .diverged = diverged,
                              .base = base},
         &first->home);
 }
@@ -143,7 +174,8 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
         next->move = pool.generation;
         next->target = next->previous = next->next_set = next->next_generation = (struct ulid){0};
         next->healthy_before_n = 0;
-        next->moved_back = false;
+        next->moved_back = next->urgent = false;
+        next->attempts_left = COPY_HANDOVER_ATTEMPTS;
         volume_ctx_set_note(w, v,
                             "failed over from " BYTES_FMT " with a copy that was %llu s old%s",
                             BYTES_ARG(old_home), age_s,
@@ -153,16 +185,36 @@ static void promote_standby(struct volume_ctx *w, const struct volume *first)
     volume_draft_close(&w->draft);
 }
 
+/* A failover loses writes, so a home that may be back in a moment gets that time. */
+static bool has_waited_for_home(struct volume_ctx *w, const struct volume *first)
+{
+    const struct catalog *c = &w->context->catalog;
+
+    if (!quorum_has_majority(quorum_of(c)))
+        return false;
+    struct copy_row own = pool_ops_read_row(w, &c->self, &first->pool.set);
+    kith_time since_us =
+        tasks_get(w->tasks, w->turn, TASK_FAILOVER_TIMER, &first->pool.set, &first->pool.generation)
+            ->updated_us;
+
+    if (node_is_alive(c, &first->home))
+        return volume_ctx_check_deadline(w, since_us + COPY_FAULT_WAIT);
+    return copy_age_ms(&own.snapshot, w->turn->wall_us / KITH_MS) <=
+               first->pool.policy.max_loss_ms ||
+           volume_ctx_check_deadline(w, since_us + COPY_OUTAGE_WAIT);
+}
+
 /* Promotes this host if an operator has chosen it, or if it qualifies for automatic failover. */
-static void fail_over_if_home_down(struct volume_ctx *w, const struct volume *first)
+static void fail_over_if_home_failed(struct volume_ctx *w, const struct volume *first)
 {
     const struct context *c = w->context;
     struct ulid new_home = first->pool.promote;
 
-    if (c->leaving || node_is_alive(&c->catalog, &first->home))
+    if (c->leaving || !copy_status_has_home_failed(&c->catalog, first))
         return;
     if (ulid_is_zero(&new_home) &&
-        copy_status_why_no_failover(&c->catalog, w->turn, first, &new_home, &w->draft.mem))
+        (!has_waited_for_home(w, first) ||
+         copy_status_why_no_failover(&c->catalog, w->turn, first, &new_home, &w->draft.mem)))
         return;
     if (ulid_equal(&new_home, &c->self) &&
         copy_status_can_serve(&c->catalog, w->turn, first, &new_home) &&
@@ -271,7 +323,8 @@ void copy_standby_reconcile(struct volume_ctx *w)
             pool_ops_first_volume(w, v) != v)
             continue;
         fetch_snapshot(w, v);
-        fail_over_if_home_down(w, v);
+        copy_health_report(w, v, /* opening= */ NULL);
+        fail_over_if_home_failed(w, v);
     }
     /* A host that lost its state may receive its rows before the volume table. */
     if (w->draft.base->sequence)

@@ -95,7 +95,7 @@ static bool has_fetched(struct volume_ctx *w, const struct volume *first)
 static void verify_copy(struct volume_ctx *w, const struct volume *first, struct copy_row *row)
 {
     const struct volume_pool *pool = &first->pool;
-    bool for_move = first->state == VOLUME_STATE_COPYING &&
+    bool for_move = first->state == VOLUME_STATE_COPYING && !first->urgent &&
                     ulid_equal(&first->target, &w->context->self) &&
                     !ulid_equal(&row->check.move, &first->move);
     struct task *task = tasks_get(w->tasks, w->turn, TASK_VERIFY, &pool->set,

@@ -1,6 +1,7 @@
 #include "core/control/storage/pool_ops.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/host/volume_mounts.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/state/journal.h"
 #include "core/wire/gen/backup.h"
@@ -9,6 +10,16 @@
 const struct volume *pool_ops_first_volume(const struct volume_ctx *w, const struct volume *v)
 {
     return copy_set_first(w->draft.base, &v->pool.set);
+}
+
+bool pool_ops_is_mounted(const struct volume_ctx *w, const struct volume *first)
+{
+    const struct volume *v;
+    bool used = false;
+
+    COPY_SET_FOREACH(v, w, first)
+    used |= volume_mounts_in_use(w->instances, v->name);
+    return used;
 }
 
 void pool_ops_update_set(struct volume_ctx *w, const struct volume *first,
@@ -62,9 +73,10 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     struct buf encoded = {0}, header = {0};
     struct backup_order wrapper = {.task = BACKUP_TASK_POOL, .pool = *order};
 
-    if (order->task == POOL_TASK_VERIFY) /* it runs beside the other tasks of its set */
-        e.workspace =
-            bytes_str(arena_printf(&w->draft.mem, "%s.%s", name.s, ulid_text(&task->key).s));
+    if (order->task == POOL_TASK_VERIFY ||
+        order->task == POOL_TASK_PROBE) /* they run beside the other tasks */
+        e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
+                                             pool_task_name(order->task), ulid_text(&task->key).s));
     list_directories(w, &wrapper.pool);
     backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);

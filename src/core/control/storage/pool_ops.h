@@ -19,6 +19,14 @@
     VOLUMES_FOREACH (v, w)                                                                         \
         if (copy_set_has(first, v))
 
+/* Iterates over the first volumes of the sets whose home is this host. */
+#define HOME_SETS_FOREACH(v, w)                                                                    \
+    VOLUMES_FOREACH (v, w)                                                                         \
+        if (volume_is_pooled(v) && ulid_equal(&(v)->home, &(w)->context->self) &&                  \
+            pool_ops_first_volume(w, v) == (v))
+
+/* Whether a process on this host uses the set. */
+bool pool_ops_is_mounted(const struct volume_ctx *w, const struct volume *first);
 /* The first volume of v's set. */
 const struct volume *pool_ops_first_volume(const struct volume_ctx *w, const struct volume *v);
 /* Sets `pool` in the draft for each volume of the set. */

@@ -3,6 +3,8 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/copy_convert.h"
+#include "core/control/storage/copy_handover.h"
+#include "core/control/storage/copy_health.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_standby.h"
@@ -109,7 +111,9 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     copy_standby_reconcile(&w);
     copy_verify_reconcile(&w);
     copy_convert_reconcile(&w);
-    s->delays_shutdown = copy_home_reconcile(&w);
+    s->delays_shutdown = copy_handover_reconcile(&w);
+    s->delays_shutdown |= copy_home_reconcile(&w);
+    copy_health_reconcile(&w);
     snapshot_home_reconcile(&w, locals);
     snapshot_requests_reconcile(&s->snapshots, &w);
     directory_volumes_reconcile(&w);

@@ -10,6 +10,7 @@
  * The TIMER and MARKER kinds run nothing. A timer's `updated_us` is the start of a delay.
  */
 #include "core/state/turn.h"
+#include "core/wire/gen/copy.h"
 #include "lib/base/buf.h"
 
 enum task_kind {
@@ -35,6 +36,16 @@ enum task_kind {
     TASK_SNAPSHOT_FINAL,
     TASK_RESTORE_MARKER,
     TASK_IDLE_TIMER,
+    TASK_PROBE,
+    TASK_HISTORY_MARKER,
+    TASK_WITHDRAWN_MARKER,
+    TASK_ARMING_TIMER,
+    TASK_FAILOVER_TIMER,
+    TASK_REVOKE_TIMER,
+    TASK_FIT_TIMER,
+    TASK_OLDER_TIMER,
+    TASK_HANDOVER_TIMER,
+    TASK_ATTEMPT_TIMER,
     TASK_FETCH,
     TASK_VERIFY,
     TASK_DROP_SET,
@@ -58,10 +69,11 @@ struct task {
     uint32_t run_count; /* number of finished runs */
     uint32_t failures;  /* consecutive failures */
     uint64_t bytes;
-    struct buf result;    /* result of the last successful run */
-    kith_time began_us;   /* start time; only for pool tasks */
-    struct buf error;     /* error of the last run */
-    kith_time updated_us; /* time of creation, or of the end of the last run */
+    struct buf result;      /* result of the last successful run */
+    kith_time began_us;     /* start time; only for pool tasks */
+    struct buf error;       /* error of the last run */
+    kith_time updated_us;   /* time of creation, or of the end of the last run */
+    struct history_gap gap; /* only for TASK_HISTORY_MARKER */
     /* Only for pool tasks (copy_pause.h): */
     struct buf order, workspace;
     enum task_pause pause;

@@ -101,7 +101,10 @@ bool volume_ctx_is_candidate(struct volume_ctx *w, const struct volume_group *gr
                              const struct ulid *except, const struct ulid *node)
 {
     return !ulid_equal(node, except) && node_is_alive(&w->context->catalog, node) &&
-           !drains_has(&w->context->drains, node) && !volume_ctx_find_unplaceable(w, group, node);
+           !drains_has(&w->context->drains, node) &&
+           !stalled_nodes_has(&w->context->catalog.stalled_nodes, w->context->catalog.members,
+                              node) &&
+           !volume_ctx_find_unplaceable(w, group, node);
 }
 
 static uint32_t count_volumes_on(const struct volume_ctx *w, const struct ulid *node)

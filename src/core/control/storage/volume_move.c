@@ -80,13 +80,13 @@ static bool can_move(struct volume_ctx *w, const struct volume_group *group, con
     return !why->len;
 }
 
-bool volume_move_begin(struct volume_ctx *w, const struct volume *v, const struct ulid *to,
-                       const struct ulid *id, struct buf *why)
+bool volume_move_begin(struct volume_ctx *w, const struct volume *v,
+                       const struct volume_move_plan *plan, struct buf *why)
 {
     struct volume_group group = group_of(w, v);
-    struct ulid target = *to;
+    struct ulid target = plan->to;
 
-    if (ulid_is_zero(to) &&
+    if (ulid_is_zero(&target) &&
         !(copy_status_find_best(&w->context->catalog, w->turn, v, &target) &&
           volume_ctx_is_candidate(w, &group, &v->home, &target)) &&
         !volume_ctx_choose_host(w, &group, &v->home, &target)) {
@@ -104,7 +104,9 @@ bool volume_move_begin(struct volume_ctx *w, const struct volume *v, const struc
         struct volume *next = volume_draft_edit(&w->draft, member);
 
         next->state = VOLUME_STATE_COPYING;
-        next->move = *id;
+        next->move = plan->id;
+        next->urgent = plan->urgent;
+        next->attempts_left = plan->attempts_left;
         next->target = target;
         next->moved_back = false;
         next->note = (struct bytes){0};
@@ -165,7 +167,7 @@ static void drain_volume(struct volume_ctx *w, const struct volume *v)
         return;
     id = turn_ulid(w->turn);
     if (is_pinned_by_host_path(w, v, &why) ||
-        !volume_move_begin(w, v, &(struct ulid){0}, &id, &why)) {
+        !volume_move_begin(w, v, &(struct volume_move_plan){.id = id}, &why)) {
         task_end(retry_timer, w->turn, /* bytes= */ 0, buf_bytes(&why));
         (void)volume_ctx_check_deadline(w, retry_timer->updated_us + VOLUME_DRAIN_POLL);
         volume_ctx_set_note(w, v, NOTE_DRAINED "%s", buf_cstr(&why));
@@ -214,6 +216,10 @@ static void advance_on_source(struct volume_ctx *w, const struct volume *first)
     if (!node_is_alive(c, &first->target) &&
         (first->state != VOLUME_STATE_COPYING || !node_is_restarting(c, &first->target))) {
         volume_move_cancel(w, first, "that host is down");
+        return;
+    }
+    if (copy_status_find_ahead(c, first)) {
+        volume_move_cancel(w, first, "the data went back in time");
         return;
     }
     if (first->state == VOLUME_STATE_STOPPED)
@@ -302,7 +308,7 @@ static void run_live_passes(struct volume_ctx *w, const struct volume *first)
     MOVE_FOREACH (v, w, first) {
         if (volume_is_pooled(v)) {
             all_done &= is_nearly_fetched(w, first, v);
-            all_done &= copy_verify_allows_move(w, v);
+            all_done &= v->urgent || copy_verify_allows_move(w, v);
             continue;
         }
         struct task *task = tasks_get(w->tasks, w->turn, TASK_COPY, &v->id, &v->move);
@@ -315,7 +321,8 @@ static void run_live_passes(struct volume_ctx *w, const struct volume *first)
     }
     if (!all_done)
         return;
-    record_healthy_services(w, first, &group);
+    if (!first->urgent) /* there is no way back */
+        record_healthy_services(w, first, &group);
     set_state(w, first, VOLUME_STATE_STOPPING);
 }
 
@@ -382,7 +389,9 @@ static void advance_on_target(struct volume_ctx *w, const struct volume *first)
         if (volume_has_leftover_on(v, &w->context->self))
             return; /* a copy from an earlier move is still being deleted */
     }
-    if (first->state == VOLUME_STATE_COPYING)
+    if (first->state == VOLUME_STATE_COPYING && w->context->leaving)
+        volume_move_cancel(w, first, "that host is shutting down");
+    else if (first->state == VOLUME_STATE_COPYING)
         run_live_passes(w, first);
     else if (first->state == VOLUME_STATE_STOPPED)
         run_final_pass(w, first);

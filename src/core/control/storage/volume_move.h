@@ -24,10 +24,17 @@
 #define VOLUME_DRAIN_POLL    (5 * KITH_SEC)
 #define VOLUME_DRAIN_RETRY   (30 * KITH_SEC) /* after a move has failed */
 
-/* Drafts the move `id` of a ready volume, and of the volumes in its group that have the same home. If `to` is zero,
- * picks the best host. On failure, returns false and writes the reason to `why`. */
-bool volume_move_begin(struct volume_ctx *w, const struct volume *v, const struct ulid *to,
-                       const struct ulid *id, struct buf *why);
+struct volume_move_plan {
+    struct ulid id;
+    struct ulid to; /* zero: the best host */
+    bool urgent;    /* these two as in struct volume */
+    uint32_t attempts_left;
+};
+
+/* Drafts the move of a ready volume, and of the volumes in its group that have the same home. On failure, returns
+ * false and writes the reason to `why`. */
+bool volume_move_begin(struct volume_ctx *w, const struct volume *v,
+                       const struct volume_move_plan *plan, struct buf *why);
 /* Drafts the cancellation of a move that has not reached `starting`. */
 void volume_move_cancel(struct volume_ctx *w, const struct volume *v, const char *why);
 

@@ -160,8 +160,18 @@ static enum result handle_move(struct volume_ctx *w, struct volume_request *r,
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)),
                             volume_is_pooled(v) ? "with a copy by `kith volume promote`"
                                                 : "without its data by --empty");
-    return volume_move_begin(w, v, host, &r->change.id, &r->response) ? RESULT_PENDING
-                                                                      : RESULT_REJECTED;
+    const char *fault = copy_status_find_home_fault(&w->context->catalog, v, &w->draft.mem);
+
+    if (fault && v->pool.standbys_n)
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT
+                            " cannot send " BYTES_FMT
+                            ": %s. Repair that, or go on with a copy by `kith volume promote`",
+                            BYTES_ARG(host_name(w, &v->home)), BYTES_ARG(v->name), fault);
+    return volume_move_begin(w, v, &(struct volume_move_plan){.id = r->change.id, .to = *host},
+                             &r->response)
+               ? RESULT_PENDING
+               : RESULT_REJECTED;
 }
 
 static enum result handle_promote(struct volume_ctx *w, struct volume_request *r,
@@ -169,21 +179,24 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
 {
     const struct catalog *c = &w->context->catalog;
     struct volume_pool pool = v->pool;
+    bool has_failed = copy_status_has_home_failed(c, v);
+    bool keeps_older_data =
+        ulid_equal(host, &v->home) && node_is_alive(c, host) && copy_status_find_ahead(c, v);
 
-    if (r->was_drafted && node_is_alive(c, &v->home))
+    if (r->was_drafted && !has_failed)
         return set_response(r, RESULT_DONE, BYTES_FMT " is on " BYTES_FMT, BYTES_ARG(v->name),
                             BYTES_ARG(host_name(w, &v->home)));
     if (!volume_is_pooled(v))
         return set_response(r, RESULT_REJECTED, BYTES_FMT " has no standby copies",
                             BYTES_ARG(v->name));
-    if (node_is_alive(c, &v->home))
+    if (!has_failed)
         return set_response(r, RESULT_REJECTED,
                             BYTES_FMT " is on " BYTES_FMT
                                       ", which is up: `kith volume move` loses nothing",
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
     pool.promote = *host;
     if (ulid_is_zero(host) ? !copy_status_find_best(c, w->turn, v, &pool.promote)
-                           : !copy_status_can_serve(c, w->turn, v, host))
+                           : !keeps_older_data && !copy_status_can_serve(c, w->turn, v, host))
         return set_response(
             r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
             ulid_is_zero(host) ? "no live host has a copy" : "that host is down or has no copy",

@@ -2,8 +2,12 @@
 #define KITH_CONTROL_WRITE_LEASE_H
 /*
  * Fencing for volumes with automatic failover: the home (the host with the writable data) may write only while it holds
- * a lease. Each host has one row in table `lease` for all its volumes, with the same timing as a slot's lease
- * (host/lease.h).
+ * a lease. Each host has one row in table `lease` for all its volumes. As with a slot's lease (host/lease.h), the
+ * holder counts from its request, and other hosts from when they first saw the row.
+ *
+ * The holder chooses each term: the longest `data.lease` of its volumes, a slot's term and a grace period while it has
+ * a writer that cannot be frozen, or the announced downtime before a restart of its daemon. kith-run may miss a
+ * renewal, so a shorter one makes the other hosts wait for the remainder of its predecessor.
  *
  * To take over, a standby first revokes the home's expired lease, which raises its fencing number, and then changes the
  * volume's home. Both steps are compare-and-swap decisions of a majority, so they fail if the standby has missed a
@@ -12,16 +16,33 @@
  * The old home can reacquire its lease at any time, with the raised number. It may use a volume only while that number
  * is at most the volume's `term`, so it must first raise the term in the volume table. That change competes with the
  * promotion for the same version of the table, and only one of them takes effect.
+ *
+ * A home gives up single volumes by raising the number itself, after it has raised the terms of those that it keeps.
  */
 #include "core/control/storage/volume_ctx.h"
+
+#define WRITE_LEASE_RESTART_MAX (120 * KITH_SEC)
+/* A stopping daemon waits this long for the lease that covers its restart. */
+#define WRITE_LEASE_RESTART_WAIT (3 * KITH_SEC)
+
+struct lease_timing {
+    kith_time term_us;
+    bool has_grace, covers_restart;
+};
 
 struct write_lease { /* valid when zeroed */
     /* Identifies this daemon run's requests, because timestamps from an earlier boot are meaningless. */
     struct ulid run_id;
-    uint64_t request_seq;      /* sequence number of the last request */
-    kith_time retry_us;        /* when to resend that request */
-    kith_time granted_us;      /* when the lease was last renewed */
-    kith_time revoke_retry_us; /* when to retry revocations */
+    uint64_t request_seq, granted_seq; /* sequence numbers of rows */
+    struct lease_timing requested, granted;
+    kith_time retry_us;   /* when to resend the last request */
+    kith_time granted_us; /* when the lease was last renewed */
+    kith_time
+        fenced_us; /* on the boot clock: by then, writers without a further renewal have stopped */
+    kith_time
+        downtime_us; /* not 0: the daemon is stopping, and is expected back within this time */
+    bool
+        delays_restart; /* the lease does not cover that yet; the caller clears it before each step */
 };
 
 /* Acquires or renews this host's lease, and updates context.pool. Returns whether the host holds a fresh lease. */

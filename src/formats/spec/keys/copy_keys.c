@@ -40,6 +40,8 @@ static const struct schema_key keys[] = {
      .max = (uint64_t)31 * COPIES_EVERY_MAX_MS},
     {"failover", "failover: automatic, or manual", SCHEMA_CUSTOM, FIELD(manual),
      .read = read_failover},
+    {"lease", "lease: 5s", SCHEMA_DURATION_MS, FIELD(lease_ms), .min = COPIES_LEASE_MIN_MS,
+     .max = COPIES_LEASE_MAX_MS},
     {"snapshots", "snapshots: 5", SCHEMA_U32, FIELD(snapshots), .max = SNAPSHOTS_MAX},
     {"state", "state: 1h, without other keys", SCHEMA_CUSTOM, .read = refuse_state},
 };
@@ -48,7 +50,7 @@ const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
 static void read_without_copies(struct schema_context *c, const struct yaml_node *map,
                                 struct copies_spec *copies)
 {
-    static const char *const copy_only_keys[] = {"every", "max_loss", "failover"};
+    static const char *const copy_only_keys[] = {"every", "max_loss", "failover", "lease"};
 
     for (size_t i = 0; i < sizeof(copy_only_keys) / sizeof(*copy_only_keys); i++) {
         if (yaml_get(map, copy_only_keys[i])) {

@@ -18,7 +18,7 @@
 struct commit {
     uint32_t parent, volume;
     kith_time at_us;
-    bool has_child;
+    bool has_child, must_stay;
 };
 
 struct subvolume { /* a zeroed one is unused */
@@ -63,7 +63,7 @@ struct pool_disks {
     struct world *world;
     struct pool_settings settings;
     struct pool_counts counts;
-    struct disk disks[WORLD_NODES_MAX];
+    struct disk disks[WORLD_NODES_MAX], saved;
     struct ulid volumes[VOLUMES_MOST];
     uint32_t heads[VOLUMES_MOST];     /* what the next writer has to find */
     uint64_t decisions[VOLUMES_MOST]; /* the table of volumes by which that was last changed */
@@ -72,6 +72,7 @@ struct pool_disks {
     uint32_t directory; /* among `volumes` */
     struct commit *commits;
     uint32_t commits_n;
+    uint64_t serial;
     struct buf kept_aside; /* of uint32_t: plain directories that made way for a link */
     struct arena mem;
 };
@@ -213,6 +214,11 @@ static bool is_writing(struct node *n, const struct writer *writer)
     return p && p->running && p->pid == writer->pid;
 }
 
+static bool is_committing(struct node *n, const struct writer *writer)
+{
+    return is_writing(n, writer) && !shell_find(n, &writer->instance)->lease.frozen;
+}
+
 static bool has_writer(struct node *n, uint32_t volume)
 {
     EACH(writer, disk_of(n)->writers)
@@ -228,7 +234,7 @@ void pool_disks_commit(struct node *n)
 {
     EACH(writer, disk_of(n)->writers)
     {
-        if (is_writing(n, writer))
+        if (is_committing(n, writer))
             append(n->world->pools, writer->volume, writer->contents);
     }
 }
@@ -281,8 +287,53 @@ void pool_disks_check(struct world *w)
     const struct pool_disks *d = w->pools;
 
     for (uint32_t k = 1; k < d->commits_n && !d->settings.allows_deletion; k++) {
-        if (!d->commits[k].has_child && !is_on_a_disk(d, k))
+        if ((!d->commits[k].has_child || d->commits[k].must_stay) && !is_on_a_disk(d, k))
             world_say(w, "WRONG commit %u is on no disk", k);
+    }
+}
+
+void pool_disks_save(struct world *w, unsigned node)
+{
+    pool_disks_commit(&w->nodes[node]);
+    w->pools->saved = w->pools->disks[node];
+}
+
+void pool_disks_revert(struct world *w, unsigned node)
+{
+    struct pool_disks *d = w->pools;
+
+    memcpy(d->disks[node].subvolumes, d->saved.subvolumes, sizeof(d->saved.subvolumes));
+    for (uint32_t k = 0; k < d->volumes_n; k++) {
+        for (; !is_on_a_disk(d, d->heads[k]); d->heads[k] = d->commits[d->heads[k]].parent)
+            d->commits[d->heads[k]].has_child = true;
+        d->commits[d->heads[k]].must_stay = true;
+    }
+}
+
+static void check_sole_writer(struct node *n, uint32_t volume)
+{
+    struct world *w = n->world;
+
+    for (unsigned k = 0; k < w->nodes_n && !w->pools->settings.allows_two_writers; k++) {
+        EACH(writer, w->pools->disks[k].writers)
+        {
+            if (k != n->index && writer->volume == volume && is_committing(&w->nodes[k], writer))
+                complain(n, "two hosts write to a volume");
+        }
+    }
+}
+
+void pool_disks_thaw(struct node *n)
+{
+    const struct pool_disks *d = n->world->pools;
+
+    EACH(writer, disk_of(n)->writers)
+    {
+        if (!is_committing(n, writer))
+            continue;
+        check_sole_writer(n, writer->volume);
+        if (*writer->contents != d->heads[writer->volume] && !d->settings.allows_two_writers)
+            complain(n, "a writer continues on an outdated volume");
     }
 }
 
@@ -292,10 +343,7 @@ static void add_writer(struct node *n, const struct ulid *instance, uint32_t vol
     uint32_t *contents = resolve(disk_of(n), volume);
     struct writer *writer = disk_of(n)->writers;
 
-    for (unsigned k = 0; k < w->nodes_n && !w->pools->settings.allows_two_writers; k++) {
-        if (k != n->index && has_writer(&w->nodes[k], volume))
-            complain(n, "two hosts write to a volume");
-    }
+    check_sole_writer(n, volume);
     if (!contents) {
         complain(n, "a start on a missing volume");
         return;
@@ -466,8 +514,16 @@ static const char *receive(struct node *n, struct node *from, const struct pool_
         return "the connection was lost";
     if (!sent)
         return "the home has no such snapshot";
-    if (!find(disk_of(n), &sent->id, /* is_snapshot= */ true))
-        (void)add(disk_of(n), &order->set, &sent->id, /* is_snapshot= */ true, sent);
+    if (n->world->pools->settings.faults[from->index])
+        return "the home cannot read the snapshot";
+    if (find(disk_of(n), &sent->id, /* is_snapshot= */ true))
+        return NULL;
+    const struct subvolume *diverged =
+        find(disk_of(n), &order->diverged.id, /* is_snapshot= */ true);
+
+    if (diverged && !find(disk_of(n), &order->diverged.generation, /* is_snapshot= */ false))
+        (void)add(disk_of(n), &order->set, &diverged->id, /* is_snapshot= */ false, diverged);
+    (void)add(disk_of(n), &order->set, &sent->id, /* is_snapshot= */ true, sent);
     return NULL;
 }
 
@@ -625,6 +681,10 @@ static const char *work(struct node *n, struct running_task *task)
 
     if (n->world->pools->settings.failing[n->index] & POOL_TASK_BIT(order->task))
         return "no space left on device";
+    if (order->task == POOL_TASK_PROBE)
+        return NULL;
+    if (n->world->pools->settings.faults[n->index])
+        return "input/output error";
     disk_of(n)->mounted = true;
     pool_disks_commit(n);
     task->needs_pause = has_unpaused_writer(n, task);
@@ -669,17 +729,36 @@ static void add_findings(struct pool_result *result, struct node *n, const struc
     result->sets_n = settings->stray_set != NULL;
 }
 
+static void report_history(struct pool_result *result, struct node *n,
+                           const struct pool_order *order, struct ulid ids[SUBVOLUMES_MOST])
+{
+    EACH(s, disk_of(n)->subvolumes)
+    {
+        if (!s->is_snapshot || s->is_saved || !ulid_equal(&s->set, &order->set))
+            continue;
+        if (ulid_compare(&s->id, &result->newest) > 0)
+            result->newest = s->id;
+        if (order->task == POOL_TASK_SNAPSHOT) {
+            result->snapshot.ancestors = ids;
+            ids[result->snapshot.ancestors_n++] = s->id;
+        }
+    }
+}
+
 static void answer(struct node *n, struct running_task *task, const char *why)
 {
     struct pool_result result = {.since_ms = n->world->now_us / KITH_MS};
     struct pending p = {.kind = PENDING_EVENT, .event.kind = EVENT_DATA_MOVED};
     const struct pool_order *order = &task->order;
     uint32_t pause_ms = n->world->pools->settings.pause_ms[n->index];
-    struct ulid aside[VOLUMES_MOST];
+    struct ulid aside[VOLUMES_MOST], ancestors[SUBVOLUMES_MOST];
     struct buf encoded = {0};
 
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
         result.snapshot = order->snapshot;
+    report_history(&result, n, order, ancestors);
+    if (n->world->pools->settings.faults[n->index])
+        result.fault = bytes_str("its disk fails");
     EACH(s, disk_of(n)->subvolumes)
     result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
                        ulid_equal(&s->set, &order->set) && !ulid_equal(&s->id, &order->generation);
@@ -712,8 +791,9 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         .why = bytes_str(why ? why : ""),
         .result =
             arena_bytes(&n->world->pools->mem, why ? (struct bytes){0} : buf_bytes(&encoded))};
-    world_say(n->world, "pool %s%s%s@%s", pool_task_name(order->task), why ? " failed: " : "",
-              why ? why : "", n->name);
+    if (order->task != POOL_TASK_PROBE)
+        world_say(n->world, "pool %s%s%s@%s", pool_task_name(order->task), why ? " failed: " : "",
+                  why ? why : "", n->name);
     world_later(n->world, n->index, LATENCY, p);
     buf_deinit(&encoded);
     *task = (struct running_task){0};
@@ -730,6 +810,10 @@ static void take_step(struct node *n, uint64_t serial)
     {
         if (task->serial != serial || !is_running(n, task))
             continue;
+        if (n->world->pools->settings.faults[n->index] == DISK_HANGS) {
+            world_timer(n, KITH_SEC, take_step, serial);
+            return;
+        }
         bool killed = n->world->pools->settings.killed[n->index] & POOL_TASK_BIT(task->order.task);
         const char *why = task->step == 0 ? work(n, task) : killed ? "killed by signal 9" : NULL;
 
@@ -749,7 +833,7 @@ unsigned pool_disks_running(const struct world *w, unsigned node)
 
     EACH(task, w->pools->disks[node].tasks)
     {
-        if (is_running(&w->nodes[node], task))
+        if (is_running(&w->nodes[node], task) && task->order.task != POOL_TASK_PROBE)
             all |= POOL_TASK_BIT(task->order.task);
     }
     return all;
@@ -771,7 +855,7 @@ void pool_disks_task(struct node *n, const struct effect_data_backup *e)
         return;
     assert_non_null(task);
     assert_int_equal(backup_order_decode(&order, arena_bytes(&d->mem, e->order), &d->mem, &err), 0);
-    *task = (struct running_task){.serial = ++d->counts.tasks,
+    *task = (struct running_task){.serial = ++d->serial,
                                   .number = e->number,
                                   .boots = n->boots,
                                   .workspace = arena_bytes(&d->mem, e->workspace),
@@ -779,6 +863,7 @@ void pool_disks_task(struct node *n, const struct effect_data_backup *e)
                                   .paused = order.instances,
                                   .paused_n = order.instances_n,
                                   .pauses = order.pause_ms > 0};
+    d->counts.tasks += order.pool.task != POOL_TASK_PROBE;
     d->counts.pauses += task->pauses;
     if (order.task == BACKUP_TASK_SNAPSHOTS) {
         struct snapshot_order *saving = arena_alloc(&d->mem, sizeof(*saving));

@@ -15,21 +15,25 @@
 
 #define POOL_TASK_BIT(task) (1u << (task))
 
+enum disk_fault { DISK_WORKS, DISK_FAILS, DISK_HANGS };
+
 struct pool_settings { /* a test may change these at any time */
     /* Each a set of POOL_TASK_BIT(), by host. */
     unsigned failing[WORLD_NODES_MAX];  /* they change nothing */
     unsigned killed[WORLD_NODES_MAX];   /* they do their work, and are killed before they answer */
     unsigned damaged[WORLD_NODES_MAX];  /* its copy is damaged until so many full transfers */
     uint32_t pause_ms[WORLD_NODES_MAX]; /* not 0: its pool is plain, and a pause takes so long */
-    const struct ulid *stray_set;       /* every pool reports that it has this set */
-    unsigned slowdown;                  /* tasks take so many times longer */
-    kith_time max_loss_us;              /* 0: a failover may lose any amount */
-    bool allows_two_writers;            /* an operator promotes a copy without a lease */
-    bool allows_deletion;               /* an operator removes volumes */
+    /* They affect only tasks. A writer goes on, which is the worst case. */
+    enum disk_fault faults[WORLD_NODES_MAX];
+    const struct ulid *stray_set; /* every pool reports that it has this set */
+    unsigned slowdown;            /* tasks take so many times longer */
+    kith_time max_loss_us;        /* 0: a failover may lose any amount */
+    bool allows_two_writers;      /* an operator promotes a copy without a lease */
+    bool allows_deletion;         /* an operator removes volumes */
 };
 
 struct pool_counts {
-    uint32_t tasks;     /* that were started */
+    uint32_t tasks;     /* that were started, without probes */
     uint32_t pauses;    /* likewise */
     uint32_t failovers; /* of a volume, that lost commits */
     kith_time lost_us;  /* by the last of those */
@@ -46,6 +50,10 @@ struct pool_counts pool_disks_counts(const struct world *w);
 struct pool_usage pool_disks_usage(const struct world *w, unsigned node);
 /* A set of POOL_TASK_BIT(): what runs on that host now. */
 unsigned pool_disks_running(const struct world *w, unsigned node);
+/* A snapshot of the host's virtual disk, and the return to it while the host is off. That destroys the commits which
+ * no other host has. */
+void pool_disks_save(struct world *w, unsigned node);
+void pool_disks_revert(struct world *w, unsigned node);
 /* Says "WRONG" unless every commit is still on some disk. */
 void pool_disks_check(struct world *w);
 
@@ -56,6 +64,8 @@ struct ulid pool_disks_directory(struct node *n, const struct effect_start *e);
 void pool_disks_start(struct node *n, const struct effect_start *e);
 /* Before a process of this host ends. */
 void pool_disks_commit(struct node *n);
+/* After a process of this host was thawed. */
+void pool_disks_thaw(struct node *n);
 /* Before the host loses its processes and mounts. */
 void pool_disks_power_off(struct node *n);
 /* As volume_disks_pass(). */

@@ -187,7 +187,8 @@ static void signal_it(struct node *n, const struct effect_signal *e)
     if (!p)
         return;
     world_say(n->world, "signal %d %s %s@%s", e->signal, p->service, p->slot, n->name);
-    if (e->signal == 1 || (e->signal != 9 && world_traits(n->world, p->service) & TRAIT_DEAF))
+    if (e->signal == 1 ||
+        (e->signal != 9 && (p->lease.frozen || world_traits(n->world, p->service) & TRAIT_DEAF)))
         return;
     shell_exit(n, p, -e->signal);
 }

@@ -40,7 +40,7 @@ struct process {
     bool sick;               /* this very one */
     struct {
         kith_time until_us, written_us, grace_us;
-        bool unlimited, lapsed;
+        bool unlimited, lapsed, freezes, frozen;
     } lease; /* lease_timers.h */
     struct process *next;
 };

@@ -273,7 +273,7 @@ uint32_t world_running_on(struct world *w, unsigned node, const char *service)
     uint32_t count = 0;
 
     for (struct process *p = w->nodes[node].processes; p; p = p->next)
-        count += p->running && (!service || strcmp(p->service, service) == 0);
+        count += p->running && !p->lease.frozen && (!service || strcmp(p->service, service) == 0);
     return count;
 }
 

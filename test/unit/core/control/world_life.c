@@ -94,6 +94,7 @@ static void load_processes(struct node *n, struct event_start *start, struct are
             .pid = p->running ? p->pid : 0,
             .exit_status = p->exit_status,
             .lease_expired = !p->running && p->lease.lapsed,
+            .lease_freezes = p->lease.freezes,
             .started_ms = p->started_ms,
             .ports = p->ports,
             .ports_n = p->ports_n,
@@ -371,6 +372,14 @@ void world_pause(struct world *w, unsigned node, kith_time back_us)
     struct node *n = &w->nodes[node];
     struct turn t = world_begin(n);
 
+    kith_time until_us = w->now_us + control_prepare_restart(n->control, back_us);
+
+    if (w->now_us < until_us) {
+        world_finish(n, &t);
+        while (w->now_us < until_us && !control_is_idle(n->control))
+            world_pass(w, LATENCY);
+        t = world_begin(n);
+    }
     write_member(n, /* left= */ false, back_us);
     world_finish(n, &t);
     world_pass(w, 2 * LATENCY);

@@ -171,10 +171,10 @@ static void test_a_standby_takes_over_and_the_home_returns_as_a_standby(void **s
     cluster_power_off(s.w, s.home);
     world_pass(s.w, 5 * KITH_SEC);
     assert_problem(s.w, s.third, "takes over when the lease");
-    world_until(s.w, runs_on(&s, s.standby), FAILOVER - 5 * KITH_SEC);
+    world_until(s.w, runs_on(&s, s.standby), 2 * KITH_SEC);
     print_message("failover after %lld ms\n", (long long)((s.w->now_us - off_us) / KITH_MS));
     assert_in_range(pool_disks_counts(s.w).lost_us, 0, CLUSTER_EVERY + KITH_SEC);
-    assert_int_equal(world_events(s.w, s.third, "volume", "with a copy that was 2"), 1);
+    assert_int_equal(world_events(s.w, s.third, "volume", "with a copy that was 1"), 1);
     world_pass(s.w, 5 * KITH_SEC);
     world_restart(s.w, s.home);
     world_pass(s.w, KITH_MIN);
@@ -249,7 +249,13 @@ static void test_a_restart_of_the_daemon_does_not_stop_the_writer(void **state)
 {
     (void)state;
     struct story s = begin();
+    struct service_spec spec = cluster_spec(s.w, "db", "a", 1, /* manual= */ false);
+    struct copies_spec policy = *spec.copies;
 
+    policy.lease_ms = 12000;
+    spec.copies = &policy;
+    world_apply(s.w, 0, &spec, 1);
+    world_pass(s.w, 5 * KITH_SEC);
     for (kith_time away_us = 0; away_us <= 8 * KITH_SEC; away_us += 2 * KITH_SEC) {
         world_crash(s.w, s.home);
         world_pass(s.w, away_us);
@@ -316,7 +322,7 @@ static void test_only_an_operator_promotes_a_copy_that_is_too_old(void **state)
     cluster_power_off(s.w, s.home);
     world_pass(s.w, 5 * KITH_MIN);
     assert_int_equal(world_running(s.w, "db"), 0);
-    assert_problem(s.w, s.third, "more than max_loss; see `kith volume promote`");
+    assert_problem(s.w, s.third, "more than max_loss; see `kith volume promote aa`");
     assert_false(change(&s, s.third, VOLUME_ACTION_PROMOTE, s.w->nodes[s.third].name));
     assert_true(world_refused(s.w, "has no copy"));
     assert_true(change(&s, s.third, VOLUME_ACTION_PROMOTE, ""));
@@ -394,6 +400,254 @@ static void test_a_copy_that_lacks_a_volume_is_not_promoted(void **state)
     }
 }
 
+/* ---- short leases ---- */
+
+static void test_a_writer_without_a_majority_is_frozen_and_not_restarted(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    cluster_isolate(s.w, s.home);
+    world_pass(s.w, 3 * KITH_SEC);
+    cluster_heal(s.w);
+    world_pass(s.w, FAILOVER);
+    assert_true(runs_on(&s, s.home));
+    for (unsigned k = 0; k < 3; k++)
+        cluster_isolate(s.w, k);
+    world_pass(s.w, FAILOVER);
+    assert_int_equal(world_running(s.w, "db"), 0);
+    assert_int_equal(service_count_healthy(&s.w->nodes[s.home].control->context.catalog,
+                                           world_service(s.w, s.home, "db")),
+                     0);
+    cluster_heal(s.w);
+    world_pass(s.w, FAILOVER);
+    assert_true(runs_on(&s, s.home));
+    assert_int_equal(service_count_healthy(&s.w->nodes[s.third].control->context.catalog,
+                                           world_service(s.w, s.third, "db")),
+                     1);
+    assert_int_equal(count_logged(&s, "end db"), 0);
+    cluster_free(s.w);
+}
+
+static void test_a_planned_restart_freezes_nothing_and_its_lease_is_honoured(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    world_trait(s.w, "db", TRAIT_DEAF);
+    world_pause(s.w, s.home, KITH_MIN);
+    world_pass(s.w, 30 * KITH_SEC);
+    world_restart(s.w, s.home);
+    world_pass(s.w, 5 * KITH_SEC);
+    assert_int_equal(count_logged(&s, "freeze db") + count_logged(&s, "end db"), 0);
+    assert_problem(s.w, s.third, "");
+    world_crash(s.w, s.home);
+    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    cluster_free(s.w);
+}
+
+static void test_a_daemon_that_stays_away_loses_no_commit(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    world_pause(s.w, s.home, KITH_MIN);
+    world_pass(s.w, 5 * KITH_MIN);
+    assert_int_equal(world_running(s.w, "db"), 0);
+    world_restart(s.w, s.home);
+    world_until(s.w, runs_on(&s, s.home), FAILOVER);
+    assert_int_equal(count_logged(&s, "end db"), 0);
+    cluster_free(s.w);
+}
+
+static void test_a_writer_that_cannot_be_frozen_gets_its_grace(void **state)
+{
+    (void)state;
+    struct story s = begin();
+    struct service_spec spec = cluster_spec(s.w, "db", "a", 1, /* manual= */ false);
+
+    spec.partition = PARTITION_QUORUM;
+    spec.stop.grace_ms = 5000;
+    world_apply(s.w, 0, &spec, 1);
+    world_pass(s.w, 20 * KITH_SEC);
+    assert_true(runs_on(&s, s.home));
+    world_trait(s.w, "db", TRAIT_DEAF);
+    world_crash(s.w, s.home);
+    world_pass(s.w, 14 * KITH_SEC);
+    assert_int_equal(cluster_index(s.w, &cluster_volume(s.w, s.third, "aa")->home), s.home);
+    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    cluster_free(s.w);
+}
+
+static void test_after_a_blackout_the_home_gets_time_to_return(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    for (unsigned k = 0; k < 3; k++)
+        cluster_power_off(s.w, k);
+    world_pass(s.w, 10 * KITH_MIN);
+    world_restart(s.w, s.standby);
+    world_restart(s.w, s.third);
+    world_pass(s.w, 50 * KITH_SEC);
+    assert_int_equal(world_running(s.w, "db"), 0);
+    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    cluster_free(s.w);
+}
+
+/* ---- faults of disks ---- */
+
+static void test_a_failed_or_hung_disk_causes_a_failover(void **state)
+{
+    (void)state;
+    for (enum disk_fault fault = DISK_FAILS; fault <= DISK_HANGS; fault++) {
+        struct story s = begin();
+
+        world_trait(s.w, "db", TRAIT_DEAF);
+        pool_disks_settings(s.w)->faults[s.home] = fault;
+        world_until(s.w, strstr(problem(s.w, s.third), "its disk"), 15 * KITH_SEC);
+        world_until(s.w, runs_on(&s, s.standby), 11 * KITH_SEC);
+        world_pass(s.w, FAILOVER);
+        assert_int_equal(cluster_index(s.w, cluster_volume(s.w, s.third, "aa")->pool.standbys),
+                         s.third);
+        cluster_free(s.w);
+    }
+}
+
+static void test_a_disk_that_recovers_in_time_keeps_its_writer(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    pool_disks_settings(s.w)->faults[s.home] = DISK_HANGS;
+    world_until(s.w, count_logged(&s, "freeze db"), FAILOVER);
+    world_pass(s.w, 8 * KITH_SEC);
+    pool_disks_settings(s.w)->faults[s.home] = DISK_WORKS;
+    world_pass(s.w, FAILOVER);
+    assert_true(runs_on(&s, s.home));
+    assert_int_equal(count_logged(&s, "end db"), 0);
+    assert_problem(s.w, s.third, "");
+    cluster_free(s.w);
+}
+
+static void test_with_manual_failover_an_operator_leaves_a_failed_disk(void **state)
+{
+    (void)state;
+    struct story s = begin_with(3, "a", 1, /* manual= */ true);
+
+    pool_disks_settings(s.w)->faults[s.home] = DISK_FAILS;
+    world_pass(s.w, 2 * KITH_MIN);
+    assert_true(runs_on(&s, s.home));
+    assert_problem(s.w, s.third, "`kith volume promote aa`");
+    assert_false(change(&s, s.third, VOLUME_ACTION_MOVE, ""));
+    assert_true(change(&s, s.third, VOLUME_ACTION_PROMOTE, ""));
+    world_until(s.w, runs_on(&s, s.standby), 5 * KITH_SEC);
+    cluster_free(s.w);
+}
+
+static void test_a_promoted_copy_that_cannot_be_opened_passes_to_the_next(void **state)
+{
+    (void)state;
+    struct story s = begin_with(4, "a", 2, /* manual= */ false);
+    struct service_spec spec = cluster_spec(s.w, "other", "b", 1, /* manual= */ false);
+
+    cluster_ask(s.w, 0, VOLUME_ACTION_CREATE, "bb", s.w->nodes[s.standby].name);
+    world_pass(s.w, KITH_SEC);
+    world_apply(s.w, 0, &spec, 1);
+    world_pass(s.w, 20 * KITH_SEC);
+    pool_disks_settings(s.w)->failing[s.standby] = POOL_TASK_BIT(POOL_TASK_OPEN);
+    cluster_power_off(s.w, s.home);
+    world_until(s.w, count_logged(&s, "pool open failed"), FAILOVER);
+    world_until(s.w, world_running(s.w, "db"), FAILOVER);
+    assert_int_equal(world_running_on(s.w, s.standby, "other"), 1);
+    assert_int_equal(count_logged(&s, "freeze other") + count_logged(&s, "end other"), 0);
+    cluster_free(s.w);
+}
+
+/* Only the home and the third host have room for the service afterwards. */
+static struct story begin_with_full_standby(void)
+{
+    struct story s = begin();
+    struct service_spec db = cluster_spec(s.w, "db", "a", 1, /* manual= */ false);
+    struct service_spec other = cluster_spec(s.w, "other", "b", 0, /* manual= */ false);
+
+    db.resources.memory_bytes = other.resources.memory_bytes =
+        s.w->nodes[0].control->context.allocatable.memory_bytes / 3 * 2;
+    world_apply(s.w, 0, &db, 1);
+    cluster_ask(s.w, 0, VOLUME_ACTION_CREATE, "bb", s.w->nodes[s.standby].name);
+    world_pass(s.w, 5 * KITH_SEC);
+    world_apply(s.w, 0, &other, 1);
+    world_until(s.w, world_running_on(s.w, s.standby, "other"), 5 * KITH_SEC);
+    return s;
+}
+
+static void test_a_standby_without_room_is_replaced(void **state)
+{
+    (void)state;
+    struct story s = begin_with_full_standby();
+
+    world_pass(s.w, 12 * KITH_SEC);
+    world_shut_down(s.w, s.home);
+    world_until(s.w, runs_on(&s, s.third), KITH_SEC);
+    cluster_free(s.w);
+}
+
+static void test_a_promoted_host_without_room_passes_the_volume_on(void **state)
+{
+    (void)state;
+    struct story s = begin_with_full_standby();
+
+    cluster_power_off(s.w, s.home);
+    world_until(s.w, runs_on(&s, s.third), 15 * KITH_SEC);
+    cluster_free(s.w);
+}
+
+static struct story begin_reverted(bool manual)
+{
+    struct story s = begin_with(3, "a", 1, manual);
+
+    pool_disks_save(s.w, s.home);
+    world_pass(s.w, 3 * CLUSTER_EVERY);
+    cluster_power_off(s.w, s.home);
+    pool_disks_revert(s.w, s.home);
+    world_restart(s.w, s.home);
+    return s;
+}
+
+static void test_a_reverted_home_yields_to_its_newer_standby(void **state)
+{
+    (void)state;
+    struct story s = begin_reverted(/* manual= */ false);
+
+    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    world_pass(s.w, KITH_MIN);
+    assert_problem(s.w, s.third, "");
+    cluster_free(s.w);
+}
+
+static void test_with_manual_failover_an_operator_chooses_between_the_histories(void **state)
+{
+    (void)state;
+    for (int keeps_older = 0; keeps_older <= 1; keeps_older++) {
+        struct story s = begin_reverted(/* manual= */ true);
+        unsigned chosen = keeps_older ? s.home : s.standby;
+
+        world_pass(s.w, KITH_MIN);
+        world_restart(s.w, s.home);
+        world_pass(s.w, KITH_MIN);
+        assert_int_equal(world_running(s.w, "db"), 0);
+        assert_problem(s.w, s.third, "went back in time");
+        pool_disks_settings(s.w)->allows_two_writers =
+            keeps_older; /* and a start on outdated data */
+        assert_true(change(&s, s.third, VOLUME_ACTION_PROMOTE, s.w->nodes[chosen].name));
+        world_until(s.w, runs_on(&s, chosen), 5 * KITH_SEC);
+        world_pass(s.w, KITH_MIN);
+        assert_problem(s.w, s.third, "");
+        assert_int_equal(cluster_info(s.w, s.third, "aa")->retained_on_n, 1);
+        cluster_free(s.w);
+    }
+}
+
 /* ---- two hosts ---- */
 
 static void test_with_two_hosts_a_dead_standby_stops_nothing(void **state)
@@ -456,9 +710,7 @@ static void test_a_shutdown_loses_nothing(void **state)
         world_shut_down(s.w, s.home);
         cluster_power_off(s.w, s.home);
         world_pass(s.w, away_us);
-        assert_true(away_us < FAILOVER || runs_on(&s, s.standby));
-        assert_true(away_us < FAILOVER ||
-                    world_events(s.w, s.third, "volume", "after its services had stopped"));
+        assert_true(runs_on(&s, s.standby));
         world_restart(s.w, s.home);
         world_pass(s.w, KITH_MIN);
         assert_int_equal(world_running(s.w, "db"), 1);
@@ -474,9 +726,13 @@ static void test_a_rebooted_home_takes_no_snapshot_before_it_has_its_lease(void 
     (void)state;
     struct story s = begin();
 
+    cluster_power_off(s.w, s.third); /* which rules a handover out */
+    world_pass(s.w, 2 * CLUSTER_DETECTION);
     world_shut_down(s.w, s.home);
     cluster_power_off(s.w, s.home);
+    world_restart(s.w, s.third);
     world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    assert_true(world_events(s.w, s.third, "volume", "after its services had stopped"));
     cluster_power_off(s.w, s.standby);
     cluster_power_off(s.w, s.third);
     world_restart(s.w, s.home);
@@ -685,7 +941,7 @@ static void test_a_standby_that_cannot_start_the_service_is_replaced(void **stat
 static void test_nothing_starts_on_a_pool_that_cannot_be_opened(void **state)
 {
     (void)state;
-    struct story s = begin();
+    struct story s = begin_with(3, "a", 1, /* manual= */ true);
 
     fail_everywhere(&s, POOL_TASK_BIT(POOL_TASK_OPEN));
     cluster_power_off(s.w, s.home);
@@ -1048,6 +1304,19 @@ int main(void)
         cmocka_unit_test(test_a_standby_that_crashes_in_a_pass_still_has_its_copy),
         cmocka_unit_test(test_the_volumes_of_a_group_fail_over_together),
         cmocka_unit_test(test_a_copy_that_lacks_a_volume_is_not_promoted),
+        cmocka_unit_test(test_a_writer_without_a_majority_is_frozen_and_not_restarted),
+        cmocka_unit_test(test_a_planned_restart_freezes_nothing_and_its_lease_is_honoured),
+        cmocka_unit_test(test_a_daemon_that_stays_away_loses_no_commit),
+        cmocka_unit_test(test_a_writer_that_cannot_be_frozen_gets_its_grace),
+        cmocka_unit_test(test_after_a_blackout_the_home_gets_time_to_return),
+        cmocka_unit_test(test_a_failed_or_hung_disk_causes_a_failover),
+        cmocka_unit_test(test_a_disk_that_recovers_in_time_keeps_its_writer),
+        cmocka_unit_test(test_with_manual_failover_an_operator_leaves_a_failed_disk),
+        cmocka_unit_test(test_a_promoted_copy_that_cannot_be_opened_passes_to_the_next),
+        cmocka_unit_test(test_a_standby_without_room_is_replaced),
+        cmocka_unit_test(test_a_promoted_host_without_room_passes_the_volume_on),
+        cmocka_unit_test(test_a_reverted_home_yields_to_its_newer_standby),
+        cmocka_unit_test(test_with_manual_failover_an_operator_chooses_between_the_histories),
         cmocka_unit_test(test_with_two_hosts_a_dead_standby_stops_nothing),
         cmocka_unit_test(test_with_two_hosts_an_operator_promotes_the_copy),
         cmocka_unit_test(test_a_single_host_says_that_it_has_no_standby),

@@ -12,6 +12,7 @@
 struct run {
     struct world *w;
     struct rng rng;
+    bool has_disk_faults;
     const char *names; /* as for cluster_spec() */
 };
 
@@ -47,6 +48,7 @@ static void heal(struct run *r)
     cluster_heal(r->w);
     for (unsigned k = 0; k < r->w->nodes_n; k++) {
         pool_disks_settings(r->w)->failing[k] = 0;
+        pool_disks_settings(r->w)->faults[k] = DISK_WORKS;
         if (!r->w->nodes[k].up)
             world_restart(r->w, k);
     }
@@ -62,10 +64,47 @@ static unsigned choose_host(struct run *r)
     return draw(r, r->w->nodes_n);
 }
 
+static void disturb_host(struct run *r, unsigned host)
+{
+    struct world *w = r->w;
+    unsigned fault = draw(r, 4);
+
+    world_say(w, "HOST FAULT %u@%s", fault, w->nodes[host].name);
+    if (fault <= 1) {
+        pool_disks_settings(w)->faults[host] = fault ? DISK_HANGS : DISK_FAILS;
+    } else if (fault == 2) {
+        world_pause(w, host, (1 + draw(r, 40)) * KITH_SEC);
+    } else {
+        struct turn t = world_begin(&w->nodes[host]);
+
+        control_leave(w->nodes[host].control, &t);
+        world_finish(&w->nodes[host], &t);
+        for (unsigned left = draw(r, 200); left > 0 && !control_is_idle(w->nodes[host].control);
+             left--)
+            world_pass(w, 100 * KITH_MS);
+        cluster_power_off(w, host);
+    }
+}
+
+static void revert_host(struct run *r)
+{
+    unsigned host = choose_host(r);
+
+    pool_disks_save(r->w, host);
+    world_pass(r->w, (15 + draw(r, 20)) * KITH_SEC);
+    while (pool_disks_running(r->w, 0) | pool_disks_running(r->w, 1) | pool_disks_running(r->w, 2) |
+           pool_disks_running(r->w, r->w->nodes_n - 1))
+        world_pass(r->w, KITH_SEC);
+    world_say(r->w, "REVERT %s", r->w->nodes[host].name);
+    cluster_power_off(r->w, host);
+    pool_disks_revert(r->w, host);
+    world_restart(r->w, host);
+}
+
 static void disturb(struct run *r)
 {
     struct world *w = r->w;
-    unsigned host = choose_host(r), fault = draw(r, 14);
+    unsigned host = choose_host(r), fault = draw(r, r->has_disk_faults ? 19 : 14);
 
     if (!w->nodes[host].up || fault == 0)
         world_restart(w, host);
@@ -84,6 +123,8 @@ static void disturb(struct run *r)
                     w->nodes[draw(r, w->nodes_n)].name);
     else if (fault == 9 && w->nodes[0].up)
         apply(r, draw(r, 3));
+    else if (fault >= 14)
+        disturb_host(r, host);
     else
         heal(r);
 }
@@ -141,10 +182,12 @@ static bool recovers(struct run *r)
     return false;
 }
 
-static uint32_t run_seed(uint64_t seed)
+static uint32_t run_seed(uint64_t seed, bool has_disk_faults)
 {
     static const char *const shapes[] = {"ab", "0", "0a"};
-    struct run r = {.w = cluster_new(3 + (seed % 4 == 0)), .names = shapes[seed % 3]};
+    struct run r = {.w = cluster_new(3 + (seed % 4 == 0)),
+                    .has_disk_faults = has_disk_faults,
+                    .names = shapes[seed % 3]};
 
     rng_seed(&r.rng, seed);
     pool_disks_settings(r.w)->max_loss_us = CLUSTER_MAX_LOSS;
@@ -154,6 +197,8 @@ static uint32_t run_seed(uint64_t seed)
     world_trait(r.w, "db", draw(&r, 2) ? TRAIT_DEAF : 0);
     apply(&r, draw(&r, 8) != 0);
     world_pass(r.w, draw(&r, 4) ? 15 * KITH_SEC : 50 * KITH_MS);
+    if (has_disk_faults && has_recovered(&r) && draw(&r, 4) == 0)
+        revert_host(&r);
     for (unsigned k = 0; k < FAULTS; k++) {
         wait_randomly(&r);
         disturb(&r);
@@ -177,7 +222,7 @@ static void test_a_volume_has_one_writer_and_no_commit_is_deleted(void **state)
     uint64_t first = from ? strtoull(from, NULL, 10) : 1, failovers = 0;
 
     for (uint64_t k = 0; k < (seeds ? strtoull(seeds, NULL, 10) : SEEDS); k++)
-        failovers += run_seed(first + k);
+        failovers += run_seed(first + k, /* has_disk_faults= */ true);
     print_message("%llu failovers of a volume\n", (unsigned long long)failovers);
 }
 
@@ -191,7 +236,7 @@ static void test_rare_seeds(void **state)
     };
 
     for (size_t k = 0; k < sizeof(seeds) / sizeof(*seeds); k++)
-        (void)run_seed(seeds[k]);
+        (void)run_seed(seeds[k], /* has_disk_faults= */ false);
 }
 
 /* The checker itself: without kith-run's timer, a writer outlives the failover. */

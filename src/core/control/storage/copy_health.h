@@ -1,0 +1,29 @@
+#ifndef KITH_CONTROL_COPY_HEALTH_H
+#define KITH_CONTROL_COPY_HEALTH_H
+/*
+ * Ties the right to write to a copy set (catalog/copy_rows.h) to the health of its data.
+ *
+ * The home and the standbys probe their disks, and the home records where the history on its disk ends. Both go into
+ * their copy rows, from which every host derives the same faults (catalog/copy_status.h). A host whose own state cannot
+ * be stored sends no rows, and reports that with its load instead.
+ *
+ * A home with a fault withdraws the set if a standby can take over, or if its data went back in time. It freezes the
+ * writers, and gives up its lease for the set once they are certainly fenced. Its other sets are not interrupted. If
+ * the fault ends before the promotion, the writers continue.
+ */
+#include "core/control/storage/volume_ctx.h"
+
+#define COPY_PROBE_INTERVAL         (4 * KITH_SEC)
+#define COPY_PROBE_STANDBY_INTERVAL (10 * KITH_SEC)
+#define COPY_PROBE_TIMEOUT          (10 * KITH_SEC)
+
+/* Updates this host's row for the set. `opening` is the task that opens it on its home, and NULL on a standby. */
+void copy_health_report(struct volume_ctx *w, const struct volume *first,
+                        const struct task *opening);
+/* For the home. */
+bool copy_health_is_withdrawn(struct volume_ctx *w, const struct volume *first);
+/* Withdraws this host's sets. Also stops counting the instances that hosts with a fault report on volumes which have
+ * failed over: those hosts may be unable to end them, or to say so. */
+void copy_health_reconcile(struct volume_ctx *w);
+
+#endif

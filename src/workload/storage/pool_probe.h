@@ -1,0 +1,10 @@
+#ifndef KITH_BACKUP_POOL_PROBE_H
+#define KITH_BACKUP_POOL_PROBE_H
+/* Tests whether the disk below a copy set accepts writes (core/control/storage/copy_health.h). */
+#include "workload/storage/pool_set.h"
+
+/* A problem of the disk is the result's `fault`, and no failure of the task. While the pool is mounted this takes no
+ * lock, so that another task cannot make the disk appear hung. */
+bool pool_probe_run(struct pool_set *s);
+
+#endif
