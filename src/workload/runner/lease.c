@@ -7,6 +7,8 @@
 #include <sys/timerfd.h>
 #include <unistd.h>
 
+#define START_WAIT      (10 * KITH_SEC)
+#define START_MARGIN    (500 * KITH_MS)
 #define RELAY_POLL      (1 * KITH_SEC)
 #define RELAY_POLL_LATE (100 * KITH_MS) /* near the expiry, and after it */
 
@@ -75,16 +77,40 @@ enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir
     return RUN_LEASE_KILL;
 }
 
-bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard)
+static void reload_expiry(struct run_lease_watch *l, const char *dir)
 {
-    kith_time written_us = read_expiry(dir), now_us = clock_boot_us();
+    kith_time written_us = read_expiry(dir);
 
     if (written_us)
         l->relayed_us = written_us;
+}
+
+bool run_lease_is_ending(const struct run_lease_watch *l)
+{
+    return l->relayed_us - START_MARGIN <= clock_boot_us();
+}
+
+bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard)
+{
+    (void)guard_set_expiry(guard, l->relayed_us); /* before the read, which may hang */
+    reload_expiry(l, dir);
+    kith_time now_us = clock_boot_us();
+
     l->unlimited = l->relayed_us == LEASE_UNLIMITED;
     l->expired = l->relayed_us <= now_us;
     set_timer(l, now_us + (l->unlimited                              ? RUN_LEASE_POLL
                            : l->relayed_us - now_us > 2 * RELAY_POLL ? RELAY_POLL
                                                                      : RELAY_POLL_LATE));
     return guard_set_expiry(guard, l->relayed_us);
+}
+
+bool run_lease_await(struct run_lease_watch *l, const char *dir)
+{
+    for (kith_time waited_us = 0; waited_us < START_WAIT; waited_us += RELAY_POLL_LATE) {
+        reload_expiry(l, dir);
+        if (!run_lease_is_ending(l))
+            return true;
+        usleep(RELAY_POLL_LATE);
+    }
+    return false;
 }

@@ -37,5 +37,9 @@ enum run_lease_action run_lease_check(struct run_lease_watch *l, const char *dir
 /* Instead of run_lease_check(); also call it when a process has started. Returns false if the guard is gone, and
  * run_lease_check() has to take over. */
 bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard);
+/* Whether too little of the relayed lease is left to start a process. */
+bool run_lease_is_ending(const struct run_lease_watch *l);
+/* Waits for a while until that is not so. Returns false if it still is. */
+bool run_lease_await(struct run_lease_watch *l, const char *dir);
 
 #endif

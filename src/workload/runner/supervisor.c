@@ -173,8 +173,12 @@ static void on_kithd_signal(struct run *r, int signal)
         on_config_changed(r);
         return;
     }
-    if (!r->stopper.first_exited && hook_intercept_signal(&r->hook, &r->intent, bundle_of(r),
-                                                          &r->confined, signal, why, sizeof why)) {
+    /* The start of a hook in a frozen cgroup would keep this process from relaying the renewal. */
+    bool may_run_hook =
+        !r->stopper.first_exited && !(r->intent.lease_freezes && run_lease_is_ending(&r->lease));
+
+    if (may_run_hook && hook_intercept_signal(&r->hook, &r->intent, bundle_of(r), &r->confined,
+                                              signal, why, sizeof why)) {
         output_add(&r->output, &r->hook.pipes);
         return;
     }
@@ -286,19 +290,29 @@ static int open_signals(void)
     return signalfd(-1, &set, SFD_CLOEXEC | SFD_NONBLOCK);
 }
 
+/* The lease may have expired while the image was fetched. Returns as child_start(). */
+static int await_lease(struct run *r, char *why, size_t why_size)
+{
+    if (!r->intent.lease_freezes || run_lease_await(&r->lease, r->dir))
+        return 0;
+    snprintf(why, why_size, "its host's lease has expired: a majority of the voters must renew it");
+    return CHILD_HOST_ERROR;
+}
+
 /* Runs before_start to completion. Returns HOOK_FAILED with the exit status in r->status, or as child_start(). */
 static int run_before_start(struct run *r, char *why, size_t why_size)
 {
     const struct hook_spec *hook = &r->intent.before_start;
     uint32_t before_stop_n = r->intent.before_stop.argv_n;
-    if (hook->argv_n == 0)
-        return 0;
+    int rc = await_lease(r, why, why_size);
+    if (rc != 0 || hook->argv_n == 0)
+        return rc;
     struct run_intent intent = hook_make_intent(&r->intent, hook, bundle_of(r), &r->mem);
     r->hook_in_container = bundle_of(r) != NULL;
     r->intent.before_stop.argv_n = 0;       /* before_stop does not apply to this hook */
     const struct confined no_cgroups = {0}; /* the hook itself runs in the container's cgroups */
-    int rc = child_start(&intent, r->hook_in_container ? &no_cgroups : &r->confined,
-                         &r->stopper.first, &r->pipes, why, why_size);
+    rc = child_start(&intent, r->hook_in_container ? &no_cgroups : &r->confined, &r->stopper.first,
+                     &r->pipes, why, why_size);
     if (rc != 0)
         return rc;
     kith_time until_us = clock_now_us() + hook->timeout_ms * KITH_MS;
@@ -311,7 +325,7 @@ static int run_before_start(struct run *r, char *why, size_t why_size)
     bool stop_requested = r->stopper.signal != 0;
     r->stopper = (struct stopper){.stop = r->intent.stop};
     if (r->status == 0 && !stop_requested)
-        return 0;
+        return await_lease(r, why, why_size);
     if (r->status < 0 && clock_now_us() >= until_us)
         snprintf(why, why_size, "before_start was killed: it took longer than %u ms",
                  hook->timeout_ms);

@@ -101,7 +101,7 @@ bool exec_plan_command(const struct exec_plan *p, const struct exec_command *com
     }
     override_variables(&intent, command, mem);
     argv[n++] = arena_printf(mem, "%s", p->kith_run);
-    if (!in_container && intent.network.mark != 0) {
+    if (!in_container && (intent.network.mark != 0 || intent.lease_freezes)) {
         argv[n++] = arena_printf(mem, "join");
         argv[n++] = arena_printf(mem, "%s", id.s);
     }

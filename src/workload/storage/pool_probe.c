@@ -30,6 +30,16 @@ static bool is_fault_of_disk(int error)
     return error == EIO || error == EROFS || error == EUCLEAN || error == EDQUOT;
 }
 
+/* A newer snapshot may have replaced that of the order by now. */
+static bool has_copy(struct pool_set *s)
+{
+    const struct ulid *id = &s->order->snapshot.id;
+    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
+
+    return ulid_is_zero(id) ||
+           (all.count && strcmp(all.items[all.count - 1].name, ulid_text(id).s) >= 0);
+}
+
 bool pool_probe_run(struct pool_set *s)
 {
     struct arena *mem = &s->job->mem;
@@ -46,6 +56,8 @@ bool pool_probe_run(struct pool_set *s)
         fault = "the data are missing from its disk";
     else if (is_fault_of_disk(error))
         fault = arena_printf(mem, "its disk fails: %s", strerror(error));
+    else if (!has_copy(s))
+        fault = "its latest copy is missing from its disk";
     else if (is_full && disk.usable < GROWTH_MIN)
         fault = "its disk is full";
     s->result.fault = wire_text_sanitize(mem, bytes_str(fault), POOL_RESULT_FAULT_MAX);

@@ -120,10 +120,9 @@ static bool open_set(struct pool_set *s)
         if (!link_volume(s, &order->volumes[k]))
             return false;
     }
-    const struct ulid *snapshots;
-
-    if (list_snapshots(s, &snapshots))
-        s->result.newest = snapshots[0];
+    s->result.snapshot.ancestors_n = list_snapshots(s, &s->result.snapshot.ancestors);
+    if (s->result.snapshot.ancestors_n)
+        s->result.newest = s->result.snapshot.ancestors[0];
     return pool_set_prune_generations(s);
 }
 

@@ -1,5 +1,6 @@
 #include "core/control/catalog/copy_status.h"
 
+#include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/wire/text.h"
@@ -239,6 +240,11 @@ const char *copy_status_why_no_failover(const struct catalog *c, const struct tu
         return "it needs three voters";
     if (defect || v->pool.fencing != VOLUME_FENCING_ON)
         return defect ? defect : "its failover is manual";
+    const struct observed_lease *lease = copy_lease_of(c, &v->home);
+
+    if (lease && lease->row.covers_restart && !node_is_alive(c, &v->home) &&
+        !lost_hosts_is_unreachable(c->lost_hosts, &v->home))
+        return "kithd was stopped on its host, which has newer data: start it again";
     return has_active_service(c, v, mem)
                ? NULL
                : "no running service needs it, and its host may have newer data";

@@ -38,7 +38,7 @@ bool fencing_is_pool_open(const struct context *c, const struct volume *v)
     return !volume_is_pooled(v) || has_generation(&c->pool_access.open_generations, v);
 }
 
-static bool is_withdrawn(const struct context *c, const struct volume *v)
+bool fencing_is_withdrawn(const struct context *c, const struct volume *v)
 {
     return has_generation(&c->pool_access.withdrawn_generations, v);
 }
@@ -95,7 +95,7 @@ static kith_time volume_expiry_us(const struct context *c, const struct volume *
 {
     if (!ulid_equal(&v->home, &c->self))
         return needs_write_lease(v) ? EXPIRED : 0;
-    if (is_withdrawn(c, v))
+    if (fencing_is_withdrawn(c, v))
         return EXPIRED;
     if (!needs_write_lease(v))
         return LEASE_UNLIMITED;
@@ -105,7 +105,7 @@ static kith_time volume_expiry_us(const struct context *c, const struct volume *
 const char *fencing_wait_reason(const struct context *c, const struct turn *t,
                                 const struct local_instance *i, const struct volume *v)
 {
-    if (is_withdrawn(c, v))
+    if (fencing_is_withdrawn(c, v))
         return ", which this host cannot serve; `kith volumes` shows why";
     if (!fencing_is_pool_open(c, v))
         return ", whose pool is being opened; if that fails, `kith volumes` shows why";
@@ -117,9 +117,20 @@ const char *fencing_wait_reason(const struct context *c, const struct turn *t,
 }
 
 /* After a daemon restart, kith-run enforces the previous lease until a new one is granted. */
+static kith_time first_lease_deadline_us(const struct context *c, const struct turn *t)
+{
+    const struct observed_lease *last = copy_lease_of(&c->catalog, &c->self);
+    kith_time until_us = c->started_us + LEASE_TERM;
+
+    if (!last || !last->row.covers_restart || last->row.requested_us > t->boot_us)
+        return until_us;
+    return kith_time_max(until_us, t->now_us + last->row.requested_us + last->row.ttl_ms * KITH_MS -
+                                       t->boot_us);
+}
+
 static bool awaits_first_lease(const struct context *c, const struct turn *t)
 {
-    return !c->pool_access.lease_until_us && t->now_us < c->started_us + LEASE_TERM;
+    return !c->pool_access.lease_until_us && t->now_us < first_lease_deadline_us(c, t);
 }
 
 bool fencing_must_stop(const struct context *c, const struct turn *t,
@@ -127,7 +138,7 @@ bool fencing_must_stop(const struct context *c, const struct turn *t,
 {
     if (!volume_is_pooled(v) || (i->phase != PHASE_STARTING && i->lease.freezes))
         return false;
-    return is_withdrawn(c, v) ||
+    return fencing_is_withdrawn(c, v) ||
            (!awaits_first_lease(c, t) && t->boot_us >= volume_expiry_us(c, v) - LEASE_STOP_MARGIN);
 }
 
@@ -173,7 +184,7 @@ static void set_frozen(struct context *c, struct turn *t, struct local_instance 
     local_instance_set_reason(
         i,
         !frozen ? "continues after it was frozen"
-        : !v || is_withdrawn(c, v)
+        : !v || fencing_is_withdrawn(c, v)
             ? "frozen: this host cannot serve its volume; `kith volumes` shows why"
             : "frozen: its host's lease has expired, and a majority of the voters must renew it");
     health_probes_pause(i, i->paused, t->now_us); /* discards the checks in flight */
@@ -190,7 +201,7 @@ void fencing_reconcile(struct context *c, struct turn *t, struct local_instance 
     bool running = i->phase != PHASE_STARTING;
 
     if (awaits_first_lease(c, t))
-        *at_us = kith_time_min(*at_us, c->started_us + LEASE_TERM);
+        *at_us = kith_time_min(*at_us, first_lease_deadline_us(c, t));
     if (until_us != LEASE_UNLIMITED && left_us > 0)
         *at_us = kith_time_min(*at_us, t->now_us + left_us);
     if (i->lease.freezes && (until_us || (i->phase == PHASE_UP && !awaits_first_lease(c, t))))

@@ -12,22 +12,52 @@
 
 /* ---- this host's row ---- */
 
-/* A probe that could not run says nothing about the disk, so `last` stays. */
-static struct bytes probe_disk(struct volume_ctx *w, const struct ulid *set, kith_time interval_us,
-                               struct bytes last)
+static struct task *get_probe(struct volume_ctx *w, const struct ulid *set)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, set, set);
+    return tasks_get(w->tasks, w->turn, TASK_PROBE, set, set);
+}
 
+bool copy_health_has_probed(struct volume_ctx *w, const struct volume *first)
+{
+    return !first->pool.policy.count || get_probe(w, &first->pool.set)->run_count;
+}
+
+/* A probe that could not run says nothing about the disk, so the row's fault stays. */
+static struct bytes probe_disk(struct volume_ctx *w, const struct ulid *set,
+                               const struct copy_row *row, bool is_home)
+{
+    struct task *task = get_probe(w, set);
+    struct pool_order order = {.task = POOL_TASK_PROBE, .set = *set};
+    struct bytes last = row->fault;
+    kith_time interval_us = is_home || last.len ? COPY_PROBE_INTERVAL : COPY_PROBE_STANDBY_INTERVAL;
+
+    if (!is_home)
+        order.snapshot.id = row->snapshot.id;
     if (task->state == TASK_DONE)
         last = pool_ops_task_result(w, task).fault;
     if (task->state == TASK_NEW || (task->state != TASK_RUNNING &&
                                     volume_ctx_check_deadline(w, task->updated_us + interval_us)))
-        pool_ops_start_task(w, task, &(struct pool_order){.task = POOL_TASK_PROBE, .set = *set},
+        pool_ops_start_task(w, task, &order,
                             /* from= */ NULL);
     if (task->state == TASK_RUNNING &&
         volume_ctx_check_deadline(w, task->began_us + COPY_PROBE_TIMEOUT))
         return bytes_str("its disk does not respond");
     return last;
+}
+
+/* Snapshots of the older data do not close a gap, but the return of the right disk does. */
+static bool is_still_behind(struct volume_ctx *w, const struct volume *first,
+                            const struct task *opening)
+{
+    const struct ulid *ahead = copy_status_find_ahead(&w->context->catalog, first);
+    struct copy_snapshot found = pool_ops_task_result(w, opening).snapshot;
+
+    if (!ahead)
+        return false;
+    struct copy_row standby = pool_ops_read_row(w, ahead, &first->pool.set);
+
+    found.generation = first->pool.generation;
+    return copy_has_diverged(first, &standby.snapshot, &found);
 }
 
 /* The marker holds the gap, because other hosts may replace the row of a reverted host with its later version. */
@@ -41,7 +71,7 @@ static struct history_gap find_gap(struct volume_ctx *w, const struct volume *fi
         return reported;
     if (marker->state == TASK_NEW)
         marker->gap =
-            copy_status_find_ahead(&w->context->catalog, first)
+            is_still_behind(w, first, opening)
                 ? reported
                 : (struct history_gap){pool_ops_task_result(w, opening).newest, turn_ulid(w->turn)};
     marker->state = TASK_DONE;
@@ -60,10 +90,7 @@ void copy_health_report(struct volume_ctx *w, const struct volume *first,
         row.fault =
             wire_text_sanitize(&w->draft.mem, buf_bytes(&opening->error), COPY_ROW_FAULT_MAX);
     else if (first->pool.policy.count && has_data)
-        row.fault =
-            probe_disk(w, &first->pool.set,
-                       opening || row.fault.len ? COPY_PROBE_INTERVAL : COPY_PROBE_STANDBY_INTERVAL,
-                       row.fault);
+        row.fault = probe_disk(w, &first->pool.set, &row, /* is_home= */ opening != NULL);
     else
         row.fault = (struct bytes){0};
     row.gap = opening ? find_gap(w, first, opening, row.gap) : (struct history_gap){0};

@@ -20,6 +20,8 @@
 /* Updates this host's row for the set. `opening` is the task that opens it on its home, and NULL on a standby. */
 void copy_health_report(struct volume_ctx *w, const struct volume *first,
                         const struct task *opening);
+/* Until then, the row of a standby may describe a disk that it had before its reboot. */
+bool copy_health_has_probed(struct volume_ctx *w, const struct volume *first);
 /* For the home. */
 bool copy_health_is_withdrawn(struct volume_ctx *w, const struct volume *first);
 /* Withdraws this host's sets. Also stops counting the instances that hosts with a fault report on volumes which have

@@ -450,7 +450,8 @@ static void reconcile_pool(const struct set_ctx *ctx)
                        !copy_status_can_serve(c, w->turn, ctx->first, &pool.promote)))
         pool.promote = (struct ulid){0};
     reconcile_fencing(ctx, &pool);
-    if (!volume_is_moving(ctx->first) && !w->context->leaving && !has_fault)
+    if (!volume_is_moving(ctx->first) && !w->context->leaving &&
+        !copy_status_find_ahead(c, ctx->first))
         choose_standbys(ctx, &group, &pool);
     /* A step of a move in the same draft has changed the pool already. */
     if (!is_same_pool(&pool, &ctx->first->pool) && !volume_draft_is_edited(&w->draft, ctx->first))

@@ -216,7 +216,7 @@ static void fail_over_if_home_failed(struct volume_ctx *w, const struct volume *
         (!has_waited_for_home(w, first) ||
          copy_status_why_no_failover(&c->catalog, w->turn, first, &new_home, &w->draft.mem)))
         return;
-    if (ulid_equal(&new_home, &c->self) &&
+    if (ulid_equal(&new_home, &c->self) && copy_health_has_probed(w, first) &&
         copy_status_can_serve(&c->catalog, w->turn, first, &new_home) &&
         (first->pool.fencing == VOLUME_FENCING_OFF || write_lease_revoke(w, first)) &&
         !w->draft.new_items)

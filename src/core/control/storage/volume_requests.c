@@ -161,8 +161,9 @@ static enum result handle_move(struct volume_ctx *w, struct volume_request *r,
                             volume_is_pooled(v) ? "with a copy by `kith volume promote`"
                                                 : "without its data by --empty");
     const char *fault = copy_status_find_home_fault(&w->context->catalog, v, &w->draft.mem);
+    struct ulid standby;
 
-    if (fault && v->pool.standbys_n)
+    if (fault && copy_status_find_best(&w->context->catalog, w->turn, v, &standby))
         return set_response(r, RESULT_REJECTED,
                             BYTES_FMT
                             " cannot send " BYTES_FMT
@@ -194,6 +195,13 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
                             BYTES_FMT " is on " BYTES_FMT
                                       ", which is up: `kith volume move` loses nothing",
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
+    if (node_is_alive(c, &v->home) && !keeps_older_data &&
+        members_feature_level(c->members) < FEATURE_DURABILITY)
+        return set_response(
+            r, RESULT_REJECTED,
+            "some hosts run a version that takes over only from a host that is down: shut " BYTES_FMT
+            " down first",
+            BYTES_ARG(host_name(w, &v->home)));
     pool.promote = *host;
     if (ulid_is_zero(host) ? !copy_status_find_best(c, w->turn, v, &pool.promote)
                            : !keeps_older_data && !copy_status_can_serve(c, w->turn, v, host))

@@ -4,6 +4,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/lease.h"
 #include "core/control/kv/grant_request.h"
+#include "core/control/storage/pool_ops.h"
 #include "lib/base/copy_limits.h"
 
 #define RENEWALS_PER_TERM 5
@@ -63,6 +64,17 @@ static kith_time remainder_us(const struct volume_ctx *w, const struct lease_row
     return 0;
 }
 
+static bool has_withdrawn_all(const struct volume_ctx *w)
+{
+    const struct volume *v;
+
+    HOME_SETS_FOREACH (v, w) {
+        if (v->pool.fencing != VOLUME_FENCING_OFF && !fencing_is_withdrawn(w->context, v))
+            return false;
+    }
+    return true;
+}
+
 /* A repeated request keeps its timing, because the grant does not tell which copy has succeeded. */
 static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
 {
@@ -94,7 +106,9 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
                .fence = access->fencing_token > last->fence ? access->fencing_token : last->fence,
                .requested_us = t->boot_us,
                .ttl_ms = (uint32_t)((kith_time_max(ttl_us, covered_us) + KITH_MS - 1) / KITH_MS),
-               .expires_ms = (t->wall_us + term_us) / KITH_MS});
+               .covers_restart = lease->requested.covers_restart,
+               .expires_ms =
+                   has_withdrawn_all(w) ? last->expires_ms : (t->wall_us + term_us) / KITH_MS});
 }
 
 static void apply_grant(struct volume_ctx *w, const struct lease_row *row)

@@ -738,7 +738,7 @@ static void report_history(struct pool_result *result, struct node *n,
             continue;
         if (ulid_compare(&s->id, &result->newest) > 0)
             result->newest = s->id;
-        if (order->task == POOL_TASK_SNAPSHOT) {
+        if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_OPEN) {
             result->snapshot.ancestors = ids;
             ids[result->snapshot.ancestors_n++] = s->id;
         }
@@ -759,6 +759,8 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     report_history(&result, n, order, ancestors);
     if (n->world->pools->settings.faults[n->index])
         result.fault = bytes_str("its disk fails");
+    else if (ulid_compare(&result.newest, &order->snapshot.id) < 0)
+        result.fault = bytes_str("its latest copy is missing");
     EACH(s, disk_of(n)->subvolumes)
     result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
                        ulid_equal(&s->set, &order->set) && !ulid_equal(&s->id, &order->generation);

@@ -451,7 +451,7 @@ static void test_a_daemon_that_stays_away_loses_no_commit(void **state)
     (void)state;
     struct story s = begin();
 
-    world_pause(s.w, s.home, KITH_MIN);
+    world_pause(s.w, s.home, 15 * KITH_SEC);
     world_pass(s.w, 5 * KITH_MIN);
     assert_int_equal(world_running(s.w, "db"), 0);
     world_restart(s.w, s.home);
@@ -646,6 +646,35 @@ static void test_with_manual_failover_an_operator_chooses_between_the_histories(
         assert_int_equal(cluster_info(s.w, s.third, "aa")->retained_on_n, 1);
         cluster_free(s.w);
     }
+}
+
+static void test_a_reverted_standby_is_not_promoted_with_a_copy_that_it_has_lost(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    pool_disks_save(s.w, s.standby);
+    world_pass(s.w, 3 * CLUSTER_EVERY);
+    cluster_power_off(s.w, s.home);
+    cluster_power_off(s.w, s.standby);
+    pool_disks_revert(s.w, s.standby);
+    world_restart(s.w, s.standby);
+    world_pass(s.w, FAILOVER);
+    assert_problem(s.w, s.third, "no live standby has a copy");
+    cluster_free(s.w);
+}
+
+static void test_a_disk_that_fails_after_a_restart_of_the_daemon_causes_a_failover(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    world_pause(s.w, s.home, 2 * KITH_MIN);
+    world_restart(s.w, s.home);
+    world_pass(s.w, 5 * KITH_SEC);
+    pool_disks_settings(s.w)->faults[s.home] = DISK_FAILS;
+    world_until(s.w, runs_on(&s, s.standby), 2 * KITH_MIN);
+    cluster_free(s.w);
 }
 
 /* ---- two hosts ---- */
@@ -1317,6 +1346,8 @@ int main(void)
         cmocka_unit_test(test_a_promoted_host_without_room_passes_the_volume_on),
         cmocka_unit_test(test_a_reverted_home_yields_to_its_newer_standby),
         cmocka_unit_test(test_with_manual_failover_an_operator_chooses_between_the_histories),
+        cmocka_unit_test(test_a_reverted_standby_is_not_promoted_with_a_copy_that_it_has_lost),
+        cmocka_unit_test(test_a_disk_that_fails_after_a_restart_of_the_daemon_causes_a_failover),
         cmocka_unit_test(test_with_two_hosts_a_dead_standby_stops_nothing),
         cmocka_unit_test(test_with_two_hosts_an_operator_promotes_the_copy),
         cmocka_unit_test(test_a_single_host_says_that_it_has_no_standby),
