@@ -155,8 +155,9 @@ static void check_key_support(struct translation *t, const struct compose_key *p
         const char *below = arena_printf(t->mem, "%s.", path);
 
         if (!key && strcmp(item->key, "x-kith") == 0 && map != t->service &&
-            (t->service || strcmp(prefix, "volumes.") != 0))
-            compose_error(t->c, item->key_at, "x-kith belongs in a service or a top-level volume");
+            map != t->project->model && (t->service || strcmp(prefix, "volumes.") != 0))
+            compose_error(t->c, item->key_at,
+                          "x-kith belongs in a service, in a top-level volume or at the top level");
         if (!key || strcmp(path, "services") == 0)
             continue;
         if (key->support == COMPOSE_REFUSED)
@@ -410,6 +411,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     }
     t.service = NULL;
     check_key_support(&t, &compose_file_key, project->model, "", no_effect);
+    translate_check_defaults(&t);
     note_no_effect_keys(&t, no_effect);
     check_relations(&t, services);
     check_options(&t);

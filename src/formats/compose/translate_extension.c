@@ -2,8 +2,10 @@
  * file. */
 #include "formats/compose/translation.h"
 
+#include "core/wire/mount_traits.h"
 #include "formats/spec/keys/service_keys.h"
 #include "formats/spec/service_check.h"
+#include "lib/base/volume_names.h"
 
 #include <string.h>
 
@@ -111,6 +113,8 @@ void translate_extension(struct translation *t)
     struct tree *document = tree_copy(t->c, extension);
 
     tree_remove(document, "on_rollback"); /* it belongs to the deployment */
+    if (tree_is(document, "backup", "off") || tree_is(document, "backup", "false"))
+        tree_remove(document, "backup"); /* it only declines the stack's default */
     tree_put(t->c, document, "service", TREE_TEXT, arena_str(t->mem, t->spec->name));
     tree_put(t->c, tree_ensure(t->c, document, "run", TREE_MAP), "image", TREE_TEXT,
              arena_str(t->mem, t->spec->container.image));
@@ -132,4 +136,102 @@ void translate_extension(struct translation *t)
         compose_error(t->c, at ? *at : (struct compose_at){extension->at.source, errors.list[i].at},
                       "x-kith: %s", errors.list[i].message);
     }
+}
+
+/* ---- the defaults of a stack ---- */
+
+struct data_mounts {
+    bool named, anonymous, host_path;
+};
+
+static struct data_mounts find_data_mounts(const struct translation *t)
+{
+    struct data_mounts found = {0};
+
+    for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
+        const struct mount_spec *m = &t->spec->container.mounts[i];
+
+        found.named |= m->kind == MOUNT_KIND_VOLUME && !m->read_only &&
+                       !strstr(arena_str(t->mem, m->volume), VOLUME_TMPFS_SUFFIX);
+        found.anonymous |= m->kind == MOUNT_KIND_SLOT;
+        found.host_path |= mount_writes_to_host(m);
+    }
+    return found;
+}
+
+static bool runs_to_completion(const struct translation *t)
+{
+    const struct tree *other;
+
+    TREE_EACH (other, tree_get(t->project->model, "services")) {
+        if (tree_is(tree_get(tree_get(other, "depends_on"), t->service->key), "condition",
+                    "service_completed_successfully"))
+            return true;
+    }
+    return t->spec->job.kind != JOB_KIND_NONE || tree_find(t->service, "x-kith.job");
+}
+
+/* Returns why the daemon would refuse copies for the service, or NULL. */
+static const char *find_obstacle_to_copies(const struct translation *t, struct data_mounts mounts)
+{
+    bool has_replicas =
+        t->spec->count > 1 || t->spec->every_host || tree_find(t->service, "x-kith.scale");
+
+    if (mounts.host_path)
+        return "it writes to a path of the host";
+    return mounts.anonymous && has_replicas ? "each of its replicas has data of its own" : NULL;
+}
+
+static void inherit_key(struct translation *t, const struct tree *setting)
+{
+    struct tree *service = tree_copy(t->c, t->service);
+
+    tree_set(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), setting->key,
+             tree_copy(t->c, setting));
+    t->service = service;
+    t->has_inherited = true;
+}
+
+void translate_inherit_defaults(struct translation *t)
+{
+    const struct tree *defaults = tree_get(t->project->model, "x-kith"),
+                      *own = tree_get(t->service, "x-kith");
+    const struct tree *backup = tree_get(own, "backup") ? NULL : tree_get(defaults, "backup");
+    const struct tree *data = tree_get(own, "data") ? NULL : tree_get(defaults, "data");
+
+    if ((!backup && !data) || (own && own->kind != TREE_MAP) || tree_is(own, "data", "cache"))
+        return;
+    struct data_mounts mounts = find_data_mounts(t);
+    const char *obstacle = find_obstacle_to_copies(t, mounts);
+
+    if (!mounts.named && !mounts.anonymous)
+        return;
+    if (runs_to_completion(t)) {
+        translation_note(t, "the top-level x-kith does not apply to jobs and migrations");
+        return;
+    }
+    if (backup)
+        inherit_key(t, backup);
+    if (data && obstacle)
+        translation_note(t, "`data` of the top-level x-kith does not apply: %s", obstacle);
+    else if (data)
+        inherit_key(t, data);
+}
+
+void translate_check_defaults(struct translation *t)
+{
+    const struct tree *defaults = tree_get(t->project->model, "x-kith");
+    const struct tree *data = tree_get(defaults, "data");
+
+    if (!defaults)
+        return;
+    uint32_t valid =
+        (tree_get(defaults, "backup") ? 1u : 0u) + (data && data->kind == TREE_MAP ? 1u : 0u);
+
+    if (!valid || valid != defaults->count)
+        compose_error(
+            t->c, defaults->key_at,
+            "the top-level x-kith takes only `backup` and `data: {copies: N}`; other keys belong in a service");
+    else if (!t->has_inherited)
+        translation_note(t, "the top-level x-kith applies to none of these services");
 }

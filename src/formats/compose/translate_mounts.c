@@ -585,6 +585,7 @@ void translate_mounts(struct translation *t)
     t->bundle->files = m.files;
     t->spec->container.mounts = m.mounts;
     t->spec->container.mounts_n = m.count;
+    translate_inherit_defaults(t);
     classify_persistence(t);
 }
 

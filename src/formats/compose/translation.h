@@ -16,7 +16,8 @@ struct translation {
     struct tree *volumes;
     /* The top-level volumes that services mount. A value is the service, or empty if there are several. */
     struct tree *volume_users;
-    bool *remapped; /* for each of options->publish: it has matched a port */
+    bool *remapped;     /* for each of options->publish: it has matched a port */
+    bool has_inherited; /* a service has got a default of the top-level x-kith */
 
     const struct tree *service; /* NULL: a top-level key is being read */
     struct service_spec *spec;
@@ -63,6 +64,10 @@ void translate_network(struct translation *t);
 void translate_mounts(struct translation *t);
 /* Keeps the host that an earlier deploy chose for the service's host paths. Runs after x-kith. */
 void translate_keep_host(struct translation *t);
+/* Adds the defaults of the top-level x-kith to t->service, if it has data. Its mounts must already be translated. */
+void translate_inherit_defaults(struct translation *t);
+/* Checks the top-level x-kith, after all services. */
+void translate_check_defaults(struct translation *t);
 /* x-kith. Must run after the other keys. */
 void translate_extension(struct translation *t);
 

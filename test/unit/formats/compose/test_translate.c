@@ -91,6 +91,34 @@ static void passwords_are_only_in_the_bundle(void **state)
     assert_text(bundle->files[0].value, "text");
 }
 
+static void services_with_data_inherit_the_defaults_of_the_stack(void **state)
+{
+    (void)state;
+    const struct service_spec *specs = plain(
+        "x-kith: {backup: /b, data: {copies: 1}}\n"
+        "volumes: {v: }\n"
+        "services:\n"
+        "  a: {image: a, volumes: [v:/v], depends_on: {f: {condition: service_completed_successfully}}}\n"
+        "  b: {image: a, volumes: [/v], x-kith: {backup: off, data: {copies: 2}}}\n"
+        "  c: {image: a, volumes: [/v], deploy: {replicas: 2}}\n"
+        "  d: {image: a, volumes: [/v], x-kith: {data: cache}}\n"
+        "  e: {image: a, volumes: ['v:/v:ro']}\n"
+        "  f: {image: a, volumes: [v:/v]}\n");
+
+    assert_true(specs[0].backup && specs[0].copies && specs[0].copies->count == 1);
+    assert_true(!specs[1].backup && specs[1].copies && specs[1].copies->count == 2);
+    assert_true(specs[2].backup && !specs[2].copies);
+    assert_note("each of its replicas");
+    for (int i = 3; i < 6; i++)
+        assert_true(!specs[i].backup && !specs[i].copies);
+    plain("x-kith: {backup: /b}\nservices: {a: {image: a}}");
+    assert_note("none of these services");
+    refuse("x-kith: {copies: 1}\nservices: {a: {image: a}}", (struct translate_options){0},
+           "takes only");
+    refuse("x-kith: {backup: b}\nservices: {a: {image: a, volumes: [/v]}}",
+           (struct translate_options){0}, ":1:18: x-kith:");
+}
+
 static void local_paths_become_content_or_volumes(void **state)
 {
     (void)state;
@@ -598,6 +626,7 @@ int main(void)
         cmocka_unit_test(services_share_the_line_of_a_note),
         cmocka_unit_test(a_named_container_without_ports_is_a_singleton),
         cmocka_unit_test(swap_and_cpu_shares_are_limits),
+        cmocka_unit_test(services_with_data_inherit_the_defaults_of_the_stack),
         cmocka_unit_test(local_paths_become_content_or_volumes),
         cmocka_unit_test(volumes_are_named_as_in_docker),
         cmocka_unit_test(the_image_gives_defaults),
