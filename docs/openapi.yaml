@@ -306,7 +306,40 @@ paths:
                       type: [string, 'null']
                       description: One of pending, succeeded or failed.
                     result: {type: string}
+                    verified:
+                      type: [string, 'null']
+                      format: date-time
+                    verify_error: {type: string}
+                    expiry_suspended: {type: boolean}
+                    held: {type: boolean, description: The slot does not start before a restore.}
         default: {$ref: '#/components/responses/Error'}
+  /backups/holds:
+    post:
+      operationId: holdForRestore
+      tags: [services]
+      summary: Keep a stack or a slot from starting before its data are restored, or release it.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                stack: {type: string, description: Instead of service and slot.}
+                service: {type: string}
+                slot: {type: string}
+                release: {type: boolean}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /backups/secrets:
     post:
       operationId: restoreSecrets
@@ -326,6 +359,42 @@ paths:
       responses:
         '200':
           description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /backups/{service}/actions:
+    parameters:
+    - name: service
+      in: path
+      description: The full name of the service.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: manageBackups
+      tags: [services]
+      summary: Adopt or verify a service's repository, change its password, or resume its expiry.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                action:
+                  type: string
+                  enum: [save, adopt, accept, verify, rekey]
+                  description: rekey takes the new password from the secret backup-password-next.
+                slot: {type: string, description: 'Default: all slots.'}
+                force: {type: boolean, description: 'Back up even if the repository is missing, or has other data.'}
+      responses:
+        '202':
+          description: The request was sent to the host with the data. GET /backups has the outcome, with this ID in `request`.
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Done'}

@@ -64,6 +64,7 @@ def the_home_opens(path):
         await_word(cluster, "snapshot")
         cluster.run("restore", "app", "--snapshot", wanted["backup"])
         await_word(cluster, "backup")
+        cluster.run("backups", "run", "app")  # the repository needs no adoption
         cluster.await_pass("rows", (time.time() + cluster.offset_s) * 1000)
 
 

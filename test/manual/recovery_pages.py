@@ -51,7 +51,7 @@ def rebuild_from_backups(page: Page, lab: ManualLab) -> None:
     page.do("kith backups run blog-db && kith backups run blog-wordpress")
     for name in "abc":
         lab.host(name).power_off()
-    page.run("kith restore blog-wordpress")
+    page.run("kith backups adopt")
     expect_rows(page, "blog-db", "posts")
     expect("the secret", page.do("kith exec blog-wordpress -- cat /run/secrets/cookie_key"), "key")
 

@@ -187,8 +187,6 @@ def the_manual_rebuilds_it(blog):
     blog.hosts = blog.lab.hosts[3:]
     for command in manual_commands():
         blog.shell(command)
-        if command.startswith("kith deploy"):  # the control: without its tables, WordPress redirects to the installer
-            wait("an empty WordPress", lambda: blog.request("/", status=302) is not None, PATIENCE_S, 1)
     blog.await_everything()
 
 

@@ -160,6 +160,15 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
         if (!v->services_n)
             continue;
         unprotected += !v->copies_wanted && !v->backup_ms;
+        if (v->emptied) {
+            findings_add(f, FINDING_FAILED, "volumes",
+                         FINDINGS_ADVICE(f,
+                                         "If that was intended, run `kith backups accept " BYTES_FMT
+                                         "`. Otherwise restore a snapshot or a backup.",
+                                         BYTES_ARG(v->services[0])),
+                         BYTES_FMT " has suddenly lost most of its data", BYTES_ARG(v->name));
+            findings_set_subject(f, v->name, "volume-emptied");
+        }
         if (v->problem.len)
             findings_add(f, FINDING_FAILED, "volumes", "See `kith volumes`.",
                          BYTES_FMT ": " BYTES_FMT, BYTES_ARG(v->name), BYTES_ARG(v->problem));
@@ -183,6 +192,31 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
         findings_add(f, FINDING_OK, "volumes", NULL, "%u without problems", all->volumes_n);
 }
 
+/* Returns false after reporting a problem that successful backups do not rule out. */
+static bool check_repository(struct findings *f, const struct backup_info *b)
+{
+    if (b->verify_error.len) {
+        findings_add(f, FINDING_FAILED, "backups",
+                     FINDINGS_ADVICE(
+                         f,
+                         "Repair the repository with restic and run `kith backups verify " BYTES_FMT
+                         "`, or change `backup.to`.",
+                         BYTES_ARG(b->service)),
+                     BYTES_FMT ": the verification has failed: " BYTES_FMT, BYTES_ARG(b->service),
+                     BYTES_ARG(b->verify_error));
+        findings_set_subject(f, b->service, "backup-unverified");
+    }
+    if (b->expiry_suspended) {
+        findings_add(f, FINDING_FAILED, "backups",
+                     FINDINGS_ADVICE(f, "See `kith backups " BYTES_FMT "`.", BYTES_ARG(b->service)),
+                     BYTES_FMT "/" BYTES_FMT
+                               ": the data have emptied or gone back in time, so no backup expires",
+                     BYTES_ARG(b->service), BYTES_ARG(b->slot));
+        findings_set_subject(f, b->service, "backup-expiry-suspended");
+    }
+    return !b->verify_error.len && !b->expiry_suspended;
+}
+
 static void check_backups(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -194,7 +228,7 @@ static void check_backups(struct findings *f, const void *response, int64_t now_
         bool failed = b->state == BACKUP_STATE_FAILED || b->state == BACKUP_STATE_OVERDUE ||
                       b->state == BACKUP_STATE_UNAVAILABLE;
 
-        current += !failed && b->saved_ms;
+        current += check_repository(f, b) && !failed && b->saved_ms;
         if (!failed && b->saved_ms)
             continue;
         findings_add(

@@ -30,6 +30,13 @@ static bool is_about_stack(const struct kith *k)
            is_command_among(k, " volume create volume import import compose push ");
 }
 
+/* For these commands, -p without a service means all services of the stack. */
+static bool takes_whole_stack(const struct kith *k)
+{
+    return is_command_among(k, " logs restore ") ||
+           bytes_starts(bytes_str(k->verb->name), bytes_str("backups "));
+}
+
 /* Returns how many leading arguments are service names. */
 static int count_names(const struct kith *k)
 {
@@ -175,7 +182,7 @@ static int resolve_services(struct kith *k, struct arena *mem)
         is_command_among(k, " exec move restart restore rm rollback run scale start stop ");
 
     if (!count_names(k) && args_has(&k->args, FLAG_STACK) && !is_about_stack(k) &&
-        !is_command_among(k, " logs "))
+        !takes_whole_stack(k))
         return kith_usage(k,
                           "-p needs the name of a service; `kith ps` and `kith down` take a stack");
     if (!count_names(k))

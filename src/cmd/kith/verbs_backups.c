@@ -1,12 +1,12 @@
 /* `kith backups` and `kith restore`. */
 #include "client/admin/omitted_data.h"
+#include "client/admin/recovery.h"
 #include "client/connection/operator_dir.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/access/secrets.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 #include "cmd/kith/verbs.h"
-#include "core/control/catalog/backup_rows.h"
 #include "core/control/requests/backup_requests.h"
 #include "core/wire/frame.h"
 #include "core/wire/gen/secret.h"
@@ -17,11 +17,11 @@
 #include "lib/base/backup_target.h"
 #include "lib/os/file.h"
 
-#include <limits.h>
+#include <errno.h>
+#include <stdio.h>
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIMEOUT / KITH_MS) + 5000)
-#define DOWN_US (2 * BACKUP_CLIENT_TIMEOUT) /* by then the unreachable host has aborted, too */
 
 static struct bytes bytes_or_empty(const char *text)
 {
@@ -121,18 +121,26 @@ static int set_password(struct kith *k, const char *path, bool is_set)
     return status;
 }
 
-static int cmd_backups_init(struct kith *k)
+static int find_secret(struct kith *k, const char *name, bool *ret_is_set)
 {
     int status = KITH_DONE;
     const struct secret_list *all =
         cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
-    struct buf path = {0};
-    bool is_set = false;
 
-    if (!all)
+    *ret_is_set = false;
+    for (uint32_t i = 0; all && i < all->secrets_n; i++)
+        *ret_is_set |= bytes_equal_str(all->secrets[i].name, name);
+    return status;
+}
+
+static int cmd_backups_init(struct kith *k)
+{
+    struct buf path = {0};
+    bool is_set;
+    int status = find_secret(k, BACKUP_PASSWORD_SECRET, &is_set);
+
+    if (status != KITH_DONE)
         return status;
-    for (uint32_t i = 0; i < all->secrets_n; i++)
-        is_set = is_set || bytes_equal_str(all->secrets[i].name, BACKUP_PASSWORD_SECRET);
     status = operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET)
                  ? set_password(k, buf_cstr(&path), is_set)
                  : kith_failed("there is no directory for the password: set $HOME, or give --dir");
@@ -142,133 +150,94 @@ static int cmd_backups_init(struct kith *k)
 
 /* ---- requests ---- */
 
-struct target { /* the argument SERVICE or SERVICE/SLOT */
-    struct bytes service, slot;
-};
-
-static struct target parse_target(const struct kith *k)
+static int print_result(void *user, struct bytes result)
 {
-    const char *word = kith_word(k, 0), *slash = strchr(word, '/');
+    struct kith *k = user;
 
-    return (struct target){bytes_of(word, strcspn(word, "/")),
-                           bytes_or_empty(slash ? slash + 1 : NULL)};
+    (void)view_response(&k->out, WIRE_DONE, &(struct done){.text = result},
+                        kith_style(k, VIEW_LIST));
+    return kith_print(k);
 }
 
-static bool matches_target(const struct backup_info *info, struct target target)
+static struct backup_client make_client(struct kith *k)
 {
-    return !target.slot.len || bytes_equal(info->slot, target.slot);
+    return (struct backup_client){.conn = &k->conn,
+                                  .detach = args_has(&k->args, FLAG_DETACH),
+                                  .print = print_result,
+                                  .user = k};
 }
 
-/* Returns why this slot will never report an outcome for the request, or NULL if it has or still may. `timed_out`:
- * the time for its host to accept the request has passed. */
-static const char *lost_reason(const struct backup_info *info, const struct ulid *id,
-                               bool timed_out)
+/* The argument SERVICE or SERVICE/SLOT, or else the stack of -p. */
+static struct backup_selection parse_target(const struct kith *k)
 {
-    if (ulid_equal(&info->request, id) && info->outcome != BACKUP_OUTCOME_PENDING)
-        return NULL;
-    if (info->state == BACKUP_STATE_UNAVAILABLE)
-        return "its host is down. A restore is cancelled, unless it was already replacing the data; `kith backups -o wide` shows which when the host is back";
-    return timed_out && !ulid_equal(&info->request, id)
-               ? "its host has not accepted the request, or a later one has replaced it"
-               : NULL;
+    const char *word = kith_word(k, 0), *slash = word ? strchr(word, '/') : NULL;
+
+    if (!word)
+        return (struct backup_selection){.stack = bytes_or_empty(k->args.text[FLAG_STACK])};
+    return (struct backup_selection){.service = bytes_of(word, strcspn(word, "/")),
+                                     .slot = bytes_or_empty(slash ? slash + 1 : NULL)};
 }
 
-static bool has_finished(const struct backup_list *all, struct target target, const struct ulid *id,
-                         bool timed_out)
+static int check_target(struct kith *k)
 {
-    for (uint32_t i = 0; i < all->backups_n; i++) {
-        const struct backup_info *info = &all->backups[i];
-
-        if (matches_target(info, target) && !lost_reason(info, id, timed_out) &&
-            (!ulid_equal(&info->request, id) || info->outcome == BACKUP_OUTCOME_PENDING))
-            return false;
-    }
-    return true;
+    return parse_target(k).stack.len || parse_target(k).service.len
+               ? KITH_DONE
+               : kith_usage(k, "name a service, or a whole stack with -p STACK");
 }
 
-static bool has_lost_host(const struct backup_list *all, struct target target,
-                          const struct ulid *id)
+static int manage_target(struct kith *k, enum backup_action action)
 {
-    for (uint32_t i = 0; i < all->backups_n; i++) {
-        if (matches_target(&all->backups[i], target) &&
-            lost_reason(&all->backups[i], id, /* timed_out= */ false))
-            return true;
-    }
-    return false;
+    struct backup_client b = make_client(k);
+    struct backup_list slots;
+    int status = check_target(k);
+
+    if (status == KITH_DONE)
+        status = backup_client_list(&b, parse_target(k), &slots);
+    if (status == KITH_DONE)
+        status = backup_client_manage(
+            &b, &slots,
+            (struct manage_backups){.action = action, .force = args_has(&k->args, FLAG_FORCE)});
+    arena_deinit(&b.mem);
+    return status;
 }
 
-static int report_outcomes(struct kith *k, const struct backup_list *all, struct target target,
-                           const struct ulid *id)
+static int cmd_backups_adopt(struct kith *k)
 {
-    int status = KITH_DONE;
-    bool any = false;
-
-    for (uint32_t i = 0; i < all->backups_n; i++) {
-        const struct backup_info *info = &all->backups[i];
-        const char *lost = lost_reason(info, id, /* timed_out= */ true);
-
-        if (!matches_target(info, target))
-            continue;
-        const char *text =
-            arena_printf(&k->mem, BYTES_FMT "/" BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->service),
-                         BYTES_ARG(info->slot), BYTES_ARG(lost ? bytes_str(lost) : info->result));
-
-        any = true;
-        if (lost || info->outcome == BACKUP_OUTCOME_FAILED)
-            status = kith_failed("%s", text);
-        else
-            (void)view_response(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(text)},
-                                kith_style(k, VIEW_LIST));
-    }
-    int printed = kith_print(k);
-
-    if (!any)
-        return kith_failed("the data of " BYTES_FMT " have gone meanwhile",
-                           BYTES_ARG(target.service));
-    return status ? status : printed;
+    return manage_target(k, BACKUP_ACTION_ADOPT);
 }
 
-static int request_and_wait(struct kith *k, enum wire_kind kind, const void *request,
-                            const struct ulid *id)
+static int cmd_backups_accept(struct kith *k)
 {
-    struct target target = parse_target(k);
-    kith_time began_us = clock_now_us(), last_up_us = began_us;
-    int status = KITH_DONE, timeout_ms = cli_timeout_ms(k, INT_MAX);
+    return manage_target(k, BACKUP_ACTION_ACCEPT);
+}
 
-    if (args_has(&k->args, FLAG_DETACH))
-        return request_and_show(k, kind, request, WIRE_DONE);
-    if (!request_checked(k, kind, request, WIRE_DONE, &status))
-        return status;
-    k->conn.change_accepted = true;
-    while (clock_now_us() < began_us + timeout_ms * KITH_MS) {
-        arena_reset(&k->mem);
-        const struct backup_list *all = cli_request(
-            k, WIRE_GET_BACKUPS, &(struct get_backups){target.service}, WIRE_BACKUP_LIST, &status);
+static int cmd_backups_verify(struct kith *k)
+{
+    return manage_target(k, BACKUP_ACTION_VERIFY);
+}
 
-        if (!all)
-            break;
-        bool is_down = has_lost_host(all, target, id);
+static int cmd_backups_release(struct kith *k)
+{
+    struct backup_client b = make_client(k);
+    int status = check_target(k);
 
-        last_up_us = is_down ? last_up_us : clock_now_us();
-        if ((!is_down || clock_now_us() > last_up_us + DOWN_US) &&
-            has_finished(all, target, id,
-                         clock_now_us() > began_us + BACKUP_REQUEST_TTL_MS * KITH_MS))
-            return report_outcomes(k, all, target, id);
-        connection_pause();
-    }
-    return kith_failed("the request may still be running: `kith backups " BYTES_FMT
-                       " -o wide` shows its result",
-                       BYTES_ARG(target.service));
+    if (status == KITH_DONE)
+        status = recovery_release(&b, parse_target(k));
+    arena_deinit(&b.mem);
+    return status ? status : print_result(k, bytes_str("released"));
 }
 
 static int cmd_backups_run(struct kith *k)
 {
-    struct start_backup request = {.id = connection_new_id(),
-                                   .service = parse_target(k).service,
+    if (!kith_word(k, 0))
+        return manage_target(k, BACKUP_ACTION_SAVE);
+    struct start_backup request = {.service = parse_target(k).service,
                                    .slot = parse_target(k).slot,
                                    .force = args_has(&k->args, FLAG_FORCE)};
-    int status = request_and_wait(k, WIRE_START_BACKUP, &request, &request.id);
+    struct backup_client b = make_client(k);
+    int status = backup_client_save(&b, request);
 
+    arena_deinit(&b.mem);
     if (status != KITH_DONE)
         return status;
     const struct services *found = connection_query(
@@ -291,6 +260,26 @@ static bool read_time(const char *text, int64_t *ret_ms)
     return *ret_ms > 0;
 }
 
+static int restore_target(struct kith *k, struct restore_backup request)
+{
+    struct backup_client b = make_client(k);
+    int status;
+
+    if (args_has(&k->args, FLAG_LOST))
+        status = recovery_restore_lost(&b, parse_target(k), request);
+    else if (request.service.len)
+        status = backup_client_restore(&b, request);
+    else
+        status = recovery_restore_stack(&b, parse_target(k).stack, request);
+    if (status == KITH_DONE && !b.detach)
+        kith_progress("what was running starts again: `kith %s " BYTES_FMT
+                      "` shows when it is healthy",
+                      request.service.len ? "service" : "ps",
+                      BYTES_ARG(request.service.len ? request.service : parse_target(k).stack));
+    arena_deinit(&b.mem);
+    return status;
+}
+
 static int cmd_restore(struct kith *k)
 {
     const struct args *a = &k->args;
@@ -300,6 +289,12 @@ static int cmd_restore(struct kith *k)
                                      .from = bytes_or_empty(a->text[FLAG_FROM]),
                                      .snapshot = bytes_or_empty(a->text[FLAG_SNAPSHOT])};
 
+    if (check_target(k))
+        return KITH_USAGE;
+    if (!request.service.len && (args_given(a) & (F(SNAPSHOT) | F(FROM) | F(DRILL) | F(DETACH))))
+        return kith_usage(k, "--snapshot, --from, --drill and --detach need a service");
+    if (args_has(a, FLAG_LOST) && (args_given(a) & (F(DRILL) | F(DETACH))))
+        return kith_usage(k, "--lost excludes --drill and --detach");
     /* An unset shell variable must not mean the newest backup. */
     if ((a->text[FLAG_SNAPSHOT] && !request.snapshot.len) ||
         (a->text[FLAG_FROM] && !request.from.len))
@@ -315,12 +310,94 @@ static int cmd_restore(struct kith *k)
             "--drill takes no time, slot or --detach; --snapshot chooses another replica's backup");
     if (args_has(a, FLAG_DRILL))
         return drill_run(k, request);
-    int status = request_and_wait(k, WIRE_RESTORE_BACKUP, &request, &request.id);
+    return restore_target(k, request);
+}
 
-    if (status == KITH_DONE && !args_has(a, FLAG_DETACH))
-        kith_progress("what was running starts again: `kith service " BYTES_FMT
-                      "` shows when it is healthy",
-                      BYTES_ARG(request.service));
+/* ---- rotating the password ---- */
+
+/* The file is written first, so that no repository ever has a password that only the cluster knows. */
+static int stage_password(struct kith *k, const char *path, struct buf *ret)
+{
+    bool is_staged;
+    int r = file_read(ret, path, BACKUP_ORDER_PASSWORD_MAX);
+
+    if (find_secret(k, BACKUP_NEXT_PASSWORD_SECRET, &is_staged))
+        return KITH_FAILED;
+    if (r == FILE_ABSENT && is_staged)
+        return kith_failed(
+            "a rotation is under way, and %s does not exist: complete it where it was started",
+            path);
+    if (r != FILE_ABSENT && (r != 0 || !ret->len))
+        return kith_failed("cannot read %s: %s", path,
+                           r < 0 ? strerror(-r) : "it is empty or too large");
+    if (r == FILE_ABSENT && create_password(k, path, ret))
+        return KITH_FAILED;
+    return secrets_set(k, bytes_str(BACKUP_NEXT_PASSWORD_SECRET), buf_bytes(ret));
+}
+
+static int rekey_repositories(struct backup_client *b)
+{
+    struct backup_list all;
+    int status = backup_client_list(b, (struct backup_selection){0}, &all);
+
+    for (uint32_t i = 0; i < all.backups_n; i++) {
+        const struct backup_info *info = &all.backups[i];
+
+        if (!bytes_equal_str(info->password, BACKUP_PASSWORD_SECRET))
+            kith_progress("skipped " BYTES_FMT ", which has %s", BYTES_ARG(info->service),
+                          info->slot.len ? "a password of its own" : "no data yet");
+        else if (backup_client_manage(b, &(struct backup_list){info, 1},
+                                      (struct manage_backups){.action = BACKUP_ACTION_REKEY}))
+            status = KITH_FAILED;
+    }
+    if (status != KITH_DONE)
+        kith_progress(
+            "the rotation is incomplete. Backups continue with both passwords: keep both files, and run this again");
+    return status;
+}
+
+static int commit_password(struct kith *k, const char *path, const char *next_path,
+                           struct bytes password)
+{
+    struct drop_secret drop = {.name = bytes_str(BACKUP_NEXT_PASSWORD_SECRET)};
+    struct ulid id = connection_new_id();
+    int status = secrets_set(k, bytes_str(BACKUP_PASSWORD_SECRET), password);
+
+    if (status != KITH_DONE || !cli_request(k, WIRE_DROP_SECRET, &drop, WIRE_DONE, &status))
+        return status;
+    const char *old_path = arena_printf(&k->mem, "%s.old-%s", path, ulid_text(&id).s);
+
+    if (rename(path, old_path) == 0)
+        kith_progress("the old password is in %s. Repositories of removed services still need it",
+                      old_path);
+    else if (errno != ENOENT)
+        return kith_failed("cannot rename %s: %s", path, strerror(errno));
+    int r = file_replace(next_path, path);
+
+    if (r != 0)
+        return kith_failed("cannot rename %s: %s", next_path, strerror(-r));
+    kith_progress("the new password is now in %s. Keep a copy in a safe place", path);
+    return KITH_DONE;
+}
+
+static int cmd_backups_rotate(struct kith *k)
+{
+    struct backup_client b = make_client(k);
+    struct buf path = {0}, next_path = {0}, password = {0};
+    int status =
+        operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET) &&
+                operator_dir_path(&k->conn, &next_path, BACKUP_NEXT_PASSWORD_SECRET)
+            ? stage_password(k, buf_cstr(&next_path), &password)
+            : kith_failed("there is no directory for the password: set $HOME, or give --dir");
+
+    if (status == KITH_DONE)
+        status = rekey_repositories(&b);
+    if (status == KITH_DONE)
+        status = commit_password(k, buf_cstr(&path), buf_cstr(&next_path), buf_bytes(&password));
+    buf_deinit(&path);
+    buf_deinit(&next_path);
+    buf_deinit(&password);
+    arena_deinit(&b.mem);
     return status;
 }
 
@@ -332,11 +409,34 @@ static const struct verb verbs[] = {
     {"backups ls", "SERVICE", 1, 1, F(STACK) | F(FROM),
      "list the snapshots in a service's repository", NULL, "kith backups ls -p shop db",
      cmd_backups_ls},
-    {"backups run", "SERVICE[/SLOT]", 1, 1, F(STACK) | F(FORCE) | F(DETACH),
-     "back up a service now",
+    {"backups run", "[SERVICE[/SLOT]]", 0, 1, F(STACK) | F(FORCE) | F(DETACH),
+     "back up a service or a stack now",
      "With --force it also does so if the repository has gone, or if the last backup is of other data. The\n"
      "retention then removes the backups of those data as they age.\n",
      "kith backups run -p shop db", cmd_backups_run},
+    {"backups verify", "[SERVICE]", 0, 1, F(STACK) | F(DETACH),
+     "check all backups of a service or a stack",
+     "It downloads the whole repository. Kith checks a thirtieth of it each day.\n",
+     "kith backups verify -p shop", cmd_backups_verify},
+    {"backups accept", "[SERVICE[/SLOT]]", 0, 1, F(STACK),
+     "accept data that have emptied or gone back in time",
+     "It makes a backup, and older backups expire again. It also ends the alert volume-emptied, even for a\n"
+     "service without backups.\n",
+     "kith backups accept -p shop db", cmd_backups_accept},
+    {"backups adopt", "[SERVICE]", 0, 1, F(STACK) | F(FORCE),
+     "take over the repositories of another cluster",
+     "It makes a backup, after which the other cluster can only read. Do not use it in a rehearsal. Data\n"
+     "that were not restored from the repository need --force.\n",
+     "kith backups adopt -p shop", cmd_backups_adopt},
+    {"backups release", "[SERVICE[/SLOT]]", 0, 1, F(STACK),
+     "start services that wait for a restore",
+     "After `kith deploy --restore` or `kith restore --lost` has failed, they start on the data that they\n"
+     "have, which may be empty.\n",
+     "kith backups release -p shop", cmd_backups_release},
+    {"backups rotate", "", 0, 0, 0, "replace the backup password in all repositories",
+     "It also replaces the secret and the file backup-password. After an interruption, backups continue,\n"
+     "and the same command completes the rotation.\n",
+     "kith backups rotate", cmd_backups_rotate},
     {"backups secrets", "REPOSITORY", 1, 1, F(PASSWORD_SECRET) | F(CREDENTIALS),
      "restore the secrets of a backed-up service",
      "REPOSITORY is the service's `backup.to`, a slash and its full name, such as /mnt/backups/shop-db.\n"
@@ -345,12 +445,14 @@ static const struct verb verbs[] = {
     {"backups", "[SERVICE]", 0, 1, F(STACK), "list the backups of services, and their age",
      "A service gets backups by `backup: {to: URL}` in its file, or under x-kith in a Compose file.\n",
      "kith backups", cmd_backups},
-    {"restore", "SERVICE[/SLOT]", 1, 1,
-     F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH) | F(DRILL),
+    {"restore", "[SERVICE[/SLOT]]", 0, 1,
+     F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH) | F(DRILL) | F(LOST),
      "replace a service's data with a backup",
      "By default it takes the newest backup. The service runs while that is downloaded and verified. Then\n"
      "everything that uses the data stops, the data are replaced, and it starts again. The previous data\n"
-     "stay on the host.\n"
+     "stay on the host. With -p and no service, it restores every service of the stack that has backups.\n"
+     "With --lost it restores only the data whose host is down, on another host, and those that an\n"
+     "interrupted restore has left waiting. Nothing starts on them before that.\n"
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"
      "which is removed afterwards. The exit status is 0 only if that passes the service's health check,\n"
      "within 5m or --timeout.\n",

@@ -66,6 +66,7 @@ kith_control_sources = files(
     'catalog/realm_rows.c',
     'services/references.c',
     'catalog/restore_drill.c',
+    'catalog/restore_holds.c',
     'services/schedule.c',
     'catalog/service_status.c',
     'services/slot_addresses.c',

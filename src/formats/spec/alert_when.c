@@ -64,6 +64,8 @@ static const struct {
     {"service/*/backup_age", METRIC_UNIT_MS},
     {"service/*/backup_failed", METRIC_UNIT_COUNT},
     {"service/*/backup_overdue", METRIC_UNIT_COUNT},
+    {"service/*/backup_unverified", METRIC_UNIT_COUNT},
+    {"service/*/backup_suspended", METRIC_UNIT_COUNT},
     {"service/*/growing", METRIC_UNIT_COUNT}, /* the bus is scaling from 1 server to 3 */
     {"receiver/*/failing", METRIC_UNIT_COUNT},
     {"queue/*/waiting", METRIC_UNIT_COUNT},
@@ -84,6 +86,7 @@ static const struct {
     {"realm/*/behind", METRIC_UNIT_MS},
     {"volume/*/copy_age", METRIC_UNIT_MS},
     {"volume/*/degraded", METRIC_UNIT_COUNT},
+    {"volume/*/emptied", METRIC_UNIT_COUNT},
     {"volume/*/unavailable", METRIC_UNIT_COUNT},
 };
 #define KNOWN_COUNT (sizeof(known_metrics) / sizeof(known_metrics[0]))
@@ -117,8 +120,11 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "service/*/backup_age",
                                                  "service/*/backup_failed",
                                                  "service/*/backup_overdue",
+                                                 "service/*/backup_unverified",
+                                                 "service/*/backup_suspended",
                                                  "volume/*/copy_age",
                                                  "volume/*/degraded",
+                                                 "volume/*/emptied",
                                                  "volume/*/unavailable"};
 
 /* ---- tokens ---- */

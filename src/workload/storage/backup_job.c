@@ -47,6 +47,22 @@ char *backup_job_source(struct backup_job *job, const struct backup_part *part)
                         job->data, ulid_text(&part->id).s);
 }
 
+char *backup_job_home(struct backup_job *job, const struct backup_part *part)
+{
+    return part->directory.len
+               ? procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot)
+               : storage_volume_path(&job->mem, job->data, &part->id, (struct bytes){0});
+}
+
+const char *backup_job_subvolume(struct backup_job *job, const struct backup_part *part)
+{
+    const char *target = pool_layout_target(backup_job_home(job, part), &job->mem);
+
+    return target ? arena_printf(&job->mem, "%s/data/" POOL_DIRECTORY "/%.*s", job->data,
+                                 (int)(strrchr(target, '/') - target), target)
+                  : NULL;
+}
+
 struct backup_entries backup_job_list(struct backup_job *job, const char *directory)
 {
     struct dirent **found = NULL;

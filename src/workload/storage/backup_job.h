@@ -7,6 +7,7 @@
  *         SERVICE-ID.SLOT/                      the workspace of a slot, locked by the task that uses it
  *             copy/PART/                        the local copy that restic reads (local_copy.h)
  *             stamp                             when that copy was last brought up to date
+ *             serial                            that of the last backup from this disk (backup_history.h)
  *             restore/PART/                     a snapshot that is about to replace the data
  *         cache/                                restic's
  *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced; Kith never deletes them
@@ -20,6 +21,7 @@
 #define BACKUP_REPLACED "replaced"
 #define BACKUP_COPY     "copy"
 #define BACKUP_STAMP    "stamp"
+#define BACKUP_SERIAL   "serial"
 #define BACKUP_RESTORE  "restore"
 
 /* `order` is kithd's request. It is about one slot (a replica position of a service), and lists the parts of the
@@ -41,6 +43,10 @@ bool backup_job_fail(struct backup_job *job, const char *format, ...)
 char *backup_job_path(struct backup_job *job, const char *name);
 /* Returns the directory that a part backs up, or NULL if its name is invalid. */
 char *backup_job_source(struct backup_job *job, const struct backup_part *part);
+/* Returns the data directory, or the volume's directory above its files. Either may be a link into the pool. */
+char *backup_job_home(struct backup_job *job, const struct backup_part *part);
+/* Returns the subvolume that has the part, or NULL if it is not in the pool. */
+const char *backup_job_subvolume(struct backup_job *job, const struct backup_part *part);
 
 struct backup_entry {
     const char *name, *path;

@@ -1,9 +1,11 @@
 #include "workload/storage/backup_task.h"
 
 #include "lib/base/volume_names.h"
+#include "workload/storage/backup_snapshot.h"
 #include "workload/storage/pool_clone.h"
 #include "workload/storage/pool_snapshots.h"
 #include "workload/storage/pool_tasks.h"
+#include "workload/storage/repository_tasks.h"
 #include "workload/storage/restoring.h"
 #include "workload/storage/saving.h"
 
@@ -29,7 +31,9 @@ static bool sweep_workspaces(struct backup_job *job)
         const char *path = all.items[i].path;
 
         if (!is_wanted(&job->order, all.items[i].name))
-            ok = backup_job_lock(job, path) && backup_job_remove(job, path) && ok;
+            ok = backup_job_lock(job, path) &&
+                 backup_snapshot_delete(job, bytes_str(all.items[i].name)) &&
+                 backup_job_remove(job, path) && ok;
     }
     return ok;
 }
@@ -67,9 +71,14 @@ static bool open_workspace(struct backup_job *job)
 bool backup_task_run(struct backup_job *job, struct buf *out)
 {
     static bool (*const tasks[])(struct backup_job *) = {
-        [BACKUP_TASK_PREPARE] = saving_prepare,    [BACKUP_TASK_CAPTURE] = saving_capture,
-        [BACKUP_TASK_UPLOAD] = saving_upload,      [BACKUP_TASK_FETCH] = restoring_fetch,
-        [BACKUP_TASK_REPLACE] = restoring_replace, [BACKUP_TASK_SECRETS] = restoring_read_secrets};
+        [BACKUP_TASK_PREPARE] = saving_prepare,
+        [BACKUP_TASK_CAPTURE] = saving_capture,
+        [BACKUP_TASK_UPLOAD] = saving_upload,
+        [BACKUP_TASK_FETCH] = restoring_fetch,
+        [BACKUP_TASK_REPLACE] = restoring_replace,
+        [BACKUP_TASK_SECRETS] = restoring_read_secrets,
+        [BACKUP_TASK_VERIFY] = repository_tasks_verify,
+        [BACKUP_TASK_REKEY] = repository_tasks_rekey};
 
     job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
     if (job->order.task == BACKUP_TASK_SWEEP)

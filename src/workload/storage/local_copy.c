@@ -1,6 +1,7 @@
 #include "workload/storage/local_copy.h"
 
 #include "lib/os/clock.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/procfs.h"
 #include "workload/runtime/beneath.h"
 #include "workload/runtime/rundir.h"
@@ -11,8 +12,10 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <inttypes.h>
+#include <linux/fs.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -42,6 +45,29 @@ static bool remove_stale_copy(int copy, const char *name)
             (unlinkat(copy, name, 0) == 0 || errno == EISDIR));
 }
 
+/* With the size and time of the original, rsync sets only the other attributes. Hard links are left to rsync. */
+static bool reflink_file(struct local_copy_pass *p, int source, int copy, const char *name,
+                         const struct stat *st)
+{
+    int from = p->reflinks && copy >= 0 && st->st_nlink == 1
+                   ? beneath_open(source, name, O_RDONLY, BENEATH_NO_LINKS)
+                   : -1;
+
+    if (from < 0)
+        return false;
+    int to = openat(copy, name, O_WRONLY | O_CREAT | O_EXCL | O_CLOEXEC, 0600);
+
+    if (to >= 0) {
+        p->reflinks = ioctl(to, FICLONE, from) == 0 &&
+                      futimens(to, (struct timespec[]){st->st_atim, st->st_mtim}) == 0;
+        if (!p->reflinks)
+            (void)unlinkat(copy, name, 0);
+        close(to);
+    }
+    close(from);
+    return to >= 0 && p->reflinks;
+}
+
 /* `copy` is -1 if the directory has no copy yet. */
 static bool scan_file(struct local_copy_pass *p, int source, int copy, const char *name,
                       const struct stat *st)
@@ -52,7 +78,8 @@ static bool scan_file(struct local_copy_pass *p, int source, int copy, const cha
         return false;
     if (changed && !remove_stale_copy(copy, name))
         return false;
-    if (changed || copy < 0 || faccessat(copy, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0)
+    if ((changed || copy < 0 || faccessat(copy, name, F_OK, AT_SYMLINK_NOFOLLOW) != 0) &&
+        !reflink_file(p, source, copy, name, st))
         p->bytes += (uint64_t)st->st_blocks * 512 / (st->st_nlink ? st->st_nlink : 1);
     return true;
 }
@@ -73,6 +100,8 @@ static bool scan_directory(struct local_copy_pass *p, int source, int copy, unsi
         if (S_ISREG(st.st_mode)) {
             ok = scan_file(p, source, copy, e->d_name, &st);
         } else if (S_ISDIR(st.st_mode)) {
+            if (p->reflinks && copy >= 0)
+                (void)mkdirat(copy, e->d_name, 0700);
             int below = copy < 0 ? -1 : beneath_open(copy, e->d_name, DIRECTORY, BENEATH_NO_LINKS);
 
             ok = scan_directory(p, beneath_open(source, e->d_name, DIRECTORY, BENEATH_NO_LINKS),
@@ -132,6 +161,8 @@ bool local_copy_directory(struct local_copy_pass *p, const char *path, const cha
     bool ok = view >= 0;
 
     p->bytes = 0;
+    if (ok && p->reflinks)
+        (void)mkdir(copy, 0700);
     if (ok)
         ok = scan_directory(p, source, open(copy, DIRECTORY | O_NOFOLLOW | O_CLOEXEC),
                             /* depth= */ 0);
@@ -176,6 +207,7 @@ static bool copy_all(struct local_copy_pass *p)
     p->since_s = read_stamp(job);
     p->reserve = check_space;
     p->arg = p;
+    p->reflinks = true;
     if (!backup_job_mkdir(job, copy))
         return false;
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
@@ -205,6 +237,23 @@ static const char *format_stamp_scope(struct backup_job *job)
     return text;
 }
 
+/* The data and their copy grow together. */
+static void warn_if_space_is_short(struct backup_job *job)
+{
+    struct disk_space disk = disk_measure(job->root);
+
+    if (disk_is_under_pressure(disk) &&
+        disk.usable < disk_measure_tree(backup_job_path(job, BACKUP_COPY)).allocated / 2)
+        job->result.text = bytes_str(
+            "the local copy may not fit once the data have grown by a quarter: add disk space");
+}
+
+bool local_copy_remove(struct backup_job *job)
+{
+    return backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) &&
+           backup_job_remove(job, backup_job_path(job, BACKUP_COPY));
+}
+
 bool local_copy_update(struct backup_job *job, bool strict)
 {
     const char *identity = format_stamp_scope(job);
@@ -213,12 +262,11 @@ bool local_copy_update(struct backup_job *job, bool strict)
     int64_t began_s = local_copy_stamp();
     struct local_copy_pass p = {.job = job, .live = true, .strict = strict};
 
-    if ((!previous || strcmp(previous, identity) != 0) &&
-        (!backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
-         !backup_job_remove(job, backup_job_path(job, BACKUP_COPY))))
+    if ((!previous || strcmp(previous, identity) != 0) && !local_copy_remove(job))
         return false;
     if (!copy_all(&p))
         return false;
+    warn_if_space_is_short(job);
     const char *stamp =
         arena_printf(&job->mem, "%" PRId64 "%s", p.partial ? p.since_s : began_s, identity);
 

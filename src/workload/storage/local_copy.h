@@ -15,12 +15,14 @@
 bool local_copy_update(struct backup_job *job, bool strict);
 /* The final pass, while the service is paused. */
 bool local_copy_complete(struct backup_job *job);
+bool local_copy_remove(struct backup_job *job);
 
 /* ---- one directory, also for other copies ---- */
 
 struct local_copy_pass {
     struct backup_job *job;
     bool live, strict;
+    bool reflinks;               /* the copy shares the blocks of files; cleared once that fails */
     int64_t since_s;             /* files that have changed since then are copied */
     const char *const *excluded; /* as for tree_scan_is_excluded(), at most 4 */
     /* Called with the number of bytes about to be copied. To abort, it sets the job's error and returns false. */

@@ -3,7 +3,9 @@ kith_storage_deps = [kith_daemon_dep, kith_view_dep, jansson, sodium]
 kith_storage = static_library(
     'kith_storage',
     files(
+        'backup_history.c',
         'backup_job.c',
+        'backup_snapshot.c',
         'backup_task.c',
         'local_copy.c',
         'pausing.c',
@@ -17,10 +19,12 @@ kith_storage = static_library(
         'pool_snapshots.c',
         'pool_tasks.c',
         'pool_transfer.c',
+        'repository_tasks.c',
         'restic.c',
         'restoring.c',
         'saving.c',
         'secrets_file.c',
+        'sparse_files.c',
         'subprocess.c',
         'tree_scan.c',
         'write_limit.c',

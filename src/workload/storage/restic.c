@@ -58,13 +58,12 @@ static bool set_ssh_command(struct restic *r, const struct backup_target *target
     return true;
 }
 
-static void set_env(struct restic *r, const char *password, const struct backup_credentials *keys)
+static void set_env(struct restic *r, const struct backup_credentials *keys)
 {
     struct backup_job *job = r->job;
     const char *const variables[][2] = {
         {"PATH", ROOT_ENV_PATH},
         {"RESTIC_REPOSITORY", r->repository},
-        {"RESTIC_PASSWORD_FILE", password},
         {"RESTIC_CACHE_DIR", arena_printf(&job->mem, "%s/" BACKUP_CACHE, job->root)},
         {"TMPDIR", job->workspace},
         {"TZ", "UTC"},
@@ -96,11 +95,15 @@ bool restic_open(struct restic *ret, struct backup_job *job)
     error = backup_credentials_parse(&keys, target.kind, job->order.credentials, &job->mem);
     if (error)
         return backup_job_fail(job, "the secret under `credentials` %s", error);
-    const char *password = create_memory_file(job, job->order.password);
-
-    if (password)
-        set_env(ret, password, &keys);
-    return password && (target.kind != BACKUP_TARGET_SFTP || set_ssh_command(ret, &target, &keys));
+    if (job->order.next_password.len) {
+        ret->next_password_file = create_memory_file(job, job->order.next_password);
+        if (!ret->next_password_file)
+            return false;
+    }
+    ret->password_file = create_memory_file(job, job->order.password);
+    set_env(ret, &keys);
+    return ret->password_file &&
+           (target.kind != BACKUP_TARGET_SFTP || set_ssh_command(ret, &target, &keys));
 }
 
 /* The rest of the last line that has `start`; NULL: there is none. */
@@ -122,7 +125,11 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
     struct arena *mem = &r->job->mem;
     const char *ssh = find_last_line(p->errors, "subprocess ssh: ", mem);
     const char *fatal = find_last_line(p->errors, "Fatal: ", mem);
+    const char *retried = find_last_line(p->errors, "returned error, ", mem);
 
+    /* Newer versions retry even a wrong signature for 15 minutes. */
+    if (p->status == SUBPROCESS_TIMED_OUT && retried)
+        return backup_job_fail(r->job, "%s; it was %s", subprocess_reason(p, mem), retried);
     if (p->status < 0 || p->status == SUBPROCESS_ABSENT)
         return backup_job_fail(r->job, "%s", subprocess_reason(p, mem));
     if (fatal && strstr(fatal, "wrong password"))
@@ -137,11 +144,10 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
     const char *first = find_last_line(p->errors, "ignoring error for ", mem);
 
     if (first && fatal && !ssh)
-        return backup_job_fail(
-            r->job,
-            "restic: %s; `restic check --read-data` finds damage in the repository. "
-            "The first error: %s",
-            fatal, first);
+        return backup_job_fail(r->job,
+                               "restic: %s; `kith backups verify` finds damage in the repository. "
+                               "The first error: %s",
+                               fatal, first);
     return backup_job_fail(r->job, "restic: %s",
                            ssh     ? ssh
                            : fatal ? fatal
@@ -154,10 +160,11 @@ static int run_once(struct restic *r, struct subprocess *call, const char *const
 
     while (arguments[n])
         n++;
-    const char **argv = arena_array(&r->job->mem, n + 5, sizeof(*argv));
+    const char **argv = arena_array(&r->job->mem, n + 6, sizeof(*argv));
 
     argv[at++] = "restic";
     argv[at++] = "--cleanup-cache";
+    argv[at++] = arena_printf(&r->job->mem, "--password-file=%s", r->password_file);
     if (r->sftp_option) {
         argv[at++] = "--option";
         argv[at++] = r->sftp_option;
@@ -170,14 +177,24 @@ static int run_once(struct restic *r, struct subprocess *call, const char *const
     return subprocess_run(call, &r->job->mem);
 }
 
+static int run_with_either_password(struct restic *r, struct subprocess *call,
+                                    const char *const *arguments)
+{
+    if (run_once(r, call, arguments) == 0 || !r->next_password_file ||
+        r->password_file == r->next_password_file || !strstr(call->errors, "wrong password"))
+        return call->status;
+    r->password_file = r->next_password_file;
+    return run_once(r, call, arguments);
+}
+
 /* `restic unlock` removes only the locks of processes that have ended. Other replicas use the repository too. */
 bool restic_run(struct restic *r, struct subprocess *call)
 {
     const char *const *arguments = call->argv;
     struct subprocess unlock = {.timeout_us = RESTIC_QUICK_US};
 
-    for (unsigned tries = 1; run_once(r, call, arguments) != 0 && tries < LOCK_TRIES &&
-                             strstr(call->errors, "is already locked");
+    for (unsigned tries = 1; run_with_either_password(r, call, arguments) != 0 &&
+                             tries < LOCK_TRIES && strstr(call->errors, "is already locked");
          tries++) {
         (void)run_once(r, &unlock, (const char *[]){"unlock", NULL});
         usleep(randombytes_uniform(tries * LOCK_WAIT_US));
@@ -190,14 +207,17 @@ bool restic_run(struct restic *r, struct subprocess *call)
 static void read_tags(struct restic_snapshot *ret, const json_t *tags, struct arena *mem)
 {
     struct backup_part *parts = arena_array(mem, json_array_size(tags), sizeof(*parts));
+    const char **texts = arena_array(mem, json_array_size(tags) + 1, sizeof(*texts));
 
     ret->parts = parts;
-    for (size_t i = 0; i < json_array_size(tags) && ret->parts_n < SNAPSHOT_INFO_PARTS_MAX_ITEMS;
-         i++) {
+    ret->tags = texts;
+    for (size_t i = 0; i < json_array_size(tags); i++) {
         const char *tag = json_string_value(json_array_get(tags, i));
         const char *equals = tag ? strchr(tag, '=') : NULL;
 
-        if (equals && ulid_parse(&parts[ret->parts_n].id, bytes_str(equals + 1)) == 0)
+        texts[i] = arena_printf(mem, "%s", tag ? tag : "");
+        if (equals && ret->parts_n < SNAPSHOT_INFO_PARTS_MAX_ITEMS &&
+            ulid_parse(&parts[ret->parts_n].id, bytes_str(equals + 1)) == 0)
             parts[ret->parts_n++].name = arena_bytes(mem, bytes_of(tag, (size_t)(equals - tag)));
     }
 }
@@ -232,7 +252,8 @@ bool restic_list(struct restic *r, struct restic_snapshots *ret)
 
     *ret = (struct restic_snapshots){0};
     if (!restic_run(r, &call)) {
-        ret->absent = strstr(call.errors, "Is there a repository at") != NULL;
+        ret->absent = strstr(call.errors, "Is there a repository at") ||
+                      strstr(call.errors, "bucket does not exist");
         return false;
     }
     /* With --cleanup-cache a line about that may come first. */
@@ -273,6 +294,17 @@ const struct backup_part *restic_find_part(const struct restic_snapshot *s, stru
             return &s->parts[i];
     }
     return NULL;
+}
+
+struct bytes restic_find_label(const struct restic_snapshot *s, const char *key)
+{
+    size_t len = strlen(key);
+
+    for (const char *const *tag = s->tags; *tag; tag++) {
+        if (strncmp(*tag, key, len) == 0 && (*tag)[len] == ':')
+            return bytes_str(*tag + len + 1);
+    }
+    return bytes_str("");
 }
 
 const char *restic_host(struct backup_job *job)

@@ -4,7 +4,7 @@
  * A job's repository, through restic 0.14 or later. The password and an SSH key are files in this process's memory.
  *
  * A snapshot of data has the host name `slot-SLOT` and a tag PART=ID for each of its directories. A snapshot of secrets
- * has the host name `secrets`.
+ * has the host name `secrets`. Tags of the form KEY:VALUE are labels (backup_history.h), which version 0.3.0 ignores.
  */
 #include "lib/base/backup_target.h"
 #include "workload/storage/backup_job.h"
@@ -13,6 +13,7 @@
 #define RESTIC_SLOT_PREFIX  "slot-"
 #define RESTIC_SECRETS      "secrets"
 #define RESTIC_SECRETS_FILE "secrets.json"
+#define RESTIC_SHORT_ID     8
 #define RESTIC_QUICK_US     (90 * KITH_SEC) /* timeout for commands that transfer little data */
 
 struct restic {
@@ -21,12 +22,14 @@ struct restic {
     const char *repository;
     const char *sftp_option; /* NULL: none */
     char **env;
+    const char *password_file;
+    const char *next_password_file; /* during a rotation; otherwise NULL */
 };
 
 bool restic_open(struct restic *ret, struct backup_job *job);
 
 /* `call->argv` has restic's arguments, without the program's name. Retries with backoff while the repository is
- * locked. */
+ * locked. If the password is wrong, it changes to the next one, also for later calls. */
 bool restic_run(struct restic *r, struct subprocess *call);
 
 struct restic_snapshot {
@@ -34,6 +37,7 @@ struct restic_snapshot {
     int64_t time_ms;
     const struct backup_part *parts; /* from its tags; `directory` is not set */
     uint32_t parts_n;
+    const char *const *tags; /* ends with NULL */
 };
 
 struct restic_snapshots {
@@ -49,6 +53,8 @@ const struct restic_snapshot *restic_find_newest(const struct restic_snapshots *
                                                  const char *host, int64_t until_ms);
 /* Finds one of the snapshot's parts (directories) by name. Returns NULL if there is none. */
 const struct backup_part *restic_find_part(const struct restic_snapshot *s, struct bytes name);
+/* Returns the value of a label, which is empty if the snapshot lacks it. */
+struct bytes restic_find_label(const struct restic_snapshot *s, const char *key);
 /* The host name of the job's slot. */
 const char *restic_host(struct backup_job *job);
 

@@ -1,13 +1,17 @@
 #include "workload/storage/restoring.h"
 
 #include "core/wire/text.h"
+#include "daemon/lineage.h"
 #include "formats/view/rfc3339.h"
 #include "lib/os/file.h"
-#include "workload/runtime/procenv.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/backup_history.h"
+#include "workload/storage/backup_snapshot.h"
+#include "workload/storage/local_copy.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/restic.h"
 #include "workload/storage/secrets_file.h"
+#include "workload/storage/sparse_files.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -17,7 +21,7 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define SHORT_ID 8
+#define MISSING_MODE (S_ISVTX | 0700) /* of the empty directory that stands for missing data */
 
 static bool list_repository(struct restic *r, struct restic_snapshots *ret, struct backup_job *job)
 {
@@ -46,24 +50,10 @@ struct restore_paths {
     const char *kept;
 };
 
-/* Returns NULL if the part is not in the pool. */
-static const char *subvolume_of(struct backup_job *job, const struct backup_part *part)
-{
-    const char *path =
-        part->directory.len
-            ? procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot)
-            : storage_volume_path(&job->mem, job->data, &part->id, (struct bytes){0});
-    const char *target = pool_layout_target(path, &job->mem);
-
-    return target ? arena_printf(&job->mem, "%s/data/" POOL_DIRECTORY "/%.*s", job->data,
-                                 (int)(strrchr(target, '/') - target), target)
-                  : NULL;
-}
-
 static bool find_paths(struct restore_paths *ret, struct backup_job *job)
 {
     struct arena *mem = &job->mem;
-    const char *live = job->order.parts_n ? subvolume_of(job, &job->order.parts[0]) : NULL;
+    const char *live = job->order.parts_n ? backup_job_subvolume(job, &job->order.parts[0]) : NULL;
     const char *name = arena_printf(mem, "%s." BYTES_FMT, ulid_text(&job->order.request).s,
                                     BYTES_ARG(job->order.slot));
 
@@ -71,7 +61,7 @@ static bool find_paths(struct restore_paths *ret, struct backup_job *job)
         .download = backup_job_path(job, BACKUP_RESTORE),
         .previous = arena_printf(mem, "%s/" BACKUP_REPLACED "/%s", job->root, name)};
     for (uint32_t i = 1; i < job->order.parts_n; i++) {
-        const char *other = subvolume_of(job, &job->order.parts[i]);
+        const char *other = backup_job_subvolume(job, &job->order.parts[i]);
 
         if (strcmp(live ? live : "", other ? other : "") != 0)
             return backup_job_fail(job, "only some of its data have standby copies, so they cannot "
@@ -150,7 +140,7 @@ static bool check_parts_match(struct backup_job *job, const struct restic_snapsh
            backup_job_fail(job,
                            "the snapshot %.*s has %s, but the service has %s: give it the "
                            "volumes of that time, or use restic itself",
-                           SHORT_ID, s->id, join_part_names(s->parts, s->parts_n, &job->mem),
+                           RESTIC_SHORT_ID, s->id, join_part_names(s->parts, s->parts_n, &job->mem),
                            join_part_names(job->order.parts, job->order.parts_n, &job->mem));
 }
 
@@ -164,8 +154,7 @@ static bool reserve_space(struct backup_job *job, const struct restore_paths *pa
     return pool_open(&pool, job, /* create= */ false) && pool_reserve(&pool, bytes, &warning);
 }
 
-static bool reserve_for_snapshot(struct restic *r, const struct restic_snapshot *s,
-                                 const struct restore_paths *paths)
+static bool measure_snapshot(struct restic *r, const struct restic_snapshot *s, uint64_t *ret_bytes)
 {
     struct subprocess call = {.argv = (const char *[]){"stats", "--no-lock", "--json",
                                                        "--mode=restore-size", s->id, NULL}};
@@ -180,8 +169,38 @@ static bool reserve_for_snapshot(struct restic *r, const struct restic_snapshot 
                            : -1;
 
     json_decref(stats);
-    return bytes >= 0 ? reserve_space(r->job, paths, (uint64_t)bytes)
-                      : backup_job_fail(r->job, "restic has not reported the snapshot's size");
+    *ret_bytes = (uint64_t)bytes;
+    return bytes >= 0 || backup_job_fail(r->job, "restic has not reported the snapshot's size");
+}
+
+static bool can_restore_holes(struct restic *r)
+{
+    struct subprocess help = {.argv = (const char *[]){"restore", "--help", NULL}};
+
+    return restic_run(r, &help) && strstr(arena_str(&r->job->mem, help.output), "--sparse");
+}
+
+static bool restore_files(struct restic *r, const struct restic_snapshot *s,
+                          const struct restore_paths *paths)
+{
+    uint64_t length, allocated = backup_history_allocated_bytes(s);
+
+    if (!measure_snapshot(r, s, &length))
+        return false;
+    bool may_have_holes = allocated < length, keeps_holes = may_have_holes && can_restore_holes(r);
+    const char *argv[] = {"restore",  "--no-lock",     "--quiet", "--verify",
+                          "--target", paths->download, s->id,     keeps_holes ? "--sparse" : NULL,
+                          NULL};
+
+    if (!reserve_space(r->job, paths, keeps_holes && allocated ? allocated : length))
+        return allocated && may_have_holes && !keeps_holes &&
+               backup_job_fail(r->job, "%s. Its sparse files need less with restic 0.15 or later",
+                               buf_cstr(&r->job->why));
+    if (!restic_run(r, &(struct subprocess){.argv = argv}))
+        return false;
+    if (may_have_holes && !keeps_holes)
+        sparse_files_dig_holes(paths->download);
+    return true;
 }
 
 static bool download_snapshot(struct restic *r, const struct restic_snapshot *s,
@@ -189,11 +208,9 @@ static bool download_snapshot(struct restic *r, const struct restic_snapshot *s,
 {
     struct backup_job *job = r->job;
     const char *target = paths->download;
-    const char *argv[] = {"restore",  "--no-lock", "--quiet", "--verify",
-                          "--target", target,      s->id,     NULL};
     struct stat st;
 
-    if (!restic_run(r, &(struct subprocess){.argv = argv}))
+    if (!backup_job_mkdir(job, target) || !restore_files(r, s, paths))
         return false;
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         if (lstat(part_path(job, target, i), &st) != 0 || !S_ISDIR(st.st_mode))
@@ -217,11 +234,10 @@ bool restoring_fetch(struct backup_job *job)
 
     if (!find_paths(&paths, job) || !list_repository(&r, &all, job) ||
         !(s = choose_snapshot(job, &all)) || !check_parts_match(job, s) ||
-        !backup_job_remove(job, backup_job_path(job, BACKUP_STAMP)) ||
-        !backup_job_remove(job, backup_job_path(job, BACKUP_COPY)) ||
-        !backup_job_remove(job, paths.download) || !reserve_for_snapshot(&r, s, &paths))
+        !local_copy_remove(job) || !backup_snapshot_delete(job, job->order.workspace) ||
+        !backup_job_remove(job, paths.download))
         return false;
-    job->result.snapshot = bytes_of(s->id, strnlen(s->id, SHORT_ID));
+    job->result.snapshot = bytes_of(s->id, strnlen(s->id, RESTIC_SHORT_ID));
     job->result.time_ms = s->time_ms;
     if (download_snapshot(&r, s, &paths))
         return true;
@@ -236,6 +252,28 @@ static bool path_exists(const char *path)
     return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
+/* A new or replaced disk lacks them. */
+static bool make_parents(struct backup_job *job, const struct backup_part *part)
+{
+    const char *home = backup_job_home(job, part);
+
+    lineage_make_parents(home);
+    return part->directory.len || backup_job_mkdir(job, home);
+}
+
+/* Only complete data get their lineage, so that nothing starts on the remains of an interrupted restore. */
+static bool record_lineages(struct backup_job *job)
+{
+    buf_reset(&job->why);
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
+        const struct backup_part *part = &job->order.parts[i];
+
+        if (lineage_adopt(backup_job_home(job, part), &part->id, &job->why) != 0)
+            return false;
+    }
+    return true;
+}
+
 /* A part whose download is gone has been replaced by an earlier attempt. */
 static bool replace_part(struct backup_job *job, const struct restore_paths *paths, uint32_t part)
 {
@@ -245,7 +283,7 @@ static bool replace_part(struct backup_job *job, const struct restore_paths *pat
 
     if (!path_exists(fetched))
         return path_exists(previous) || backup_job_fail(job, "the download of %s is gone", fetched);
-    if (!path_exists(previous) && !path_exists(live) && mkdir(previous, 0700) != 0)
+    if (!path_exists(previous) && !path_exists(live) && mkdir(previous, MISSING_MODE) != 0)
         return backup_job_fail(job, "cannot create %s: %s", previous, strerror(errno));
     return (path_exists(previous) || backup_job_rename(job, live, previous)) &&
            backup_job_rename(job, fetched, live);
@@ -256,9 +294,15 @@ static bool roll_back_part(struct backup_job *job, const struct restore_paths *p
     const char *fetched = part_path(job, paths->download, part);
     const char *live = backup_job_source(job, &job->order.parts[part]);
     const char *previous = part_path(job, paths->previous, part);
+    struct stat st;
 
-    return !path_exists(previous) ||
-           ((path_exists(fetched) || rename(live, fetched) == 0) && rename(previous, live) == 0);
+    if (lstat(previous, &st) != 0)
+        return true;
+    if (!path_exists(fetched) && rename(live, fetched) != 0)
+        return false;
+    /* Data that were missing must not come back as an empty directory. */
+    return ((st.st_mode & 07777) == MISSING_MODE && rmdir(previous) == 0) ||
+           rename(previous, live) == 0;
 }
 
 /* Moves the replaced data out of the subvolume, by a reflink copy on btrfs. Returns the data's final path. */
@@ -289,7 +333,7 @@ static bool replace_all(struct backup_job *job, const struct restore_paths *path
          undone = true;
 
     for (uint32_t i = 0; ok && i < job->order.parts_n; i++)
-        ok = replace_part(job, paths, i);
+        ok = make_parents(job, &job->order.parts[i]) && replace_part(job, paths, i);
     ok = ok && backup_job_sync(job, paths->previous);
     for (uint32_t i = 0; !ok && i < job->order.parts_n; i++)
         undone = roll_back_part(job, paths, i) && undone;
@@ -302,7 +346,8 @@ bool restoring_replace(struct backup_job *job)
     struct restore_paths paths;
 
     if (!find_paths(&paths, job) ||
-        !((paths.kept && path_exists(paths.kept)) || replace_all(job, &paths)))
+        !((paths.kept && path_exists(paths.kept)) || replace_all(job, &paths)) ||
+        !record_lineages(job))
         return false;
     if (job->order.discard && !paths.live)
         return backup_job_remove(job, paths.previous);
@@ -321,7 +366,7 @@ static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, s
     for (uint32_t i = 0; i < s->parts_n; i++)
         parts[i] = wire_text_sanitize(mem, s->parts[i].name, SNAPSHOT_INFO_PARTS_MAX);
     return (struct snapshot_info){
-        .id = bytes_of(s->id, strnlen(s->id, SHORT_ID)),
+        .id = bytes_of(s->id, strnlen(s->id, RESTIC_SHORT_ID)),
         .time_ms = s->time_ms,
         .slot = wire_text_sanitize(mem, bytes_str(s->host + strlen(RESTIC_SLOT_PREFIX)),
                                    SNAPSHOT_INFO_SLOT_MAX),
@@ -367,5 +412,5 @@ bool restoring_read_secrets(struct backup_job *job)
     return restic_run(&r, &call) &&
            (secrets_file_read(&job->result, call.output, &job->mem) ||
             backup_job_fail(job, "cannot read " RESTIC_SECRETS_FILE " of the snapshot %.*s",
-                            SHORT_ID, s->id));
+                            RESTIC_SHORT_ID, s->id));
 }

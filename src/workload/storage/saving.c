@@ -4,6 +4,8 @@
 #include "formats/view/rfc3339.h"
 #include "lib/os/clock.h"
 #include "workload/runtime/exec_plan.h"
+#include "workload/storage/backup_history.h"
+#include "workload/storage/backup_snapshot.h"
 #include "workload/storage/local_copy.h"
 #include "workload/storage/pausing.h"
 #include "workload/storage/restic.h"
@@ -17,7 +19,6 @@
 
 #define BEFORE_OUTPUT_MAX ((size_t)1 << 20)
 #define SLOW_PASS_US      (2 * KITH_SEC) /* after a slower pass much may have changed, so run another */
-#define SHORT_ID          8
 
 /* ---- prepare ---- */
 
@@ -51,21 +52,9 @@ static bool open_or_create(struct restic *r, struct restic_snapshots *ret)
             "lost, `kith backups run --force` creates a new one",
             buf_cstr(&job->why));
     buf_reset(&job->why);
+    if (r->next_password_file) /* the rotation may not know this repository */
+        r->password_file = r->next_password_file;
     return restic_run(r, &init);
-}
-
-static bool is_same_data(const struct backup_order *order, const struct restic_snapshot *last)
-{
-    bool shares = false;
-
-    for (uint32_t i = 0; i < order->parts_n; i++) {
-        const struct backup_part *previous = restic_find_part(last, order->parts[i].name);
-
-        if (previous && !ulid_equal(&previous->id, &order->parts[i].id))
-            return false;
-        shares = shares || previous;
-    }
-    return shares;
 }
 
 static bool run_before_hook(struct backup_job *job)
@@ -104,18 +93,15 @@ bool saving_prepare(struct backup_job *job)
     struct restic r;
     bool is_last = !job->order.pause_ms;
 
-    if (!restic_open(&r, job) || !open_or_create(&r, &all))
+    if (!backup_snapshot_delete(job, job->order.workspace) || !restic_open(&r, job) ||
+        !open_or_create(&r, &all) || !backup_history_plan(job, &all))
         return false;
-    const struct restic_snapshot *last =
-        restic_find_newest(&all, restic_host(job), /* until_ms= */ 0);
-
-    if (last && !job->order.may_differ && !is_same_data(&job->order, last))
-        return backup_job_fail(
-            job, "the repository's last backup is of other data. `kith restore` brings "
-                 "them back; `kith backups run --force` goes on with the present data");
     if (!backup_job_remove(job, backup_job_path(job, BACKUP_RESTORE)) ||
         (job->order.instances_n && !run_before_hook(job)))
         return false;
+    job->result.plan.from_pool = backup_snapshot_is_possible(job);
+    if (job->result.plan.from_pool)
+        return local_copy_remove(job) && backup_snapshot_take(job);
     kith_time began_us = clock_now_us();
 
     return local_copy_update(job, is_last) &&
@@ -143,8 +129,8 @@ static bool read_snapshot_id(struct backup_job *job, struct bytes output)
     const char *id = json_string_value(json_object_get(summary, "snapshot_id"));
 
     if (id)
-        job->result.snapshot = wire_text_sanitize(&job->mem, bytes_of(id, strnlen(id, SHORT_ID)),
-                                                  BACKUP_RESULT_SNAPSHOT_MAX);
+        job->result.snapshot = wire_text_sanitize(
+            &job->mem, bytes_of(id, strnlen(id, RESTIC_SHORT_ID)), BACKUP_RESULT_SNAPSHOT_MAX);
     json_decref(summary);
     return job->result.snapshot.len || backup_job_fail(job, "restic has reported no snapshot");
 }
@@ -153,7 +139,9 @@ static bool save_data(struct restic *r)
 {
     struct backup_job *job = r->job;
     const char **argv = arena_array(&job->mem, 8 + 2 * job->order.parts_n, sizeof(*argv));
-    struct subprocess call = {.argv = argv, .cwd = backup_job_path(job, BACKUP_COPY)};
+    struct subprocess call = {.argv = argv,
+                              .cwd = job->order.plan.from_pool ? backup_snapshot_parts_path(job)
+                                                               : backup_job_path(job, BACKUP_COPY)};
     struct rfc3339 time = rfc3339_text(job->order.at_ms);
     size_t n = 0;
 
@@ -173,6 +161,7 @@ static bool save_data(struct restic *r)
         argv[n++] = arena_printf(&job->mem, "--tag=" BYTES_FMT "=%s", BYTES_ARG(part->name),
                                  ulid_text(&part->id).s);
     }
+    argv[n++] = arena_printf(&job->mem, "--tag=%s", backup_history_make_labels(job, call.cwd));
     argv[n] = ".";
     return restic_run(r, &call) && read_snapshot_id(job, call.output);
 }
@@ -220,10 +209,14 @@ static bool apply_retention(struct restic *r)
 bool saving_upload(struct backup_job *job)
 {
     struct restic r;
+    bool saved =
+        restic_open(&r, job) && (!job->order.secrets_n || save_secrets(&r)) && save_data(&r);
+    const char *why = arena_str(&job->mem, buf_bytes(&job->why));
 
-    if (!restic_open(&r, job) || (job->order.secrets_n && !save_secrets(&r)) || !save_data(&r))
-        return false;
-    if (!apply_retention(&r))
+    (void)backup_snapshot_delete(job, job->order.workspace); /* the next backup tries again */
+    if (!saved)
+        return backup_job_fail(job, "%s", why);
+    if (!job->result.suspension.snapshot.len && !apply_retention(&r))
         job->result.text =
             wire_text_sanitize(&job->mem,
                                bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",

@@ -3,7 +3,9 @@
 import contextlib
 import json
 import os
+import pathlib
 import re
+import shutil
 import sys
 import tempfile
 
@@ -62,28 +64,27 @@ def another_stack_gets_a_copy(lab):
     expect("the copy", describe(lab, "staging-app"), lab.files)
     expect("the original's process", lab.instance("shop-app")["pid"], before["shop-app"])
     lab.kith("down", "staging", "--volumes")
+    for peer in lab.cluster.peers:
+        shutil.rmtree(peer.data + "/data/_backups/replaced", ignore_errors=True)
 
 
-def empty_data_replace_no_backup(lab):
-    """The first backup of the empty volumes is refused. The restore brings the data back, and backups go on."""
-    lab.refusal("of other data", "backups", "run", "shop-app")
-    expect("the empty volume", run(lab, "shop-app", "ls /uploads"), "log")
-    pid = lab.instance("shop-app")["pid"]
-    lab.kith("restore", "shop-app")
-    wait("a new process", lambda: lab.instance("shop-app")["pid"] != pid, 120)
+def expect_restored(lab):
     expect("the files and the secret", describe(lab, "shop-app"), lab.files)
-    lab.await_state("shop-app", "ok")
+    replaced = [path for peer in lab.cluster.running() for path in pathlib.Path(peer.data).glob("data/_backups/replaced/*/*/*")]
+    expect("what was written to the empty volumes", replaced, [])
 
 
 def a_dead_host_is_replaced(lab):
-    """While the host is down, the restore says what to do."""
+    """While the host is down, the restore says what to do. Nothing runs on the empty volumes."""
     victim = lab.holder("shop-app")
     lab.cluster.hosts.silence(victim.number)
     victim.kill_host()
     lab.await_state("shop-app", "unavailable")
-    lab.refusal("volume move VOLUME --empty", "restore", "shop-app")
-    lab.kith("volume", "move", "shop_rows", "--empty", "--wait", "--timeout", "180s")
-    empty_data_replace_no_backup(lab)
+    lab.refusal("--lost", "restore", "shop-app")
+    lab.refusal("--lost", "restore", "-p", "shop")
+    lab.kith("restore", "-p", "shop", "--lost")
+    expect_restored(lab)
+    lab.refusal("nothing was changed", "restore", "-p", "shop", "--lost")
 
 
 def a_new_cluster_gets_it_all_back(lab):
@@ -98,8 +99,12 @@ def a_new_cluster_gets_it_all_back(lab):
         new.kith("backups", "init")
         new.refusal("no secret api-token", *deploy(new, "shop"))
         expect("the secrets", new.kith("backups", "secrets", str(new.target / "shop-app")), "restored: api-token\n")
-        new.kith(*deploy(new, "shop"))
-        empty_data_replace_no_backup(new)
+        new.kith(*deploy(new, "shop"), "--restore")
+        expect_restored(new)
+        new.refusal("first deploy", *deploy(new, "shop"), "--restore")
+        new.await_state("shop-app", "failed", "another cluster")
+        new.kith("backups", "adopt", "-p", "shop")
+        new.await_state("shop-app", "ok")
 
 
 def main():

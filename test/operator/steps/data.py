@@ -80,6 +80,29 @@ def backup(world: World, store: str) -> None:
         world.backed_up[service] = requested
 
 
+@step("data", needs=("backups on",), changes_stack=True, may_overlap=False)
+def rebuild(world: World) -> None:
+    """Deletes the stack with its data, and deploys it from its backups."""
+    require(world.project.backups and world.project.protects("worker"))
+    require(world.in_effect and not world.recovering and not world.emptied and has_releases(world))
+    requested = now()
+    if not world.kith("backups run", "-p", STACK).ok:
+        return
+    world.previous, world.snapshot, world.in_effect, world.should_serve = None, None, False, False
+    for role in STORES.values():
+        world.excuse_loss(role, requested)
+    if world.kith("down", STACK, "--volumes").ok:
+        deploy(world, world.project, "--restore")
+
+
+@step("data", ("verify", "accept", "adopt", "release", "rotate"), needs=("backups on",), may_overlap=False)
+def manage_backups(world: World, action: str) -> None:
+    """None of these changes the data, and later restores still work."""
+    require(world.project.backups and world.in_effect and not world.recovering and not world.emptied and has_releases(world))
+    if world.kith("backups run", "-p", STACK).ok:
+        world.kith(f"backups {action}", *["-p", STACK] * (action != "rotate"))
+
+
 @step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False)
 def clone(world: World) -> None:
     """Clones the stack, writes to the clone, and removes it."""

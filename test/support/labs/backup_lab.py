@@ -38,10 +38,13 @@ class Backups:
         for program in ("restic", "rsync"):
             if not shutil.which(program):
                 raise Skipped("no %s here" % program)
-        self.cluster = cluster
-        self.directory = pathlib.Path(cluster.folder)
+        self.use(cluster)
         self.target = pathlib.Path(target or self.directory / "backups")
         self.target.mkdir(exist_ok=True)
+
+    def use(self, cluster: Cluster) -> None:
+        self.cluster = cluster
+        self.directory = pathlib.Path(cluster.folder)
         self.password = pathlib.Path(cluster.operator, "backup-password")
 
     def kith(self, *words: str) -> str:

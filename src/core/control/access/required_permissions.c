@@ -487,6 +487,26 @@ static void start_backup(struct needs *n, const void *request)
     require_for_backup_volumes(n, r->service);
 }
 
+static void manage_backups(struct needs *n, const void *request)
+{
+    const struct manage_backups *r = request;
+
+    start_backup(n, &(struct start_backup){.service = r->service});
+    /* These lock another cluster, or the holders of the password, out of the repository. */
+    if (r->action == BACKUP_ACTION_ADOPT || r->action == BACKUP_ACTION_REKEY)
+        NEED_ALL(RUN, NODE);
+}
+
+static void hold_for_restore(struct needs *n, const void *request)
+{
+    const struct hold_for_restore *r = request;
+
+    if (r->stack.len)
+        NEED(RUN, STACK, r->stack);
+    else
+        start_backup(n, &(struct start_backup){.service = r->service});
+}
+
 static void restore_backup(struct needs *n, const void *request)
 {
     const struct restore_backup *r = request;

@@ -175,6 +175,10 @@ static void collect_backups(struct metric_batch *out, const struct catalog *c, c
                METRIC_UNIT_MS);
     add_metric(out, arena_printf(out->mem, "%s_failed", prefix), (uint64_t)risk.failed * FIXED_ONE,
                METRIC_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "%s_suspended", prefix),
+               risk.expiry_suspended ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
+    add_metric(out, arena_printf(out->mem, "%s_unverified", prefix),
+               risk.verify_failed ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(out, arena_printf(out->mem, "%s_overdue", prefix), risk.overdue ? FIXED_ONE : 0,
                METRIC_UNIT_COUNT);
 }
@@ -279,6 +283,8 @@ static void collect_volumes(struct metric_batch *out, const struct catalog *c, c
         add_metric(out, arena_printf(out->mem, "%sdegraded", prefix),
                    risk->degraded ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
         out->metrics[out->count - 1].why = risk->why;
+        add_metric(out, arena_printf(out->mem, "%semptied", prefix), risk->emptied ? FIXED_ONE : 0,
+                   METRIC_UNIT_COUNT);
         if (risk->has_copy)
             add_metric(out, arena_printf(out->mem, "%scopy_age", prefix),
                        risk->copy_age_ms * FIXED_ONE, METRIC_UNIT_MS);

@@ -187,6 +187,28 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("{subject} has missed two backups in a row"),
      .advice = TEXT("`kith backups {subject}` shows the age of the last one, and the reason.")},
+    {.name = TEXT("backup-expiry-suspended"),
+     .series = TEXT("service/*/backup_suspended"),
+     .condition = TEXT("service/*/backup_suspended > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT(
+         "the data of {subject} have emptied or gone back in time, so its backups do not expire"),
+     .advice = TEXT(
+         "`kith backups {subject}` names the last backup before that. If the present data are right, run `kith backups accept {subject}`.")},
+    {.name = TEXT("backup-unverified"),
+     .series = TEXT("service/*/backup_unverified"),
+     .condition = TEXT("service/*/backup_unverified > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the backups of {subject} have failed their verification"),
+     .advice = TEXT(
+         "`kith backups {subject}` shows the reason, and `kith backups verify {subject}` checks again.")},
+    {.name = TEXT("volume-emptied"),
+     .series = TEXT("volume/*/emptied"),
+     .condition = TEXT("volume/*/emptied > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the volume {subject} has suddenly lost most of its data"),
+     .advice = TEXT(
+         "Its standby copies follow it. If that was intended, run `kith backups accept SERVICE`. Otherwise restore a snapshot or a backup.")},
     {.name = TEXT("volume-degraded"),
      .series = TEXT("volume/*/degraded"),
      .condition = TEXT("volume/*/degraded > 0 for 1m"),
@@ -200,7 +222,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the volume {subject} is unavailable, and has not failed over"),
      .advice = TEXT(
-         "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith volume move --empty` and `kith restore` with a backup.")},
+         "Bring its host back. Otherwise `kith exposure` shows what is left: `kith volume promote` continues with a standby copy, and `kith restore --lost` with a backup.")},
     {.name = TEXT("replica-pinned"),
      .series = TEXT("service/*/pinned"),
      .condition = TEXT("service/*/pinned > 0"),

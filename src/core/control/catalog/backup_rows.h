@@ -14,6 +14,7 @@
 #define BACKUP_PARTS_MAX      (BACKUP_VOLUMES_MAX + 1)
 #define BACKUP_KEY_STATUS     's' /* the first byte of a row's key, like BACKUP_KEY_REQUEST */
 #define BACKUP_KEY_REQUEST    'r'
+#define BACKUP_KEY_HOLD       'h'         /* restore_holds.h */
 #define BACKUP_REQUEST_TTL_MS (60 * 1000) /* a request expires after this time */
 /* A restore is cancelled if its host cannot reach the client's host for this long before the download completes. */
 #define BACKUP_CLIENT_TIMEOUT (10 * KITH_SEC)

@@ -1,6 +1,7 @@
 #include "core/control/commands/release_watch.h"
 
 #include "core/control/catalog/realm_rows.h"
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
@@ -363,6 +364,7 @@ static kith_time progress_deadline_us(const struct pass *p)
         extra_us =
             kith_time_max(extra_us, monitor_us + check_timing_delay_us(spec, /* uptime_us= */ 0));
     }
+    since_us = kith_time_max(since_us, restore_holds_last_held_us(p->cmd.turn, p->release->stack));
     return since_us + extra_us + RELEASE_PROGRESS_DEADLINE;
 }
 

@@ -1,5 +1,6 @@
 #include "core/control/host/volume_mounts.h"
 
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
@@ -232,6 +233,19 @@ static bool awaits_snapshot(struct context *c, struct turn *t, struct local_inst
     return why != NULL;
 }
 
+static bool awaits_restore(struct context *c, struct turn *t, struct local_instance *i)
+{
+    struct arena mem = {0};
+    const char *why = restore_holds_wait_reason(&c->catalog, i->spec, &i->slot, &mem);
+
+    if (why) {
+        local_instance_set_reason(i, "%s", why);
+        local_instance_publish(c, t, i);
+    }
+    arena_deinit(&mem);
+    return why != NULL;
+}
+
 /* New data is created in the pool, for the reason given at pool_wait_reason(). Existing data is converted while the
  * instance runs. */
 static bool awaits_directory(struct context *c, struct turn *t, struct local_instance *i)
@@ -344,7 +358,7 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
         local_instance_publish(c, t, i);
     }
     return content != NULL || awaits_removed_writer(locals, c, t, i) || awaits_directory(c, t, i) ||
-           awaits_snapshot(c, t, i);
+           awaits_restore(c, t, i) || awaits_snapshot(c, t, i);
 }
 
 static bool stands_in_for_tmpfs(struct bytes name)

@@ -1,5 +1,6 @@
 #include "core/control/placement/backup_scope.h"
 
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/placement/slot_data.h"
 
 static struct backup_scope make_scope(const struct slot *slot, struct backup_part *parts,
@@ -16,7 +17,7 @@ static struct backup_scope make_scope(const struct slot *slot, struct backup_par
 }
 
 /* Adds the slot's data directory, which is identified by its lineage id. Returns false if the slot has never
- * started. */
+ * started, and does not wait for a restore. */
 static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
                           const struct catalog *c, const struct service_spec *spec,
                           const struct placement *p)
@@ -24,6 +25,10 @@ static bool add_directory(struct backup_scope *scope, struct backup_part *parts,
     const struct volume *v = slot_data_find_volume(c, p);
     struct data_location data = slot_data_locate(c, p);
 
+    /* A restore creates the directory with the lineage that the first start would give it. */
+    if (p && ulid_is_zero(&data.node) && !spec_pools_directory(spec) &&
+        restore_holds_cover(c->state, spec, &p->slot))
+        data = (struct data_location){.node = p->row.node, .lineage = p->row.instance};
     if (ulid_is_zero(&data.node) || ulid_is_zero(&data.lineage) ||
         (v && v->state == VOLUME_STATE_CREATING))
         return false;

@@ -58,6 +58,17 @@ static uint64_t copy_age_on_host(const struct turn *t, const struct volume *v,
     return copy_age_ms(&row.snapshot, t->wall_us / KITH_MS);
 }
 
+static bool has_emptied(const struct turn *t, const struct volume *v, struct arena *mem)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_STORED,
+                                      stored_row_make_key(&v->home, ulid_bytes(&v->id), mem));
+    struct stored_row stored;
+    struct wire_error err;
+
+    return row && stored_row_decode(&stored, row->value, mem, &err) == 0 &&
+           stored.emptied_from_bytes;
+}
+
 static struct volume_risk assess_volume(const struct catalog *c, const struct turn *t,
                                         const struct volume *v, struct volume_use use,
                                         struct arena *mem)
@@ -77,6 +88,7 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
             mem, "its host " BYTES_FMT " is down; " BYTES_FMT,
             BYTES_ARG(node_display_name(c, &v->home)),
             BYTES_ARG(info.problem.len ? info.problem : bytes_str("it has no standby copies"))));
+    risk.emptied = use.copies && has_emptied(t, v, mem);
     risk.has_copy = volume_is_pooled(v) && copy_status_find_best(c, t, v, &best);
     risk.copy_age_ms = risk.has_copy ? copy_age_on_host(t, v, &best, mem) : 0;
     return risk;
@@ -119,6 +131,8 @@ struct backup_risk data_risks_assess_backup(const struct catalog *c, const struc
 
         risk.age_ms = own_ms > risk.age_ms ? own_ms : risk.age_ms;
         risk.failed += status.failures > 0;
+        risk.expiry_suspended |= status.suspension.snapshot.len > 0;
+        risk.verify_failed |= status.verify_error.len > 0;
     }
     risk.overdue = backup_is_overdue(service_spec(c, s)->backup, risk.age_ms);
     arena_deinit(&mem);

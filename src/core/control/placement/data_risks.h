@@ -10,6 +10,7 @@ struct volume_risk {
     bool degraded;        /* available, but a standby copy is missing or behind */
     struct bytes why;     /* the reason for `unavailable` or `degraded` */
     bool replicated;      /* standby copies exist or are configured */
+    bool emptied;         /* it has suddenly lost most of its data, and its copies follow */
     bool has_copy;        /* a live standby could take over */
     uint64_t copy_age_ms; /* age of that standby's copy */
 };
@@ -22,6 +23,7 @@ struct backup_risk { /* the worst case over a service's slots */
     uint64_t age_ms; /* as backup_age_ms() */
     uint32_t failed; /* slots whose last backup has failed */
     bool overdue;
+    bool expiry_suspended, verify_failed;
 };
 
 /* Requires service_exists() and a specification with `backup`. */

@@ -1,6 +1,7 @@
 #include "core/control/requests/backup_requests.h"
 
 #include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
@@ -78,10 +79,11 @@ static bool check_slot_ready(struct request_ctx *req, const struct service *s,
     if (!node_is_alive(&req->c->catalog, &scope->node))
         return REFUSE(req, REJECTED,
                       "the data of " BYTES_FMT "/" BYTES_FMT " is on " BYTES_FMT
-                      ", which is down. To restore it on another host, first run `kith %s --empty`",
+                      ", which is down. If that host is lost, `kith restore " BYTES_FMT
+                      " --lost` restores it on another one",
                       BYTES_ARG(s->row.name), BYTES_ARG(scope->slot_name),
                       BYTES_ARG(node_display_name(&req->c->catalog, &scope->node)),
-                      scope->parts[0].directory.len ? "move SERVICE/SLOT" : "volume move VOLUME");
+                      BYTES_ARG(s->row.name));
     if (scope->moving)
         return REFUSE(req, REJECTED, "the data of " BYTES_FMT " is moving: wait until that is done",
                       BYTES_ARG(s->row.name));
@@ -174,6 +176,48 @@ static bool handle_start_backup(struct request_ctx *req, const struct start_back
     return find_service(req, r->service, &s) && (s->has_backup || fail_no_backups(req, s)) &&
            submit_requests(req, s, r->slot,
                            (struct backup_request_row){.id = r->id, .force = r->force});
+}
+
+static bool check_upgraded(struct request_ctx *req)
+{
+    return members_feature_level(req->c->catalog.members) >= FEATURE_DURABILITY ||
+           REFUSE(req, REJECTED,
+                  "some hosts run a version without this feature: upgrade them first");
+}
+
+/* An older host takes any action for a backup, which is all that it needs to adopt or accept. */
+static bool handle_manage(struct request_ctx *req, const struct manage_backups *r)
+{
+    const struct service *s;
+
+    return (r->action < BACKUP_ACTION_VERIFY || check_upgraded(req)) &&
+           find_service(req, r->service, &s) &&
+           (s->has_backup || r->action == BACKUP_ACTION_ACCEPT || fail_no_backups(req, s)) &&
+           submit_requests(
+               req, s, r->slot,
+               (struct backup_request_row){.id = r->id, .force = r->force, .action = r->action});
+}
+
+static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *r)
+{
+    struct restore_hold hold = {.stack = r->stack, .service = r->service, .slot = r->slot};
+    struct waiter client = waiter_of(req->in);
+    const struct service *s = NULL;
+
+    if (r->stack.len ? r->service.len || r->slot.len
+                     : !r->service.len || !(r->slot.len || r->release))
+        return REFUSE(req, REJECTED, "give either a stack, or a service and a slot");
+    if ((!r->release && !check_upgraded(req)) ||
+        (r->service.len && !find_service(req, r->service, &s)))
+        return false;
+    if (s)
+        hold.service = service_spec(&req->c->catalog, s)->name;
+    if ((r->release ? restore_holds_release(req->t->state, &hold)
+                    : restore_holds_put(req->t->state, &hold)) != 0)
+        return REFUSE(req, NOT_READY, "this host cannot write now: check its clock");
+    waiter_respond_done(&client, req->t,
+                        bytes_str(r->release ? "released" : "held until a restore"));
+    return true;
 }
 
 /* Restoring into a copy of a service must not overwrite a volume that the original uses. */
@@ -280,6 +324,10 @@ void backup_request_receive(struct host_queries *r, struct context *c, struct tu
                         "some hosts run a version without backups: upgrade them first");
     else if (kind == WIRE_START_BACKUP)
         (void)handle_start_backup(&req, request);
+    else if (kind == WIRE_MANAGE_BACKUPS)
+        (void)handle_manage(&req, request);
+    else if (kind == WIRE_HOLD_FOR_RESTORE)
+        (void)handle_hold(&req, request);
     else if (kind == WIRE_RESTORE_BACKUP)
         (void)handle_restore(&req, request);
     else if (kind == WIRE_GET_SNAPSHOTS)

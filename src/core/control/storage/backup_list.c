@@ -1,5 +1,6 @@
 #include "core/control/storage/backup_list.h"
 
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
@@ -43,6 +44,8 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     const struct mount_spec *path = slot_data_find_host_path(spec);
     const char *text = NULL;
 
+    if (spec->backup && status->verify_error.len && !status->message.len)
+        return status->verify_error;
     if (status->message.len || !spec->backup)
         return spec->backup ? status->message : (struct bytes){0};
     if (status->saved_ms && backup_is_new_repository(s, spec->backup, status))
@@ -54,6 +57,51 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     else if (!status->saved_ms && status->activity == BACKUP_ACTIVITY_IDLE)
         text = "the first backup waits for a healthy instance, and for that of the first slot";
     return wire_text_sanitize(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
+}
+
+/* Returns the first name among the tied volumes, since they are replaced together. */
+static struct bytes find_lost_volume(struct listing *l, const struct backup_scope *scope)
+{
+    const struct catalog *c = &l->c->catalog;
+    const struct volume *v = volumes_get(&c->volumes, &scope->parts[scope->parts_n - 1].id);
+
+    if (!v || node_is_alive(c, &v->home))
+        return (struct bytes){0};
+    struct volume_group group = volumes_group(c, v->name, &l->mem);
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *tied = volumes_find(&c->volumes, group.names[k]);
+
+        if (tied && ulid_equal(&tied->home, &v->home) && bytes_compare(tied->name, v->name) < 0)
+            v = tied;
+    }
+    return v->name;
+}
+
+static bool has_lost_directory(const struct catalog *c, const struct service *s,
+                               const struct backup_scope *scope)
+{
+    if (!scope->parts[0].directory.len || volumes_get(&c->volumes, &scope->parts[0].id))
+        return false;
+    struct data_location data = slot_data_locate(c, catalog_placement(s, &scope->slot));
+
+    return !ulid_is_zero(&data.node) && !node_is_alive(c, &data.node);
+}
+
+/* Whether a restore now would miss a slot, or be cancelled by a move into the pool. */
+static bool is_settling(const struct catalog *c, const struct service *s,
+                        const struct backup_scope *scope, uint32_t scopes_n)
+{
+    const struct service_spec *spec = service_spec(c, s);
+
+    for (uint32_t k = 0; k < scope->parts_n; k++) {
+        const struct volume *v = volumes_get(&c->volumes, &scope->parts[k].id);
+
+        if (v && (v->state != VOLUME_STATE_READY || volume_awaits_pool(c, spec, v)))
+            return true;
+    }
+    return scope->moving || (backup_has_directory(spec) && !service_is_per_host(s) &&
+                             scopes_n < (s->has_count ? s->count.count : s->spec_count.count));
 }
 
 static struct backup_info describe_backup(struct listing *l, const struct service *s,
@@ -81,6 +129,13 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .snapshot = status->snapshot,
         .paused_ms = status->paused_ms,
         .message = message_of(l, s, status),
+        .verified_ms = status->verified_ms,
+        .verify_error = status->verify_error,
+        .expiry_suspended = status->suspension.snapshot.len > 0,
+        .held = restore_holds_cover(l->t->state, spec, &scope->slot),
+        .lost_volume = find_lost_volume(l, scope),
+        .lost_directory = has_lost_directory(&l->c->catalog, s, scope),
+        .password = spec->backup ? spec->backup->password : (struct bytes){0},
         .request = status->request,
         .outcome = status->outcome,
         .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};
@@ -90,8 +145,12 @@ static void add_service(struct listing *l, const struct service *s, bool request
 {
     const struct backup_scope *scopes;
     uint32_t n = backup_list_scopes(&scopes, &l->c->catalog, s, &l->mem);
-    struct backup_info info = {.service = s->row.name,
-                               .message = bytes_str("the service has no data yet")};
+    const struct slot first = slot_ordinal(0);
+    struct backup_info info = {
+        .service = s->row.name,
+        .held = restore_holds_cover(l->t->state, service_spec(&l->c->catalog, s), &first),
+        .settling = !s->is_job,
+        .message = bytes_str("the service has no data yet")};
 
     if (!n && s->has_backup)
         buf_append(&l->items, &info, sizeof(info));
@@ -100,6 +159,7 @@ static void add_service(struct listing *l, const struct service *s, bool request
             backup_status_of(l->t->state, &s->id, &scopes[k].slot, &l->mem);
 
         info = describe_backup(l, s, &scopes[k], &status);
+        info.settling = info.held && is_settling(&l->c->catalog, s, &scopes[k], n);
         if (s->has_backup || requested_by_name)
             buf_append(&l->items, &info, sizeof(info));
     }

@@ -22,6 +22,10 @@ const char *backup_order_set_source(struct backup_order *order, const struct con
     const char *why = open_secret(&order->password, c, t, source->password, mem);
 
     order->repository = source->repository;
+    order->cluster = t->post->cluster;
+    if (!why && bytes_equal_str(source->password, BACKUP_PASSWORD_SECRET) &&
+        state_get(t->state, TABLE_ID_SECRET, bytes_str(BACKUP_NEXT_PASSWORD_SECRET)))
+        why = open_secret(&order->next_password, c, t, bytes_str(BACKUP_NEXT_PASSWORD_SECRET), mem);
     if (!why && source->credentials.len)
         why = open_secret(&order->credentials, c, t, source->credentials, mem);
     return why;
@@ -108,6 +112,7 @@ static void wipe_value(struct bytes value)
 void backup_order_wipe(const struct backup_order *order)
 {
     wipe_value(order->password);
+    wipe_value(order->next_password);
     wipe_value(order->credentials);
     for (uint32_t k = 0; k < order->secrets_n; k++)
         wipe_value(order->secrets[k].value);

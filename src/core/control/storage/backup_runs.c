@@ -1,6 +1,7 @@
 #include "core/control/storage/backup_runs.h"
 
 #include "core/control/catalog/restore_drill.h"
+#include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/health_probes.h"
@@ -8,6 +9,7 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/storage/backup_orders.h"
+#include "core/control/storage/stored_rows.h"
 #include "core/state/hash.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
@@ -26,6 +28,8 @@ enum step {
     STEP_PREPARED, /* waits until no writer is starting or stopping */
     STEP_CAPTURE,
     STEP_UPLOAD,
+    STEP_VERIFY,
+    STEP_REKEY,
     STEP_FETCH,
     STEP_FETCHED, /* waits until every instance that uses the data has stopped */
     STEP_REPLACE,
@@ -40,6 +44,7 @@ struct backup_run {
     enum step step;
     uint64_t task_id;         /* identifies the running task; 0 if none */
     struct buf error, result; /* error and result of the last task */
+    struct buf prepared;      /* the result of STEP_PREPARE */
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
     int64_t captured_ms;  /* the backup contains no later writes */
@@ -74,6 +79,7 @@ static void free_run(struct backup_run **at)
     *at = run->next;
     buf_deinit(&run->error);
     buf_deinit(&run->result);
+    buf_deinit(&run->prepared);
     mem_free(run);
 }
 
@@ -175,6 +181,14 @@ static void fail_run(struct slot_ctx *v, const char *why)
 {
     bool is_restore = v->run->step >= STEP_FETCH;
 
+    if (v->run->step == STEP_VERIFY) {
+        add_journal_entry(v, "backup-unverified", "`kith backups` shows the reason");
+        v->status.verify_error = make_status_text(v, why);
+    }
+    if (v->run->step == STEP_VERIFY || v->run->step == STEP_REKEY) {
+        finish_run(v, BACKUP_OUTCOME_FAILED, why);
+        return;
+    }
     effect_log(v->t->out, LOG_WARN_, "the %s of " BYTES_FMT "/" BYTES_FMT " has failed: %s",
                is_restore ? "restore" : "backup", BYTES_ARG(v->service->row.name),
                BYTES_ARG(v->scope->slot_name), why);
@@ -200,7 +214,8 @@ static struct backup_order make_order(const struct slot_ctx *v, enum backup_task
                                  .slot = v->scope->slot_name,
                                  .parts = v->scope->parts,
                                  .parts_n = v->scope->parts_n,
-                                 .request = v->status.request};
+                                 .request = v->status.request,
+                                 .has_written = v->has_repository};
 }
 
 /* If `error` is set, the order is incomplete, and the run fails instead. */
@@ -218,12 +233,12 @@ static void send_order(struct slot_ctx *v, enum step step, const struct backup_o
     backup_order_wipe(order);
 }
 
-static struct backup_result decode_result(const struct slot_ctx *v)
+static struct backup_result decode_result(const struct slot_ctx *v, const struct buf *encoded)
 {
     struct backup_result result;
     struct wire_error err;
 
-    if (backup_result_decode(&result, buf_bytes(&v->run->result), v->mem, &err) != 0)
+    if (backup_result_decode(&result, buf_bytes(encoded), v->mem, &err) != 0)
         return (struct backup_result){0};
     return result;
 }
@@ -257,6 +272,41 @@ static void begin_run(struct slot_ctx *v, enum step step, enum backup_activity a
     (void)write_status(v, activity);
 }
 
+/* ---- maintenance of the repository ---- */
+
+static void start_maintenance(struct slot_ctx *v, enum step step, uint32_t subset)
+{
+    struct backup_source source = backup_source_of(v->spec->backup, v->service->row.name, v->mem);
+    struct backup_order order =
+        make_order(v, step == STEP_VERIFY ? BACKUP_TASK_VERIFY : BACKUP_TASK_REKEY);
+    const char *error = backup_order_set_source(&order, v->c, v->t, &source, v->mem);
+
+    order.subset = subset;
+    begin_run(v, step, BACKUP_ACTIVITY_SAVING);
+    send_order(v, step, &order, error);
+}
+
+/* Follows a backup, which has shown that the repository is reachable. Only a full read clears an earlier failure. */
+static void verify_if_due(struct slot_ctx *v)
+{
+    struct backup_status_row *status = &v->status;
+
+    if ((!v->is_first_slot && !status->verify_error.len) || v->now_ms < status->verify_due_ms)
+        return;
+    status->verify_due_ms = v->now_ms + BACKUP_VERIFY_INTERVAL_MS;
+    start_maintenance(v, STEP_VERIFY,
+                      status->verify_error.len ? 0
+                                               : 1 + status->verifications % BACKUP_VERIFY_SUBSETS);
+}
+
+static void on_verified(struct slot_ctx *v)
+{
+    v->status.verified_ms = v->now_ms;
+    v->status.verify_error = (struct bytes){0};
+    v->status.verifications++;
+    finish_run(v, BACKUP_OUTCOME_SUCCEEDED, "the repository is intact");
+}
+
 /* ---- a backup ---- */
 
 static struct local_instance *find_healthy_instance(const struct slot_ctx *v)
@@ -278,7 +328,7 @@ static bool is_slot_wanted(const struct slot_ctx *v)
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
 
-static void start_prepare(struct slot_ctx *v, bool force)
+static void start_prepare(struct slot_ctx *v, enum backup_action action, bool force)
 {
     const struct backup_spec *backup = v->spec->backup;
     struct backup_source source = backup_source_of(backup, v->service->row.name, v->mem);
@@ -289,6 +339,8 @@ static void start_prepare(struct slot_ctx *v, bool force)
 
     order.may_create = v->is_first_slot && (force || !v->has_repository);
     order.may_differ = force || v->status.restored;
+    order.adopt = action == BACKUP_ACTION_ADOPT;
+    order.accept = force || action == BACKUP_ACTION_ACCEPT;
     order.pause_ms = backup->pause_ms;
     if (i) {
         struct spec_vars values = launch_get_values(v->c, i);
@@ -343,22 +395,60 @@ static void start_upload(struct slot_ctx *v)
         error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
     order.at_ms = v->run->captured_ms = v->now_ms;
     order.keep = v->spec->backup->keep;
+    order.plan = decode_result(v, &v->run->prepared).plan;
     order.prune = v->run->prunes_repository =
         v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_INTERVAL_MS >= v->status.pruned_ms;
     send_order(v, STEP_UPLOAD, &order, error);
 }
 
+static void on_prepared(struct slot_ctx *v)
+{
+    buf_reset(&v->run->prepared);
+    buf_append(&v->run->prepared, v->run->result.data, v->run->result.len);
+    v->run->step = STEP_PREPARED;
+    if (v->spec->backup->pause_ms && !decode_result(v, &v->run->prepared).plan.from_pool)
+        start_capture(v);
+    else
+        start_upload(v);
+}
+
+static const char *describe_suspension(const struct slot_ctx *v, const struct backup_suspension *s)
+{
+    return arena_printf(
+        v->mem,
+        "the data have %s since snapshot " BYTES_FMT
+        ", so no backup expires. If that was a mistake, "
+        "restore that snapshot. Once the data are right, run `kith backups accept " BYTES_FMT "`",
+        s->reverted ? "gone back in time" : "emptied", BYTES_ARG(s->snapshot),
+        BYTES_ARG(v->service->row.name));
+}
+
 static void on_uploaded(struct slot_ctx *v)
 {
-    struct backup_result result = decode_result(v);
+    struct backup_result result = decode_result(v, &v->run->result);
     struct backup_status_row *status = &v->status;
     struct data_lock *covered = arena_alloc(v->mem, sizeof(*covered));
 
     *covered = make_lock(v, DATA_LOCK_NONE);
+    if (result.suspension.snapshot.len) {
+        const char *text = describe_suspension(v, &result.suspension);
+
+        result.text = make_status_text(v, text);
+        if (!status->suspension.snapshot.len)
+            add_journal_entry(v, "expiry-suspended", text);
+    }
+    if (!status->verify_due_ms || backup_is_new_repository(v->service, v->spec->backup, status)) {
+        status->verify_due_ms = v->now_ms + BACKUP_VERIFY_INTERVAL_MS;
+        status->verified_ms = 0;
+        status->verify_error = (struct bytes){0};
+    }
+    status->suspension = result.suspension;
     if (status->failures)
         add_journal_entry(v, "backup-recovered", "a backup has succeeded again");
     if (!status->pruned_ms || (v->run->prunes_repository && !result.text.len))
         status->pruned_ms = v->now_ms;
+    if (!result.text.len)
+        result.text = decode_result(v, &v->run->prepared).text;
     status->saved_ms = v->run->captured_ms;
     status->snapshot = result.snapshot;
     status->repository =
@@ -373,6 +463,7 @@ static void on_uploaded(struct slot_ctx *v)
                arena_printf(v->mem, "saved as snapshot " BYTES_FMT "%s" BYTES_FMT,
                             BYTES_ARG(result.snapshot), result.text.len ? "; " : "",
                             BYTES_ARG(result.text)));
+    verify_if_due(v);
 }
 
 static bool is_backup_due(const struct slot_ctx *v)
@@ -382,7 +473,8 @@ static bool is_backup_due(const struct slot_ctx *v)
 
     if (!backup || v->scope->moving || v->c->leaving || v->c->halting ||
         (!v->is_first_slot && !v->has_repository) ||
-        v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms))
+        v->now_ms < backup_next_ms(v->service, backup, &v->status, v->now_ms) ||
+        restore_holds_cover(v->t->state, v->spec, &v->scope->slot))
         return false;
     /* A host that has just restarted may not know yet that its data was replaced. */
     if (v->status.saved_ms && v->t->now_us < v->c->started_us + STARTUP_GRACE)
@@ -430,7 +522,7 @@ static void cancel_if_requester_lost(struct slot_ctx *v)
 /* The result is written now, so that a restarted daemon can report it. */
 static void on_fetched(struct slot_ctx *v)
 {
-    struct backup_result result = decode_result(v);
+    struct backup_result result = decode_result(v, &v->run->result);
     struct buf text = {0};
 
     buf_printf(&text, "restored snapshot " BYTES_FMT " of ", BYTES_ARG(result.snapshot));
@@ -462,10 +554,24 @@ static void start_replace(struct slot_ctx *v)
     send_order(v, STEP_REPLACE, &order, /* error= */ NULL);
 }
 
+/* An instance that has never started reports the restored directory, which binds its slot to this host. */
+static void bind_restored_directory(const struct slot_ctx *v)
+{
+    const struct backup_part *part = &v->scope->parts[0];
+    struct local_instance *i =
+        part->directory.len ? local_instance_find(v->locals, &part->id) : NULL;
+
+    if (!i || !ulid_is_zero(&i->data_lineage))
+        return;
+    i->data_lineage = part->id;
+    local_instance_publish(v->c, v->t, i);
+}
+
 static void on_replaced(struct slot_ctx *v)
 {
     const char *what = arena_str(v->mem, v->status.result);
 
+    bind_restored_directory(v);
     add_journal_entry(v, "restored", what);
     v->status.restored = true;
     v->status.failed_version = (struct ulid){0}; /* a backup that was refused is due again */
@@ -473,7 +579,7 @@ static void on_replaced(struct slot_ctx *v)
         v->status.message = bytes_str("the data were restored; a new backup follows");
     finish_run(v, BACKUP_OUTCOME_SUCCEEDED,
                arena_printf(v->mem, "%s; the former data are in " BYTES_FMT " on " BYTES_FMT, what,
-                            BYTES_ARG(decode_result(v).text),
+                            BYTES_ARG(decode_result(v, &v->run->result).text),
                             BYTES_ARG(node_name(&v->c->catalog, &v->c->self))));
 }
 
@@ -490,15 +596,37 @@ static void resume_after_restart(struct slot_ctx *v)
     }
 }
 
+/* Clears the marks that volume_home.h has set. The size goes too, or the next measurement could set them again. */
+static void accept_emptied_volumes(const struct slot_ctx *v)
+{
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        struct bytes id = ulid_bytes(&v->scope->parts[k].id);
+        struct stored_row row;
+
+        if (!stored_rows_read(v->t, &v->c->self, id, &row))
+            continue;
+        row.bytes = row.emptied_from_bytes = 0;
+        stored_rows_write(v->c, v->t, id, &row);
+    }
+}
+
 static void start_request(struct slot_ctx *v, const struct backup_request_row *request)
 {
     v->status.request = request->id;
     v->status.outcome = BACKUP_OUTCOME_PENDING;
     v->status.result = (struct bytes){0};
+    if (request->action == BACKUP_ACTION_ACCEPT)
+        accept_emptied_volumes(v);
     if (request->restore)
         start_fetch(v, request);
+    else if (!v->spec->backup)
+        finish_run(v, BACKUP_OUTCOME_SUCCEEDED, "the present data are accepted");
+    else if (request->action == BACKUP_ACTION_VERIFY)
+        start_maintenance(v, STEP_VERIFY, /* subset= */ 0);
+    else if (request->action == BACKUP_ACTION_REKEY)
+        start_maintenance(v, STEP_REKEY, /* subset= */ 0);
     else
-        start_prepare(v, request->force);
+        start_prepare(v, request->action, request->force);
 }
 
 /* Moves on to the next step. Called when no task is running. */
@@ -509,11 +637,15 @@ static void advance_run(struct slot_ctx *v)
 
     if (run->error.len) {
         fail_run(v, buf_cstr(&run->error));
+    } else if (run->step == STEP_VERIFY) {
+        on_verified(v);
+    } else if (run->step == STEP_REKEY) {
+        finish_run(v, BACKUP_OUTCOME_SUCCEEDED, "the repository has the new password");
     } else if (run->step != STEP_REPLACE && run->inputs_hash &&
                (run->inputs_hash != hash_inputs(v) || (v->scope->moving && !captured))) {
         fail_run(v, "the service's storage has changed or moved meanwhile");
     } else if (run->step == STEP_CAPTURE) {
-        run->paused_ms = decode_result(v).paused_ms;
+        run->paused_ms = decode_result(v, &v->run->result).paused_ms;
         release_lock(v->locals, v->c, v->t, run);
         start_upload(v);
     } else if (run->step == STEP_UPLOAD) {
@@ -523,11 +655,7 @@ static void advance_run(struct slot_ctx *v)
     } else if (run->step == STEP_FETCH) {
         on_fetched(v);
     } else if (run->step != STEP_FETCHED) {
-        run->step = STEP_PREPARED;
-        if (v->spec->backup->pause_ms)
-            start_capture(v);
-        else
-            start_upload(v);
+        on_prepared(v);
     }
     if (run->step == STEP_FETCHED)
         start_replace(v);
@@ -574,7 +702,7 @@ static void reconcile_slot(struct slot_ctx *v)
     bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
     bool requested =
         backup_find_request(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
-        (request.restore || v->spec->backup);
+        (request.restore || request.action == BACKUP_ACTION_ACCEPT || v->spec->backup);
 
     if (!v->spec->backup && !busy && !requested)
         return;
@@ -592,7 +720,7 @@ static void reconcile_slot(struct slot_ctx *v)
     if (requested && v->run->step < STEP_FETCH)
         start_request(v, &request);
     else if (v->run->step == STEP_IDLE && is_backup_due(v))
-        start_prepare(v, /* force= */ false);
+        start_prepare(v, BACKUP_ACTION_SAVE, /* force= */ false);
 }
 
 /* ---- all slots ---- */

@@ -4,7 +4,8 @@
  * Makes and restores the backups of the data on this host. A run is the state machine for one slot (replica) of a
  * service. No consensus is needed, because a slot's data is on one host.
  *
- * - Backup: prepare, capture, upload. The instances are paused during the capture.
+ * - Backup: prepare, capture, upload. The instances are paused during the capture, which data in a btrfs pool skip.
+ *   Once a day, a verification of the repository follows.
  * - Restore: fetch, replace. The instances are stopped only after the snapshot is fetched and verified.
  *
  * Each step is a task of the helper program kith-backup (proto/backup.toml). A restarted daemon repeats a backup, and
@@ -14,8 +15,9 @@
 
 #define BACKUP_RUNS_CONCURRENT 2 /* limits scheduled backups, but not requested ones */
 /* A run that takes longer no longer counts toward the limit. */
-#define BACKUP_RUN_SLOW          (10 * KITH_MIN)
-#define BACKUP_PRUNE_INTERVAL_MS (INT64_C(7) * 24 * 3600 * 1000)
+#define BACKUP_RUN_SLOW           (10 * KITH_MIN)
+#define BACKUP_PRUNE_INTERVAL_MS  (INT64_C(7) * 24 * 3600 * 1000)
+#define BACKUP_VERIFY_INTERVAL_MS (INT64_C(24) * 3600 * 1000)
 
 struct backup_run;
 struct local_instances;

@@ -61,7 +61,7 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
     image_copies_on_row(&s->images, c, t, row);
     if (row->table == TABLE_ID_DECISION && bytes_equal_str(row->key, VOLUMES_KEY))
         storage_load_volumes(c, t);
-    if (row->table == TABLE_ID_BACKUP && row->key.data[0] == BACKUP_KEY_REQUEST)
+    if (row->table == TABLE_ID_BACKUP && row->key.data[0] != BACKUP_KEY_STATUS)
         s->backups.tick_due = c->dirty = true;
     if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
         c->dirty = true;

@@ -9,6 +9,7 @@
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/control/storage/volume_clone.h"
+#include "lib/base/emptied.h"
 
 /* The task key for tasks that are not part of a move. */
 static const struct ulid no_move;
@@ -188,6 +189,18 @@ static void measure_volume(struct volume_ctx *w, const struct volume *v)
     }
 }
 
+/* Standby copies follow a deletion within seconds, so an operator must hear of it. The mark stays until it is accepted
+ * (backup_runs.h), or half of the data are back. */
+static uint64_t size_before_emptying(const struct volume *v, const struct stored_row *last,
+                                     uint64_t bytes)
+{
+    if (!volume_is_pooled(v) || !v->pool.policy.count)
+        return 0;
+    if (last->emptied_from_bytes)
+        return bytes < last->emptied_from_bytes / 2 ? last->emptied_from_bytes : 0;
+    return emptied_between(last->bytes, bytes) ? last->bytes : 0;
+}
+
 void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
                          const struct event_disk_measured *e)
 {
@@ -199,8 +212,11 @@ void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
                  (struct bytes){0});
         if (!stored_rows_read(t, &c->self, ulid_bytes(&v->id), &row))
             row = (struct stored_row){0};
-        stored_rows_write(c, t, ulid_bytes(&v->id),
-                          &(struct stored_row){.bytes = e->bytes, .abandoned = row.abandoned});
+        stored_rows_write(
+            c, t, ulid_bytes(&v->id),
+            &(struct stored_row){.bytes = e->bytes,
+                                 .abandoned = row.abandoned,
+                                 .emptied_from_bytes = size_before_emptying(v, &row, e->bytes)});
     }
 }
 

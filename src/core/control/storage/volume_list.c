@@ -22,6 +22,7 @@ static struct volume_info describe_volume(const struct context *c, const struct 
 {
     const struct member *home = members_get(c->catalog.members, &v->home);
     struct stored_row size;
+    bool is_measured = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size);
 
     return (struct volume_info){
         .id = v->id,
@@ -34,7 +35,8 @@ static struct volume_info describe_volume(const struct context *c, const struct 
         .syncing = v->incoming.len > 0,
         .host_state = home ? home->state : MEMBER_STATE_UNKNOWN,
         .target = ulid_is_zero(&v->target) ? bytes_str("") : node_name(&c->catalog, &v->target),
-        .bytes = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
+        .bytes = is_measured ? size.bytes : 0,
+        .emptied = is_measured && size.emptied_from_bytes,
         .note = v->note,
         .owner = v->service};
 }

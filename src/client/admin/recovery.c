@@ -1,0 +1,273 @@
+#include "client/admin/recovery.h"
+
+#include "client/admin/volume_changes.h"
+#include "core/control/requests/backup_requests.h"
+#include "core/wire/gen/stack.h"
+
+#define STORAGE_TIMEOUT_MS 300000
+#define LIST_TIMEOUT_MS    ((int)(BACKUP_READ_TIMEOUT / KITH_MS) + CONN_TIMEOUT_MS)
+
+static int send_hold(struct connection *conn, struct hold_for_restore request)
+{
+    int status;
+
+    (void)connection_request(conn, WIRE_HOLD_FOR_RESTORE, &request, WIRE_DONE, &status);
+    return status;
+}
+
+int recovery_hold_new_stack(struct connection *conn, struct bytes stack)
+{
+    return send_hold(conn, (struct hold_for_restore){.stack = stack});
+}
+
+void recovery_abandon_new_stack(struct connection *conn, struct bytes stack)
+{
+    const struct stack_list *found =
+        conn->is_broken ? NULL
+                        : connection_query(conn, WIRE_GET_STACKS, &(struct get_stacks){stack},
+                                           WIRE_STACK_LIST, CONN_TIMEOUT_MS);
+
+    if (found && !(found->stacks_n && found->stacks->services_n))
+        (void)send_hold(conn, (struct hold_for_restore){.stack = stack, .release = true});
+}
+
+int recovery_release(struct backup_client *b, struct backup_selection selection)
+{
+    int status = send_hold(b->conn, (struct hold_for_restore){.stack = selection.stack,
+                                                              .service = selection.service,
+                                                              .slot = selection.slot,
+                                                              .release = true});
+    const struct stack_list *found =
+        status || !selection.stack.len
+            ? NULL
+            : connection_request(b->conn, WIRE_GET_STACKS, &(struct get_stacks){selection.stack},
+                                 WIRE_STACK_LIST, &status);
+
+    for (uint32_t i = 0; found && found->stacks_n && !status && i < found->stacks->services_n; i++)
+        status =
+            send_hold(b->conn, (struct hold_for_restore){
+                                   .service = found->stacks->services[i].service, .release = true});
+    return status;
+}
+
+/* ---- checks before anything changes ---- */
+
+static bool is_lost(const struct backup_info *info)
+{
+    return info->lost_volume.len || info->lost_directory;
+}
+
+static int check_has_backup(struct backup_client *b, const struct backup_info *info,
+                            const struct restore_backup *source)
+{
+    int status;
+    const struct snapshot_list *all = connection_request_long(
+        b->conn, WIRE_GET_SNAPSHOTS, &(struct get_snapshots){info->service, source->from},
+        WIRE_SNAPSHOT_LIST, LIST_TIMEOUT_MS, &status);
+
+    if (!all)
+        return status;
+    for (uint32_t i = 0; i < all->snapshots_n; i++) {
+        const struct snapshot_info *s = &all->snapshots[i];
+
+        if (source->snapshot.len
+                ? bytes_starts(s->id, source->snapshot) || bytes_starts(source->snapshot, s->id)
+                : bytes_equal(s->slot, info->slot) &&
+                      (!source->at_ms || s->time_ms <= source->at_ms))
+            return KITH_DONE;
+    }
+    return kith_failed(BYTES_FMT
+                       "/" BYTES_FMT
+                       " has no such backup, so nothing was changed: `kith backups ls` lists them",
+                       BYTES_ARG(info->service), BYTES_ARG(info->slot));
+}
+
+static int check_has_no_copy(struct backup_client *b, struct bytes volume)
+{
+    int status;
+    const struct volume_info *v = volume_find(b->conn, volume, &status);
+
+    for (uint32_t i = 0; v && i < v->copies_n; i++) {
+        if (v->copies[i].up && v->copies[i].time_ms)
+            return kith_failed(BYTES_FMT
+                               " has a standby copy: first run `kith volume promote " BYTES_FMT "`",
+                               BYTES_ARG(v->copies[i].host), BYTES_ARG(volume));
+    }
+    return status;
+}
+
+/* Counts among the first `n` slots. */
+static uint32_t count_users(const struct backup_list *slots, uint32_t n, struct bytes lost_volume)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < n; i++)
+        count += bytes_equal(slots->backups[i].lost_volume, lost_volume);
+    return count;
+}
+
+static int check_replaceable(struct backup_client *b, const struct backup_list *slots,
+                             struct bytes volume)
+{
+    struct backup_list all;
+    int status = backup_client_list(b, (struct backup_selection){0}, &all);
+
+    if (count_users(&all, all.backups_n, volume) > count_users(slots, slots->backups_n, volume))
+        return kith_failed(
+            "other services with backups have volumes that are tied to " BYTES_FMT
+            ": restore them together by `kith restore -p STACK --lost`, or each after `kith volume move --empty`",
+            BYTES_ARG(volume));
+    return status ? status : check_has_no_copy(b, volume);
+}
+
+static int check_lost(struct backup_client *b, const struct backup_list *slots,
+                      const struct restore_backup *source)
+{
+    uint32_t count = 0;
+
+    for (uint32_t i = 0; i < slots->backups_n; i++) {
+        const struct backup_info *info = &slots->backups[i];
+
+        count += is_lost(info) || info->held;
+        if ((info->lost_volume.len && check_replaceable(b, slots, info->lost_volume)) ||
+            (is_lost(info) && check_has_backup(b, info, source)))
+            return KITH_FAILED;
+    }
+    if (count > 1 && source->snapshot.len)
+        return kith_failed("a snapshot has the data of one slot: write SERVICE/SLOT");
+    return count ? KITH_DONE
+                 : kith_failed(
+                       "none of these data are lost or wait for a restore, so nothing was changed");
+}
+
+/* ---- new storage ---- */
+
+static int replace_lost(struct backup_client *b, const struct backup_list *slots)
+{
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; !status && i < slots->backups_n; i++) {
+        if (is_lost(&slots->backups[i]))
+            status =
+                send_hold(b->conn, (struct hold_for_restore){.service = slots->backups[i].service,
+                                                             .slot = slots->backups[i].slot});
+    }
+    for (uint32_t i = 0; !status && i < slots->backups_n; i++) {
+        const struct backup_info *info = &slots->backups[i];
+        struct change move = {.id = connection_new_id(),
+                              .kind = COMMAND_KIND_MOVE,
+                              .service = info->service,
+                              .slot = info->slot,
+                              .empty = true};
+
+        if (info->lost_volume.len && !count_users(slots, i, info->lost_volume))
+            status = volume_move(b->conn, (struct change_volume){.action = VOLUME_ACTION_REPLACE,
+                                                                 .name = info->lost_volume});
+        if (!status && info->lost_directory)
+            (void)connection_request(b->conn, WIRE_CHANGE, &move, WIRE_CHANGED, &status);
+    }
+    return status;
+}
+
+/* A slot is not listed while it has no storage, so this also waits until the list is as long as before. */
+static int await_storage(struct backup_client *b, struct backup_selection selection,
+                         struct backup_list *slots)
+{
+    kith_time until_us =
+        clock_now_us() + connection_timeout_ms(b->conn, STORAGE_TIMEOUT_MS) * KITH_MS;
+    uint32_t expected = slots->backups_n;
+
+    selection.slot = (struct bytes){0};
+    do {
+        if (backup_client_list(b, selection, slots))
+            return KITH_FAILED;
+        bool is_ready = slots->backups_n >= expected;
+
+        for (uint32_t i = 0; i < slots->backups_n; i++)
+            is_ready = is_ready && !(slots->backups[i].held &&
+                                     (slots->backups[i].settling || is_lost(&slots->backups[i])));
+        if (is_ready)
+            return KITH_DONE;
+        connection_pause();
+    } while (clock_now_us() < until_us);
+    return kith_failed("the data have no host yet: `kith status` shows why");
+}
+
+/* ---- restoring ---- */
+
+static int restore_slot(struct backup_client *b, const struct backup_info *info,
+                        struct restore_backup source)
+{
+    if (!info->slot.len) {
+        kith_progress("warning: " BYTES_FMT
+                      " has no storage before its first run: restore it afterwards",
+                      BYTES_ARG(info->service));
+        return KITH_DONE;
+    }
+    source.service = info->service;
+    source.slot = info->slot;
+    return backup_client_restore(b, source);
+}
+
+/* Continues after a failure, so that a service without a backup is the only one that a release leaves empty. */
+static int restore_held(struct backup_client *b, const struct backup_list *slots,
+                        struct bytes only_slot, struct restore_backup source)
+{
+    int status = KITH_DONE;
+
+    for (uint32_t i = 0; i < slots->backups_n; i++) {
+        const struct backup_info *info = &slots->backups[i];
+
+        if (info->held && (!only_slot.len || bytes_equal(info->slot, only_slot)) &&
+            restore_slot(b, info, source))
+            status = KITH_FAILED;
+    }
+    return status;
+}
+
+int recovery_restore_lost(struct backup_client *b, struct backup_selection selection,
+                          struct restore_backup source)
+{
+    struct backup_list slots, siblings;
+
+    if (backup_client_list(b, selection, &slots) || check_lost(b, &slots, &source) ||
+        backup_client_list(
+            b, (struct backup_selection){.stack = selection.stack, .service = selection.service},
+            &siblings))
+        return KITH_FAILED;
+    b->conn->change_accepted = true;
+    if (!replace_lost(b, &slots) && !await_storage(b, selection, &siblings) &&
+        !restore_held(b, &siblings, selection.slot, source))
+        return recovery_release(b, selection);
+    const char *target = selection.stack.len
+                             ? arena_printf(&b->mem, "-p " BYTES_FMT, BYTES_ARG(selection.stack))
+                             : arena_str(&b->mem, selection.service);
+
+    kith_progress(
+        "nothing starts on these data until `kith restore %s --lost` succeeds, or `kith backups release %s` accepts them as they are",
+        target, target);
+    return KITH_FAILED;
+}
+
+int recovery_restore_stack(struct backup_client *b, struct bytes stack,
+                           struct restore_backup source)
+{
+    struct backup_selection selection = {.stack = stack};
+    struct backup_list slots;
+    int status = backup_client_list(b, selection, &slots);
+
+    for (uint32_t i = 0; !status && i < slots.backups_n; i++) {
+        const struct backup_info *info = &slots.backups[i];
+
+        if (is_lost(info) || info->held)
+            return kith_failed("the data of " BYTES_FMT
+                               " %s, so nothing was changed: --lost restores only such data",
+                               BYTES_ARG(info->service),
+                               info->held ? "wait for a restore" : "are on a host that is down");
+        if (info->slot.len)
+            status = check_has_backup(b, info, &source);
+    }
+    for (uint32_t i = 0; !status && i < slots.backups_n; i++)
+        status = restore_slot(b, &slots.backups[i], source);
+    return status;
+}
