@@ -98,6 +98,7 @@ unit_modules = [
     'stacks/releases',
     'stacks/stack_contents',
     'stacks/start_order',
+    'storage/backup_runs',
     'storage/copies',
     'storage/copy_seeds',
     'storage/image_catalog',
@@ -108,6 +109,7 @@ unit_modules = [
 unit_wraps = {'removal': ['table_next'], 'file_watch': ['file_watch_tick', 'sim_data_dirs_on_start']}
 unit_deps = [kith_sim_dep, kith_daemon_dep]
 unit_sources = files(
+    'backup_model.c',
     'copy_cluster.c',
     'lease_timers.c',
     'pool_disks.c',

@@ -73,6 +73,7 @@ struct pool_disks {
     struct commit *commits;
     uint32_t commits_n;
     struct buf kept_aside; /* of uint32_t: plain directories that made way for a link */
+    struct backup_model *backups;
     struct arena mem;
 };
 
@@ -389,6 +390,52 @@ bool pool_disks_pass(struct node *n, struct node *from, const struct effect_move
     if (source && e->pass == DATA_PASS_LAST)
         disk->plain[volume] = *source;
     return source != NULL;
+}
+
+/* ---- backups ---- */
+
+struct backup_model **pool_disks_backup_model(struct world *w)
+{
+    return &w->pools->backups;
+}
+
+bool pool_disks_has_volume(struct node *n, const struct ulid *id)
+{
+    return resolve(disk_of(n), volume_index(n->world->pools, id)) != NULL;
+}
+
+bool pool_disks_is_written(struct node *n, const struct ulid *id, const struct ulid *paused,
+                           uint32_t paused_n)
+{
+    EACH(writer, disk_of(n)->writers)
+    {
+        bool runs = is_writing(n, writer) && writer->volume == volume_index(n->world->pools, id);
+
+        for (uint32_t k = 0; k < paused_n; k++)
+            runs &= !ulid_equal(&paused[k], &writer->instance);
+        if (runs)
+            return true;
+    }
+    return false;
+}
+
+void pool_disks_replace(struct node *n, const struct ulid *id, bool is_directory)
+{
+    struct pool_disks *d = n->world->pools;
+    uint32_t volume = volume_index(d, id), *contents = resolve(disk_of(n), volume);
+
+    if (!contents || *contents == d->heads[volume]) /* otherwise a failover has overtaken it */
+        d->heads[volume] = 0;
+    if (contents)
+        buf_append(&d->kept_aside, contents, sizeof(*contents));
+    else
+        contents = &disk_of(n)->plain[volume];
+    *contents = 0;
+    append(d, volume, contents);
+    if (is_directory) {
+        d->has_directory = true;
+        d->directory = volume;
+    }
 }
 
 /* ---- tasks; each returns why it has failed, or NULL ---- */

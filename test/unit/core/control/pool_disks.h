@@ -60,4 +60,14 @@ void pool_disks_power_off(struct node *n);
 bool pool_disks_pass(struct node *n, struct node *from, const struct effect_move_data *e);
 void pool_disks_task(struct node *n, const struct effect_data_backup *e);
 
+/* ---- for backup_model.h ---- */
+
+struct backup_model **pool_disks_backup_model(struct world *w);
+bool pool_disks_has_volume(struct node *n, const struct ulid *id);
+/* Whether a process other than these instances writes to the volume. */
+bool pool_disks_is_written(struct node *n, const struct ulid *id, const struct ulid *paused,
+                           uint32_t paused_n);
+/* Begins a new history of the volume, and retains its previous contents. */
+void pool_disks_replace(struct node *n, const struct ulid *id, bool is_directory);
+
 #endif

@@ -4,6 +4,7 @@
 #include "volume_disks.h"
 #include "world.h"
 
+#include "backup_model.h"
 #include "core/network/network_range.h"
 #include "lib/base/mem.h"
 
@@ -534,6 +535,8 @@ void shell_do(struct node *n, const struct effect *e)
     case EFFECT_DATA_BACKUP:
         if (e->data_backup.pool && n->world->pools)
             pool_disks_task(n, &e->data_backup);
+        else if (n->world->pools)
+            backup_model_task(n, &e->data_backup);
         break;
     case EFFECT_LEASE:
         lease_timers_extend(n, &e->lease);
