@@ -2733,6 +2733,118 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+  /retained:
+    get:
+      operationId: retainedData
+      tags: [services]
+      summary: List the data that hosts retain.
+      parameters:
+      - name: stack
+        in: query
+        description: Only the data of this stack.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/limit'}
+      - {$ref: '#/components/parameters/cursor'}
+      - {$ref: '#/components/parameters/fields'}
+      - {$ref: '#/components/parameters/wait'}
+      - {$ref: '#/components/parameters/index'}
+      - {$ref: '#/components/parameters/known'}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/RetainedData'}
+          headers:
+            X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
+            ETag: {$ref: '#/components/headers/ETag'}
+            X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
+        '304': {description: Not modified.}
+        default: {$ref: '#/components/responses/Error'}
+  /retained/{retained}:
+    parameters:
+    - name: retained
+      in: path
+      description: The ID of the retained data.
+      schema: {type: string}
+      required: true
+    delete:
+      operationId: discardRetainedData
+      tags: [services]
+      summary: Delete retained data.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The data were deleted.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /retained/{retained}/export:
+    parameters:
+    - name: retained
+      in: path
+      description: The ID of the retained data.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: exportRetainedData
+      tags: [services]
+      summary: Read the next part of a tar archive of retained data.
+      parameters:
+      - name: offset
+        in: query
+        description: The number of bytes received so far.
+        schema: {type: integer}
+      - name: id
+        in: query
+        description: A ULID that tells concurrent exports apart.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The next part. An empty one ends the archive.
+          content:
+            application/octet-stream:
+              schema: {type: string}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /retained/{retained}/restore:
+    parameters:
+    - name: retained
+      in: path
+      description: The ID of the retained data.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: restoreRetainedData
+      tags: [services]
+      summary: Replace a volume or data directory with retained data.
+      parameters:
+      - name: name
+        in: query
+        description: The volume, or SERVICE/SLOT.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The data were restored, and the previous ones are retained.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /roles:
     get:
       operationId: roles
@@ -4338,6 +4450,29 @@ paths:
       security:
       - token: []
       - consul: []
+  /volumes/{volume}/adopt:
+    parameters:
+    - name: volume
+      in: path
+      description: The name of the volume.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: adoptData
+      tags: [services]
+      summary: Accept the files that are in the place of a volume or data directory.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The files have a new stamp.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /volumes/{volume}/move:
     parameters:
     - name: volume
@@ -4786,6 +4921,16 @@ components:
           schema: {$ref: '#/components/schemas/Error'}
   schemas:
     Ulid: {type: string, pattern: '^[0-9A-HJKMNP-TV-Z]{26}$', description: 'A ULID: 26 characters of Crockford''s base32.'}
+    RetainedData:
+      type: object
+      properties:
+        id: {type: string}
+        name: {type: string, description: 'The volume, or SERVICE/SLOT. Empty if it is unknown.'}
+        stack: {type: string}
+        host: {type: string}
+        reason: {type: string, enum: [superseded, failover, restore, standby]}
+        time: {type: string, format: date-time}
+        path: {type: string, description: Below DATA/data on the host.}
     VolumeSnapshot:
       type: object
       properties:

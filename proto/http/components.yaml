@@ -111,6 +111,16 @@ components:
           schema: {$ref: '#/components/schemas/Error'}
   schemas:
     Ulid: {type: string, pattern: '^[0-9A-HJKMNP-TV-Z]{26}$', description: 'A ULID: 26 characters of Crockford''s base32.'}
+    RetainedData:
+      type: object
+      properties:
+        id: {type: string}
+        name: {type: string, description: 'The volume, or SERVICE/SLOT. Empty if it is unknown.'}
+        stack: {type: string}
+        host: {type: string}
+        reason: {type: string, enum: [superseded, failover, restore, standby]}
+        time: {type: string, format: date-time}
+        path: {type: string, description: Below DATA/data on the host.}
     VolumeSnapshot:
       type: object
       properties:

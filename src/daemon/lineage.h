@@ -1,15 +1,35 @@
 #ifndef KITH_SHELL_LINEAGE_H
 #define KITH_SHELL_LINEAGE_H
 /*
- * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service). A lineage
- * is the id that a data set gets when it starts empty, and keeps when it moves between hosts
- * (core/control/placement/slot_data.h). The file .SLOT.lineage next to the directory holds that id.
+ * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service) or of a
+ * named volume. A lineage is the id that a data set gets when it starts empty, and keeps when it moves between hosts
+ * (core/control/placement/slot_data.h). The stamp, the file .SLOT.lineage next to the directory, has up to three lines:
  *
- * A directory that is replaced is renamed to SLOT.old-LINEAGE. The rename comes before the file is written, so an
+ *     LINEAGE                  all that release 0.3.0 reads and writes
+ *     directory PARENT FILES   fingerprints of two inodes, which bind the stamp to one directory
+ *     copied                   nothing has used the data since the last pass of a move sent or received them
+ *
+ * The binding holds only below the same parent, so DATA can be copied to another disk. A link into the pool needs none,
+ * because its target names the lineage.
+ *
+ * `copied` proves that the directory is an ancestor of the data on the slot's next host. Without it, the directory may
+ * have writes that exist nowhere else, so a move neither overwrites nor deletes it.
+ *
+ * A directory that is replaced is renamed to SLOT.old-ID. The rename comes before the stamp is written, so an
  * interrupted replacement is repeated, and no directory is ever mistaken for another.
  */
+#include "core/wire/gen/inventory.h"
 #include "lib/base/buf.h"
 #include "lib/base/ulid.h"
+
+#define LINEAGE_RETAINED ".old-"
+/* Ends the hidden name of a directory that is being deleted, so that its remains do not pass for retained data. */
+#define LINEAGE_DELETED ".deleted"
+
+/* Whether `dir` holds the lineage `data`. It changes nothing. */
+enum data_fault lineage_check(const char *dir, const struct ulid *data);
+/* The same, but returns false with the reason appended to *why. */
+bool lineage_verify(const char *dir, const struct ulid *data, struct buf *why);
 
 struct lineage_want {
     struct ulid instance; /* the instance that is about to start */
@@ -21,8 +41,9 @@ struct lineage_want {
 };
 
 struct lineage_found {
-    struct ulid data;     /* the directory's lineage from now on */
-    struct ulid retained; /* the lineage that was renamed to SLOT.old-LINEAGE, or zero */
+    struct ulid data;      /* the directory's lineage from now on */
+    struct ulid retained;  /* the lineage that was renamed to SLOT.old-LINEAGE, or zero */
+    enum data_fault fault; /* with LINEAGE_ABSENT */
 };
 
 enum { LINEAGE_ABSENT = 1, LINEAGE_IO_ERROR };
@@ -35,24 +56,31 @@ int lineage_prepare(const char *dir, const struct lineage_want *want, struct lin
 /* Creates DATA/data and DATA/data/SERVICE as kith-run does, whatever the umask is. */
 void lineage_make_parents(const char *dir);
 
-/* Removes the lineage file after the data has left `dir`. Otherwise an instance would mistake an empty directory for
+/* Removes the stamp after the data has left `dir`. Otherwise an instance would mistake an empty directory for
  * that data. */
 void lineage_forget(const char *dir);
 
-/* Assigns this lineage to the current contents of `dir`. Returns 0, or LINEAGE_IO_ERROR with the reason in *why. */
+/* Assigns this lineage to the current contents of `dir`, which is created if necessary. Returns 0, or
+ * LINEAGE_IO_ERROR with the reason in *why. */
 int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why);
 
-/* Renames the directory `from`, which has the lineage `data`, to `dir`, and retains the previous contents. Returns
+/* Renames `from`, which has the lineage `data`, to its sibling `dir`, and retains the previous contents. Returns
  * 0, or nonzero with the reason in *why. */
 int lineage_install(const char *from, const char *dir, const struct ulid *data,
                     struct lineage_found *ret, struct buf *why);
 
-/* If `dir` holds an older copy of the lineage `data`, renames it to `to`, the target of an upcoming transfer. Only
- * the differences then have to be transferred. */
-void lineage_reuse(const char *dir, const char *to, const struct ulid *data);
+/* Records that another host has the same contents. After a failure the directory is retained instead of deleted. */
+void lineage_mark_copied(const char *dir, const struct ulid *data);
 
-/* Prepares the removal of a lineage, and appends the path to delete to *out. If `dir` holds that lineage, it is
- * first renamed to SLOT.old-LINEAGE, so that new data in `dir` is not mistaken for it. */
-void lineage_retire(struct buf *out, const char *dir, const struct ulid *data);
+/* Call before `dir` is exchanged for another directory of the same lineage. The next start binds the stamp again. */
+void lineage_unbind(const char *dir, const struct ulid *data);
+
+/* If `dir` holds an older copy of the lineage `data`, renames it to `to`, the target of an upcoming transfer. Only
+ * the differences then have to be transferred. With `needs_proof`, the copy must be a proven ancestor. */
+void lineage_reuse(const char *dir, const char *to, const struct ulid *data, bool needs_proof);
+
+/* Prepares the removal of a lineage, and appends the path to delete to *out, which need not exist. With `needs_proof`,
+ * only a proven ancestor is deleted, and any other copy is retained. Other data are never deleted. */
+void lineage_retire(struct buf *out, const char *dir, const struct ulid *data, bool needs_proof);
 
 #endif

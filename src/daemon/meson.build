@@ -98,6 +98,7 @@ kith_daemon_sources = files(
     'transfer/pool_relay.c',
     'transfer/pool_watch.c',
     'transfer/file_check.c',
+    'transfer/manifest.c',
     'transfer/move.c',
     'transfer/program.c',
     'transfer/rsh_call.c',

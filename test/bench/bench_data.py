@@ -9,6 +9,7 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
+from bench_moves import plain_move
 from bench_rows import Rows
 from cluster import Failed, wait
 from copy_lab import Bank, CopyCluster, sh
@@ -160,7 +161,8 @@ def traffic(rows: Rows, rounds: int | None) -> None:
             rows.add("1 GB", "data sent after a change of 1 MB", "MB", pass_bytes(standby.in_pool("*/snap/*/d")) / MB, 3)
 
 
-PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic}
+PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic,
+                                                        "move": plain_move}
 
 
 def data(options: argparse.Namespace) -> Rows:

@@ -760,6 +760,10 @@ def volumes_are_created_moved_and_removed(cluster):
     expect("its snapshots", get(peer, "/volumes/rows/snapshots"), [])
     for method, path in (("POST", ""), ("POST", "/01M7Z0HGBWPFX2XEMCVK5DT8PA/restore"), ("DELETE", "/01M7Z0HGBWPFX2XEMCVK5DT8PA")):
         expect("%s of a snapshot outside the pool" % method, call(peer, method, "/volumes/rows/snapshots" + path)[0] in (404, 409), True)
+    expect("an adoption", call(peer, "POST", "/volumes/rows/adopt")[0], 200)
+    expect("retained data", get(peer, "/retained?stack=none"), [])
+    for method, path in (("POST", "/export"), ("POST", "/restore?name=rows"), ("DELETE", "")):
+        expect("unknown retained data", call(peer, method, "/retained/01M7Z0HGBWPFX2XEMCVK5DT8PA" + path)[0], 404)
     expect("its copies", [get(peer, "/volumes/rows")[key] for key in ("copies", "failover", "problem")], [[], "", ""])
     expect("its name", get(peer, "/volumes/rows")["name"], "rows")
     expect("removed", call(peer, "DELETE", "/volumes/rows")[0], 200)

@@ -164,12 +164,10 @@ def standby_copies(page, lab):
     page.run("kith volume promote")
     expect_rows(page, "shop-db", "copied")
     [volume] = page.query("volumes shop")
-    other = "a" if volume["host"] == "b" else "b"
     page.do("sleep 5")
     lose(page, lab, volume["host"])
     page.run("kith volume promote")
     expect_rows(page, "shop-db", "copied")
-    lab.terminal(other).do("ls -ld /var/lib/kith/data/_pool/*/live-*/" + volume["id"])  # the path that recovery.md gives
 
 
 @scenario("docs/guides/operate/undo-changes.md")

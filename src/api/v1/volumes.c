@@ -1,6 +1,7 @@
 /* API routes for named volumes and their snapshots. */
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
+#include "core/wire/gen/inventory.h"
 #include "core/wire/gen/snapshot.h"
 #include "core/wire/gen/volume.h"
 
@@ -70,4 +71,58 @@ void native_restore_snapshot(struct exchange *x)
 void native_remove_snapshot(struct exchange *x)
 {
     change_snapshot(x, SNAPSHOT_ACTION_REMOVE);
+}
+
+static void respond_with_part(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct archive_part part;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (kind == WIRE_ARCHIVE_PART && archive_part_decode(&part, payload, &mem, &err) == 0) {
+        response_text(x, "application/octet-stream", "");
+        buf_append(&x->response.body, part.data.data, part.data.len);
+    } else {
+        native_one(x, kind, payload);
+    }
+    arena_deinit(&mem);
+}
+
+static void send_data_action(struct exchange *x, enum data_action action)
+{
+    struct manage_data request = {0};
+
+    if (!native_read_fields(x, &manage_data_struct, &request))
+        return;
+    request.action = action;
+    if (action == DATA_ACTION_ADOPT) {
+        request.name = x->match.args[0];
+    } else if (ulid_parse(&request.retained, x->match.args[0]) != 0) {
+        response_error(x, 404, "not_found", "that is not the id of retained data");
+        return;
+    }
+    if (!x->timeout_us)
+        x->timeout_us = NATIVE_TIMEOUT_MAX_US;
+    native_request(x, WIRE_MANAGE_DATA, &request,
+                   action == DATA_ACTION_EXPORT ? respond_with_part : native_one);
+}
+
+void native_adopt_data(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_ADOPT);
+}
+
+void native_restore_retained(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_RESTORE);
+}
+
+void native_export_retained(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_EXPORT);
+}
+
+void native_discard_retained(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_DISCARD);
 }

@@ -15,6 +15,7 @@ kith_admin = static_library(
         'log_printer.c',
         'log_sources.c',
         'omitted_data.c',
+        'retained_data.c',
         'shutdown.c',
         'stack_clone.c',
         'volume_changes.c',

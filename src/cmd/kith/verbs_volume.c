@@ -7,7 +7,8 @@ static const struct verb verbs[] = {
      "The size is measured at least every ten minutes. NOTE says why the last move or creation failed. If\n"
      "a volume has standby copies, COPIES has the host and age of each, and PROBLEM says why the volume is\n"
      "less protected than its services ask for. ASIDE lists the hosts that keep data from before a\n"
-     "failover. FALLBACK lists the hosts that keep the volume without btrfs, which is slower, and why.\n",
+     "failover. FALLBACK lists the hosts that keep the volume without btrfs, which is slower, and why.\n"
+     "A second table has the data that `kith volume retained` lists.\n",
      "kith volumes shop", kith_volumes},
     {"volume create", "NAME", 1, 1, F(STACK) | F(HOST), "create an empty volume",
      "A service creates the volumes that it mounts automatically. Use this for an external volume, or to\n"
@@ -26,7 +27,7 @@ static const struct verb verbs[] = {
      "The files are copied while the services run. Then the services stop, the last changes are copied,\n"
      "and they start on the new host. If they do not become healthy there, everything moves back. The\n"
      "command waits for the result, and the move goes on without it. Naming the present host cancels a\n"
-     "move. If the volume's host is down permanently, --empty lets the services start with empty volumes.\n"
+     "move. If the volume's host or its data are lost, --empty lets the services start with empty volumes.\n"
      "With --wait, the command then also waits until they are healthy.\n",
      "kith volume move shop_db web2", kith_volume_move},
     {"volume promote", "NAME [HOST]", 1, 2, F(FORCE) | F(WAIT),
@@ -47,10 +48,32 @@ static const struct verb verbs[] = {
      "REASON is update (before a new version of SERVICE), request, or restore (the data that a restore has\n"
      "replaced). A snapshot is unavailable while the volume is on another host.\n",
      "kith volume snapshots shop_db", kith_volume_snapshots},
-    {"volume restore", "NAME SNAPSHOT", 2, 2, 0, "replace the data of a volume with a snapshot",
+    {"volume restore", "NAME SNAPSHOT", 2, 2, 0,
+     "replace a volume with a snapshot or retained data",
      "The volumes that are tied to it are restored too. Everything that mounts them stops, and starts\n"
-     "again. The previous data are kept as a new snapshot.\n",
+     "again. The previous data are kept as a new snapshot.\n"
+     "With the id of retained data, only NAME is replaced, which may be SERVICE/SLOT. It must be on the\n"
+     "host that has these data. The previous data are retained too.\n",
      "kith volume restore shop_db 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_restore},
+    {"volume retained", "[STACK]", 0, 1, 0, "list the data that Kith has kept aside",
+     "REASON is superseded (the volume or slot has continued with other data), failover (they have writes\n"
+     "that the standby lacked), restore (a restore has replaced them), or standby (an older snapshot,\n"
+     "which expires). `kith volume restore`, `export` and `discard` take the id.\n",
+     "kith volume retained shop", kith_volume_retained},
+    {"volume export", "ID", 1, 1, F(OUT), "download retained data as a tar archive",
+     "Owners, modes, times and extended attributes are kept, and `kith volume import` reads the archive.\n"
+     "The host needs space for it during the download. An existing file is not overwritten.\n",
+     "kith volume export 01M8Z3V6Q4T9XK2B7N5RWC0HDE --out rows.tar", kith_volume_export},
+    {"volume discard", "ID", 1, 1, 0, "delete retained data",
+     "Their host must be up. They are also deleted with their volume, by `kith rm --purge`, and by\n"
+     "`kith down --volumes`.\n",
+     "kith volume discard 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_discard},
+    {"volume adopt", "NAME", 1, 1, 0, "accept the files that are in a volume's place",
+     "Kith does not start a service on data whose stamp is missing, damaged or that of other data, and\n"
+     "neither moves them nor backs them up. First check that the right disk is mounted. If the files are\n"
+     "the right ones, this writes a new stamp. NAME is a volume, or SERVICE/SLOT for a data directory\n"
+     "or anonymous volumes.\n",
+     "kith volume adopt shop_db", kith_volume_adopt},
     {"cp", "SERVICE:PATH LOCAL | LOCAL SERVICE:PATH", 2, 2, F(STACK),
      "copy files into or out of a running instance",
      "It runs sh and tar in the instance, as its user, and so reaches its volumes too. SERVICE/SLOT names\n"

@@ -3,6 +3,7 @@
 #include "core/wire/frame.h"
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/flag.h"
+#include "core/wire/gen/inventory.h"
 #include "core/wire/gen/metrics.h"
 #include "core/wire/gen/secret.h"
 #include "core/wire/wire.h"
@@ -33,6 +34,7 @@ static const struct list_filter filters[] = {
     FILTER(BACKUP_LIST, backup_list, backups, backup_info, service, READ, SERVICE),
     FILTER(DATA_LIST, data_list, data, data_info, service, SEE, SERVICE),
     FILTER(VOLUME_LIST, volume_list, volumes, volume_info, owner, SEE, SERVICE),
+    FILTER(RETAINED_LIST, retained_list, retained, retained_info, owner, SEE, SERVICE),
     FILTER(METRICS_REPORT, metrics_report, services, service_metrics, service, SEE, SERVICE),
     FILTER(METRICS_REPORT, metrics_report, instances, instance_metrics, service, SEE, SERVICE),
     FILTER(METRICS_REPORT, metrics_report, mesh, mesh_metrics, service, SEE, SERVICE),
@@ -60,6 +62,8 @@ static const struct list_filter filters[] = {
 /* The stack that owns a volume; empty for any other item. */
 static struct bytes owning_stack(const struct list_filter *filter, const uint8_t *item)
 {
+    if (filter->response == WIRE_RETAINED_LIST)
+        return wire_load_bytes(item + offsetof(struct retained_info, stack));
     if (filter->response == WIRE_VOLUME_LIST)
         return wire_load_bytes(item + offsetof(struct volume_info, stack));
     if (filter->response == WIRE_METRICS_REPORT &&

@@ -30,6 +30,7 @@
 #include "core/control/requests/metrics_report.h"
 #include "core/control/requests/mount_requests.h"
 #include "core/control/requests/request.h"
+#include "core/control/requests/retained_requests.h"
 #include "core/control/storage/volume_home.h"
 #include "core/state/table_schema.h"
 #include "lib/base/mem.h"
@@ -470,6 +471,7 @@ void control_on_sample(struct control *c, struct turn *t)
     flag_rollouts_tick(&c->context, t);
     check_stalled_disks(c, t);
     backup_runs_tick(&c->storage.backups, &c->local_instances, &c->context, t);
+    inventory_tick(&c->storage.inventory, &c->context, t);
     app_token_sweep(&c->local_instances, &c->context, t);
     orphan_tokens_update(c, t);
     subscriptions_recheck(&c->authorizer.subscriptions);
@@ -490,7 +492,9 @@ void control_on_sample(struct control *c, struct turn *t)
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
-    if (backup_request_complete(&c->pending_reads, &c->context, t, e) ||
+    inventory_on_result(&c->storage.inventory, &c->local_instances, &c->context, t, e);
+    if (retained_requests_on_result(&c->pending_reads, t, e) ||
+        backup_request_complete(&c->pending_reads, &c->context, t, e) ||
         mount_requests_on_result(&c->pending_reads, t, e) ||
         file_watch_on_result(&c->local_instances, &c->context, t, e))
         return;

@@ -164,6 +164,7 @@ static struct report *new_started_report(const struct ulid *id, const struct lin
     r->event.started.instance = *id;
     r->event.started.lineage = data->data;
     r->event.started.retained_lineage = data->retained;
+    r->event.started.data_fault = data->fault;
     r->event.started.why = arena_bytes(&r->mem, started->why);
     return r;
 }
@@ -358,10 +359,30 @@ static const char *launch_runner(struct procs *p, const struct effect_start *e,
     return NULL;
 }
 
-/* Prepares the data directory if the instance has persistent data (`has_lineage`), and checks its lineage, the id of
- * that data. Returns NULL, or an error message. */
-static const char *prepare_data(const struct effect_start *e, const struct run_intent *intent,
-                                struct lineage_found *ret, bool *ret_host_fault, struct arena *mem)
+/* Returns as lineage_prepare() does. *ret is set only for a volume that is refused. */
+static int prepare_volumes(const char *data, const struct container_spec *container,
+                           struct lineage_found *ret, struct buf *why, struct arena *mem)
+{
+    int rc = 0;
+    for (uint32_t k = 0; rc == 0 && k < container->mounts_n; k++) {
+        const struct mount_spec *m = &container->mounts[k];
+        struct lineage_want want = {.stateful = true};
+        struct lineage_found found;
+        if (m->kind != MOUNT_KIND_VOLUME || ulid_parse(&want.data, m->volume) != 0)
+            continue;
+        rc = lineage_prepare(storage_volume_path(mem, data, &want.data, (struct bytes){0}), &want,
+                             &found, why);
+        if (rc == LINEAGE_ABSENT)
+            *ret = found;
+    }
+    return rc;
+}
+
+/* Checks the stamps of the instance's volumes, and then prepares its data directory if that has a lineage. Returns
+ * NULL, or an error message. */
+static const char *prepare_data(const char *data, const struct effect_start *e,
+                                const struct run_intent *intent, struct lineage_found *ret,
+                                bool *ret_host_fault, struct arena *mem)
 {
     struct lineage_want want = {.instance = e->instance,
                                 .data = e->lineage,
@@ -370,8 +391,9 @@ static const char *prepare_data(const struct effect_start *e, const struct run_i
                                 .start_empty = e->start_empty};
     struct buf why = {0};
     const char *text = NULL;
-    int rc =
-        e->has_lineage ? lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why) : 0;
+    int rc = prepare_volumes(data, &e->container, ret, &why, mem);
+    if (rc == 0 && e->has_lineage)
+        rc = lineage_prepare(arena_str(mem, intent->data_dir), &want, ret, &why);
     if (rc != 0)
         text = arena_str(mem, buf_bytes(&why));
     *ret_host_fault = rc == LINEAGE_IO_ERROR;
@@ -392,7 +414,7 @@ static void start_instance(struct procs *p, const struct effect_start *e)
     else if (!instance_dir(p, &e->instance, dir))
         why = "the path of the data directory is too long";
     else if (make_intent(p, e, &intent, &mem, &why) &&
-             (why = prepare_data(e, &intent, &data, &host_fault, &mem)) == NULL)
+             (why = prepare_data(p->data, e, &intent, &data, &host_fault, &mem)) == NULL)
         why = launch_runner(p, e, &intent, dir, &data, &host_fault, &mem);
     if (why != NULL)
         send_started(p, &e->instance, &data,

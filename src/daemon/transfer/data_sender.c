@@ -1,5 +1,7 @@
 #include "daemon/transfer/data_sender.h"
 
+#include "daemon/lineage.h"
+#include "daemon/transfer/manifest.h"
 #include "daemon/transfer/program.h"
 #include "lib/base/mem.h"
 #include "workload/runtime/beneath.h"
@@ -65,12 +67,11 @@ static bool is_capability_list(struct bytes b)
 /* Starts rsync on a view of `dir` in which no symbolic link is followed, where supported (beneath_open_view()).
  * Otherwise a running container could replace a directory by a link to the host's files while rsync reads it. */
 static int start_as_root(struct transfer *transfer, struct pollset *set, struct program_plan *plan,
-                         const char *dir, const char **source, struct arena *mem, struct buf *why)
+                         const char *dir, struct buf *why)
 {
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), rc = 1;
 
     plan->extra_fd = fd >= 0 ? beneath_open_view(fd) : -1;
-    *source = arena_printf(mem, "/proc/self/fd/%d/", PROGRAM_FD);
     if (plan->extra_fd < 0) {
         buf_printf(why, "cannot open %s: %s", dir, strerror(errno));
     } else {
@@ -82,9 +83,9 @@ static int start_as_root(struct transfer *transfer, struct pollset *set, struct 
     return rc;
 }
 
-static int start_rsync_server(struct transfer *transfer, struct pollset *set, const char *dir,
-                              const struct stat *st, const struct data_stream_header *wanted,
-                              struct stream_user *ret, struct arena *mem, struct buf *why)
+static int start_sender(struct transfer *transfer, struct pollset *set, const char *dir,
+                        const struct stat *st, const struct data_stream_header *wanted,
+                        struct stream_user *ret, struct arena *mem, struct buf *why)
 {
     /* The arguments that the rsync client in move.c would pass to a remote rsync. */
     struct program_plan plan = {
@@ -103,9 +104,14 @@ static int start_rsync_server(struct transfer *transfer, struct pollset *set, co
     if (wanted->numeric_ids)
         *next++ = "--numeric-ids";
     *next++ = ".";
-    *next = arena_printf(mem, "%s/", dir);
+    *next = st->st_uid == 0 ? arena_printf(mem, "/proc/self/fd/%d/", PROGRAM_FD)
+                            : arena_printf(mem, "%s/", dir);
+    if (wanted->manifest)
+        manifest_set_command(&plan, *next, /* flush= */ !wanted->last, mem);
+    else if (wanted->last && !ulid_is_zero(&wanted->lineage))
+        lineage_mark_copied(dir, &wanted->lineage);
     buf_str(why, "on the other host: ");
-    if (st->st_uid == 0 ? start_as_root(transfer, set, &plan, dir, next, mem, why)
+    if (st->st_uid == 0 ? start_as_root(transfer, set, &plan, dir, why)
                         : program_start(&transfer->program, set, &plan, why))
         return 1;
     *ret = (struct stream_user){
@@ -133,12 +139,17 @@ int data_sender_accept(void *arg, struct stream *s, const struct stream_call *ca
         buf_printf(why, "that host has no data of " BYTES_FMT "/" BYTES_FMT,
                    BYTES_ARG(wanted.service), BYTES_ARG(wanted.slot));
         failed = 1;
+    } else if (wanted.manifest && !manifest_is_reliable(dir)) {
+        buf_str(why, "its file system does not record all changes");
+        failed = 1;
+    } else if (!ulid_is_zero(&wanted.lineage)) {
+        failed = !lineage_verify(dir, &wanted.lineage, why);
     }
     if (!failed) {
         struct transfer *transfer = mem_alloc(sizeof(*transfer));
 
         transfer->stream = s;
-        failed = start_rsync_server(transfer, sender->set, dir, &st, &wanted, ret, &mem, why);
+        failed = start_sender(transfer, sender->set, dir, &st, &wanted, ret, &mem, why);
         if (failed)
             mem_free(transfer);
     }

@@ -3,7 +3,7 @@
 /*
  * Serves streams with the purpose "data": another host uses rsync to read the data directory of a slot (one replica
  * position of a service) on this host. move.h is the other side. A request names a service and a slot, never a path. It
- * always runs the same command, as the directory's owner, so it can read nothing that the service itself could not.
+ * runs rsync or lists the files, as the directory's owner, so it can read nothing that the service itself could not.
  */
 #include "daemon/transfer/stream_set.h"
 

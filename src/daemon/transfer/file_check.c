@@ -18,7 +18,7 @@ void file_check_run(struct buf *out, const char *dir, const char *data,
         struct lineage_found found;
         struct buf why = {0};
 
-        /* A full disk must not prevent the pin. The next start writes the lineage again. */
+        /* A full disk must not prevent the pin. The next start then reports the missing stamp. */
         if (lineage_prepare(dir, &(struct lineage_want){.instance = e->lineage}, &found, &why) != 0)
             log_line(LOG_WARN_, "%s", buf_cstr(&why));
         report.lineage = found.data;

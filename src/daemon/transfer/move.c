@@ -4,6 +4,7 @@
 #include "daemon/lineage.h"
 #include "daemon/transfer/data_sender.h"
 #include "daemon/transfer/file_check.h"
+#include "daemon/transfer/manifest.h"
 #include "daemon/transfer/program.h"
 #include "daemon/transfer/rsh_call.h"
 #include "daemon/transfer/staging_dir.h"
@@ -16,6 +17,7 @@
 
 #include <bsd/sys/queue.h>
 #include <errno.h>
+#include <fcntl.h>
 #include <inttypes.h>
 #include <stdio.h>
 #include <string.h>
@@ -33,11 +35,20 @@
 
 enum state {
     STATE_QUEUED,
+    STATE_LISTING,
     STATE_COPYING,
     STATE_BACKOFF,
     STATE_SYNCING,
     STATE_CLEANING,
     STATE_PREPARING
+};
+
+/* The manifest that a staging directory was last brought up to date with. It is not stored, because after a power loss
+ * a staged file may have the right size and time but wrong contents. */
+struct baseline {
+    LIST_ENTRY(baseline) link;
+    struct ulid lineage, source;
+    struct buf manifest;
 };
 
 struct move {
@@ -48,15 +59,18 @@ struct move {
     struct staging_dir dir;
     enum state state;
     struct program program; /* rsync, sync, rm, tar or kith-run */
-    int shell_fd; /* Socket to rsync's remote shell, which exits when it is closed. -1: none. */
+    int shell_fd;           /* Socket to rsync's remote shell, or for the manifest. -1: none. */
     struct pollset_item shell_item;
     struct stream *stream;
     int probe_fd; /* the input of a probe, and then the result of an inspection; -1: none */
     struct buf result;
-    struct buf why;             /* the error of the last stream or step; empty: none */
-    struct lineage_found found; /* describes any data that was already at the destination */
-    bool retryable;             /* the stream's failure was transient */
-    bool host_fault;            /* the failure is this host's fault */
+    struct buf previous, manifest; /* of the previous pass, and of this one */
+    bool is_listed;                /* the manifest was requested */
+    bool is_tracked;               /* it is complete, so rsync can rely on sizes and times */
+    struct buf why;                /* the error of the last stream or step; empty: none */
+    struct lineage_found found;    /* describes any data that was already at the destination */
+    bool retryable;                /* the stream's failure was transient */
+    bool host_fault;               /* the failure is this host's fault */
     uint64_t bytes;
     kith_time progress_us; /* when a stream last closed with data received, or the move started */
     kith_time next_tick_us, backoff_us;
@@ -67,10 +81,47 @@ TAILQ_HEAD(move_list, move);
 struct mover {
     const struct mover_config *config;
     struct move_list list;
+    LIST_HEAD(, baseline) baselines;
     bool has_shell; /* prepare_remote_shell() has copied kith-run */
 };
 
 static void start_next(struct mover *mover);
+
+/* ---- baselines ---- */
+
+static void free_baseline(struct baseline *b)
+{
+    buf_deinit(&b->manifest);
+    mem_free(b);
+}
+
+/* Only a live pass that succeeds leaves a new one. */
+static void take_baseline(struct move *m)
+{
+    struct baseline *b = LIST_FIRST(&m->mover->baselines);
+
+    while (b && !ulid_equal(&b->lineage, &m->effect.lineage))
+        b = LIST_NEXT(b, link);
+    if (!b)
+        return;
+    if (ulid_equal(&b->source, &m->effect.from)) {
+        m->previous = b->manifest;
+        b->manifest = (struct buf){0};
+    }
+    LIST_REMOVE(b, link);
+    free_baseline(b);
+}
+
+static void leave_baseline(struct move *m)
+{
+    struct buf *manifest = m->is_tracked ? &m->manifest : &m->previous;
+    struct baseline *b = mem_alloc(sizeof(*b));
+
+    *b = (struct baseline){
+        .lineage = m->effect.lineage, .source = m->effect.from, .manifest = *manifest};
+    *manifest = (struct buf){0};
+    LIST_INSERT_HEAD(&m->mover->baselines, b, link);
+}
 
 /* ---- finishing a move ---- */
 
@@ -97,6 +148,8 @@ static void free_move(struct move *m)
     if (m->probe_fd >= 0)
         close(m->probe_fd);
     buf_deinit(&m->result);
+    buf_deinit(&m->previous);
+    buf_deinit(&m->manifest);
     buf_deinit(&m->why);
     arena_deinit(&m->mem);
     mem_free(m);
@@ -157,14 +210,18 @@ static void on_synced(void *arg, int status, const char *why)
 
     if (status != 0)
         buf_str(&error, why);
-    else
-        (void)lineage_install(m->dir.incoming, m->dir.target, &m->effect.lineage, &m->found,
-                              &error);
+    else if (m->effect.pass == DATA_PASS_LIVE)
+        leave_baseline(m);
+    else if (lineage_install(m->dir.incoming, m->dir.target, &m->effect.lineage, &m->found,
+                             &error) == 0 &&
+             m->effect.checked && m->effect.pass == DATA_PASS_LAST)
+        lineage_mark_copied(m->dir.target, &m->effect.lineage);
     finish_move(m, buf_cstr(&error));
     buf_deinit(&error);
 }
 
-/* Flushes the staged data to disk, because the other host may delete its copy once the move is reported as complete. */
+/* Flushes the staged data to disk, because the other host may delete its copy once the move is reported as complete.
+ * After a live pass, it leaves less to flush while the service is down. */
 static void sync_staged(struct move *m)
 {
     struct program_plan plan = {
@@ -203,7 +260,7 @@ static void on_copied(void *arg, int status, const char *why)
         stream_abort(m->stream, "rsync has exited");
     close_shell(m);
     if (status == 0 || (status == RSYNC_VANISHED && live)) {
-        if (live)
+        if (live && !m->effect.checked)
             finish_move(m, "");
         else
             sync_staged(m);
@@ -242,14 +299,18 @@ static void on_stream_ended(void *arg, const struct stream_result *result)
     close_shell(m);
 }
 
-static void open_stream(struct move *m, const char *argv, size_t len, const int fds[2])
+static void open_stream(struct move *m, struct bytes capabilities, const int fds[2],
+                        stream_ended *ended)
 {
     struct data_stream_header wanted = {.service = m->effect.service,
                                         .slot = m->effect.slot,
-                                        .capabilities = rsh_call_capabilities(argv, len),
-                                        .numeric_ids = m->effect.numeric_ids};
-    struct stream_user user = {
-        .from_fd = fds[0], .to_fd = fds[1], .ended = on_stream_ended, .arg = m};
+                                        .capabilities = capabilities,
+                                        .numeric_ids = m->effect.numeric_ids,
+                                        .lineage = m->effect.checked ? m->effect.lineage
+                                                                     : (struct ulid){{0}},
+                                        .last = m->effect.pass == DATA_PASS_LAST,
+                                        .manifest = m->state == STATE_LISTING};
+    struct stream_user user = {.from_fd = fds[0], .to_fd = fds[1], .ended = ended, .arg = m};
     struct buf header = {0};
 
     data_stream_header_encode(&header, &wanted);
@@ -282,7 +343,62 @@ static void on_shell_message(void *arg)
     if (len == 0)
         close_shell(m);
     else
-        open_stream(m, argv, len, fds);
+        open_stream(m, rsh_call_capabilities(argv, len), fds, on_stream_ended);
+}
+
+/* ---- the manifest ---- */
+
+static void on_manifest_data(void *arg)
+{
+    struct move *m = arg;
+    char chunk[16 << 10];
+    ssize_t got;
+
+    while ((got = recv(m->shell_fd, chunk, sizeof(chunk), MSG_DONTWAIT)) > 0) {
+        if (m->manifest.len <= MANIFEST_MAX)
+            buf_append(&m->manifest, chunk, (size_t)got);
+    }
+    if (got == 0)
+        pollset_want(&m->shell_item, 0);
+}
+
+/* The next tick starts the copy, because this also runs while a move is being freed. */
+static void on_manifest_ended(void *arg, const struct stream_result *result)
+{
+    struct move *m = arg;
+
+    m->stream = NULL;
+    on_manifest_data(m);
+    close_shell(m);
+    m->is_tracked =
+        !result->why && m->manifest.len == result->received &&
+        manifest_outdate_files(m->dir.incoming, buf_bytes(&m->previous), buf_bytes(&m->manifest));
+    m->state = STATE_BACKOFF;
+    m->next_tick_us = m->progress_us = clock_now_us();
+}
+
+/* Returns false if the copy has to do without it. */
+static bool request_manifest(struct move *m)
+{
+    int pair[2];
+
+    m->is_listed = true;
+    if (socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0)
+        return false;
+    const int fds[] = {pair[1], fcntl(pair[1], F_DUPFD_CLOEXEC, 0)};
+
+    if (fds[1] < 0) {
+        close(pair[0]);
+        close(pair[1]);
+        return false;
+    }
+    m->shell_fd = pair[0];
+    pollset_add_fd(m->mover->config->set, &m->shell_item, pair[0], on_manifest_data, m);
+    m->state = STATE_LISTING;
+    open_stream(m, (struct bytes){0}, fds, on_manifest_ended);
+    if (!m->stream)
+        m->state = STATE_COPYING;
+    return m->stream != NULL;
 }
 
 /* ---- copying ---- */
@@ -352,7 +468,7 @@ static int start_rsync(struct move *m, int child_fd, struct buf *why)
     while (*next)
         next++;
     /* A write through mmap to a page that is already dirty changes neither size nor time. */
-    if (m->effect.pass == DATA_PASS_LAST)
+    if (m->effect.pass == DATA_PASS_LAST && !m->is_tracked)
         *next++ = "--ignore-times";
     if (m->effect.numeric_ids)
         *next++ = "--numeric-ids";
@@ -369,10 +485,12 @@ static void start_copy(struct move *m)
     m->state = STATE_COPYING;
     m->next_tick_us = clock_now_us() + DISK_CHECK_US;
     pool_layout_unlink(m->dir.target); /* such a link points to data from before a failover */
-    lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage);
+    lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage, m->effect.checked);
     int failed = staging_dir_make(&m->dir, &why);
 
     if (!failed && abort_if_disk_low(m))
+        return;
+    if (!failed && m->effect.checked && !m->is_listed && request_manifest(m))
         return;
     if (!failed && socketpair(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0, pair) != 0) {
         buf_str(&why, "out of file descriptors");
@@ -477,10 +595,12 @@ static void merge_files(struct move *m)
                                          m->dir.target, NULL},
                                 .on_exit = on_merged,
                                 .arg = m};
+    struct lineage_want want = {.data = m->effect.lineage, .stateful = true};
     struct buf why = {0};
 
     m->state = STATE_PREPARING;
-    if (program_start(&m->program, c->set, &plan, &why) != 0)
+    if (lineage_prepare(m->dir.target, &want, &m->found, &why) != 0 ||
+        program_start(&m->program, c->set, &plan, &why) != 0)
         finish_move(m, buf_cstr(&why));
     buf_deinit(&why);
 }
@@ -537,7 +657,7 @@ static void retire_local_data(struct move *m)
 {
     struct buf path = {0};
 
-    lineage_retire(&path, m->dir.target, &m->effect.lineage);
+    lineage_retire(&path, m->dir.target, &m->effect.lineage, m->effect.checked);
     m->dir.incoming = arena_str(&m->mem, buf_bytes(&path));
     buf_deinit(&path);
 }
@@ -564,6 +684,7 @@ static void start_move(struct move *m)
 {
     m->progress_us = clock_now_us();
     m->backoff_us = MOVE_BACKOFF_MIN_US;
+    take_baseline(m);
     switch (m->effect.pass) {
     case DATA_PASS_REMOVE:
         retire_local_data(m);
@@ -713,5 +834,9 @@ void mover_free(struct mover *mover)
 
     TAILQ_FOREACH_SAFE(m, &mover->list, link, next)
     free_move(m);
+    for (struct baseline *b = LIST_FIRST(&mover->baselines), *after; b; b = after) {
+        after = LIST_NEXT(b, link);
+        free_baseline(b);
+    }
     mem_free(mover);
 }

@@ -14,7 +14,8 @@
  * If the free space falls below the reserve (lib/os/disk_usage.h), the copy is aborted and the staged data is removed.
  * The other host loses nothing.
  *
- * The last pass compares the contents of every file, so it reads all data on both hosts.
+ * A pass reads only the files that have changed (manifest.h). If the source sends no manifest, the last pass compares
+ * the contents of every file.
  *
  * Live passes, which copy while the service runs, and removals run in order, MOVES_MAX at a time. Last passes do not
  * wait for them.

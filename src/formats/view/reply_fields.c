@@ -423,6 +423,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_DEPLOY_PLAN, .list_field = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list_field = "secrets", .columns = &secret_columns},
     {.kind = WIRE_VOLUME_LIST, .list_field = "volumes", .columns = &volume_columns},
+    {.kind = WIRE_RETAINED_LIST, .list_field = "retained", .columns = &retained_columns},
     {.kind = WIRE_VOLUME_SNAPSHOT_LIST,
      .list_field = "snapshots",
      .columns = &volume_snapshot_columns},

@@ -1,6 +1,7 @@
 #include "formats/view/storage_fields.h"
 
 #include "core/wire/gen/image.h"
+#include "core/wire/gen/inventory.h"
 #include "core/wire/gen/snapshot.h"
 #include "core/wire/gen/volume.h"
 #include "lib/base/duration.h"
@@ -90,6 +91,17 @@ static const struct column volume_snapshot_items[] = {
     {.name = "note", .title = "NOTE", .field = "note"},
 };
 COLUMNS(volume_snapshot, volume_snapshot_info);
+
+static const struct column retained_items[] = {
+    {.name = "id", .title = "RETAINED", .field = "id"},
+    {.name = "name", .title = "OF", .field = "name"},
+    {.name = "stack", .title = "STACK", .field = "stack"},
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "reason", .title = "REASON", .field = "reason"},
+    {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
+    {.name = "path", .title = "PATH", .field = "path", .wide = true},
+};
+COLUMNS(retained, retained_info);
 
 static json_t *image_digest(const void *item)
 {

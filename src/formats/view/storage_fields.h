@@ -4,6 +4,7 @@
  * container images. */
 #include "formats/view/column.h"
 
-extern const struct columns volume_columns, volume_snapshot_columns, image_columns;
+extern const struct columns volume_columns, volume_snapshot_columns, retained_columns,
+    image_columns;
 
 #endif

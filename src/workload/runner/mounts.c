@@ -165,14 +165,6 @@ static int prepare_volume(struct preparation *p, const struct mount_spec *spec,
     errno = EINVAL;
     if (dir == NULL)
         return fail_mount(p, CHILD_INVALID, "no volume for", arena_str(p->mem, spec->target));
-    if (access(arena_printf(p->mem, "%s/" STORAGE_VOLUME_FILES, dir), F_OK) != 0) {
-        snprintf(
-            p->opts->why, p->opts->why_size,
-            "the volume for " BYTES_FMT
-            " is missing from this host's disk (%s): restore it, or start without its data by `kith volume move --empty`",
-            BYTES_ARG(spec->target), dir);
-        return CHILD_INVALID;
-    }
     return use_volume(p, spec, open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC), m);
 }
 

@@ -9,7 +9,7 @@
  *             stamp                             when that copy was last brought up to date
  *             restore/PART/                     a snapshot that is about to replace the data
  *         cache/                                restic's
- *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced; Kith never deletes them
+ *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced (retained_scan.h)
  *
  * A function that returns false has set the reason.
  */

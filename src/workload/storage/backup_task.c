@@ -1,10 +1,13 @@
 #include "workload/storage/backup_task.h"
 
+#include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "workload/storage/pool_clone.h"
 #include "workload/storage/pool_snapshots.h"
 #include "workload/storage/pool_tasks.h"
 #include "workload/storage/restoring.h"
+#include "workload/storage/retained_scan.h"
+#include "workload/storage/retained_tasks.h"
 #include "workload/storage/saving.h"
 
 #include <string.h>
@@ -48,6 +51,57 @@ static bool validate_parts(struct backup_job *job)
     return true;
 }
 
+static struct data_ref make_part_ref(struct backup_job *job, const struct backup_part *part)
+{
+    struct data_ref ref = {.id = part->id};
+
+    if (part->directory.len)
+        ref.directory =
+            bytes_str(arena_printf(&job->mem, BYTES_FMT "/" BYTES_FMT, BYTES_ARG(part->directory),
+                                   BYTES_ARG(job->order.slot)));
+    return ref;
+}
+
+/* A backup of the wrong data would displace the good ones. */
+static bool verify_parts(struct backup_job *job)
+{
+    bool reads = job->order.task == BACKUP_TASK_PREPARE || job->order.task == BACKUP_TASK_CAPTURE;
+
+    for (uint32_t i = 0; reads && i < job->order.parts_n; i++) {
+        struct data_ref ref = make_part_ref(job, &job->order.parts[i]);
+        const char *path = retained_locate(job, &ref);
+
+        if (!path || !lineage_verify(path, &ref.id, &job->why))
+            return false;
+    }
+    return true;
+}
+
+/* A restore is a remedy for any fault, since it retains whatever it replaces. */
+static bool replace_parts(struct backup_job *job)
+{
+    const struct backup_order *order = &job->order;
+
+    for (uint32_t i = 0; i < order->parts_n; i++) {
+        struct data_ref ref = make_part_ref(job, &order->parts[i]);
+        const char *name = arena_printf(&job->mem, "%s." BYTES_FMT, ulid_text(&order->request).s,
+                                        BYTES_ARG(order->slot));
+
+        if (!retained_prepare_target(job, &ref))
+            return false;
+        if (!order->discard)
+            retained_write_label(job, name, arena_str(&job->mem, order->parts[i].name), &ref);
+    }
+    bool ok = restoring_replace(job);
+
+    for (uint32_t i = 0; ok && i < order->parts_n; i++) {
+        struct data_ref ref = make_part_ref(job, &order->parts[i]);
+
+        ok = lineage_adopt(retained_locate(job, &ref), &ref.id, &job->why) == 0;
+    }
+    return ok;
+}
+
 static bool open_workspace(struct backup_job *job)
 {
     const char *data = arena_printf(&job->mem, "%s/data", job->data);
@@ -67,9 +121,9 @@ static bool open_workspace(struct backup_job *job)
 bool backup_task_run(struct backup_job *job, struct buf *out)
 {
     static bool (*const tasks[])(struct backup_job *) = {
-        [BACKUP_TASK_PREPARE] = saving_prepare,    [BACKUP_TASK_CAPTURE] = saving_capture,
-        [BACKUP_TASK_UPLOAD] = saving_upload,      [BACKUP_TASK_FETCH] = restoring_fetch,
-        [BACKUP_TASK_REPLACE] = restoring_replace, [BACKUP_TASK_SECRETS] = restoring_read_secrets};
+        [BACKUP_TASK_PREPARE] = saving_prepare, [BACKUP_TASK_CAPTURE] = saving_capture,
+        [BACKUP_TASK_UPLOAD] = saving_upload,   [BACKUP_TASK_FETCH] = restoring_fetch,
+        [BACKUP_TASK_REPLACE] = replace_parts,  [BACKUP_TASK_SECRETS] = restoring_read_secrets};
 
     job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
     if (job->order.task == BACKUP_TASK_SWEEP)
@@ -79,7 +133,9 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
     if (job->order.task == BACKUP_TASK_SNAPSHOTS)
         return ulid_is_zero(&job->order.snapshots.clone) ? pool_snapshots_run(job, out)
                                                          : pool_clone_run(job);
-    if (!validate_parts(job) || !open_workspace(job))
+    if (job->order.task == BACKUP_TASK_INVENTORY)
+        return retained_tasks_run(job, out);
+    if (!validate_parts(job) || !verify_parts(job) || !open_workspace(job))
         return false;
     if (job->order.task == BACKUP_TASK_LIST)
         return restoring_list(job, out);

@@ -19,6 +19,8 @@ kith_storage = static_library(
         'pool_transfer.c',
         'restic.c',
         'restoring.c',
+        'retained_scan.c',
+        'retained_tasks.c',
         'saving.c',
         'secrets_file.c',
         'subprocess.c',

@@ -1,5 +1,6 @@
 #include "workload/storage/pool_convert.h"
 
+#include "daemon/lineage.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/local_copy.h"
@@ -79,6 +80,10 @@ static bool copy_volume(struct pool_set *s, struct local_copy_pass *pass)
     const char *source = arena_printf(
         &job->mem, "%s/.", pool_set_volume_path(s, &s->order->volume, /* suffix= */ NULL));
 
+    buf_reset(&job->why);
+    if (!lineage_verify(pool_set_volume_path(s, &s->order->volume, /* suffix= */ NULL),
+                        &s->order->volume, &job->why))
+        return false;
     pass->job = job;
     pass->since_s = s->order->since_ms / 1000;
     pass->reserve = reserve_space;
@@ -147,6 +152,7 @@ bool pool_convert_switch(struct pool_set *s)
     if (!is_converted(s)) {
         if (!copy_volume(s, &(struct local_copy_pass){.strict = true}) || !stage_copy(s, staged))
             return false;
+        lineage_unbind(path, &s->order->volume);
         if (renameat2(AT_FDCWD, staged, AT_FDCWD, path, RENAME_EXCHANGE) != 0)
             return backup_job_fail(s->job, "cannot replace %s: %s", path, strerror(errno));
     }

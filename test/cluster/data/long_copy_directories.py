@@ -79,6 +79,26 @@ def a_standby_takes_over(cluster):
          lambda: [row["node_name"] for row in cluster.running()[0].ask("data", "db")] == [host], 30)
 
 
+def lost_commits_are_restored(cluster):
+    """What the failover has kept aside replaces the directory in the pool, and can then be deleted."""
+    def retained():
+        return [row for row in cluster.running()[0].ask("volume", "retained") if row["reason"] != "standby"]
+
+    [kept] = wait("the retained data", retained, 90)
+    expect("their origin", (kept["name"], kept["reason"]), ("db/0", "failover"))
+    expect_in("the remedy", "kith volume move db/0 " + kept["host"], cluster.refusal("volume", "restore", "db/0", kept["id"]))
+    last = cluster.db.writers[-2].acks[-1][0]
+    lost_by(cluster.db, lambda: cluster.run("volume", "move", "db/0", kept["host"], "--wait"))
+    number = len(cluster.db.writers) + 1
+    cluster.run("volume", "restore", "db/0", kept["id"])
+    expect("the commits of the former host", cluster.db.await_writer(number).found >= last, True)
+    wait("the replaced data", lambda: len(retained()) == 2, 90)
+    for row in retained():
+        cluster.run("volume", "discard", row["id"])
+    cluster.await_volume("db/0", "nothing aside", lambda v: not v["aside"])
+    cluster.await_protected("db/0")
+
+
 def moves_and_drains_lose_nothing(cluster):
     """It visits every other host, and leaves a drained one."""
     for peer in cluster.peers:
@@ -212,7 +232,7 @@ def snapshots_need_no_copies(cluster):
     expect("starts", len(solo.writers), number)
 
 
-STEPS = (a_running_process_gets_copies, other_users_reach_nothing, it_stays_one_replica, a_standby_takes_over,
+STEPS = (a_running_process_gets_copies, other_users_reach_nothing, it_stays_one_replica, a_standby_takes_over, lost_commits_are_restored,
          moves_and_drains_lose_nothing, a_rollback_brings_the_data_back, a_backup_is_restored, it_loses_its_copies,
          anonymous_volumes_move_with_named_ones, removing_keeps_and_purging_deletes, a_stack_has_an_anonymous_volume,
          snapshots_need_no_copies)

@@ -28,11 +28,13 @@ class SeparateHost(Peer):
 class SeparateHosts(Cluster):
     """On a shared file system the receiver's sync would write out the sender's pages, and hide a lost write."""
 
-    def __init__(self, peers: int) -> None:
+    def __init__(self, peers: int, ext4: bool = False) -> None:
         if os.getuid() != 0 or not shutil.which("rsync") or ctypes.CDLL(None).unshare(CLONE_NEWNS) != 0:
             raise Skipped("it needs root, mount namespaces and rsync")
         if subprocess.run(["mount", "--make-rprivate", "/"], check=False, capture_output=True).returncode:
             raise Skipped("mounts cannot be made private here, as in a chroot")
+        if ext4 and subprocess.run(["losetup", "--find"], check=False, capture_output=True).returncode:
+            raise Skipped("no loop devices here")
         super().__init__(peers)
         self.peers: list[Any] = [SeparateHost(self, n) for n in range(1, peers + 1)]
         self.writer = shutil.copy(os.path.join(ROOT, "test/cluster/data/moved_database.py"), self.folder)
@@ -40,7 +42,10 @@ class SeparateHosts(Cluster):
             users = file.read()
         for peer in self.peers:
             os.mkdir(peer.data)
-            subprocess.run(["mount", "-t", "tmpfs", "-o", "mode=755,size=2g", "none", peer.data], check=True)
+            if ext4:
+                subprocess.run(["mkfs.ext4", "-q", "-E", "lazy_journal_init=1", peer.data + ".img", "2G"], check=True, capture_output=True)
+            disk = ["-o", "loop,noinit_itable", peer.data + ".img"] if ext4 else ["-t", "tmpfs", "-o", "mode=755,size=2g", "none"]
+            subprocess.run(["mount", *disk, peer.data], check=True)
             with open(peer.data + ".passwd", "w", encoding="utf-8") as file:
                 file.write("%s%s:x:%d:65534::/:/bin/sh\n" % (users, USER, peer.uid))
 

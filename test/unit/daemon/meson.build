@@ -41,6 +41,7 @@ unit_modules = [
     'telemetry/telemetry',
     'transfer/bypass',
     'transfer/flow',
+    'transfer/manifest',
     'transfer/program',
     'transfer/stream_set',
 ]

@@ -2,12 +2,14 @@
 
 #include "rig.h"
 
+#include <glob.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
+#include "lib/os/file.h"
 #include "test.h"
 
 /* The slot's data directory, which a previous instance may have created. */
@@ -103,10 +105,10 @@ static void test_new_data_at_a_vacated_path_gets_a_new_lineage(void **state)
     begin(&p);
     (void)start(&p, (struct lineage_want){.instance = id(1)});
     write_here(&p, "a");
-    lineage_retire(&path, p.dir, &data);
+    lineage_retire(&path, p.dir, &data, /* needs_proof= */ false);
     assert_true(has(buf_cstr(&path), "a"));
     rig_remove(buf_cstr(&path));
-    refuse(&p, (struct lineage_want){id(2), id(1), .stateful = true}, "is not on this host");
+    refuse(&p, (struct lineage_want){id(2), id(1), .stateful = true}, "is missing");
     assert_is(start(&p, (struct lineage_want){.instance = id(2)}).data, id(2));
     rig_remove(p.dir); /* as earlier versions left it */
     assert_is(start(&p, (struct lineage_want){.instance = id(3)}).data, id(3));
@@ -129,7 +131,7 @@ static void test_new_lineage_starts_with_an_empty_directory(void **state)
     assert_is(found.data, id(2));
     assert_is(found.retained, id(1));
     assert_false(has(p.dir, "a"));
-    lineage_retire(&aside, p.dir, &former);
+    lineage_retire(&aside, p.dir, &former, /* needs_proof= */ false);
     assert_true(has(buf_cstr(&aside), "a"));
     buf_deinit(&aside);
     /* Once more after a crash: what it has written since is its own. */
@@ -146,15 +148,15 @@ static void test_stateful_instance_rejects_a_different_lineage(void **state)
     struct place p;
 
     begin(&p);
-    refuse(&p, (struct lineage_want){id(3), id(2), .stateful = true}, "is not on this host");
+    refuse(&p, (struct lineage_want){id(3), id(2), .stateful = true}, "is missing");
     assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = false}).data, id(3));
     write_here(&p, "a");
-    refuse(&p, (struct lineage_want){id(4), id(2), .stateful = true}, "which has lineage");
+    refuse(&p, (struct lineage_want){id(4), id(2), .stateful = true}, "has other data");
     assert_true(has(p.dir, "a"));
     assert_is(start(&p, (struct lineage_want){id(4), id(2), .stateful = false}).retained, id(3));
     /* Data that began with this very instance do not begin once more. */
     refuse(&p, (struct lineage_want){id(2), id(2), .stateful = true, .already_created = true},
-           "is not on this host");
+           "has other data");
     end(&p);
 }
 
@@ -170,12 +172,13 @@ static void test_directory_without_a_lineage_is_adopted(void **state)
 
     snprintf(mark, sizeof(mark), "%s/data/db/.0.lineage", p.root);
     assert_int_equal(unlink(mark), 0);
-    assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = true}).data, id(2));
+    refuse(&p, (struct lineage_want){id(3), id(1), .stateful = true}, "has lost its stamp");
+    assert_is(start(&p, (struct lineage_want){.instance = id(2), .stateful = true}).data, id(2));
     assert_true(has(p.dir, "a"));
     assert_int_equal(unlink(mark), 0);
     struct lineage_found found = start(&p, (struct lineage_want){id(4), id(4), .stateful = true});
 
-    assert_true(ulid_ms(&found.retained) > 1600000000000); /* when it was last changed */
+    assert_true(ulid_ms(&found.retained) > 1600000000000);
     end(&p);
 }
 
@@ -198,16 +201,73 @@ static void test_transferred_data_replaces_the_directory(void **state)
     assert_is(found.retained, id(1));
     assert_false(has(p.dir, "older"));
     assert_is(start(&p, (struct lineage_want){id(3), id(2), .stateful = true}).data, id(2));
-    lineage_reuse(p.dir, from, &former); /* of another lineage */
+    lineage_reuse(p.dir, from, &former, /* needs_proof= */ false); /* of another lineage */
     assert_false(has(from, "."));
     write_here(&p, "newer");
-    lineage_reuse(p.dir, from, &data);
+    lineage_reuse(p.dir, from, &data, /* needs_proof= */ false);
     assert_true(has(from, "newer"));
     assert_int_equal(lineage_prepare(p.dir, &(struct lineage_want){id(4), id(2), .stateful = true},
                                      &found, &why),
                      LINEAGE_ABSENT);
     buf_deinit(&why);
     end(&p);
+}
+
+static void test_stamps_of_all_releases_are_read(void **state)
+{
+    (void)state;
+    static const struct {
+        const char *rest;
+        enum data_fault fault;
+    } cases[] = {
+        {"\n", DATA_FAULT_NONE},                          /* release 0.3.0 */
+        {"\ndirectory 1f 2e\ncopied\n", DATA_FAULT_NONE}, /* from another disk */
+        {"\ndirectory 1f", DATA_FAULT_DAMAGED},
+        {"\nnoise\n", DATA_FAULT_DAMAGED},
+        {"X\n", DATA_FAULT_DAMAGED},
+    };
+    struct place p;
+    struct ulid data = id(1);
+    char path[400], text[100];
+
+    begin(&p);
+    (void)start(&p, (struct lineage_want){.instance = data});
+    snprintf(path, sizeof(path), "%s/data/db/.0.lineage", p.root);
+    for (size_t k = 0; k < sizeof(cases) / sizeof(*cases); k++) {
+        snprintf(text, sizeof(text), "%s%s", ulid_text(&data).s, cases[k].rest);
+        assert_int_equal(file_write(path, bytes_str(text), 0600), 0);
+        assert_int_equal(lineage_check(p.dir, &data), cases[k].fault);
+    }
+    end(&p);
+}
+
+static void test_only_a_proven_ancestor_is_reused_or_deleted(void **state)
+{
+    (void)state;
+    for (int ran_since = 0; ran_since < 2; ran_since++) {
+        struct place p;
+        struct ulid data = id(1);
+        struct buf doomed = {0};
+        char path[400];
+        glob_t kept = {0};
+
+        begin(&p);
+        (void)start(&p, (struct lineage_want){.instance = data});
+        write_here(&p, "a");
+        snprintf(path, sizeof(path), "%s/data/db/.0.incoming", p.root);
+        lineage_reuse(p.dir, path, &data, /* needs_proof= */ true);
+        assert_true(has(p.dir, "a"));
+        lineage_mark_copied(p.dir, &data);
+        if (ran_since)
+            (void)start(&p, (struct lineage_want){id(2), data, .stateful = true});
+        lineage_retire(&doomed, p.dir, &data, /* needs_proof= */ true);
+        assert_int_equal(has(buf_cstr(&doomed), "a"), !ran_since);
+        snprintf(path, sizeof(path), "%s.old-*/a", p.dir);
+        assert_int_equal(glob(path, 0, NULL, &kept) == 0, ran_since);
+        globfree(&kept);
+        buf_deinit(&doomed);
+        end(&p);
+    }
 }
 
 int main(void)
@@ -219,6 +279,8 @@ int main(void)
         cmocka_unit_test(test_stateful_instance_rejects_a_different_lineage),
         cmocka_unit_test(test_directory_without_a_lineage_is_adopted),
         cmocka_unit_test(test_transferred_data_replaces_the_directory),
+        cmocka_unit_test(test_stamps_of_all_releases_are_read),
+        cmocka_unit_test(test_only_a_proven_ancestor_is_reused_or_deleted),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

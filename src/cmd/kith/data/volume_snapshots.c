@@ -1,4 +1,5 @@
 /* The subcommands for snapshots of named volumes. */
+#include "client/admin/retained_data.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
 #include "core/wire/gen/snapshot.h"
@@ -48,7 +49,20 @@ int kith_volume_snapshot(struct kith *k)
 
 int kith_volume_restore(struct kith *k)
 {
-    return submit_snapshot_change(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+    struct change_volume_snapshot named = {0};
+    int status = read_request(k, &named, kith_word(k, 1));
+
+    if (status != KITH_DONE)
+        return status;
+    if (!retained_data_exist(&k->conn, &named.snapshot))
+        return submit_snapshot_change(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+    status = retained_data_change(&k->conn, &(struct manage_data){.action = DATA_ACTION_RESTORE,
+                                                                  .name = named.volume,
+                                                                  .retained = named.snapshot});
+    if (status == KITH_DONE)
+        kith_progress("%s is restored; `kith volume retained` lists the previous data",
+                      kith_word(k, 1));
+    return status;
 }
 
 int kith_volume_snapshots(struct kith *k)

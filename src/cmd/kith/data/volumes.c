@@ -1,5 +1,6 @@
 #include "cmd/kith/data/volumes.h"
 
+#include "client/admin/retained_data.h"
 #include "client/connection/wait.h"
 #include "client/deploy/docker_volumes.h"
 #include "client/deploy/local_program.h"
@@ -27,7 +28,18 @@ int kith_volumes(struct kith *k)
 
     if (!list || (stack && !list->volumes_n && !stacks_require(k, stack, &status)))
         return status;
-    (void)view_response(&k->out, WIRE_VOLUME_LIST, list, kith_style(k, VIEW_LIST));
+    struct view_style style = kith_style(k, VIEW_LIST);
+
+    (void)view_response(&k->out, WIRE_VOLUME_LIST, list, style);
+    const struct retained_list *retained =
+        style.format == VIEW_TABLE || style.format == VIEW_WIDE
+            ? retained_data_query(&k->conn, bytes_or_empty(stack))
+            : NULL;
+
+    if (retained && retained->retained_n) {
+        buf_byte(&k->out, '\n');
+        (void)view_response(&k->out, WIRE_RETAINED_LIST, retained, style);
+    }
     return kith_print(k);
 }
 
@@ -187,5 +199,59 @@ int kith_volume_rm(struct kith *k)
         status = check_name(k, kith_word(k, i));
     for (int i = 0; status == KITH_DONE && kith_word(k, i); i++)
         status = volume_remove(&k->conn, bytes_str(kith_word(k, i)));
+    return status;
+}
+
+int kith_volume_adopt(struct kith *k)
+{
+    struct manage_data request = {.action = DATA_ACTION_ADOPT, .name = bytes_str(kith_word(k, 0))};
+    int status = check_name(k, kith_word(k, 0));
+
+    if (status == KITH_DONE)
+        status = retained_data_change(&k->conn, &request);
+    if (status == KITH_DONE)
+        kith_progress("%s continues with the files that are in its place", kith_word(k, 0));
+    return status;
+}
+
+int kith_volume_retained(struct kith *k)
+{
+    const char *stack = kith_word(k, 0);
+    int status = KITH_DONE;
+
+    if (stack && !stacks_require(k, stack, &status))
+        return status;
+    return cli_request_show(k, WIRE_GET_RETAINED, &(struct get_retained){bytes_or_empty(stack)},
+                            WIRE_RETAINED_LIST, VIEW_LIST);
+}
+
+static int parse_retained_id(const struct kith *k, struct ulid *ret)
+{
+    if (ulid_parse(ret, bytes_str(kith_word(k, 0))) == 0)
+        return KITH_DONE;
+    return kith_usage(k, "'%s' is not the id of retained data: `kith volume retained` lists them",
+                      kith_word(k, 0));
+}
+
+int kith_volume_export(struct kith *k)
+{
+    const char *path = k->args.text[FLAG_OUT];
+    struct ulid id;
+    int status = parse_retained_id(k, &id);
+
+    if (status == KITH_DONE && !path && isatty(STDOUT_FILENO))
+        return kith_usage(k, "an archive is not written to a terminal: use --out or a pipe");
+    return status == KITH_DONE ? retained_data_export(&k->conn, &id, path) : status;
+}
+
+int kith_volume_discard(struct kith *k)
+{
+    struct manage_data request = {.action = DATA_ACTION_DISCARD};
+    int status = parse_retained_id(k, &request.retained);
+
+    if (status == KITH_DONE)
+        status = retained_data_change(&k->conn, &request);
+    if (status == KITH_DONE)
+        kith_progress("%s is deleted", kith_word(k, 0));
     return status;
 }

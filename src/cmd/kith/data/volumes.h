@@ -14,6 +14,10 @@ int kith_volume_rm(struct kith *k);
 int kith_volume_snapshot(struct kith *k);
 int kith_volume_snapshots(struct kith *k);
 int kith_volume_restore(struct kith *k);
+int kith_volume_adopt(struct kith *k);
+int kith_volume_retained(struct kith *k);
+int kith_volume_export(struct kith *k);
+int kith_volume_discard(struct kith *k);
 
 /* Creates a volume from a local Docker volume, and waits until it is ready. `host` may be empty. */
 int volume_import_from_docker(struct kith *k, struct image_work *work, const char *docker_volume,

@@ -11,6 +11,7 @@
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
 #include "core/control/requests/find_instance.h"
+#include "core/control/requests/retained_requests.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
 #include "core/wire/frame.h"
@@ -409,6 +410,22 @@ static void change_volume(struct needs *n, const void *request)
         needs_add_volume(n, r->from, (struct bytes){0});
     if (r->stack.len || !r->name.len)
         NEED(RUN, STACK, r->stack);
+}
+
+/* A restore is refused unless its target has the same owner. An adoption may expose files of any service. */
+static void manage_data(struct needs *n, const void *request)
+{
+    const struct manage_data *r = request;
+    struct retained_info data = {0};
+
+    if (r->action != DATA_ACTION_ADOPT)
+        data = retained_requests_describe(&n->control->context.catalog, &r->retained, &n->mem);
+    if (data.stack.len)
+        needs_add_owner(n, OBJECT_KIND_STACK, data.stack);
+    else if (data.owner.len)
+        needs_add_owner(n, OBJECT_KIND_SERVICE, data.owner);
+    else
+        NEED_ALL(RUN, SERVICE);
 }
 
 static void change_volume_snapshot(struct needs *n, const void *request)

@@ -85,10 +85,12 @@ static bool is_drain_done(const struct context *c, const struct state *state,
         if (bytes_equal_str(command.args[k].key, "node"))
             host = members_find(c->catalog.members, command.args[k].value);
     }
+    bool has_stranded_data = host && slot_data_find_stranded(&c->catalog, &host->id, &mem).len;
+
     arena_deinit(&mem);
     if (!host || !drains_has(&c->drains, &host->id))
         return true;
-    if (has_volumes(&c->catalog.volumes, &host->id))
+    if (has_stranded_data || has_volumes(&c->catalog.volumes, &host->id))
         return false;
     SERVICES_FOREACH(s, &c->catalog)
     {

@@ -529,7 +529,7 @@ static uint32_t parse_slot(struct bytes text, uint32_t count)
                                                                           : UINT32_MAX;
 }
 
-/* After `kith down` the data of a service's slots are still on their hosts. Each slot begins with a placement that
+/* After its removal, the data of a service's slots are still on their hosts. Each slot begins with a placement that
  * names them, so that it waits for that host instead of starting empty on another (placement/slot_data.h). */
 static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
                                const struct service_spec *spec)
@@ -542,14 +542,15 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
         struct ulid lineage;
 
         if (data_row_decode(&data, row.value, &cmd->mem, &err) || data.retained || data.incoming ||
-            !bytes_equal(data.service, spec->dir_name) ||
+            !bytes_equal(data.service, spec_data_dir(spec)) ||
             parse_slot(data.slot, spec->count) == UINT32_MAX)
             continue;
         struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
         /* A lineage is the ULID of one history of a slot's data. The newest wins. */
-        if (ulid_compare(&lineage, &slot->lineage) > 0) {
+        if (ulid_compare(&lineage, &slot->lineage) > 0 &&
+            !slot_data_is_dropped(cmd->turn->state, &lineage)) {
             *slot = (struct placement_row){.cause = cmd->id, .lineage = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }
@@ -596,7 +597,7 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_d
         const struct service_spec *spec = &d->request.specs[k];
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (spec->stack.name.len && returns_to_data(cmd, spec) && s && !service_first_placement(s))
+        if (returns_to_data(cmd, spec) && s && !service_first_placement(s))
             bind_slots_to_data(cmd, &cmd->services[k], spec);
     }
     if (!d->request.deployment)

@@ -1,6 +1,7 @@
 #include "core/control/commands/move_command.h"
 
 #include "core/control/alerts/alert_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/host/slot_handover.h"
@@ -126,7 +127,7 @@ static void write_placement(struct cmd_txn *cmd, const struct slot_move *m,
         (void)refuse_move(cmd, m->service->row.name, "its placement could not be written");
 }
 
-/* Moves the slot without its data, which stays on the dead host. */
+/* Moves the slot without its data, which is on a dead host or has a fault. */
 static void move_without_data(struct cmd_txn *cmd, struct slot_move *m)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -142,7 +143,8 @@ static void move_without_data(struct cmd_txn *cmd, struct slot_move *m)
                           "it has no data to leave behind: move it without --empty");
         return;
     }
-    if (node_is_alive(c, &m->data.node)) {
+    if (node_is_alive(c, &m->data.node) &&
+        inventory_find_fault(c->state, &m->data.node, data) == DATA_FAULT_NONE) {
         (void)refuse_move(cmd, m->service->row.name,
                           "its data is on a live host and moves with it: omit --empty");
         return;
@@ -317,6 +319,14 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
 
     buf_printf(&cmd->text, BYTES_FMT " is drained: %u slot%s elsewhere", BYTES_ARG(name), slots,
                slots == 1 ? " moves" : "s move");
+    struct bytes stranded = slot_data_find_stranded(c, node, &cmd->mem);
+
+    if (stranded.len)
+        buf_printf(
+            &cmd->text,
+            "; warning: the anonymous volumes of a removed service stay, so the drain cannot finish: deploy it again, or run `kith rm --purge " BYTES_FMT
+            "`",
+            BYTES_ARG(stranded));
     SERVICES_FOREACH(s, c)
     {
         struct data_location data =

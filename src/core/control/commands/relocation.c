@@ -1,5 +1,6 @@
 #include "core/control/commands/relocation.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/commands/move_command.h"
 #include "core/control/control_internal.h"
 #include "core/control/host/data_dirs.h"
@@ -115,6 +116,22 @@ uint32_t relocation_drop_all_data(struct cmd_txn *cmd, struct bytes service)
             continue;
         all = mem_grow(all, n + 1, sizeof(*all));
         memcpy(all[n++].b, row.key.data + sizeof(all->b), sizeof(all->b));
+    }
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct retained_item *items;
+
+    /* Retained data go with their lineage, unless no host has a row for that any more. */
+    for (uint32_t k = 0, count = inventory_list_retained(&items, c, &cmd->mem); k < count; k++) {
+        const struct data_ref *origin = &items[k].data.origin;
+        struct data_row decoded;
+        struct ulid node;
+
+        if (!origin->directory.len ||
+            !references_is_data_of(c, volume_directory_service(origin->directory), service) ||
+            find_data(c, cmd->turn, service, &origin->id, &decoded, &node, &cmd->mem))
+            continue;
+        all = mem_grow(all, n + 1, sizeof(*all));
+        all[n++] = items[k].data.id;
     }
     for (uint32_t k = 0; k < n; k++)
         put_request_row(cmd, DROP_KEY_PREFIX, &all[k], DROP_DATA_TTL);

@@ -86,6 +86,12 @@ void data_dirs_prepare_start(const struct context *c, const struct local_instanc
         ulid_equal(&p->row.lineage, &i->id) && ulid_equal(&p->row.data_node, &c->self);
     if (!run->lineage_created || run->require_lineage)
         run->lineage = p->row.lineage;
+    /* A placement names only the lineage that existed when it was written. */
+    if (run->require_lineage && !ulid_is_zero(&i->data_lineage) &&
+        (ulid_is_zero(&run->lineage) || ulid_equal(&run->lineage, &i->data_lineage))) {
+        run->lineage = i->data_lineage;
+        run->lineage_created = true;
+    }
     run->start_empty = p->row.restart_started_ms && ulid_is_zero(&p->row.data_node) &&
                        !run->require_lineage && !ulid_is_zero(&run->lineage) &&
                        !ulid_equal(&run->lineage, &i->id);
@@ -126,12 +132,19 @@ bool data_dirs_find(const struct context *c, const struct turn *t, struct bytes 
     return found;
 }
 
-static void remove_data_dir(struct turn *t, const struct ulid *data, const struct data_row *row)
+bool data_dirs_are_checked(const struct context *c)
+{
+    return members_feature_level(c->catalog.members) >= FEATURE_DURABILITY;
+}
+
+static void remove_data_dir(struct turn *t, const struct ulid *data, const struct data_row *row,
+                            bool checked)
 {
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .move_data = {.pass = DATA_PASS_REMOVE,
                                                        .service = row->service,
                                                        .slot = row->slot,
+                                                       .checked = checked,
                                                        .lineage = *data}});
 }
 
@@ -164,7 +177,7 @@ static void drop_older_caches(struct context *c, struct turn *t, const struct da
         arena_deinit(&mem);
     }
     for (uint32_t k = 0; k < count; k++) {
-        remove_data_dir(t, &older[k], last);
+        remove_data_dir(t, &older[k], last, /* checked= */ false);
         data_dirs_delete_row(c, t, &older[k]);
     }
 }
@@ -206,6 +219,8 @@ void data_dirs_retain(struct local_instances *locals, struct context *c, struct 
 void data_dirs_on_started(struct local_instances *locals, struct context *c, struct turn *t,
                           struct local_instance *i, const struct event_started *e)
 {
+    if (!e->pid && ulid_is_zero(&e->lineage))
+        return; /* it has failed before its data were examined */
     if (!ulid_equal(&i->data_lineage, &e->lineage))
         i->publish_data_us = 0;
     i->data_lineage = e->lineage;
@@ -224,9 +239,12 @@ static bool is_data_superseded(const struct context *c, const struct local_insta
     bool is_known = !ulid_is_zero(&location.lineage) ||
                     (!slot_data_is_tracked(i->spec) && mount_has_writable_file(i->spec));
 
+    /* After a fault, `kith move --empty` may start the new data on the same host. */
+    bool has_left = !ulid_equal(&location.node, &c->self) ||
+                    (p && ulid_equal(&p->row.previous_lineage, &i->data_lineage));
+
     return i->phase == PHASE_IDLE && !local_own_placement(c, i) && !ulid_is_zero(&location.node) &&
-           !ulid_equal(&location.node, &c->self) && is_known &&
-           !ulid_equal(&location.lineage, &i->data_lineage);
+           has_left && is_known && !ulid_equal(&location.lineage, &i->data_lineage);
 }
 
 /* Whether the slot has moved to another host with a copy of this data, and is healthy there. */
@@ -250,7 +268,7 @@ static void drop_migrated_data(struct context *c, struct turn *t, struct local_i
 
     /* If the slot is moving back, its directory may have the latest data already (slot_migration.h). */
     if (!data_dirs_read(c, t, &i->data_lineage, &stored, &mem) || !stored.incoming) {
-        remove_data_dir(t, &i->data_lineage, &row);
+        remove_data_dir(t, &i->data_lineage, &row, data_dirs_are_checked(c));
         data_dirs_delete_row(c, t, &i->data_lineage);
     }
     i->data_lineage = (struct ulid){0};
@@ -324,7 +342,7 @@ void data_dirs_cancel_transfer(struct context *c, struct turn *t, const struct u
                                                            .service = row.service,
                                                            .slot = row.slot,
                                                            .lineage = *data}});
-        remove_data_dir(t, data, &row);
+        remove_data_dir(t, data, &row, data_dirs_are_checked(c));
         data_dirs_delete_row(c, t, data);
     }
     arena_deinit(&mem);
@@ -376,7 +394,7 @@ void data_dirs_drop(struct local_instances *locals, struct context *c, struct tu
 
     if (data_dirs_read(c, t, data, &row, &mem) && !is_data_in_use(locals, c, data) &&
         !volumes_get(&c->catalog.volumes, data)) {
-        remove_data_dir(t, data, &row);
+        remove_data_dir(t, data, &row, /* checked= */ false);
         data_dirs_delete_row(c, t, data);
         effect_log(t->out, LOG_INFO_, "the data %s of " BYTES_FMT "/" BYTES_FMT " is removed",
                    ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));

@@ -12,6 +12,9 @@
 
 struct context;
 
+/* Whether all hosts record what a move has copied, so that effect_move_data.checked can be set. */
+bool data_dirs_are_checked(const struct context *c);
+
 /* Fills in the data fields of a start effect. */
 void data_dirs_prepare_start(const struct context *c, const struct local_instance *i,
                              struct effect_start *run);

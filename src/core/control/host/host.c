@@ -203,6 +203,23 @@ static void reset_backoff(const struct context *c, const struct turn *t, struct 
     i->retry_us = t->now_us;
 }
 
+/* Whether an operator may have promoted a standby meanwhile, without a lease that would keep this host from writing. A
+ * restart that was requested since the daemon started says that none was. */
+static bool may_have_been_promoted(const struct context *c, const struct turn *t,
+                                   const struct local_instance *i)
+{
+    int64_t requested_ms = (int64_t)(i->restart_stamp >> 16); /* the time of the command's id */
+    int64_t started_ms = (t->wall_us - (t->now_us - c->started_us)) / KITH_MS;
+
+    VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
+        const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
+
+        if (v && v->pool.standbys_n && v->pool.fencing == VOLUME_FENCING_OFF)
+            return requested_ms < started_ms;
+    }
+    return false;
+}
+
 /* Whether a stateful instance must wait for state synchronization after a daemon restart (see host.h). */
 static bool awaits_cluster_state(struct context *c, struct turn *t, struct local_instance *i,
                                  kith_time *at_us)
@@ -210,12 +227,24 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
     const struct members *members = c->catalog.members;
     kith_time until_us = c->started_us + HOST_CATCH_UP_TIMEOUT;
 
-    if (c->caught_up || t->now_us >= until_us || !i->known_at_start || !is_stateful(c, i) ||
+    if (c->caught_up || !i->known_at_start || !is_stateful(c, i) ||
         members_alive_count(members) + members_dead_count(members) <= 1)
         return false;
-    *at_us = kith_time_min(*at_us, until_us);
-    local_instance_set_reason(i,
-                              "waits until another host confirms that its data is still current");
+    if (t->now_us < until_us) {
+        *at_us = kith_time_min(*at_us, until_us);
+        local_instance_set_reason(
+            i, "waits until another host confirms that its data is still current");
+    } else if (members_alive_count(members) + members_dead_count(members) > 2 &&
+               may_have_been_promoted(c, t, i)) {
+        /* Of two hosts, the other one can promote only by force. */
+        local_instance_set_reason(
+            i,
+            "waits until another host confirms that no standby was promoted; if none was, `kith restart " BYTES_FMT
+            "` on this host starts it",
+            BYTES_ARG(i->spec->name));
+    } else {
+        return false;
+    }
     local_instance_publish(c, t, i);
     return true;
 }

@@ -5,6 +5,7 @@
 #include "core/control/host/admission.h"
 #include "core/control/host/app_token.h"
 #include "core/control/host/data_dirs.h"
+#include "core/control/host/data_faults.h"
 #include "core/control/host/exit_policy.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/file_templates.h"
@@ -27,6 +28,7 @@
 
 #define SIGNAL_KILL             9
 #define EXIT_STATUS_NOT_STARTED 127 /* as in shells, for a command that is not found */
+#define DATA_FAULT_RETRY        (1 * KITH_SEC)
 
 void lifecycle_signal(struct turn *t, const struct ulid *id, int signal)
 {
@@ -198,6 +200,10 @@ static void handle_start_failure(struct local_instances *locals, struct context 
         i->started_ms = 0;
         local_instance_set_reason(i, "was stopped while its image or artifact was being fetched");
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
+    } else if (e->data_fault && !i->scheduled_run_ms) {
+        i->retry_us = t->now_us + DATA_FAULT_RETRY;
+        local_instance_set_reason(i, "%s", buf_cstr(&how));
+        lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_PENDING);
     } else if (e->hook_status) {
         i->exit_status = e->hook_status;
         exit_policy_apply(locals, c, t, i, buf_cstr(&how));
@@ -239,7 +245,9 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
         report_fetching(c, t, i, e);
         return;
     }
-    if (!e->host_fault || !ulid_is_zero(&e->retained_lineage))
+    if (e->data_fault)
+        data_faults_record(c, t, i, e);
+    else if (!e->host_fault || !ulid_is_zero(&e->retained_lineage))
         data_dirs_on_started(locals, c, t, i, e);
     if (!e->pid) {
         handle_start_failure(locals, c, t, i, e);

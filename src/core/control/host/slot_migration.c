@@ -66,28 +66,31 @@ static void start_copy_pass(struct context *c, struct turn *t, struct slot_migra
     const struct service *s = catalog_get(&c->catalog, &move->service);
     const struct service_spec *spec = service_spec(&c->catalog, s);
     const struct member *m = members_get(c->catalog.members, &move->source);
+    /* Data that predate lineages have no stamp to check. */
+    struct ulid recorded = slot_data_locate(&c->catalog, placement_of(c, move)).lineage;
     struct buf slot = {0};
 
     slot_print(&slot, &move->slot);
     move->pass_id = ++c->last_transfer_id;
-    effects_add(
-        t->out,
-        &(struct effect){.kind = EFFECT_MOVE_DATA,
-                         .move_data = {.number = move->pass_id,
-                                       .pass = pass,
-                                       .cluster = t->post->cluster,
-                                       .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
-                                       .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
-                                       /* A container has its own user ids. */
-                                       .user = spec->container.image.len
-                                                   ? bytes_str("root")
-                                                   : dedicated_uid_format_user(spec, &t->out->mem),
-                                       .from = move->source,
-                                       .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
-                                       .numeric_ids = spec->container.image.len &&
-                                                      members_feature_level(c->catalog.members) >=
-                                                          FEATURE_STORAGE,
-                                       .lineage = move->lineage}});
+    effects_add(t->out,
+                &(struct effect){
+                    .kind = EFFECT_MOVE_DATA,
+                    .move_data = {.number = move->pass_id,
+                                  .pass = pass,
+                                  .cluster = t->post->cluster,
+                                  .service = arena_bytes(&t->out->mem, spec_data_dir(spec)),
+                                  .slot = arena_bytes(&t->out->mem, buf_bytes(&slot)),
+                                  /* A container has its own user ids. */
+                                  .user = spec->container.image.len
+                                              ? bytes_str("root")
+                                              : dedicated_uid_format_user(spec, &t->out->mem),
+                                  .from = move->source,
+                                  .uri = m ? member_uri(m, ADDR_ROLE_BULK) : (struct bytes){0},
+                                  .numeric_ids =
+                                      spec->container.image.len &&
+                                      members_feature_level(c->catalog.members) >= FEATURE_STORAGE,
+                                  .checked = data_dirs_are_checked(c) && !ulid_is_zero(&recorded),
+                                  .lineage = move->lineage}});
     buf_deinit(&slot);
 }
 

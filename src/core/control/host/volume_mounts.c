@@ -3,6 +3,7 @@
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/common/context.h"
+#include "core/control/host/data_faults.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/slot_data.h"
@@ -94,6 +95,23 @@ bool volume_mounts_are_locked(const struct context *c, const struct data_lock *l
         }
     }
     return false;
+}
+
+void volume_mounts_unlock(struct local_instances *locals, struct context *c, const struct turn *t)
+{
+    struct local_instance *i;
+
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        if (c->data_lock.mode != DATA_LOCK_REPLACE ||
+            !volume_mounts_are_locked(c, &c->data_lock, i))
+            continue;
+        i->retry_us = t->now_us;
+        if (i->state == INSTANCE_STATE_FAILED && !i->scheduled_run_ms)
+            i->state = INSTANCE_STATE_STOPPED;
+    }
+    c->data_lock = (struct data_lock){0};
+    c->dirty = true;
 }
 
 /* Whether the service's data directory is a removed volume that this host has yet to delete. */
@@ -318,6 +336,8 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
         local_instance_publish(c, t, i);
         return true;
     }
+    if (data_faults_must_wait(c, t, i))
+        return true;
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
         bool move_deferred = v && ulid_equal(&v->home, &c->self) &&

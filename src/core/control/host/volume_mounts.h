@@ -31,6 +31,9 @@ bool volume_mounts_in_use(const struct local_instances *locals, struct bytes nam
 bool volume_mounts_are_locked(const struct context *c, const struct data_lock *lock,
                               const struct local_instance *i);
 
+/* Releases the host's data lock. After a restore, an instance that had exhausted its restarts may start again. */
+void volume_mounts_unlock(struct local_instances *locals, struct context *c, const struct turn *t);
+
 /* In i->launch, replaces the names of volumes by their ids. */
 void volume_mounts_resolve(const struct context *c, struct local_instance *i);
 

@@ -342,7 +342,7 @@ bool slot_data_has_moved(const struct placement *p, const struct instance *i)
     return moved;
 }
 
-static const struct placement *find_placement_by_name(const struct service *s, struct bytes slot)
+const struct placement *slot_data_find_placement(const struct service *s, struct bytes slot)
 {
     struct placement *p;
 
@@ -365,8 +365,29 @@ bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
 {
     const struct service *s = references_data_owner(c, row->service);
     struct data_location current =
-        slot_data_locate(c, s ? find_placement_by_name(s, row->slot) : NULL);
+        slot_data_locate(c, s ? slot_data_find_placement(s, row->slot) : NULL);
 
     return !row->retained && ulid_equal(&current.node, node) &&
            (ulid_is_zero(&current.lineage) || ulid_equal(&current.lineage, lineage));
+}
+
+struct bytes slot_data_find_stranded(const struct catalog *c, const struct ulid *node,
+                                     struct arena *mem)
+{
+    struct bytes prefix = ulid_bytes(node);
+
+    for (const struct row *row = state_first(c->state, TABLE_ID_DATA, prefix); row;
+         row = state_next(c->state, row, prefix)) {
+        struct data_row data;
+        struct wire_error err;
+        struct ulid lineage;
+
+        memcpy(lineage.b, row->key.data + prefix.len, sizeof(lineage.b));
+        if (data_row_decode(&data, row->value, mem, &err) == 0 && !data.retained &&
+            !data.incoming && strchr(arena_str(mem, data.service), '_') &&
+            !references_data_owner(c, data.service) && !volumes_get(&c->volumes, &lineage) &&
+            !slot_data_is_dropped(c->state, &lineage))
+            return arena_bytes(mem, data.service);
+    }
+    return (struct bytes){0};
 }

@@ -72,6 +72,14 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
 
 bool slot_data_is_dropped(const struct state *state, const struct ulid *data);
 
+/* Finds a placement by the name of its slot's directory. Returns NULL if there is none. */
+const struct placement *slot_data_find_placement(const struct service *s, struct bytes slot);
+
+/* Returns the name of a directory that `node` keeps for a removed service of a stack, in `mem`, or nothing. Data move
+ * only with their service, so a drain cannot finish. */
+struct bytes slot_data_find_stranded(const struct catalog *c, const struct ulid *node,
+                                     struct arena *mem);
+
 /* Whether `lineage` on `node` is the current data of the slot that `row` names. */
 bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
                           const struct ulid *node, const struct ulid *lineage);

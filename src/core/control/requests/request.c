@@ -41,6 +41,7 @@
 #include "core/control/requests/metrics_report.h"
 #include "core/control/requests/mount_requests.h"
 #include "core/control/requests/port_report.h"
+#include "core/control/requests/retained_requests.h"
 #include "core/control/requests/rollout.h"
 #include "core/control/requests/stack_requests.h"
 #include "core/control/requests/telemetry_requests.h"

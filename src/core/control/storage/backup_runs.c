@@ -102,12 +102,11 @@ static struct data_lock make_lock(const struct slot_ctx *v, enum data_lock_mode 
 
 static bool has_lock(const struct context *c, const struct backup_run *run)
 {
-    return c->data_lock.mode != DATA_LOCK_NONE &&
+    return c->data_lock.mode != DATA_LOCK_NONE && !c->data_lock.for_retained &&
            ulid_equal(&c->data_lock.service, &run->service) &&
            slot_compare(&c->data_lock.slot, &run->slot) == 0;
 }
 
-/* After a restore, an instance that had exhausted its restarts on the previous data may start again. */
 static void release_lock(struct local_instances *locals, struct context *c, const struct turn *t,
                          const struct backup_run *run)
 {
@@ -119,15 +118,8 @@ static void release_lock(struct local_instances *locals, struct context *c, cons
     {
         if (i->paused)
             health_probes_pause(i, /* paused= */ false, t->now_us);
-        if (c->data_lock.mode != DATA_LOCK_REPLACE ||
-            !volume_mounts_are_locked(c, &c->data_lock, i))
-            continue;
-        i->retry_us = t->now_us;
-        if (i->state == INSTANCE_STATE_FAILED && !i->scheduled_run_ms)
-            i->state = INSTANCE_STATE_STOPPED;
     }
-    c->data_lock = (struct data_lock){0};
-    c->dirty = true;
+    volume_mounts_unlock(locals, c, t);
 }
 
 /* ---- the status ---- */

@@ -19,6 +19,7 @@ void storage_deinit(struct storage *s)
     image_copies_deinit(&s->images);
     image_pushes_deinit(&s->pushes);
     image_tags_deinit(&s->tags);
+    inventory_deinit(&s->inventory);
     snapshot_requests_deinit(&s->snapshots);
     tasks_deinit(&s->tasks);
     volume_requests_deinit(&s->requests);
@@ -69,6 +70,11 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
     if (row->table == TABLE_ID_SPEC || row->table == TABLE_ID_MEMBER ||
         row->table == TABLE_ID_VERDICT)
         s->blobs.copies_checked = false;
+    /* Another host's inventory may hold up the deletion of a copy. */
+    if (row->table == TABLE_ID_STORED && row->key.len == 2 * sizeof(struct ulid) &&
+        bytes_equal(bytes_of(row->key.data + sizeof(struct ulid), sizeof(struct ulid)),
+                    ulid_bytes(&(struct ulid){0})))
+        c->dirty = true;
     /* Only a blob's key is longer than a node id plus a volume id. */
     if (row->table == TABLE_ID_STORED && row->key.len > 2 * sizeof(struct ulid)) {
         s->blobs.copies_checked = false;
@@ -113,6 +119,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     copy_pause_reconcile(&w, locals);
     tasks_sweep(&s->tasks);
     backup_runs_reconcile(&s->backups, locals, c, t);
+    inventory_reconcile(&s->inventory, locals, c, t);
     s->deadline_us =
         kith_time_min(w.deadline_us, volume_draft_propose(&w.draft, &s->proposals, store, c, t));
     s->deadline_us =

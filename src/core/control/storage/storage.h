@@ -7,6 +7,7 @@
 #include "core/control/storage/image_copies.h"
 #include "core/control/storage/image_pushes.h"
 #include "core/control/storage/image_tags.h"
+#include "core/control/storage/inventory.h"
 #include "core/control/storage/snapshot_requests.h"
 #include "core/control/storage/volume_requests.h"
 #include "core/control/storage/write_lease.h"
@@ -17,6 +18,7 @@ struct storage { /* valid when zeroed */
     struct image_copies images;
     struct image_pushes pushes;
     struct image_tags tags;
+    struct inventory_tasks inventory;
     struct snapshot_requests snapshots;
     struct tasks tasks;
     struct volume_requests requests;

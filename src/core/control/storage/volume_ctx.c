@@ -1,7 +1,9 @@
 #include "core/control/storage/volume_ctx.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/host/data_dirs.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/wire/text.h"
@@ -25,6 +27,7 @@ void volume_ctx_start_pass(struct volume_ctx *w, struct task *task, const struct
     const char *service = is_directory ? arena_str(&w->draft.mem, volume_directory_service(v->name))
                                        : VOLUMES_SERVICE;
     struct bytes slot = is_directory ? volume_directory_slot(v->name) : bytes_str(id.s);
+    bool checked = data_dirs_are_checked(w->context) && v->state != VOLUME_STATE_REMOVING;
 
     task_set_running(task,
                      stored_rows_transfer(w->context, w->turn, service,
@@ -32,6 +35,7 @@ void volume_ctx_start_pass(struct volume_ctx *w, struct task *task, const struct
                                                                     .slot = slot,
                                                                     .from = v->home,
                                                                     .lineage = v->id,
+                                                                    .checked = checked,
                                                                     .seed = v->seed,
                                                                     .keep_times = v->imported}));
 }
@@ -58,6 +62,13 @@ void volume_ctx_remove(struct volume_ctx *w, const struct volume *v)
 
     for (uint32_t k = 0; k < n && next->leftovers_n < VOLUME_LEFTOVERS_MAX_ITEMS; k++)
         volume_draft_set_leftover(&w->draft, next, &hosts[k], /* on= */ true);
+    const struct members *members = w->context->catalog.members;
+
+    for (const struct member *m = members_first(members);
+         m && next->leftovers_n < VOLUME_LEFTOVERS_MAX_ITEMS; m = members_next(members, m)) {
+        if (inventory_retains_volume(w->turn->state, &m->id, &v->id))
+            volume_draft_set_leftover(&w->draft, next, &m->id, /* on= */ true);
+    }
 }
 
 const struct service *volume_ctx_find_service(struct volume_ctx *w, const struct volume *v)

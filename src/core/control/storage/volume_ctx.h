@@ -53,7 +53,7 @@ bool volume_ctx_is_candidate(struct volume_ctx *w, const struct volume_group *gr
 bool volume_ctx_choose_host(struct volume_ctx *w, const struct volume_group *group,
                             const struct ulid *except, struct ulid *ret);
 
-/* Like volume_draft_remove(), but includes the hosts that retain data from before a failover. */
+/* Like volume_draft_remove(), but includes the hosts that retain data of the volume. */
 void volume_ctx_remove(struct volume_ctx *w, const struct volume *v);
 /* A service that mounts the volume and is not removed, or NULL. */
 const struct service *volume_ctx_find_service(struct volume_ctx *w, const struct volume *v);

@@ -1,5 +1,6 @@
 #include "core/control/storage/volume_home.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/volume_mounts.h"
@@ -228,6 +229,11 @@ static void delete_local_copy(struct volume_ctx *w, const struct volume *v)
         volume_mounts_in_use(w->instances, v->name))
         return;
     if (!purge_from_pool(w, v))
+        return;
+    /* The inventory's scan deletes retained data. While the home has a fault, this may be the only good copy. */
+    if (v->state == VOLUME_STATE_REMOVING
+            ? inventory_retains_volume(w->turn->state, &w->context->self, &v->id)
+            : inventory_find_fault(w->turn->state, &v->home, &v->id) != DATA_FAULT_NONE)
         return;
     struct task *task = tasks_get(w->tasks, w->turn, TASK_REMOVE, &v->id, &v->move);
 

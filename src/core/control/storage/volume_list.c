@@ -1,11 +1,13 @@
 #include "core/control/storage/volume_list.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/stored_rows.h"
+#include "core/wire/text.h"
 
 #include <stdlib.h>
 
@@ -37,6 +39,18 @@ static struct volume_info describe_volume(const struct context *c, const struct 
         .bytes = stored_rows_read(t, &v->home, ulid_bytes(&v->id), &size) ? size.bytes : 0,
         .note = v->note,
         .owner = v->service};
+}
+
+static void describe_fault(struct volume_info *info, const struct turn *t, struct arena *mem)
+{
+    enum data_fault fault = inventory_find_fault(t->state, &info->home, &info->id);
+
+    if (fault != DATA_FAULT_NONE && !info->problem.len)
+        info->problem = wire_text_clip(
+            bytes_str(arena_printf(
+                mem, "it %s",
+                inventory_explain_fault(fault, info->name, /* is_volume= */ true, mem))),
+            VOLUME_INFO_PROBLEM_MAX);
 }
 
 static void add_mounting_services(const struct catalog *c, struct volume_info *info,
@@ -143,6 +157,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
         copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
                              count_wanted_copies(&c->catalog, &all->items[k], services, services_n),
                              mem);
+        describe_fault(&infos[count], t, mem);
         add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
     }
     qsort(infos, count, sizeof(*infos), compare_names);

@@ -1,6 +1,7 @@
 #include "core/control/storage/volume_requests.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
@@ -232,7 +233,57 @@ static struct bytes retired_name(const struct volume *v, struct arena *mem)
                                   (const char *)v->name.data, id.s + strlen(id.s) - 8));
 }
 
-/* Implements --empty: replaces the group's volumes on a dead host with empty volumes, and renames the old ones. */
+static bool is_lost(const struct volume_ctx *w, const struct volume *v)
+{
+    return !node_is_alive(&w->context->catalog, &v->home) ||
+           inventory_find_fault(w->turn->state, &v->home, &v->id) != DATA_FAULT_NONE;
+}
+
+/* A process would keep writing to the replaced volume. */
+static const struct service *find_running_user(const struct volume_ctx *w,
+                                               const struct volume_group *group,
+                                               const struct volume *v)
+{
+    const struct catalog *c = &w->context->catalog;
+
+    for (uint32_t k = 0; k < group->services_n && node_is_alive(c, &v->home); k++) {
+        const struct service *s = group->services[k];
+
+        VOLUME_USES_FOREACH (m, w->draft.base,
+                             service_count_running(c, s) ? service_spec(c, s) : NULL) {
+            const struct volume *used = volumes_find(w->draft.base, m->volume);
+
+            if (used && is_lost(w, used))
+                return s;
+        }
+    }
+    return NULL;
+}
+
+/* Picks the home of the empty volumes. A live host keeps them by default, and must if it has intact ones. */
+static bool find_new_home(struct volume_ctx *w, struct volume_request *r, const struct volume *v,
+                          const struct ulid *host, struct ulid *ret)
+{
+    struct volume_group group = volumes_group(&w->context->catalog, v->name, &w->draft.mem);
+
+    if (ulid_is_zero(host) && node_is_alive(&w->context->catalog, &v->home))
+        host = &v->home;
+    for (uint32_t k = 0; k < group.names_n && !ulid_equal(host, &v->home); k++) {
+        const struct volume *tied = volumes_find(w->draft.base, group.names[k]);
+
+        if (tied && ulid_equal(&tied->home, &v->home) && !is_lost(w, tied)) {
+            buf_printf(&r->response,
+                       BYTES_FMT
+                       " is tied to it and intact: omit the host, and move both afterwards",
+                       BYTES_ARG(tied->name));
+            return false;
+        }
+    }
+    return find_host(w, r, host, &v->home, ret);
+}
+
+/* Implements --empty: replaces the group's volumes on a dead host with empty volumes, and renames the old ones. On a
+ * live host it replaces only those with a fault. */
 static enum result handle_replace(struct volume_ctx *w, struct volume_request *r,
                                   const struct volume *v, const struct ulid *host)
 {
@@ -242,10 +293,10 @@ static enum result handle_replace(struct volume_ctx *w, struct volume_request *r
 
     if (ulid_equal(&v->id, &r->change.id))
         return set_response(r, RESULT_DONE,
-                            BYTES_FMT " and the volumes tied to it start empty on " BYTES_FMT
+                            BYTES_FMT " and the lost volumes tied to it start empty on " BYTES_FMT
                                       "; the old ones are kept as NAME.old-ID",
                             BYTES_ARG(v->name), BYTES_ARG(host_name(w, &v->home)));
-    if (node_is_alive(&w->context->catalog, &v->home))
+    if (!is_lost(w, v))
         return set_response(r, RESULT_REJECTED,
                             BYTES_FMT " is on " BYTES_FMT
                                       ", which is up: move it with its data, without --empty",
@@ -255,14 +306,20 @@ static enum result handle_replace(struct volume_ctx *w, struct volume_request *r
                             BYTES_FMT " has a copy of " BYTES_FMT
                                       ": continue with that by `kith volume promote`",
                             BYTES_ARG(host_name(w, &home)), BYTES_ARG(v->name));
-    if (!find_host(w, r, host, &v->home, &home))
+    const struct service *user = find_running_user(w, &group, v);
+
+    if (user)
+        return set_response(r, RESULT_REJECTED,
+                            BYTES_FMT " still runs with " BYTES_FMT ": `kith stop` it first",
+                            BYTES_ARG(user->row.name), BYTES_ARG(v->name));
+    if (!find_new_home(w, r, v, host, &home))
         return RESULT_REJECTED;
     if (!ulid_is_zero(&v->target))
         volume_move_cancel(w, v, "the volume was replaced");
     for (uint32_t k = 0; k < group.names_n && result == RESULT_PENDING; k++) {
         const struct volume *old = volumes_find(w->draft.base, group.names[k]);
 
-        if (!old || !ulid_equal(&old->home, &v->home))
+        if (!old || !ulid_equal(&old->home, &v->home) || !is_lost(w, old))
             continue;
         struct volume *kept = volume_draft_edit(&w->draft, old);
 

@@ -101,6 +101,7 @@ unit_modules = [
     'storage/copies',
     'storage/copy_seeds',
     'storage/image_catalog',
+    'storage/inventory',
     'storage/snapshots',
     'storage/volumes',
     'telemetry/telemetry_agent',

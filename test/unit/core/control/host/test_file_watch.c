@@ -179,7 +179,7 @@ static void copy_slot(const struct node *to, const struct effect_move_data *e,
     }
     const char *incoming = FORMAT("%s.incoming", slot_of(to->index));
 
-    lineage_reuse(slot_of(to->index), incoming, &e->lineage);
+    lineage_reuse(slot_of(to->index), incoming, &e->lineage, /* needs_proof= */ false);
     remove_tree(incoming);
     int dir = open(make_dirs(incoming), O_RDONLY);
 
@@ -207,7 +207,7 @@ static bool run_pass(struct node *n, const struct effect *effect)
         copy_slot(n, e, &answer.event.data_moved);
     } else if (is_slot && e->pass == DATA_PASS_REMOVE) {
         world_say(s.w, "REMOVE %s@%s", ulid_text(&e->lineage).s, n->name);
-        lineage_retire(&out, slot_of(n->index), &e->lineage);
+        lineage_retire(&out, slot_of(n->index), &e->lineage, /* needs_proof= */ false);
         remove_tree(buf_cstr(&out));
     }
     buf_deinit(&out);

@@ -1,0 +1,319 @@
+#include "core/control/requests/retained_requests.h"
+
+#include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/service_status.h"
+#include "core/control/common/reply.h"
+#include "core/control/host/data_dirs.h"
+#include "core/control/host/fencing.h"
+#include "core/control/placement/slot_data.h"
+#include "core/control/services/references.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/wire/text.h"
+
+#define ACTION_TIMEOUT (60 * KITH_MIN)
+
+/* ---- names and owners ---- */
+
+static struct retained_info describe_origin(const struct catalog *c, const struct data_ref *origin,
+                                            struct arena *mem)
+{
+    const struct volume *v = volumes_get(&c->volumes, &origin->id);
+
+    if (v && !origin->directory.len)
+        return (struct retained_info){
+            .name = inventory_original_name(v), .stack = v->stack, .owner = v->service};
+    const struct service *s =
+        origin->directory.len
+            ? references_data_owner(c, volume_directory_service(origin->directory))
+            : NULL;
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    if (!spec)
+        return (struct retained_info){.name = origin->directory};
+    struct bytes name =
+        inventory_directory_name(s->row.name, volume_directory_slot(origin->directory), mem);
+
+    return (struct retained_info){.name = wire_text_clip(name, RETAINED_INFO_NAME_MAX),
+                                  .stack = arena_bytes(mem, spec->stack.name),
+                                  .owner = s->row.name};
+}
+
+static const struct retained_item *find_item(const struct catalog *c, const struct ulid *id,
+                                             struct arena *mem)
+{
+    const struct retained_item *items;
+
+    for (uint32_t k = 0, n = inventory_list_retained(&items, c, mem); k < n; k++) {
+        if (ulid_equal(&items[k].data.id, id))
+            return &items[k];
+    }
+    return NULL;
+}
+
+/* The current data of a volume or slot. */
+struct target {
+    struct data_ref ref; /* a zero id: there are none */
+    struct ulid node;
+    const struct volume *volume;
+    const struct placement *placement; /* only without a volume */
+};
+
+static struct target find_target(const struct catalog *c, struct bytes name, struct arena *mem)
+{
+    const struct volume *v = volumes_find(&c->volumes, name);
+    const struct service *s =
+        !v && volume_is_directory(name) ? catalog_find(c, volume_directory_service(name)) : NULL;
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct placement *p =
+        spec ? slot_data_find_placement(s, volume_directory_slot(name)) : NULL;
+
+    if (p)
+        v = slot_data_find_volume(c, p);
+    if (v)
+        return (struct target){
+            .ref = {.id = v->id,
+                    .directory = volume_is_directory(v->name) ? v->name : (struct bytes){0}},
+            .node = v->home,
+            .volume = v};
+    if (!p)
+        return (struct target){0};
+    struct bytes directory =
+        inventory_directory_name(spec_data_dir(spec), volume_directory_slot(name), mem);
+    struct data_location data = slot_data_locate(c, p);
+
+    return (struct target){
+        .ref = {.id = data.lineage, .directory = directory}, .node = data.node, .placement = p};
+}
+
+struct retained_info retained_requests_describe(const struct catalog *c, const struct ulid *id,
+                                                struct arena *mem)
+{
+    const struct retained_item *item = find_item(c, id, mem);
+
+    return item ? describe_origin(c, &item->data.origin, mem) : (struct retained_info){0};
+}
+
+/* ---- listing ---- */
+
+static void send_list(const struct catalog *c, struct turn *t, const struct incoming *in,
+                      struct bytes stack, struct arena *mem)
+{
+    const struct retained_item *items;
+    uint32_t n = inventory_list_retained(&items, c, mem);
+    struct retained_info *infos = arena_array(mem, n + 1, sizeof(*infos));
+    struct retained_list list = {.retained = infos};
+    struct stack_row row;
+    bool has_row = stack.len && stack_row_get(t->state, STACK_ITSELF, stack, &row, mem);
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < n && list.retained_n < RETAINED_LIST_RETAINED_MAX_ITEMS; k++) {
+        const struct retained_data *data = &items[k].data;
+        struct retained_info info = describe_origin(c, &data->origin, mem);
+
+        /* After `kith down`, only the name of a directory tells its stack. */
+        if (has_row &&
+            stack_has_data_name(&row.id, volume_directory_service(data->origin.directory)))
+            info.stack = stack;
+        info.id = data->id;
+        info.host = node_name(c, &items[k].node);
+        info.reason = data->reason;
+        info.time_ms = data->time_ms;
+        info.path = data->path;
+        if (!stack.len || bytes_equal(info.stack, stack))
+            infos[list.retained_n++] = info;
+    }
+    retained_list_encode(&out, &list);
+    reply_send(t, in, WIRE_RETAINED_LIST, &out);
+    buf_deinit(&out);
+}
+
+void retained_requests_list(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct get_retained request;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    if (get_retained_decode(&request, in->payload, &mem, &err) != 0)
+        reply_malformed(t, in, &err);
+    else
+        send_list(&c->catalog, t, in, request.stack, &mem);
+    arena_deinit(&mem);
+}
+
+/* ---- actions ---- */
+
+struct action {
+    struct manage_data request;
+    struct target target;      /* adopt, restore */
+    struct retained_item item; /* for an adoption, only the target's host */
+    struct arena mem;
+};
+
+/* Returns what was not found, or NULL. */
+static const char *resolve_action(struct action *a, const struct catalog *c)
+{
+    const struct manage_data *r = &a->request;
+    const struct retained_item *item = find_item(c, &r->retained, &a->mem);
+
+    if (r->action == DATA_ACTION_ADOPT || r->action == DATA_ACTION_RESTORE) {
+        a->target = find_target(c, r->name, &a->mem);
+        if (ulid_is_zero(&a->target.ref.id))
+            return arena_printf(&a->mem, "there is no volume or data directory " BYTES_FMT,
+                                BYTES_ARG(r->name));
+    }
+    if (r->action == DATA_ACTION_ADOPT)
+        a->item.node = a->target.node;
+    else if (item)
+        a->item = *item;
+    else
+        return "no host retains data with this id: `kith volume retained` lists them";
+    return NULL;
+}
+
+static const char *check_restore(struct action *a, const struct catalog *c)
+{
+    const struct volume *v = a->target.volume;
+    const struct placement *p = a->target.placement;
+    struct retained_info from = describe_origin(c, &a->item.data.origin, &a->mem);
+    struct retained_info to = describe_origin(c, &a->target.ref, &a->mem);
+    struct bytes host = node_display_name(c, &a->item.node);
+    bool same = bytes_equal(from.name, to.name) && bytes_equal(from.stack, to.stack) &&
+                bytes_equal(from.owner, to.owner);
+
+    /* Release 0.3.0 did not record what a restore had replaced. */
+    if (!same && !ulid_is_zero(&a->item.data.origin.id))
+        return "these are the data of another volume or slot: `kith volume export` and `kith volume import` copy them";
+    if (!ulid_equal(&a->target.node, &a->item.node))
+        return arena_printf(&a->mem,
+                            "these data are on " BYTES_FMT ": first run `kith %smove " BYTES_FMT
+                            " " BYTES_FMT " --wait`",
+                            BYTES_ARG(host), v ? "volume " : "", BYTES_ARG(a->request.name),
+                            BYTES_ARG(host));
+    if ((v && (v->state != VOLUME_STATE_READY || v->incoming.len)) ||
+        (p && !ulid_is_zero(&p->row.move_to) && !ulid_equal(&p->row.move_to, &a->target.node)))
+        return "its present data are being moved or copied: wait until that has finished";
+    return NULL;
+}
+
+/* Returns why the action is refused, or NULL. */
+static const char *check_action(struct action *a, const struct context *c)
+{
+    const struct catalog *catalog = &c->catalog;
+    const struct volume *v = volumes_get(&catalog->volumes, &a->item.data.origin.id);
+    bool is_volume = v && inventory_is_volume(&catalog->volumes, &a->item.data);
+
+    if (a->request.action == DATA_ACTION_ADOPT)
+        return data_dirs_are_checked(c) ||
+                       inventory_find_fault(catalog->state, &a->target.node, &a->target.ref.id) !=
+                           DATA_FAULT_NONE
+                   ? NULL
+                   : "its host reports no fault of these data";
+    if (a->request.action == DATA_ACTION_DISCARD && is_volume)
+        return arena_printf(&a->mem,
+                            "these data are a volume: `kith volume rm " BYTES_FMT "` deletes it",
+                            BYTES_ARG(v->name));
+    if (a->request.action == DATA_ACTION_DISCARD && a->item.data.reason == RETAINED_REASON_STANDBY)
+        return "this is an older snapshot on a standby, which expires automatically";
+    /* Root must not copy a tree that a container can change. */
+    const struct service *s;
+
+    SERVICES_FOREACH(s, catalog)
+    {
+        if (is_volume && service_count_running(catalog, s) &&
+            spec_mounts_volume(service_spec(catalog, s), v->name))
+            return arena_printf(&a->mem,
+                                "a service runs with the volume " BYTES_FMT ": stop it first",
+                                BYTES_ARG(v->name));
+    }
+    return a->request.action == DATA_ACTION_RESTORE ? check_restore(a, catalog) : NULL;
+}
+
+static bool is_busy(const struct action *a, const struct inventory_tasks *tasks,
+                    const struct context *c)
+{
+    return a->request.action != DATA_ACTION_EXPORT &&
+           (tasks->change || c->data_lock.mode != DATA_LOCK_NONE ||
+            (a->target.volume && !fencing_is_pool_open(c, a->target.volume)));
+}
+
+static struct data_lock make_lock(const struct target *target)
+{
+    struct data_lock lock = {.mode = DATA_LOCK_REPLACE, .for_retained = true};
+
+    if (target->placement) {
+        lock.has_directory = true;
+        lock.service = target->placement->service;
+        lock.slot = target->placement->slot;
+    } else {
+        lock.volumes[lock.volumes_n++] = target->ref.id;
+    }
+    return lock;
+}
+
+static void start_action(struct action *a, struct inventory_tasks *tasks, struct context *c,
+                         struct turn *t, uint64_t query)
+{
+    const struct manage_data *r = &a->request;
+    const struct retained_data *data = &a->item.data;
+    bool is_volume =
+        !data->origin.directory.len && (data->reason == RETAINED_REASON_SUPERSEDED ||
+                                        volumes_get(&c->catalog.volumes, &data->origin.id));
+    struct inventory_order order = {.request =
+                                        r->action == DATA_ACTION_EXPORT ? r->id : turn_ulid(t),
+                                    .action = r->action,
+                                    .retained = r->retained,
+                                    .offset = r->offset,
+                                    .target = a->target.ref,
+                                    .is_volume = is_volume};
+
+    if (r->action == DATA_ACTION_RESTORE)
+        c->data_lock = make_lock(&a->target);
+    inventory_start_action(tasks, c, t, order, query);
+}
+
+void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries *queries,
+                              struct context *c, struct turn *t, const struct incoming *in,
+                              bool forwarded)
+{
+    struct host_query query = host_query_begin(queries, in, forwarded);
+    struct action a = {0};
+    struct wire_error err;
+    const char *why;
+
+    query.timeout_us = ACTION_TIMEOUT;
+    if (manage_data_decode(&a.request, in->payload, &a.mem, &err) != 0) {
+        host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if ((why = resolve_action(&a, &c->catalog)) != NULL) {
+        host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, "%s", why);
+    } else if ((why = check_action(&a, c)) != NULL) {
+        host_query_fail(t, &query, FAIL_CODE_REJECTED, "%s", why);
+    } else if (host_query_route_host(queries, c, t, in, &query, &a.item.node, WIRE_MANAGE_DATA)) {
+        if (is_busy(&a, tasks, c))
+            host_query_fail(t, &query, FAIL_CODE_BUSY,
+                            "its host is saving, restoring or opening data: try again");
+        else if (host_query_register(queries, c, t, &query))
+            start_action(&a, tasks, c, t, query.id);
+    }
+    arena_deinit(&a.mem);
+}
+
+bool retained_requests_on_result(struct host_queries *queries, struct turn *t,
+                                 const struct event_data_moved *e)
+{
+    const uint64_t flags = INVENTORY_CHANGE | INVENTORY_EXPORT;
+    struct host_query query;
+    struct buf out = {0};
+
+    if (!(e->number & flags) || !host_query_take(queries, e->number & ~flags, &query))
+        return (e->number & (flags | INVENTORY_SCAN)) != 0;
+    if (e->why.len) {
+        host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
+    } else if (e->number & INVENTORY_EXPORT) {
+        host_query_reply(t, &query, WIRE_ARCHIVE_PART, e->result);
+    } else {
+        done_encode(&out, &(struct done){.text = bytes_str("done")});
+        host_query_reply(t, &query, WIRE_DONE, buf_bytes(&out));
+    }
+    buf_deinit(&out);
+    return true;
+}

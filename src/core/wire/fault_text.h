@@ -1,0 +1,15 @@
+#ifndef KITH_WIRE_FAULT_TEXT_H
+#define KITH_WIRE_FAULT_TEXT_H
+/* The words for a data_fault, which the state machine and the programs share. */
+#include "core/wire/gen/inventory.h"
+
+/* Completes a sentence whose subject is a volume or a directory. */
+static inline const char *data_fault_text(enum data_fault fault)
+{
+    return fault == DATA_FAULT_MISSING     ? "is missing from the disk"
+           : fault == DATA_FAULT_UNSTAMPED ? "has lost its stamp"
+           : fault == DATA_FAULT_DAMAGED   ? "has a damaged stamp"
+                                           : "has other data in its place";
+}
+
+#endif

@@ -1,0 +1,340 @@
+#include "workload/storage/retained_tasks.h"
+
+#include "daemon/lineage.h"
+#include "lib/os/clock.h"
+#include "lib/os/disk_usage.h"
+#include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_set.h"
+#include "workload/storage/retained_scan.h"
+#include "workload/storage/subprocess.h"
+
+#include <errno.h>
+#include <fcntl.h>
+#include <stdio.h>
+#include <string.h>
+#include <sys/stat.h>
+#include <unistd.h>
+
+#define ARCHIVE_PREFIX "export-"
+#define ARCHIVE_TTL_S  600 /* since it was last used */
+#define DRAFT          ".restore" POOL_INCOMING
+#define PART           "data"
+
+static const char *make_path(struct backup_job *job, struct bytes relative)
+{
+    return arena_printf(&job->mem, "%s/data/" BYTES_FMT, job->data, BYTES_ARG(relative));
+}
+
+static const char *join_path(struct backup_job *job, const char *directory, const char *name)
+{
+    return arena_printf(&job->mem, "%s/%s", directory, name);
+}
+
+static const char *parent_of(struct backup_job *job, const char *path)
+{
+    return arena_printf(&job->mem, "%.*s", (int)(strrchr(path, '/') - path), path);
+}
+
+static bool run_tool(struct backup_job *job, const char *const *argv)
+{
+    struct subprocess tool = {.argv = argv};
+
+    return subprocess_run(&tool, &job->mem) == 0 ||
+           backup_job_fail(job, "%s", subprocess_reason(&tool, &job->mem));
+}
+
+static bool is_in_pool(const struct retained_data *entry)
+{
+    return bytes_starts(entry->path, bytes_str(POOL_DIRECTORY "/"));
+}
+
+/* Sets the reason if it returns NULL. */
+static const struct retained_data *find_entry(struct backup_job *job, const struct inventory *all,
+                                              const struct ulid *id)
+{
+    for (uint32_t k = 0; k < all->retained_n; k++) {
+        if (ulid_equal(&all->retained[k].id, id))
+            return &all->retained[k];
+    }
+    backup_job_fail(job, "these data are no longer there: see `kith volume retained`");
+    return NULL;
+}
+
+/* The directory that a service would see. */
+static const char *locate_files(struct backup_job *job, const struct retained_data *entry)
+{
+    const char *path = pool_layout_follow(make_path(job, entry->path), &job->mem);
+
+    if (entry->reason == RETAINED_REASON_STANDBY)
+        (void)pool_subvolume_pin(parent_of(job, path));
+    return job->order.inventory->is_volume && entry->reason != RETAINED_REASON_RESTORE
+               ? join_path(job, path, STORAGE_VOLUME_FILES)
+               : path;
+}
+
+/* ---- discarding ---- */
+
+static bool discard_entry(struct backup_job *job, const struct retained_data *entry)
+{
+    const char *path = make_path(job, entry->path), *parent = parent_of(job, path);
+    const char *hidden =
+        arena_printf(&job->mem, "%s/.%s" LINEAGE_DELETED, parent, ulid_text(&entry->id).s);
+    struct pool pool;
+
+    if (!backup_job_rename(job, path, hidden))
+        return false;
+    lineage_forget(path);
+    if (!backup_job_remove(job, hidden))
+        return false;
+    if (entry->reason != RETAINED_REASON_RESTORE)
+        return true;
+    (void)unlink(retained_label_path(job, basename(parent), basename(path)));
+    if (rmdir(parent) == 0 && is_in_pool(entry) && rmdir(parent_of(job, parent)) == 0 &&
+        pool_open(&pool, job, /* create= */ false))
+        (void)pool_remove_if_empty(&pool);
+    return true;
+}
+
+/* ---- restoring ---- */
+
+bool retained_prepare_target(struct backup_job *job, const struct data_ref *target)
+{
+    const char *path = retained_locate(job, target);
+
+    if (!path)
+        return false;
+    lineage_make_parents(path);
+    return target->directory.len || backup_job_mkdir(job, path);
+}
+
+/* Copies into a private directory, because the copy belongs to a service's user. */
+static bool copy_to_draft(struct backup_job *job, const char *source, const char *draft)
+{
+    if (backup_job_remove(job, draft) && backup_job_mkdir(job, draft) &&
+        run_tool(job, (const char *[]){"cp", "-aT", "--reflink=auto", "--", source,
+                                       join_path(job, draft, PART), NULL}))
+        return backup_job_sync(job, draft);
+    (void)backup_job_remove(job, draft);
+    return false;
+}
+
+/* Makes a retained copy below `root`. Returns the directory that has it as PART, or NULL. */
+static const char *retain_copy(struct backup_job *job, const char *source, const char *root)
+{
+    const struct inventory_order *order = job->order.inventory;
+    const char *replaced = join_path(job, root, BACKUP_REPLACED);
+    const char *draft = join_path(job, replaced, DRAFT);
+    const char *kept = join_path(job, replaced, ulid_text(&order->request).s);
+
+    if (!backup_job_mkdir(job, root) || !backup_job_mkdir(job, replaced) ||
+        !copy_to_draft(job, source, draft))
+        return NULL;
+    retained_write_label(job, basename(kept), PART, &order->target);
+    return backup_job_rename(job, draft, kept) && backup_job_sync(job, kept) ? kept : NULL;
+}
+
+static bool exchange_files(struct backup_job *job, const char *holder, const char *files)
+{
+    unsigned flags = access(files, F_OK) == 0 ? RENAME_EXCHANGE : RENAME_NOREPLACE;
+
+    if (renameat2(AT_FDCWD, join_path(job, holder, PART), AT_FDCWD, files, flags) != 0)
+        return backup_job_fail(job, "cannot replace %s: %s", files, strerror(errno));
+    return backup_job_sync(job, files);
+}
+
+/* btrfs renames only within a subvolume, so the present data are retained by a reflink copy. */
+static bool restore_in_pool(struct backup_job *job, const struct retained_data *entry,
+                            const char *live, const char *files)
+{
+    const char *source = locate_files(job, entry), *draft = join_path(job, live, DRAFT), *warning;
+    struct pool pool;
+
+    if (!pool_open(&pool, job, /* create= */ false))
+        return false;
+    uint64_t bytes = pool.no_btrfs_reason ? disk_measure_tree(files).allocated : 0;
+
+    if (pool.no_btrfs_reason || !is_in_pool(entry))
+        bytes += disk_measure_tree(source).allocated;
+    bool ok = pool_reserve(&pool, bytes, &warning) && copy_to_draft(job, source, draft) &&
+              (access(files, F_OK) != 0 || retain_copy(job, files, pool.root)) &&
+              exchange_files(job, draft, files);
+
+    (void)backup_job_remove(job, draft);
+    return ok;
+}
+
+/* The copy is first retained itself, so that the exchange leaves the present data in a listed place. */
+static bool restore_outside_pool(struct backup_job *job, const struct retained_data *entry,
+                                 const char *path, const char *files)
+{
+    const char *source = locate_files(job, entry);
+
+    if (!backup_job_check_space(job, parent_of(job, path), disk_measure_tree(source).allocated,
+                                "the copy"))
+        return false;
+    const char *kept = retain_copy(job, source, job->root);
+
+    if (!kept)
+        return false;
+    lineage_unbind(path, &job->order.inventory->target.id);
+    return exchange_files(job, kept, files);
+}
+
+static bool adopt_target(struct backup_job *job)
+{
+    const struct data_ref *target = &job->order.inventory->target;
+    const char *path = retained_locate(job, target);
+
+    if (!path)
+        return false;
+    if (lineage_check(path, &target->id) == DATA_FAULT_MISSING)
+        return backup_job_fail(
+            job, "there is nothing to adopt in %s: mount its disk, or see `kith status`", path);
+    buf_reset(&job->why);
+    return lineage_adopt(path, &target->id, &job->why) == 0 &&
+           lineage_verify(path, &target->id, &job->why);
+}
+
+static bool restore_entry(struct backup_job *job, const struct retained_data *entry)
+{
+    const struct data_ref *target = &job->order.inventory->target;
+    const char *path = retained_locate(job, target);
+
+    if (!path || !retained_prepare_target(job, target))
+        return false;
+    const char *real = pool_layout_follow(path, &job->mem);
+    const char *files = target->directory.len ? real : join_path(job, real, STORAGE_VOLUME_FILES);
+
+    return (real == path ? restore_outside_pool(job, entry, path, files)
+                         : restore_in_pool(job, entry, parent_of(job, real), files)) &&
+           adopt_target(job);
+}
+
+/* ---- exporting ---- */
+
+static bool create_archive(struct backup_job *job, const char *archive)
+{
+    const char *directory = parent_of(job, archive),
+               *draft = arena_printf(&job->mem, "%s.new", archive);
+    struct inventory all = {0};
+
+    retained_scan(job, &all);
+    const struct retained_data *entry = find_entry(job, &all, &job->order.inventory->retained);
+
+    if (!entry)
+        return false;
+    const char *files = locate_files(job, entry);
+    bool ok =
+        backup_job_mkdir(job, directory) &&
+        backup_job_check_space(job, directory, disk_measure_tree(files).allocated, "the archive") &&
+        run_tool(job, (const char *[]){"tar", "--create", "--sparse", "--numeric-owner", "--xattrs",
+                                       "--acls", "--force-local", "--file", draft, "--directory",
+                                       files, ".", NULL}) &&
+        backup_job_sync(job, directory) && backup_job_rename(job, draft, archive);
+
+    (void)unlink(draft);
+    return ok;
+}
+
+static bool export_part(struct backup_job *job, struct buf *out)
+{
+    const struct inventory_order *order = job->order.inventory;
+    const char *archive =
+        arena_printf(&job->mem, "%s/data/" RETAINED_DIRECTORY "/" ARCHIVE_PREFIX "%s-%s", job->data,
+                     ulid_text(&order->retained).s, ulid_text(&order->request).s);
+
+    if (!order->offset && !create_archive(job, archive))
+        return false;
+    int fd = open(archive, O_RDONLY | O_CLOEXEC);
+
+    if (fd < 0)
+        return backup_job_fail(job, "the archive has expired: export the data again");
+    uint8_t *data = arena_alloc(&job->mem, ARCHIVE_PART_DATA_MAX);
+    ssize_t got = pread(fd, data, ARCHIVE_PART_DATA_MAX, (off_t)order->offset);
+
+    if (got < 0)
+        backup_job_fail(job, "cannot read %s: %s", archive, strerror(errno));
+    else
+        archive_part_encode(out, &(struct archive_part){bytes_of(data, (size_t)got)});
+    (void)futimens(fd, NULL);
+    close(fd);
+    if (got <= 0)
+        (void)unlink(archive);
+    return got >= 0;
+}
+
+/* Removes what interrupted exports and restores have left. */
+static void remove_working_files(struct backup_job *job)
+{
+    struct backup_entries all = backup_job_list(job, make_path(job, bytes_str(RETAINED_DIRECTORY)));
+
+    for (size_t i = 0; i < all.count; i++) {
+        struct stat st;
+
+        if (bytes_starts(bytes_str(all.items[i].name), bytes_str(ARCHIVE_PREFIX)) &&
+            stat(all.items[i].path, &st) == 0 &&
+            st.st_mtim.tv_sec + ARCHIVE_TTL_S < clock_wall_us() / KITH_SEC)
+            (void)unlink(all.items[i].path);
+    }
+    (void)backup_job_remove(job, join_path(job, job->root, BACKUP_REPLACED "/" DRAFT));
+    (void)backup_job_remove(
+        job, make_path(job, bytes_str(POOL_DIRECTORY "/" BACKUP_REPLACED "/" DRAFT)));
+}
+
+/* ---- all tasks ---- */
+
+static void find_faults(struct backup_job *job, struct inventory *ret)
+{
+    const struct inventory_order *order = job->order.inventory;
+    struct data_ref *faults = arena_array(&job->mem, INVENTORY_FAULTS_MAX_ITEMS, sizeof(*faults));
+
+    ret->faults = faults;
+    for (uint32_t k = 0; k < order->expected_n && ret->faults_n < INVENTORY_FAULTS_MAX_ITEMS; k++) {
+        struct data_ref ref = order->expected[k];
+        const char *path = retained_locate(job, &ref);
+
+        ref.fault = path ? lineage_check(path, &ref.id) : DATA_FAULT_NONE;
+        if (ref.fault != DATA_FAULT_NONE)
+            faults[ret->faults_n++] = ref;
+    }
+}
+
+static bool run_change(struct backup_job *job, const struct inventory *all)
+{
+    const struct inventory_order *order = job->order.inventory;
+
+    if (order->action == DATA_ACTION_ADOPT)
+        return adopt_target(job);
+    const struct retained_data *entry = find_entry(job, all, &order->retained);
+
+    return entry && (order->action == DATA_ACTION_RESTORE ? restore_entry(job, entry)
+                                                          : discard_entry(job, entry));
+}
+
+bool retained_tasks_run(struct backup_job *job, struct buf *out)
+{
+    const struct inventory_order *order = job->order.inventory;
+    struct inventory all = {0};
+
+    if (!order)
+        return backup_job_fail(job, "the request is incomplete");
+    if (order->action == DATA_ACTION_EXPORT)
+        return export_part(job, out);
+    bool has_change = !ulid_is_zero(&order->request);
+
+    remove_working_files(job);
+    retained_scan(job, &all);
+    if (has_change && !run_change(job, &all))
+        return false;
+    for (uint32_t k = 0; k < order->purged_n; k++) {
+        const struct retained_data *entry = find_entry(job, &all, &order->purged[k]);
+
+        if (entry) /* after a failure it stays listed, and the next scan tries again */
+            (void)discard_entry(job, entry);
+    }
+    if (has_change || order->purged_n)
+        retained_scan(job, &all);
+    find_faults(job, &all);
+    inventory_encode(out, &all);
+    return true;
+}
