@@ -17,6 +17,7 @@ kith_admin = static_library(
         'log_sources.c',
         'omitted_data.c',
         'recovery.c',
+        'retained_data.c',
         'shutdown.c',
         'stack_clone.c',
         'volume_changes.c',

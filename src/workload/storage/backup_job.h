@@ -10,7 +10,7 @@
  *             serial                            that of the last backup from this disk (backup_history.h)
  *             restore/PART/                     a snapshot that is about to replace the data
  *         cache/                                restic's
- *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced; Kith never deletes them
+ *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced (retained_scan.h)
  *
  * A function that returns false has set the reason.
  */

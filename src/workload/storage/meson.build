@@ -25,6 +25,8 @@ kith_storage = static_library(
         'repository_tasks.c',
         'restic.c',
         'restoring.c',
+        'retained_scan.c',
+        'retained_tasks.c',
         'saving.c',
         'secrets_file.c',
         'sparse_files.c',

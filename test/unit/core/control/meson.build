@@ -103,6 +103,7 @@ unit_modules = [
     'storage/copy_seeds',
     'storage/copy_verify',
     'storage/image_catalog',
+    'storage/inventory',
     'storage/snapshots',
     'storage/volumes',
     'telemetry/telemetry_agent',
