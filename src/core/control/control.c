@@ -463,6 +463,8 @@ void control_on_sample(struct control *c, struct turn *t)
 {
     c->alerts.inputs.network_down = c->network.problem.len > 0;
     c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
+    c->alerts.inputs.disk_failed = disk_watch_tick(&c->storage.disk, &c->context, t,
+                                                   inventory_has_data(&c->storage.inventory));
     alerts_tick(&c->alerts, &c->context, t);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh_report.status);
@@ -493,7 +495,8 @@ void control_on_sample(struct control *c, struct turn *t)
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
     inventory_on_result(&c->storage.inventory, &c->local_instances, &c->context, t, e);
-    if (retained_requests_on_result(&c->pending_reads, t, e) ||
+    if (disk_watch_on_result(&c->storage.disk, t, e) ||
+        retained_requests_on_result(&c->pending_reads, t, e) ||
         backup_request_complete(&c->pending_reads, &c->context, t, e) ||
         mount_requests_on_result(&c->pending_reads, t, e) ||
         file_watch_on_result(&c->local_instances, &c->context, t, e))

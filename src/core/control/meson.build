@@ -374,6 +374,7 @@ kith_control_sources = files(
     'storage/image_list.c',
     'storage/image_pushes.c',
     'storage/image_tags.c',
+    'storage/disk_watch.c',
     'storage/inventory.c',
     'storage/pushed_tags.c',
     'storage/snapshot_home.c',

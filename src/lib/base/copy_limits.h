@@ -15,6 +15,6 @@
 #define COPIES_LEASE_MAX_MS     20000u
 
 /* The number of an EVENT_DATA_MOVED that answers no effect: the host's pool has run out of space. */
-#define COPIES_POOL_FULL_NUMBER UINT64_MAX
+#define COPIES_POOL_FULL_NUMBER (UINT64_C(1) << 55)
 
 #endif

@@ -45,14 +45,16 @@ bool pool_probe_run(struct pool_set *s)
     struct arena *mem = &s->job->mem;
     const char *data = arena_printf(mem, "%s/data", s->job->data), *fault = "";
 
-    s->directory = arena_printf(mem, "%s/" POOL_DIRECTORY "/%s", data, ulid_text(&s->order->set).s);
+    s->directory = ulid_is_zero(&s->order->set) ? data
+                                                : arena_printf(mem, "%s/" POOL_DIRECTORY "/%s",
+                                                               data, ulid_text(&s->order->set).s);
     if (access(s->directory, F_OK) != 0 && pool_exists(s->job))
         (void)pool_open(&s->pool, s->job, /* create= */ false);
     int error = write_block(s->directory);
     struct disk_space pool = disk_measure(s->directory), disk = disk_measure(data);
     bool is_full = error == ENOSPC || (!pool.error && pool.free < FREE_MIN);
 
-    if (error == ENOENT)
+    if (error == ENOENT && s->directory != data)
         fault = "the data are missing from its disk";
     else if (is_fault_of_disk(error))
         fault = arena_printf(mem, "its disk fails: %s", strerror(error));

@@ -138,6 +138,19 @@ static void delete_retired(struct pool_set *s, const char *directory)
     }
 }
 
+/* The loss of a volume's directory must not reach its copies. */
+static bool check_volumes_present(struct pool_set *s)
+{
+    for (uint32_t k = 0; k < s->order->snapshot.volumes_n; k++) {
+        const struct ulid *id = &s->order->snapshot.volumes[k];
+        const char *path = pool_set_volume_path(s, id, /* suffix= */ NULL);
+
+        if (pool_layout_target(path, &s->job->mem) && lineage_check(path, id) == DATA_FAULT_MISSING)
+            return backup_job_fail(s->job, "%s is missing", path);
+    }
+    return true;
+}
+
 /* Prune first, because a full pool cannot take a snapshot. */
 static bool take_snapshot(struct pool_set *s)
 {
@@ -145,7 +158,7 @@ static bool take_snapshot(struct pool_set *s)
     const char *live = pool_set_live_path(s, &order->generation);
     const char *snapshot = pool_set_snapshot_path(s, &order->snapshot.id);
 
-    if (!pool_set_lock(s, /* create= */ false))
+    if (!pool_set_lock(s, /* create= */ false) || !check_volumes_present(s))
         return false;
     delete_retired(s, live);
     delete_retired(s, arena_printf(&s->job->mem, "%s/" VOLUMES_SERVICE, s->pool.parent_dir));

@@ -1,7 +1,6 @@
 #include "workload/storage/restoring.h"
 
 #include "core/wire/text.h"
-#include "daemon/lineage.h"
 #include "formats/view/rfc3339.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
@@ -252,28 +251,6 @@ static bool path_exists(const char *path)
     return faccessat(AT_FDCWD, path, F_OK, AT_SYMLINK_NOFOLLOW) == 0;
 }
 
-/* A new or replaced disk lacks them. */
-static bool make_parents(struct backup_job *job, const struct backup_part *part)
-{
-    const char *home = backup_job_home(job, part);
-
-    lineage_make_parents(home);
-    return part->directory.len || backup_job_mkdir(job, home);
-}
-
-/* Only complete data get their lineage, so that nothing starts on the remains of an interrupted restore. */
-static bool record_lineages(struct backup_job *job)
-{
-    buf_reset(&job->why);
-    for (uint32_t i = 0; i < job->order.parts_n; i++) {
-        const struct backup_part *part = &job->order.parts[i];
-
-        if (lineage_adopt(backup_job_home(job, part), &part->id, &job->why) != 0)
-            return false;
-    }
-    return true;
-}
-
 /* A part whose download is gone has been replaced by an earlier attempt. */
 static bool replace_part(struct backup_job *job, const struct restore_paths *paths, uint32_t part)
 {
@@ -333,7 +310,7 @@ static bool replace_all(struct backup_job *job, const struct restore_paths *path
          undone = true;
 
     for (uint32_t i = 0; ok && i < job->order.parts_n; i++)
-        ok = make_parents(job, &job->order.parts[i]) && replace_part(job, paths, i);
+        ok = replace_part(job, paths, i);
     ok = ok && backup_job_sync(job, paths->previous);
     for (uint32_t i = 0; !ok && i < job->order.parts_n; i++)
         undone = roll_back_part(job, paths, i) && undone;
@@ -346,8 +323,7 @@ bool restoring_replace(struct backup_job *job)
     struct restore_paths paths;
 
     if (!find_paths(&paths, job) ||
-        !((paths.kept && path_exists(paths.kept)) || replace_all(job, &paths)) ||
-        !record_lineages(job))
+        !((paths.kept && path_exists(paths.kept)) || replace_all(job, &paths)))
         return false;
     if (job->order.discard && !paths.live)
         return backup_job_remove(job, paths.previous);

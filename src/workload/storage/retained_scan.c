@@ -5,14 +5,14 @@
 #include "lib/base/volume_names.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_older.h"
 #include "workload/storage/pool_set.h"
 
 #include <fnmatch.h>
 #include <string.h>
 #include <sys/stat.h>
 
-#define OLDER_PREFIX "older-"
-#define LABEL_MAX    1024
+#define LABEL_MAX 1024
 
 struct scan {
     struct backup_job *job;
@@ -195,7 +195,7 @@ static void scan_older_snapshots(struct scan *s, const char *set)
         uint32_t first = s->count;
         struct ulid id;
 
-        if (!parse_subvolume(&id, all.items[i].name, OLDER_PREFIX))
+        if (!parse_subvolume(&id, all.items[i].name, POOL_OLDER))
             continue;
         scan_subvolume(s, RETAINED_REASON_STANDBY, all.items[i].path);
         for (uint32_t k = first; k < s->count; k++)

@@ -343,11 +343,25 @@ static void collect_failed_repairs(struct metric_batch *out, const struct catalo
     }
 }
 
-static void collect_members(struct metric_batch *out, const struct catalog *c)
+static void add_failed_disk(struct metric_batch *out, const struct catalog *c,
+                            const struct ulid *node)
 {
+    add_metric(
+        out,
+        arena_printf(out->mem, "member/" BYTES_FMT "/disk_failed", BYTES_ARG(node_name(c, node))),
+        FIXED_ONE, METRIC_UNIT_COUNT);
+}
+
+static void collect_members(struct metric_batch *out, const struct catalog *c, bool disk_failed)
+{
+    if (disk_failed && !stalled_nodes_has(&c->stalled_nodes, c->members, &c->self))
+        add_failed_disk(out, c, &c->self);
     if (!coordinator_is_self(c, &cluster_scope))
         return;
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        /* A host that cannot store its state cannot publish an alert either. */
+        if (stalled_nodes_has(&c->stalled_nodes, c->members, &m->id))
+            add_failed_disk(out, c, &m->id);
         if (m->state == MEMBER_STATE_DEAD && !m->restarting && !m->forgotten && m->row)
             add_metric(out,
                        arena_printf(out->mem, "member/" BYTES_FMT "/gone", BYTES_ARG(m->row->name)),
@@ -463,7 +477,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     collect_volumes(&out, &c->catalog, t);
     collect_shared_users(&out, c);
     collect_bus_growth(&out, &c->catalog, t->state);
-    collect_members(&out, &c->catalog);
+    collect_members(&out, &c->catalog, f->disk_failed);
     collect_failed_repairs(&out, &c->catalog, t->state);
     collect_realms(&out, c, t);
     collect_receivers(&out, &c->catalog, t);

@@ -145,6 +145,13 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("private networks do not work on {subject}"),
      .advice = TEXT("The log of its kithd has the cause and the remedy.")},
+    {.name = TEXT("disk-failed"),
+     .series = TEXT("member/*/disk_failed"),
+     .condition = TEXT("member/*/disk_failed > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("a disk of {subject} has failed, is full or hangs"),
+     .advice =
+         TEXT("See `df` and `dmesg` on that host. `kith volumes` shows which data are there.")},
     {.name = TEXT("backup-pause"),
      .series = TEXT("kith/backup_pause"),
      .condition = TEXT("kith/backup_pause > 0 for 15s"),

@@ -1,5 +1,6 @@
 #include "core/control/catalog/copy_status.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
@@ -35,6 +36,20 @@ const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct 
     return found;
 }
 
+static bool lacks_volume(const struct catalog *c, const struct volume *v, struct arena *mem)
+{
+    struct inventory found = inventory_of(c->state, &v->home, mem);
+
+    for (uint32_t k = 0; k < found.faults_n; k++) {
+        const struct volume *other = volumes_get(&c->volumes, &found.faults[k].id);
+
+        if (other && copy_set_has(v, other) && found.faults[k].fault == DATA_FAULT_MISSING &&
+            inventory_original_name(other).len == other->name.len)
+            return true;
+    }
+    return false;
+}
+
 const char *copy_status_find_home_fault(const struct catalog *c, const struct volume *v,
                                         struct arena *mem)
 {
@@ -45,7 +60,11 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
         return arena_printf(mem,
                             "its data went back in time, and are older than the copy on " BYTES_FMT,
                             BYTES_ARG(node_display_name(c, ahead)));
-    return copy_status_find_disk_fault(c, v, &v->home, mem);
+    const char *fault = copy_status_find_disk_fault(c, v, &v->home, mem);
+
+    if (!fault && v->pool.standbys_n && node_is_alive(c, &v->home) && lacks_volume(c, v, mem))
+        return "the data are missing from its disk";
+    return fault;
 }
 
 bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v)

@@ -11,7 +11,8 @@ const char *copy_status_find_disk_fault(const struct catalog *c, const struct vo
                                         const struct ulid *node, struct arena *mem);
 /* Returns a standby whose copy shows that the home's data went back in time, or NULL. */
 const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct volume *v);
-/* Returns why a live home cannot serve the volume, for either of these reasons, or NULL. */
+/* Returns why a live home cannot serve the volume, for either of these reasons or because its directory is
+ * missing, or NULL. */
 const char *copy_status_find_home_fault(const struct catalog *c, const struct volume *v,
                                         struct arena *mem);
 /* Whether the home is down, or has such a fault. */

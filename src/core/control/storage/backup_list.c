@@ -1,5 +1,6 @@
 #include "core/control/storage/backup_list.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
@@ -59,20 +60,27 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     return wire_text_sanitize(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
 }
 
+static bool is_lost(const struct catalog *c, const struct volume *v)
+{
+    return !node_is_alive(c, &v->home) ||
+           inventory_find_fault(c->state, &v->home, &v->id) == DATA_FAULT_MISSING;
+}
+
 /* Returns the first name among the tied volumes, since they are replaced together. */
 static struct bytes find_lost_volume(struct listing *l, const struct backup_scope *scope)
 {
     const struct catalog *c = &l->c->catalog;
     const struct volume *v = volumes_get(&c->volumes, &scope->parts[scope->parts_n - 1].id);
 
-    if (!v || node_is_alive(c, &v->home))
+    if (!v || !is_lost(c, v))
         return (struct bytes){0};
     struct volume_group group = volumes_group(c, v->name, &l->mem);
 
     for (uint32_t k = 0; k < group.names_n; k++) {
         const struct volume *tied = volumes_find(&c->volumes, group.names[k]);
 
-        if (tied && ulid_equal(&tied->home, &v->home) && bytes_compare(tied->name, v->name) < 0)
+        if (tied && ulid_equal(&tied->home, &v->home) && is_lost(c, tied) &&
+            bytes_compare(tied->name, v->name) < 0)
             v = tied;
     }
     return v->name;

@@ -1,6 +1,7 @@
 #include "core/control/storage/inventory.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/copy_status.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/data_faults.h"
 #include "core/control/host/fencing.h"
@@ -17,6 +18,7 @@
 /* What the cluster state says about this host's disk. */
 struct survey {
     const struct context *c;
+    const struct turn *turn;
     const struct state *state;
     struct inventory known;
     struct buf expected, superseded, sets, purged; /* the arrays of an inventory_order */
@@ -45,7 +47,7 @@ static bool is_expected(struct survey *s, const struct volume *v)
     if (v->state != VOLUME_STATE_READY)
         return inventory_find_fault(s->state, &v->home, &v->id) != DATA_FAULT_NONE;
     return fencing_is_pool_open(s->c, v) ||
-           (!v->pool.standbys_n &&
+           (!copy_status_find_best(&s->c->catalog, s->turn, v, &(struct ulid){0}) &&
             copy_row_of(s->state, &v->home, &v->pool.set, &s->mem).error.len);
 }
 
@@ -154,7 +156,7 @@ static bool is_purged(const struct survey *s, const struct retained_data *data)
 static void begin_survey(struct survey *s, const struct context *c, const struct turn *t,
                          struct inventory_order *order)
 {
-    *s = (struct survey){.c = c, .state = t->state};
+    *s = (struct survey){.c = c, .turn = t, .state = t->state};
     s->known = inventory_of(t->state, &c->self, &s->mem);
     survey_volumes(s);
     survey_directories(s);

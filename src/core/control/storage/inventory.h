@@ -33,6 +33,12 @@ struct inventory_tasks { /* valid when zeroed */
 
 void inventory_deinit(struct inventory_tasks *tasks);
 
+/* Whether this host has data, and has scanned them. */
+static inline bool inventory_has_data(const struct inventory_tasks *tasks)
+{
+    return tasks->inputs_hash && tasks->scanned_us;
+}
+
 /* Starts a scan if one is due. */
 void inventory_tick(struct inventory_tasks *tasks, struct context *c, struct turn *t);
 

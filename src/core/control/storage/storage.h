@@ -4,6 +4,7 @@
  * catalog/volumes.h for the definition of a volume. */
 #include "core/control/storage/backup_runs.h"
 #include "core/control/storage/blobs.h"
+#include "core/control/storage/disk_watch.h"
 #include "core/control/storage/image_copies.h"
 #include "core/control/storage/image_pushes.h"
 #include "core/control/storage/image_tags.h"
@@ -15,6 +16,7 @@
 struct storage { /* valid when zeroed */
     struct backup_runs backups;
     struct blobs blobs;
+    struct disk_watch disk;
     struct image_copies images;
     struct image_pushes pushes;
     struct image_tags tags;

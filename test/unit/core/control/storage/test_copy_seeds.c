@@ -2,6 +2,7 @@
 #include "copy_cluster.h"
 #include "lib/base/rng.h"
 
+#include "backup_model.h"
 #include "test.h"
 
 #include <stdlib.h>
@@ -12,7 +13,7 @@
 struct run {
     struct world *w;
     struct rng rng;
-    bool has_disk_faults;
+    bool has_disk_faults, has_backups;
     const char *names; /* as for cluster_spec() */
 };
 
@@ -27,6 +28,8 @@ static void apply(struct run *r, uint32_t copies)
     struct service_spec spec = cluster_spec(r->w, "db", r->names, copies, /* manual= */ false);
 
     spec.stop.grace_ms = 8000; /* longer than a lease allows */
+    if (r->has_backups)
+        backup_model_enable(r->w, &spec, KITH_MIN);
     world_apply(r->w, 0, &spec, 1);
 }
 
@@ -67,11 +70,15 @@ static unsigned choose_host(struct run *r)
 static void disturb_host(struct run *r, unsigned host)
 {
     struct world *w = r->w;
-    unsigned fault = draw(r, 4);
+    unsigned fault = draw(r, r->has_backups ? 7 : 4);
 
     world_say(w, "HOST FAULT %u@%s", fault, w->nodes[host].name);
     if (fault <= 1) {
         pool_disks_settings(w)->faults[host] = fault ? DISK_HANGS : DISK_FAILS;
+    } else if (fault == 4) {
+        (void)backup_model_request_backup(w, host, "db");
+    } else if (fault > 4) {
+        (void)backup_model_request_restore(w, host, "db");
     } else if (fault == 2) {
         world_pause(w, host, (1 + draw(r, 40)) * KITH_SEC);
     } else {
@@ -187,6 +194,7 @@ static uint32_t run_seed(uint64_t seed, bool has_disk_faults)
     static const char *const shapes[] = {"ab", "0", "0a"};
     struct run r = {.w = cluster_new(3 + (seed % 4 == 0)),
                     .has_disk_faults = has_disk_faults,
+                    .has_backups = has_disk_faults && seed % 5 < 2,
                     .names = shapes[seed % 3]};
 
     rng_seed(&r.rng, seed);
