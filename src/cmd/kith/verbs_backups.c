@@ -293,6 +293,8 @@ static int cmd_restore(struct kith *k)
         return KITH_USAGE;
     if (!request.service.len && (args_given(a) & (F(SNAPSHOT) | F(FROM) | F(DRILL) | F(DETACH))))
         return kith_usage(k, "--snapshot, --from, --drill and --detach need a service");
+    if (args_has(a, FLAG_ALL) != (!request.service.len && !args_has(a, FLAG_LOST)))
+        return kith_usage(k, "give either a service, or -p STACK with --all or --lost");
     if (args_has(a, FLAG_LOST) && (args_given(a) & (F(DRILL) | F(DETACH))))
         return kith_usage(k, "--lost excludes --drill and --detach");
     /* An unset shell variable must not mean the newest backup. */
@@ -345,7 +347,9 @@ static int rekey_repositories(struct backup_client *b)
 
         if (!bytes_equal_str(info->password, BACKUP_PASSWORD_SECRET))
             kith_progress("skipped " BYTES_FMT ", which has %s", BYTES_ARG(info->service),
-                          info->slot.len ? "a password of its own" : "no data yet");
+                          info->slot.len
+                              ? "a password of its own"
+                              : "no data yet; an existing repository keeps the old password");
         else if (backup_client_manage(b, &(struct backup_list){info, 1},
                                       (struct manage_backups){.action = BACKUP_ACTION_REKEY}))
             status = KITH_FAILED;
@@ -384,11 +388,16 @@ static int cmd_backups_rotate(struct kith *k)
 {
     struct backup_client b = make_client(k);
     struct buf path = {0}, next_path = {0}, password = {0};
-    int status =
-        operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET) &&
-                operator_dir_path(&k->conn, &next_path, BACKUP_NEXT_PASSWORD_SECRET)
-            ? stage_password(k, buf_cstr(&next_path), &password)
-            : kith_failed("there is no directory for the password: set $HOME, or give --dir");
+    int status;
+
+    if (!connection_request(&k->conn, WIRE_MANAGE_BACKUPS,
+                            &(struct manage_backups){.action = BACKUP_ACTION_REKEY}, WIRE_DONE,
+                            &status))
+        return status;
+    status = operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET) &&
+                     operator_dir_path(&k->conn, &next_path, BACKUP_NEXT_PASSWORD_SECRET)
+                 ? stage_password(k, buf_cstr(&next_path), &password)
+                 : kith_failed("there is no directory for the password: set $HOME, or give --dir");
 
     if (status == KITH_DONE)
         status = rekey_repositories(&b);
@@ -446,12 +455,12 @@ static const struct verb verbs[] = {
      "A service gets backups by `backup: {to: URL}` in its file, or under x-kith in a Compose file.\n",
      "kith backups", cmd_backups},
     {"restore", "[SERVICE[/SLOT]]", 0, 1,
-     F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH) | F(DRILL) | F(LOST),
+     F(STACK) | F(AT) | F(SNAPSHOT) | F(FROM) | F(DETACH) | F(DRILL) | F(LOST) | F(ALL),
      "replace a service's data with a backup",
      "By default it takes the newest backup. The service runs while that is downloaded and verified. Then\n"
      "everything that uses the data stops, the data are replaced, and it starts again. The previous data\n"
-     "stay on the host. With -p and no service, it restores every service of the stack that has backups.\n"
-     "With --lost it restores only the data whose host is down, on another host, and those that an\n"
+     "stay on the host. With -p and --all, it restores every service of the stack that has backups.\n"
+     "With --lost it restores only the data whose host is down or has lost them, and those that an\n"
      "interrupted restore has left waiting. Nothing starts on them before that.\n"
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"
      "which is removed afterwards. The exit status is 0 only if that passes the service's health check,\n"

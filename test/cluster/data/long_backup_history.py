@@ -78,7 +78,7 @@ def a_replaced_disk_is_filled(lab):
         shutil.rmtree(path)
     lab.kith("restart", "shop-db")
     wait("the service to stop", lambda: all(i["state"] != "running" for i in lab.cluster.peers[0].ask("instances", "shop-db")), 60)
-    lab.kith("restore", "-p", "shop")
+    lab.kith("restore", "-p", "shop", "--all")
     expect_data(lab)
 
 

@@ -61,10 +61,25 @@ def a_blocked_supervisor_does_not_keep_them_running(cluster):
     expect_same_writers(cluster)
 
 
+def a_failed_disk_causes_a_failover(cluster):
+    """The daemon stays up, and can report neither the fault nor the end of its instances."""
+    first, second, third = cluster.peers
+    cluster.wait_alive(60)
+    for peer in (second, third):
+        cluster.run("undrain", peer.name)
+    for volume in ("container", "process/0"):
+        cluster.await_protected(volume)
+    first.fail_disk()
+    for bank in cluster.banks:
+        wait("another writer of " + bank.name, lambda: any(w.acks and w.sound for w in bank.writers[1:]), 120)  # noqa: B023
+    wait("the alert", lambda: "a disk of h1" in second.kith("status", check=False).stdout, 60, 0.5)
+
+
 def main():
     with CopyCluster(3) as cluster:
         cluster.start().wait_alive(60)
-        return story(*on(cluster, writers_start, no_majority_freezes_them, a_blocked_supervisor_does_not_keep_them_running))
+        return story(*on(cluster, writers_start, no_majority_freezes_them, a_blocked_supervisor_does_not_keep_them_running,
+                         a_failed_disk_causes_a_failover))
 
 
 if __name__ == "__main__":

@@ -192,13 +192,17 @@ class DiskHost(Peer):
         wait("the disk of %s to be free" % self.name, unmounted, 60, 0.1)
         wait("the last user of the disk of " + self.name, lambda: not sh("losetup", "--associated", self.data + ".img"), 60, 0.1)
 
+    def fail_disk(self) -> None:
+        """It returns EIO until it is mounted again."""
+        disk = os.open(self.data, os.O_RDONLY)
+        fcntl.ioctl(disk, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
+        os.close(disk)
+
     def lose_power(self) -> None:
         """What has not reached the disk is lost. The disk is mounted again afterwards."""
         self.signal(signal.SIGSTOP)
         runners = self.runners()
-        disk = os.open(self.data, os.O_RDONLY)
-        fcntl.ioctl(disk, FS_IOC_SHUTDOWN, struct.pack("I", WITHOUT_FLUSH))
-        os.close(disk)
+        self.fail_disk()
         self.kill_host(runners)
         self.unmount()
         self.mount()

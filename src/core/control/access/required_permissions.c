@@ -512,6 +512,8 @@ static void manage_backups(struct needs *n, const void *request)
     /* These lock another cluster, or the holders of the password, out of the repository. */
     if (r->action == BACKUP_ACTION_ADOPT || r->action == BACKUP_ACTION_REKEY)
         NEED_ALL(RUN, NODE);
+    if (r->action == BACKUP_ACTION_REKEY)
+        NEED_ALL(READ, SERVICE);
 }
 
 static void hold_for_restore(struct needs *n, const void *request)

@@ -185,11 +185,24 @@ static bool check_upgraded(struct request_ctx *req)
                   "some hosts run a version without this feature: upgrade them first");
 }
 
+/* A client asks before it changes anything: it needs upgraded hosts, and permission to see every repository. */
+static bool confirm_rotation(struct request_ctx *req)
+{
+    struct waiter client = waiter_of(req->in);
+
+    if (!check_upgraded(req))
+        return false;
+    waiter_respond_done(&client, req->t, bytes_str("the password can be rotated"));
+    return true;
+}
+
 /* An older host takes any action for a backup, which is all that it needs to adopt or accept. */
 static bool handle_manage(struct request_ctx *req, const struct manage_backups *r)
 {
     const struct service *s;
 
+    if (r->action == BACKUP_ACTION_REKEY && !r->service.len)
+        return confirm_rotation(req);
     return (r->action < BACKUP_ACTION_VERIFY || check_upgraded(req)) &&
            find_service(req, r->service, &s) &&
            (s->has_backup || r->action == BACKUP_ACTION_ACCEPT || fail_no_backups(req, s)) &&
@@ -215,6 +228,15 @@ static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *
     if ((r->release ? restore_holds_release(req->t->state, &hold)
                     : restore_holds_put(req->t->state, &hold)) != 0)
         return REFUSE(req, NOT_READY, "this host cannot write now: check its clock");
+    struct bytes stack = s ? service_spec(&req->c->catalog, s)->stack.name : (struct bytes){0};
+
+    if (r->release && stack.len &&
+        restore_holds_cover(req->t->state, &(struct service_spec){.stack.name = stack},
+                            &(struct slot){.len = SLOT_ORDINAL_LEN}))
+        return REFUSE(req, REJECTED,
+                      "its whole stack still waits: `kith backups release -p " BYTES_FMT
+                      "` starts it",
+                      BYTES_ARG(stack));
     waiter_respond_done(&client, req->t,
                         bytes_str(r->release ? "released" : "held until a restore"));
     return true;

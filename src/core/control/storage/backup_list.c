@@ -140,7 +140,9 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .verified_ms = status->verified_ms,
         .verify_error = status->verify_error,
         .expiry_suspended = status->suspension.snapshot.len > 0,
-        .held = restore_holds_cover(l->t->state, spec, &scope->slot),
+        /* The host of a running instance has returned before its data were replaced. */
+        .held = restore_holds_cover(l->t->state, spec, &scope->slot) &&
+                !slot_best_instance(&l->c->catalog, s, &scope->slot),
         .lost_volume = find_lost_volume(l, scope),
         .lost_directory = has_lost_directory(&l->c->catalog, s, scope),
         .password = spec->backup ? spec->backup->password : (struct bytes){0},
@@ -157,7 +159,7 @@ static void add_service(struct listing *l, const struct service *s, bool request
     struct backup_info info = {
         .service = s->row.name,
         .held = restore_holds_cover(l->t->state, service_spec(&l->c->catalog, s), &first),
-        .settling = !s->is_job,
+        .settling = !s->is_job && (!s->has_count || s->count.count || service_is_per_host(s)),
         .message = bytes_str("the service has no data yet")};
 
     if (!n && s->has_backup)

@@ -617,6 +617,9 @@ static void start_request(struct slot_ctx *v, const struct backup_request_row *r
         start_maintenance(v, STEP_VERIFY, /* subset= */ 0);
     else if (request->action == BACKUP_ACTION_REKEY)
         start_maintenance(v, STEP_REKEY, /* subset= */ 0);
+    else if (restore_holds_cover(v->t->state, v->spec, &v->scope->slot))
+        finish_run(v, BACKUP_OUTCOME_FAILED,
+                   "it waits for `kith restore --lost` or `kith backups release`");
     else
         start_prepare(v, request->action, request->force);
 }

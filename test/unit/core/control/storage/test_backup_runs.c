@@ -134,6 +134,20 @@ static void nothing_starts_on_the_empty_successor_of_lost_data(void **state)
     restore_after_loss("0a");
 }
 
+static void a_hold_neither_saves_nor_replaces_the_data_of_a_running_service(void **state)
+{
+    (void)state;
+    struct world *w = with_backup("a", 0);
+
+    assert_true(
+        hold(w, 0, (struct hold_for_restore){.service = bytes_str("db"), .slot = bytes_str("0")}));
+    const struct backup_info *info = manage(w, BACKUP_ACTION_ACCEPT);
+
+    assert_int_equal(info->outcome, BACKUP_OUTCOME_FAILED);
+    assert_false(info->held);
+    cluster_free(w);
+}
+
 static void a_stack_remembers_when_it_was_held(void **state)
 {
     (void)state;
@@ -227,6 +241,7 @@ int main(void)
         cmocka_unit_test(a_snapshot_of_the_pool_needs_no_pause),
         cmocka_unit_test(a_restore_survives_a_crash_at_any_time),
         cmocka_unit_test(nothing_starts_on_the_empty_successor_of_lost_data),
+        cmocka_unit_test(a_hold_neither_saves_nor_replaces_the_data_of_a_running_service),
         cmocka_unit_test(a_stack_remembers_when_it_was_held),
         cmocka_unit_test(the_expiry_is_suspended_until_the_data_are_accepted),
         cmocka_unit_test(a_volume_without_backups_reports_that_it_has_emptied),
