@@ -96,7 +96,7 @@ static bool replace_parts(struct backup_job *job)
         if (!order->discard)
             retained_write_label(job, name, arena_str(&job->mem, order->parts[i].name), &ref);
     }
-    bool ok = replace_parts(job);
+    bool ok = restoring_replace(job);
 
     for (uint32_t i = 0; ok && i < order->parts_n; i++) {
         struct data_ref ref = make_part_ref(job, &order->parts[i]);
@@ -129,7 +129,7 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
         [BACKUP_TASK_CAPTURE] = saving_capture,
         [BACKUP_TASK_UPLOAD] = saving_upload,
         [BACKUP_TASK_FETCH] = restoring_fetch,
-        [BACKUP_TASK_REPLACE] = restoring_replace,
+        [BACKUP_TASK_REPLACE] = replace_parts,
         [BACKUP_TASK_SECRETS] = restoring_read_secrets,
         [BACKUP_TASK_VERIFY] = repository_tasks_verify,
         [BACKUP_TASK_REKEY] = repository_tasks_rekey};
