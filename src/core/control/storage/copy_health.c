@@ -12,22 +12,23 @@
 
 /* ---- this host's row ---- */
 
-static struct task *get_probe(struct volume_ctx *w, const struct ulid *set)
+/* A new generation may change the role of this host, and so what it has to find. */
+static struct task *get_probe(struct volume_ctx *w, const struct volume *first)
 {
-    return tasks_get(w->tasks, w->turn, TASK_PROBE, set, set);
+    return tasks_get(w->tasks, w->turn, TASK_PROBE, &first->pool.set, &first->pool.generation);
 }
 
 bool copy_health_has_probed(struct volume_ctx *w, const struct volume *first)
 {
-    return !first->pool.policy.count || get_probe(w, &first->pool.set)->run_count;
+    return !first->pool.policy.count || get_probe(w, first)->run_count;
 }
 
 /* A probe that could not run says nothing about the disk, so the row's fault stays. */
-static struct bytes probe_disk(struct volume_ctx *w, const struct ulid *set,
+static struct bytes probe_disk(struct volume_ctx *w, const struct volume *first,
                                const struct copy_row *row, bool is_home)
 {
-    struct task *task = get_probe(w, set);
-    struct pool_order order = {.task = POOL_TASK_PROBE, .set = *set};
+    struct task *task = get_probe(w, first);
+    struct pool_order order = {.task = POOL_TASK_PROBE, .set = first->pool.set};
     struct bytes last = row->fault;
     kith_time interval_us = is_home || last.len ? COPY_PROBE_INTERVAL : COPY_PROBE_STANDBY_INTERVAL;
 
@@ -90,7 +91,7 @@ void copy_health_report(struct volume_ctx *w, const struct volume *first,
         row.fault =
             wire_text_sanitize(&w->draft.mem, buf_bytes(&opening->error), COPY_ROW_FAULT_MAX);
     else if (first->pool.policy.count && has_data)
-        row.fault = probe_disk(w, &first->pool.set, &row, /* is_home= */ opening != NULL);
+        row.fault = probe_disk(w, first, &row, /* is_home= */ opening != NULL);
     else
         row.fault = (struct bytes){0};
     row.gap = opening ? find_gap(w, first, opening, row.gap) : (struct history_gap){0};

@@ -929,7 +929,8 @@ static void test_a_service_runs_without_copies_while_the_pool_fails(void **state
         assert_problem(s.w, 0, "no standby copies: no space left on device");
         assert_in_range(count_logged(&s, "end db"), 0, task == POOL_TASK_SWITCH ? 5 : 0);
         fail_everywhere(&s, 0);
-        world_pass(s.w, 2 * KITH_HOUR);
+        for (unsigned minutes = 0; minutes < 120 && *problem(s.w, 0); minutes++)
+            world_pass(s.w, KITH_MIN);
         assert_problem(s.w, 0, "");
         cluster_free(s.w);
     }
