@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_COPY_HANDOVER_H
 #define KITH_CONTROL_COPY_HANDOVER_H
 /*
- * The moves (volume_move.h) that the home of a copy set starts by itself. They lose no writes.
+ * The moves (volume_move.h) that the home of a copy set starts automatically. They lose no writes.
  *
  * - A host that shuts down moves its sets with automatic failover to their standbys. If that fails, it sends a final
  *   snapshot instead (copy_home.h).
