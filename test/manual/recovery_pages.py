@@ -65,14 +65,8 @@ def cluster_state_backup(page: Page, lab: ManualLab) -> None:
     page.do("scp d:kith.backup .")
     for name in "def":
         lab.host(name).power_off()
-    page.run("kith join-token create --founder")
-    page.do("scp founder.token kith.backup kith_*.deb a:")
-    page.terminal = lab.terminal("a")
-    page.run("systemctl enable")
-    page.inline("kith services", shows="web", retry_s=60)
-    page.until("kith join-token")
-    page.terminal = lab.me
-    page.until(None)
+    page.run("kith setup --restore")
+    page.await_output("kith services", "web")
     page.inline("kith status", retry_s=120)
 
 

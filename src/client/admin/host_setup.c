@@ -1,6 +1,7 @@
 #include "client/admin/host_setup.h"
 
 #include "client/admin/credentials.h"
+#include "client/admin/state_restore.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/ipaddr.h"
 #include "lib/os/file.h"
@@ -18,6 +19,7 @@
 #include <unistd.h>
 
 #define TOKEN_FILE "/etc/kith/token"
+#define DATA_DIR   "/var/lib/kith"
 #define LOG_FILE   "/var/log/kithd.log"
 #define SYSTEMD    "/run/systemd/system" /* sd_booted(3) */
 /* The package creates this user, so that services do not share `nobody` with other programs. */
@@ -239,6 +241,31 @@ static void wipe_secret(struct buf *secret)
     buf_deinit(secret);
 }
 
+static int restore_backup(const struct host_setup *s, const struct cluster_keys *keys, bool founder)
+{
+    struct buf bundle = {0};
+    int status = state_restore_read(&bundle, s->backup, keys);
+
+    if (status == KITH_DONE)
+        status = state_restore_install(DATA_DIR, buf_bytes(&bundle), founder);
+    wipe_secret(&bundle);
+    return status;
+}
+
+int host_setup_restore_remotely(bool founder)
+{
+    struct buf bundle = {0};
+
+    if (host_setup_is_done())
+        return kith_failed(HOST_SETUP_CONFIG " exists: this host is already set up");
+    int status = file_read_all(STDIN_FILENO, &bundle, INT32_MAX)
+                     ? kith_failed("cannot read the backup")
+                     : state_restore_install(DATA_DIR, buf_bytes(&bundle), founder);
+
+    wipe_secret(&bundle);
+    return status;
+}
+
 static void print_invitation(const struct host_setup *s, const struct cluster_keys *keys,
                              const char *addr)
 {
@@ -251,6 +278,8 @@ static void print_invitation(const struct host_setup *s, const struct cluster_ke
             "\n"
             "Run this as root on each additional host within a day (the token is a secret):\n\n"
             "  kith setup ");
+    if (s->backup)
+        buf_printf(s->out, "--restore %s ", s->backup);
     host_setup_print_token(s->out, buf_bytes(&encoded));
     buf_str(s->out, "\n\n");
     wipe_secret(&encoded);
@@ -335,6 +364,9 @@ int host_setup_create(const struct host_setup *s)
                  access(buf_cstr(&path), F_OK) == 0;
     int status = addr ? KITH_DONE : KITH_FAILED;
 
+    if (status == KITH_DONE && s->backup && !known)
+        status =
+            kith_failed("--restore needs the cluster's keys: copy them to %s", buf_cstr(&path));
     if (status == KITH_DONE && host_setup_is_done() && !known) {
         status = resume_member(s, buf_cstr(&path));
         buf_deinit(&path);
@@ -344,6 +376,8 @@ int host_setup_create(const struct host_setup *s)
         status = known ? operator_dir_read_cluster(s->conn, &keys)
                        : credentials_create_cluster(&keys, s->conn,
                                                     (struct key_options){.name = s->name});
+    if (status == KITH_DONE && s->backup)
+        status = restore_backup(s, &keys, /* founder= */ true);
     if (status == KITH_DONE && !host_setup_is_done())
         status = bootstrap_cluster(s, &keys, addr);
     else if (status == KITH_DONE && !daemon_responds(s))
@@ -378,10 +412,15 @@ int host_setup_join(const struct host_setup *s, const char *word)
     if (status == KITH_DONE && grant.kind != PRINCIPAL_KIND_NODE)
         status =
             kith_failed("this token is for a user, not for a host: use it with `kith key new`");
+    if (status == KITH_DONE && s->backup && !key32_is_zero(&token.ring_secret))
+        status = kith_failed("a founder's token would start an empty cluster: omit it");
     if (status == KITH_DONE && !addr && token.seeds_n > 0)
         addr = own_addr_towards(s->conn->mem, token.seeds[0]);
     if (status == KITH_DONE && !addr && !(addr = choose_address(s)))
         status = KITH_FAILED;
+    if (status == KITH_DONE && s->backup)
+        status = restore_backup(s, &(struct cluster_keys){.cluster = grant.cluster},
+                                /* founder= */ false);
     if (status == KITH_DONE)
         status = write_token(s, buf_bytes(&encoded));
     if (status == KITH_DONE)

@@ -17,6 +17,7 @@ struct host_setup {
     struct connection *conn; /* to the local daemon */
     const char *bind;        /* the host's address; detected if NULL */
     const char *name;        /* the host's name; its hostname if NULL */
+    const char *backup;      /* the file of --restore, or NULL */
     struct buf *out;         /* receives the result, for stdout */
 };
 
@@ -33,6 +34,9 @@ int host_setup_join(const struct host_setup *s, const char *word);
  * NULL except on the first host, where it serves for the first start only. */
 int host_setup_join_remotely(const struct host_setup *s, const char *token,
                              const char *founder_token);
+
+/* Precedes that step with --restore. Reads a bundle of state_restore.h from stdin. */
+int host_setup_restore_remotely(bool founder);
 
 /* Convert a join token to and from a single command-line word. Reading also accepts the path of a token file, and
  * returns false if `word` is neither. */

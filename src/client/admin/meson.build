@@ -1,5 +1,5 @@
 # Layer 9: the procedures of `kith` that take several requests or steps.
-kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis_dep, jansson]
+kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis_dep, kith_runtime_dep, jansson]
 kith_admin = static_library(
     'kith_admin',
     files(
@@ -19,6 +19,7 @@ kith_admin = static_library(
         'recovery.c',
         'shutdown.c',
         'stack_clone.c',
+        'state_restore.c',
         'volume_changes.c',
     ),
     include_directories: kith_inc,

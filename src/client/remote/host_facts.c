@@ -111,6 +111,7 @@ struct host_state host_facts_parse_state(struct bytes text, struct arena *mem)
     struct host_state s = {.version = removed ? "" : get_fact(text, "version", mem),
                            .build = strcmp(status, "installed") ? "" : get_fact(text, "build", mem),
                            .is_configured = *get_fact(text, "configured", mem) != '\0',
+                           .was_restored = *get_fact(text, "restored", mem) != '\0',
                            .has_identity = *get_fact(text, "identity", mem) != '\0'};
     struct bytes address;
     size_t count = 1;

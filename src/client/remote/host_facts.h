@@ -28,7 +28,7 @@ struct host_service {
 struct host_state {
     /* of the package; the build is empty unless it is fully installed */
     const char *version, *build;
-    bool is_configured, has_identity;
+    bool is_configured, has_identity, was_restored;
     const char *cluster;    /* the id from the daemon, else from the join token */
     const char **addresses; /* ADDRESS/BITS */
     uint32_t addresses_n;

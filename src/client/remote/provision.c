@@ -313,9 +313,39 @@ static void send_token(struct provision *p, const struct provision_host *h, bool
     buf_deinit(&text);
 }
 
+static bool send_backup(struct provision *p, struct provision_host *h, bool founder)
+{
+    struct buf messages = {0};
+
+    steps_start(p, h, founder ? "kith remote restore" : "kith remote reclaim", -1);
+    ssh_send(&h->session, buf_bytes(&p->backup));
+    bool ok = ssh_finish(&h->session, /* output= */ NULL, &messages) == 0;
+
+    if (ok)
+        steps_progress(p, "%s: %s", h->name, buf_cstr(&messages));
+    else
+        steps_fail(p, "%s: cannot restore:\n%s", h->name, buf_cstr(&messages));
+    buf_deinit(&messages);
+    return ok;
+}
+
+/* If a former host came back, commands would reach either cluster. */
+static void clear_context(struct provision *p)
+{
+    p->context->hosts_n = p->context->first = 0;
+    FOR_HOSTS (h, p)
+        h->in_context = false;
+}
+
 /* The input of `kith remote join` is the address, the token and, for a founder, the founder's token. NUL ends each. */
 static bool join_selected(struct provision *p, bool founder)
 {
+    FOR_HOSTS (h, p) {
+        if (h->is_selected && p->backup.len && !send_backup(p, h, founder))
+            return false;
+    }
+    if (founder && p->backup.len)
+        clear_context(p);
     FOR_HOSTS (h, p) {
         if (!h->is_selected)
             continue;
@@ -389,6 +419,9 @@ void provision_deinit(struct provision *p)
         unlink(arena_printf(&p->mem, "%s/kith.deb", p->scratch));
         rmdir(p->scratch);
     }
+    if (p->backup.len)
+        explicit_bzero(p->backup.data, p->backup.len);
+    buf_deinit(&p->backup);
     buf_deinit(&p->errors);
     arena_deinit(&p->mem);
 }

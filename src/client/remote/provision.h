@@ -7,7 +7,7 @@
  *  2. New hosts install the package, all at once.
  *  3. Members are started or upgraded, one at a time.
  *  4. The ports between all hosts are checked.
- *  5. New hosts join. In a new cluster the first one starts alone.
+ *  5. New hosts join. In a new cluster the first one starts alone. With --restore, each gets the backup first.
  *
  * Each step depends only on what the hosts report, so a run that failed can be repeated. The hosts of the context take
  * part in the checks, but only those that the user named are changed.
@@ -54,6 +54,7 @@ struct provision {
     struct kith_context *context; /* hosts are added to it, and saved */
     const char *cluster;          /* the id in the context's keys; NULL: it has none */
     bool has_keys;
+    struct buf backup; /* a bundle of client/admin/state_restore.h, or empty; owned */
     struct debs packages;
     const char *bind;            /* ranges of bind_choice.h, or NULL */
     bool force;                  /* a failed check is only a warning */

@@ -133,7 +133,7 @@ static void check_membership(struct provision *p, const struct provision_host *h
 {
     const struct host_state *s = &h->state;
 
-    if (!steps_is_member(h) && s->has_identity)
+    if (!steps_is_member(h) && s->has_identity && !p->backup.len)
         steps_fail(
             p,
             "%s has the data of an earlier member in /var/lib/kith. Start its daemon, or move that directory away",
@@ -150,6 +150,27 @@ static void check_membership(struct provision *p, const struct provision_host *h
             "%s belongs to another cluster, %s, than context %s. To use that cluster: kith context create NAME %s. "
             "To move the host, drain it and run there: apt purge kith",
             h->name, s->cluster, p->context->name, h->ssh.address);
+}
+
+/* Members are accepted only if the command continues a restore. The hosts of a rehearsal must not join the original. */
+static void check_restore(struct provision *p)
+{
+    bool continues = false;
+
+    FOR_HOSTS (h, p)
+        continues |= h->is_named && steps_is_member(h) && h->state.was_restored;
+    if (continues) {
+        steps_progress(p, "the cluster state is already restored, and stays as it is");
+        return;
+    }
+    FOR_HOSTS (h, p) {
+        if (steps_is_member(h))
+            steps_fail(
+                p,
+                "%s is still set up. To replace its state, stop kithd and remove /etc/kith/kithd.yaml there. "
+                "To continue a restore, name its first host too. For a rehearsal, copy cluster.keys to another context",
+                h->name);
+    }
 }
 
 static void check_cluster(struct provision *p)
@@ -172,9 +193,11 @@ static void check_cluster(struct provision *p)
                     o->name, h->name, h->system.hostname);
         }
     }
+    if (p->backup.len)
+        check_restore(p);
     if (p->errors.len || !has_new)
         return;
-    if (!has_member && p->context->hosts_n)
+    if (!has_member && p->context->hosts_n && !p->backup.len)
         steps_fail(
             p,
             "no member of context %s is reachable by ssh. Name one too, or create another cluster with --context NAME",

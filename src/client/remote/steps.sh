@@ -34,6 +34,7 @@ state() {
     dpkg-query -W -f 'status=${db:Status-Status}\nversion=${Version}\nbuild=${Kith-Build}\n' kith 2>/dev/null
     [ ! -e /etc/kith/kithd.yaml ] || echo configured=yes
     [ ! -e /var/lib/kith/identity ] || echo identity=yes
+    [ ! -e /var/lib/kith/restored ] || echo restored=yes
     sed -n '1s/^The join token of cluster \([0-9A-Z]*\)\..*/token_cluster=\1/p' /etc/kith/token 2>/dev/null
     kith remote addresses 2>/dev/null
     query info

@@ -211,7 +211,7 @@ const struct flag args_flags[FLAG_COUNT] = {
                       "only this service, which is in no stack, gets the image"},
     [FLAG_UNTAG] = {"untag", 0, FLAG_SWITCH, NULL, "remove the pushed tag instead"},
     [FLAG_RESTORE] = {"restore", 0, FLAG_SWITCH, NULL,
-                      "restore the newest backups before anything starts"},
+                      "restore the newest backups first; for setup: the cluster state, from FILE"},
     [FLAG_CLONE_FROM] = {"clone-from", 0, FLAG_TEXT, "STACK",
                          "start the volumes as copies of those of this stack"},
     [FLAG_KEEP] = {"keep", 0, FLAG_LIST, "SERVICE", "leave this service as it is; may be repeated"},
@@ -427,8 +427,7 @@ static int parse_value(struct args *a, enum flag_id id, const char *value, struc
 {
     a->given[id] = true;
     switch (args_flags[id].type) {
-    case FLAG_SWITCH:
-        return 0;
+    case FLAG_SWITCH: /* see value_name() */
     case FLAG_TEXT:
         a->text[id] = value;
         return *value ? 0 : report_bad_value(id, "''", "a value", why);
@@ -481,17 +480,26 @@ static bool is_meant_for_program(const struct args *a, int id)
     return runs_program(a) && a->words_n > 2 && id >= FLAG_GLOBAL_COUNT && id != FLAG_STACK;
 }
 
+/* Returns NULL for a switch. --restore is one, except in `kith setup`. */
+static const char *value_name(const struct args *a, int id)
+{
+    if (id == FLAG_RESTORE && a->words_n && strcmp(a->words[0], "setup") == 0)
+        return "FILE";
+    return args_flags[id].type == FLAG_SWITCH ? NULL : args_flags[id].value;
+}
+
 /* Parses the flag at argv[*at] and its value, which may be the next argument. */
 static int parse_flag(struct args *a, int id, const char *attached, int argc, char **argv, int *at,
                       struct buf *why)
 {
     const struct flag *f = &args_flags[id];
+    const char *value = value_name(a, id);
 
     if (is_meant_for_program(a, id)) {
         buf_printf(why, "a flag follows the program: write -- before '%s'", a->words[2]);
         return ARGS_BAD;
     }
-    if (f->type == FLAG_SWITCH) {
+    if (!value) {
         if (attached) {
             buf_printf(why, "--%s takes no value", f->name);
             return ARGS_BAD;
@@ -511,12 +519,12 @@ static int parse_flag(struct args *a, int id, const char *attached, int argc, ch
         return 0;
     }
     if (!attached && *at + 1 == argc) {
-        buf_printf(why, "--%s needs %s", f->name, f->value);
+        buf_printf(why, "--%s needs %s", f->name, value);
         return ARGS_BAD;
     }
     if (!attached && is_flag(argv[*at + 1])) {
         buf_printf(why, "--%s needs %s, but the flag %s follows it; for that value, write --%s=%s",
-                   f->name, f->value, argv[*at + 1], f->name, argv[*at + 1]);
+                   f->name, value, argv[*at + 1], f->name, argv[*at + 1]);
         return ARGS_BAD;
     }
     return parse_value(a, (enum flag_id)id, attached ? attached : argv[++*at], why);

@@ -460,7 +460,7 @@ static const struct verb verbs[] = {
      "the timeout. -o json prints one object on each line.\n",
      "kith subscribe 'deploy.#'", kith_subscribe},
     {"backup", "FILE", 1, 1, 0, "save the cluster state to a file",
-     "The daemon writes the file on its own host, and keeps running. `kithd --restore FILE` restores it.\n"
+     "The daemon writes the file on its own host, and keeps running. `kith setup --restore` reads it.\n"
      "The file has no volumes or data directories: see `kith backups`.\n",
      "kith backup /var/backups/kith.state", kith_backup},
     {"join", "ADDR", 1, 1, 0, "contact another host as a seed", "ADDR is HOST[:PORT].\n",
@@ -483,16 +483,19 @@ static const struct verb verbs[] = {
      "its keys can admit anyone to the cluster.\n",
      "kith cluster init --name ada", kith_cluster_init},
     {"setup", "[USER@HOST... | TOKEN]", 0, CONTEXTS_HOSTS_MAX,
-     F(BIND) | F(NAME) | F(PACKAGE) | F(FORCE), "install Kith on hosts over ssh, and join them",
+     F(BIND) | F(NAME) | F(PACKAGE) | F(FORCE) | F(RESTORE),
+     "install Kith on hosts over ssh, and join them",
      "With USER@HOST it installs the package on Debian hosts, checks their clocks and ports, and joins\n"
      "them to the cluster of the current context, or to a new one. The user is root, or may run sudo\n"
      "without a password. Repeat it to add hosts, or to upgrade them one at a time. --timeout is how long\n"
      "each may take to become healthy (default: 60s).\n"
      "Without USER@HOST, run it as root on a host with Kith installed. Without a token it creates a\n"
      "cluster, and prints the command for further hosts. It writes /etc/kith/kithd.yaml, unless that\n"
-     "exists.\n",
+     "exists.\n"
+     "--restore FILE starts a lost cluster again from a `kith backup` file and its cluster.keys. Hosts\n"
+     "take over the data of former hosts that they find in /var/lib/kith.\n",
      "kith setup root@web1 root@web2 root@web3", kith_setup},
-    {"remote", "dial|join|ports|addresses", 1, 1, 0,
+    {"remote", "dial|join|restore|reclaim|ports|addresses", 1, 1, 0,
      "run a step that another machine's kith requests over ssh", NULL, NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0, "print a shell completion script", NULL,
      "kith completion bash > /etc/bash_completion.d/kith", kith_completion},

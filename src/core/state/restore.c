@@ -8,6 +8,15 @@
 
 #include <string.h>
 
+#define OWNER_KEY       "restored" /* in table cluster */
+#define ULID_TIME_BYTES 6
+
+/* The row's value: an id as a MessagePack binary. */
+struct owner_value {
+    uint8_t header[2];
+    struct ulid id;
+};
+
 struct restore {
     const struct members *members;
     struct arena mem;
@@ -64,6 +73,25 @@ void restore_start(struct restore *r, struct turn *t, const struct event_start *
     r->next_check_us = t->now_us;
 }
 
+int restore_put_owner(struct state *state, const struct ulid *unique)
+{
+    struct owner_value value = {{0xc4, sizeof(*unique)}, *unique};
+
+    memset(value.id.b, 0, ULID_TIME_BYTES);
+    return state_put(state, TABLE_ID_CLUSTER, bytes_str(OWNER_KEY), bytes_of(&value, sizeof(value)),
+                     /* major= */ 0, /* expires_ms= */ 0);
+}
+
+struct ulid restore_get_owner(const struct state *state, const struct ulid *cluster)
+{
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(OWNER_KEY));
+    struct owner_value value = {.id = *cluster};
+
+    if (row && row->value.len == sizeof(value))
+        memcpy(&value, row->value.data, sizeof(value));
+    return value.id;
+}
+
 struct tally {
     size_t restored, up_to_date, skipped;
 };
@@ -93,6 +121,10 @@ static void restore_all(struct restore *r, struct turn *t, bool authoritative)
 
     for (size_t i = 0; i < r->records_n; i++)
         restore_record(t, r->records[i], authoritative, &tally);
+    if (authoritative && restore_put_owner(t->state, &t->post->boot) != 0)
+        effect_log(t->out, LOG_ERROR_,
+                   "cannot mark the cluster as restored, so it writes to the original's backup "
+                   "repositories: is this host's clock right?");
     state_put_local(t->state, bytes_str(RESTORE_LOCAL), bytes_of(&r->digest, sizeof(r->digest)));
     effect_log(t->out, LOG_INFO_,
                "%s: %zu rows of the backup were restored, %zu were already up to date, %zu that "

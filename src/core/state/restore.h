@@ -40,4 +40,12 @@ void restore_start(struct restore *r, struct turn *t, const struct event_start *
 void restore_on_timer(struct restore *r, struct turn *t, bool compared);
 kith_time restore_deadline(const struct restore *r); /* KITH_NEVER: there is nothing to restore */
 
+/*
+ * A restored cluster keeps its id, but the original may still run, as in a rehearsal. So it owns backup repositories
+ * under an id of its own, whose timestamp is zero. restore_put_owner() makes that id from a new ULID, and returns the
+ * result of state_put(). restore_get_owner() returns `cluster` if the state was never restored.
+ */
+int restore_put_owner(struct state *state, const struct ulid *unique);
+struct ulid restore_get_owner(const struct state *state, const struct ulid *cluster);
+
 #endif

@@ -48,6 +48,8 @@ struct ring_keys {
     /* `issuer` and `secret` are the original keys, and never change. After a rotation, this is the public key that
      * hosts present; before that it is zero. */
     struct key32 latest;
+    struct key32 latest_issuer; /* public; zero before the first rotation */
+    uint32_t rotations;
 };
 
 struct turn {

@@ -34,12 +34,13 @@ struct ulid identity_new_id(int64_t wall_ms)
     return id;
 }
 
-static int create_identity(struct identity *ret, const char *dir, const char *path, int64_t wall_ms,
-                           struct buf *why)
+int identity_create(struct identity *ret, const char *dir, struct ulid id, int64_t wall_ms,
+                    struct buf *why)
 {
-    struct buf text = {0};
+    struct buf path = {0}, text = {0};
 
-    *ret = (struct identity){.id = identity_new_id(wall_ms), .created_ms = wall_ms};
+    buf_printf(&path, "%s/" IDENTITY_FILE, dir);
+    *ret = (struct identity){.id = id, .created_ms = wall_ms};
     identity_random(&ret->seed, sizeof(ret->seed));
     buf_str(
         &text,
@@ -48,16 +49,16 @@ static int create_identity(struct identity *ret, const char *dir, const char *pa
     int r = file_make_directory(dir, 0700);
 
     if (!r)
-        r = file_create(path, buf_bytes(&text), 0600);
+        r = file_create(buf_cstr(&path), buf_bytes(&text), 0600);
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    if (!r)
-        return 0;
-    buf_printf(
-        why,
-        "cannot write %s: %s; choose another data directory with --data, or make this one writable",
-        path, r < 0 ? strerror(-r) : "another kithd has just created it");
-    return IDENTITY_UNWRITABLE;
+    if (r)
+        buf_printf(
+            why,
+            "cannot write %s: %s; choose another data directory with --data, or make this one writable",
+            buf_cstr(&path), r < 0 ? strerror(-r) : "another kithd has just created it");
+    buf_deinit(&path);
+    return r ? IDENTITY_UNWRITABLE : 0;
 }
 
 static int parse_identity(struct identity *ret, struct bytes text, const char *path,
@@ -86,7 +87,7 @@ int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct
     int r = file_read(&text, buf_cstr(&path), KEYFILE_MAX_BYTES);
 
     if (r == FILE_ABSENT) {
-        problem = create_identity(ret, dir, buf_cstr(&path), wall_ms, why);
+        problem = identity_create(ret, dir, identity_new_id(wall_ms), wall_ms, why);
     } else if (r < 0) {
         buf_printf(why, "cannot read %s: %s", buf_cstr(&path), strerror(-r));
         problem = IDENTITY_UNREADABLE;

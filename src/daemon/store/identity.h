@@ -20,6 +20,10 @@ enum identity_problem {
  * reason and advice appended to *why. `*ret` holds no pointers: the node's name comes from the configuration. */
 int identity_open(struct identity *ret, const char *dir, int64_t wall_ms, struct buf *why);
 
+/* The same for a file that does not exist yet. It gets this id, and new keys. */
+int identity_create(struct identity *ret, const char *dir, struct ulid id, int64_t wall_ms,
+                    struct buf *why);
+
 /* Fills `out` with random bytes from the kernel, for keys and ids. */
 void identity_random(void *out, size_t len);
 

@@ -66,7 +66,8 @@ static bool continues_newest(struct backup_job *job, const struct restic_snapsho
     return !newest || is_same_data(&job->order, newest);
 }
 
-/* Version 0.3.0 wrote no labels. The ids of volumes and directories are unique to a cluster. */
+/* Version 0.3.0 wrote no labels. The ids of volumes and directories are unique to a cluster, except that a restored
+ * one (core/state/restore.h) shares them with its original. */
 static bool is_own_or_unused(struct backup_job *job, const struct restic_snapshots *all)
 {
     const struct restic_snapshot *newest =
@@ -75,6 +76,8 @@ static bool is_own_or_unused(struct backup_job *job, const struct restic_snapsho
 
     for (size_t i = 0; i < all->count; i++)
         has_data |= all->items[i].parts_n > 0;
+    if (ulid_ms(&job->order.cluster) == 0)
+        return !has_data;
     return !has_data || job->order.has_written || (newest && is_same_data(&job->order, newest));
 }
 

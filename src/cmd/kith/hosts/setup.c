@@ -2,6 +2,7 @@
 
 #include "client/admin/credentials.h"
 #include "client/admin/host_setup.h"
+#include "client/admin/state_restore.h"
 #include "client/libkith/address.h"
 #include "client/remote/bind_choice.h"
 #include "client/remote/port_check.h"
@@ -141,6 +142,15 @@ static int run_provisioning(struct setup *s)
                          : KITH_FAILED;
 }
 
+static int read_backup(struct setup *s, const char *path)
+{
+    if (!s->provision.has_keys)
+        return kith_failed("--restore needs the cluster's keys: copy " OPERATOR_DIR_CLUSTER_FILE
+                           " to %s",
+                           s->k->context.directory);
+    return state_restore_read(&s->provision.backup, path, &s->keys);
+}
+
 static int setup_hosts(struct kith *k)
 {
     struct setup s = {.k = k};
@@ -160,6 +170,8 @@ static int setup_hosts(struct kith *k)
             k, "--bind takes addresses or CIDR ranges, separated by commas, such as 10.0.0.0/24");
     int status = load_context(&s);
 
+    if (status == KITH_DONE && k->args.text[FLAG_RESTORE])
+        status = read_backup(&s, k->args.text[FLAG_RESTORE]);
     if (status == KITH_DONE)
         status = run_provisioning(&s);
     provision_deinit(&s.provision);
@@ -182,8 +194,11 @@ int kith_setup(struct kith *k)
     struct host_setup s = {.conn = &k->conn,
                            .bind = k->args.text[FLAG_BIND],
                            .name = k->args.text[FLAG_NAME],
+                           .backup = k->args.text[FLAG_RESTORE],
                            .out = &k->out};
 
+    if (args_has(&k->args, FLAG_RESTORE) && !s.backup)
+        return kith_usage(k, "write --restore FILE after `setup`");
     if (has_host_arguments(k))
         return setup_hosts(k);
     if (args_has(&k->args, FLAG_PACKAGE) || args_has(&k->args, FLAG_FORCE) ||
@@ -192,6 +207,10 @@ int kith_setup(struct kith *k)
     if (geteuid() != 0)
         return kith_failed(
             "this command writes to /etc and starts the daemon: run it as root, or with sudo");
+    if (s.backup && host_setup_is_done())
+        return kith_failed(
+            "this host is set up. To replace its state, stop its daemon and remove " HOST_SETUP_CONFIG
+            " first");
     if (word && host_setup_is_done())
         return kith_failed(
             "%s already exists: this host is set up. To join another cluster, stop its daemon "
@@ -261,6 +280,8 @@ int kith_remote(struct kith *k)
         return run_dial_step(k);
     if (strcmp(step, "join") == 0)
         return run_join_step(k);
+    if (strcmp(step, "restore") == 0 || strcmp(step, "reclaim") == 0)
+        return host_setup_restore_remotely(/* founder= */ strcmp(step, "restore") == 0);
     if (strcmp(step, "ports") == 0)
         return run_ports_step();
     if (strcmp(step, "addresses") != 0)

@@ -46,13 +46,24 @@ static bool read_box(struct keyring_box *ret, const struct row *row)
     return true;
 }
 
-bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret)
+static bool walk_boxes(const struct state *s, enum keyring_holder holder, struct row *row,
+                       struct keyring_box *ret)
 {
     while (state_walk(s, TABLE_ID_SEALING_KEY, row)) {
-        if (read_box(ret, row) && ret->id.holder == KEYRING_HOST)
+        if (read_box(ret, row) && ret->id.holder == holder)
             return true;
     }
     return false;
+}
+
+bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret)
+{
+    return walk_boxes(s, KEYRING_HOST, row, ret);
+}
+
+bool keyring_walk_issuers(const struct state *s, struct row *row, struct keyring_box *ret)
+{
+    return walk_boxes(s, KEYRING_ISSUER, row, ret);
 }
 
 bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host)

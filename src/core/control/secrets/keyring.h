@@ -6,13 +6,16 @@
  * and, once it is retired, one for a later key. So a holder of the later key can open everything that was sealed
  * earlier. No key is kept in memory: each is opened on demand, which takes about 0.1 ms.
  *
+ * One more box is for the cluster's issuer key, which only the operator has. It opens the secrets in a backup after all
+ * hosts are lost. In place of a generation it has the number of that issuer's rotation (core/pki/rotation.h).
+ *
  * sealing.h decides which host writes which box.
  */
 #include "core/pki/sealed.h"
 #include "core/state/state.h"
 #include "core/wire/gen/secret.h"
 
-enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k' };
+enum keyring_holder { KEYRING_HOST = 'h', KEYRING_LATER_KEY = 'k', KEYRING_ISSUER = 'i' };
 
 /* The row key of a sealed box, which contains the sealing key `key` encrypted for `recipient`. */
 struct keyring_box_id {
@@ -38,6 +41,8 @@ bool keyring_is_before(const struct sealing_key *a, const struct sealing_key *b)
 struct bytes keyring_row_key(const struct keyring_box_id *id);
 /* Iterates over the boxes for hosts. As with state_walk(), zero *row first. */
 bool keyring_walk(const struct state *s, struct row *row, struct keyring_box *ret);
+/* The same for the boxes for issuers. */
+bool keyring_walk_issuers(const struct state *s, struct row *row, struct keyring_box *ret);
 bool keyring_is_held(const struct state *s, const struct key32 *key, const struct key32 *host);
 
 /* Recovers a sealing key's private key, from this host's own box or through a chain of later keys. Returns false if

@@ -13,7 +13,8 @@ struct sealing_pass {
     struct sealing_key latest; /* the newest key that this host holds; zero if none */
     struct curve_pair pair;    /* key pair of `latest` */
     uint64_t generation;       /* the highest generation that any host holds */
-    bool needs_rotation;       /* a revoked or forgotten host holds `latest` */
+    bool needs_rotation;       /* a removed host or an earlier issuer holds `latest` */
+    bool issuer_holds;         /* an issuer has a box of `latest` */
     uint32_t rank;             /* live holders with a lower id */
     uint32_t pending, budget_used;
 };
@@ -44,7 +45,7 @@ void sealing_on_row(struct sealing *s, struct context *c, const struct turn *t,
     if (row->table == TABLE_ID_SECRET || row->table == TABLE_ID_SEALING_KEY)
         c->dirty = true; /* an instance may be waiting for this secret */
     else if (row->table != TABLE_ID_ADMISSION && row->table != TABLE_ID_MEMBER &&
-             row->table != TABLE_ID_VERDICT)
+             row->table != TABLE_ID_VERDICT && row->table != TABLE_ID_ROTATED)
         return;
     if (!has_secrets(t->state))
         return;
@@ -116,6 +117,12 @@ static void find_holders(struct sealing_pass *p)
         p->rank += status == HOLDER_MEMBER && m->state == MEMBER_STATE_ALIVE &&
                    ulid_compare(&m->id, &p->c->self) < 0;
     }
+    for (struct row row = {0}; p->t->ring && keyring_walk_issuers(p->t->state, &row, &b);) {
+        if (!keys_equal(&b.id.key, &p->latest.public_key))
+            continue;
+        p->issuer_holds = true;
+        p->needs_rotation = p->needs_rotation || b.key.generation < p->t->ring->rotations;
+    }
 }
 
 static struct sealing_pass begin_pass(const struct context *c, struct turn *t)
@@ -143,7 +150,7 @@ static int put_box(const struct sealing_pass *p, enum keyring_holder holder,
 {
     struct keyring_box_id id = {(uint8_t)holder, key->public_key, *to};
     int64_t expires_ms =
-        holder == KEYRING_HOST ? 0 : (p->t->wall_us + SEALING_RETIRED_TTL) / KITH_MS;
+        holder != KEYRING_LATER_KEY ? 0 : (p->t->wall_us + SEALING_RETIRED_TTL) / KITH_MS;
     uint8_t box[SEALED_KEY_BYTES];
     struct buf value = {0};
 
@@ -176,7 +183,7 @@ static int make_key(struct sealing_pass *p)
     if (r == 0) {
         p->latest = (struct sealing_key){++p->generation, pair.public_key};
         p->pair = pair;
-        p->needs_rotation = false;
+        p->needs_rotation = p->issuer_holds = false;
     }
     keys_wipe(&secret, sizeof(secret));
     keys_wipe(&pair, sizeof(pair));
@@ -205,11 +212,39 @@ static void retire_own_boxes(const struct sealing_pass *p)
     keys_wipe(&old, sizeof(old));
 }
 
+static void seal_to_issuer(struct sealing_pass *p)
+{
+    const struct ring_keys *ring = p->t->ring;
+    struct key32 issuer;
+
+    /* The conversion fails in a cluster without keys. */
+    if (ring && !p->issuer_holds &&
+        keys_curve_public(&issuer, ring->rotations ? &ring->latest_issuer : &ring->issuer) == 0 &&
+        try_spend_budget(p))
+        p->pending += put_box(p, KEYRING_ISSUER, &p->pair, ring->rotations, &issuer) != 0;
+}
+
+/* The issuer opens retired keys through the latest one. */
+static void delete_retired_issuer_boxes(struct sealing_pass *p)
+{
+    struct keyring_box b;
+    struct curve_pair old;
+
+    for (struct row row = {0}; p->issuer_holds && keyring_walk_issuers(p->t->state, &row, &b);) {
+        if (keyring_open_retired(&old, p->t->state, &p->c->host_key_pair, &b.id.key) &&
+            try_spend_budget(p))
+            p->pending += state_delete(p->t->state, TABLE_ID_SEALING_KEY, keyring_row_key(&b.id),
+                                       /* major= */ 0) != 0;
+    }
+    keys_wipe(&old, sizeof(old));
+}
+
 static void distribute_key(struct sealing_pass *p)
 {
     const struct member *m;
     struct key32 host;
 
+    seal_to_issuer(p);
     for (struct row row = {0}; state_walk(p->t->state, TABLE_ID_ADMISSION, &row);) {
         memcpy(host.b, row.key.data, sizeof(host.b));
         if (!keyring_is_held(p->t->state, &p->latest.public_key, &host) &&
@@ -284,6 +319,7 @@ static void run_pass(struct sealing_pass *p, bool apply)
     }
     distribute_key(p);
     delete_revoked_boxes(p);
+    delete_retired_issuer_boxes(p);
     reseal_secrets(p);
 }
 

@@ -14,6 +14,7 @@
  * - If a forgotten or revoked host holds the key, a new key is created. A host that is dead or has left may return, and
  *   stays a holder.
  * - Every admitted host gets a box with the key. The boxes of removed hosts are deleted.
+ * - The latest issuer gets a box too. If an earlier issuer has one, a new key is created.
  * - Secrets that are sealed to earlier keys are resealed to the latest key.
  *
  * Each side of a partition may create a key; afterwards the later key wins, and the other is retired. Nothing is lost,

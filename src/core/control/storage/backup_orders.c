@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/spec_fields.h"
 #include "core/control/secrets/sealing.h"
+#include "core/state/restore.h"
 #include "lib/base/name_syntax.h"
 
 static const char *open_secret(struct bytes *ret, const struct context *c, const struct turn *t,
@@ -22,7 +23,7 @@ const char *backup_order_set_source(struct backup_order *order, const struct con
     const char *why = open_secret(&order->password, c, t, source->password, mem);
 
     order->repository = source->repository;
-    order->cluster = t->post->cluster;
+    order->cluster = restore_get_owner(t->state, &t->post->cluster);
     if (!why && bytes_equal_str(source->password, BACKUP_PASSWORD_SECRET) &&
         state_get(t->state, TABLE_ID_SECRET, bytes_str(BACKUP_NEXT_PASSWORD_SECRET)))
         why = open_secret(&order->next_password, c, t, bytes_str(BACKUP_NEXT_PASSWORD_SECRET), mem);

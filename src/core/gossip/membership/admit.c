@@ -97,6 +97,8 @@ void admit_set_ring(struct admit *a, const struct key32 *ring_public,
 const struct ring_keys *admit_ring_keys(struct admit *a)
 {
     a->ring.latest = a->hello.keyring->ring.public_key;
+    a->ring.latest_issuer = a->hello.keyring->issuer;
+    a->ring.rotations = a->hello.keyring->chain.n;
     return &a->ring;
 }
 

@@ -46,6 +46,13 @@ static bool has(const struct house *h, uint8_t service)
     return state_get(h->state, TABLE_ID_SERVICE, ulid_bytes(&id)) != NULL;
 }
 
+static bool owns_original_repositories(const struct house *h)
+{
+    struct ulid owner = restore_get_owner(h->state, &h->post.cluster);
+
+    return ulid_equal(&owner, &h->post.cluster);
+}
+
 static void set_up(struct house *h)
 {
     struct state *other = node_new(OTHER);
@@ -53,6 +60,7 @@ static void set_up(struct house *h)
     *h = (struct house){.state = node_new(SELF), .members = members_new()};
     h->journal = journal_new();
     h->post.cluster = id_of(200);
+    h->post.boot = (struct ulid){{1, [15] = 1}};
     h->turn = (struct turn){.state = h->state,
                             .journal = h->journal,
                             .post = &h->post,
@@ -129,6 +137,7 @@ static void deleted_and_collected_rows_are_not_restored(void **unused)
     restore_service(&h);
     assert_false(has(&h, GONE));
     assert_true(has(&h, KEPT));
+    assert_true(owns_original_repositories(&h));
     tear_down(&h);
 }
 
@@ -152,6 +161,7 @@ static void new_cluster_restores_everything(void **unused)
     tell_collected(&h, 0); /* it confirmed, and nothing went so far */
     restore_service(&h);
     assert_true(has(&h, GONE));
+    assert_false(owns_original_repositories(&h));
     tear_down(&h);
 }
 

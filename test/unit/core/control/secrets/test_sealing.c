@@ -163,6 +163,55 @@ static void test_plaintext_reaches_instances_but_no_row_or_response(void **state
     world_free(w);
 }
 
+/* Returns the only box for an issuer after a few passes. The world's own turns have no ring. */
+static struct keyring_box seal_for_issuer(struct world *w, const struct ring_keys *ring)
+{
+    struct keyring_box box, other;
+    struct row row = {0};
+
+    for (int pass = 0; pass < 3; pass++) {
+        struct turn t = world_begin(&w->nodes[0]);
+
+        t.ring = ring;
+        sealing_reconcile(&(struct sealing){.next_pass_us = t.now_us},
+                          &w->nodes[0].control->context, &t);
+        t.ring = NULL;
+        world_finish(&w->nodes[0], &t);
+    }
+    assert_true(keyring_walk_issuers(w->nodes[0].state, &row, &box));
+    assert_false(keyring_walk_issuers(w->nodes[0].state, &row, &other));
+    return box;
+}
+
+static void test_only_the_latest_issuer_opens_secrets(void **state)
+{
+    struct world *w = begin(1);
+    struct sign_pair issuers[2];
+    struct curve_pair pair, sealing_keys[2];
+    struct key32 key;
+
+    (void)state;
+    keys_make_sign_pair(&issuers[0], &(struct key32){{1}});
+    keys_make_sign_pair(&issuers[1], &(struct key32){{2}});
+    set(w, 0, "pw", "value");
+    for (uint32_t k = 0; k < 2; k++) {
+        struct ring_keys ring = {.issuer = issuers[0].public_key,
+                                 .latest_issuer = issuers[1].public_key,
+                                 .rotations = k};
+
+        keys_make_curve_pair(&pair, &issuers[k]);
+        assert_true(sealed_key_open(&key, seal_for_issuer(w, &ring).box, &pair));
+        keys_curve_pair_from_secret(&sealing_keys[k], &key);
+        assert_true(sealed_key_open(&key, row_of(w, 0, "pw").key, &sealing_keys[k]));
+    }
+    assert_false(sealed_key_open(&key, row_of(w, 0, "pw").key, &sealing_keys[0]));
+    /* A host that has missed the rotation does not undo it. */
+    struct ring_keys outdated = {.issuer = issuers[0].public_key};
+
+    assert_int_equal(seal_for_issuer(w, &outdated).key.generation, 1);
+    world_free(w);
+}
+
 static void test_invalid_requests_are_rejected(void **state)
 {
     struct world *w = begin(2);
@@ -377,6 +426,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_plaintext_reaches_instances_but_no_row_or_response),
+        cmocka_unit_test(test_only_the_latest_issuer_opens_secrets),
         cmocka_unit_test(test_invalid_requests_are_rejected),
         cmocka_unit_test(test_new_host_waits_until_the_secret_is_sealed_to_it),
         cmocka_unit_test(test_removed_host_cannot_open_current_secrets),

@@ -1,0 +1,121 @@
+#!/usr/bin/python3
+"""`kith setup --restore` on the hosts themselves. test/systemd/test_state_restore.py has ssh, stacks and volumes."""
+import contextlib
+import json
+import os
+import re
+import shutil
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+from cluster import Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
+from hosts import Namespaces  # noqa: E402
+from test_setup import Host  # noqa: E402
+
+SERVICE = """service: %s
+run: {exec: [/bin/sh, -c, 'printenv PASSWORD >> ${data}/starts; exec sleep 1000']}
+secrets: {PASSWORD: password}
+data: state
+min_up: 100ms
+"""
+DATA = "/var/lib/kith/data"
+
+
+class Lab:
+    def __init__(self, hosts, directory):
+        self.original, self.founder, self.heir = hosts
+        self.directory = directory
+        self.backup = directory + "/state"
+
+
+def shell(host, script):
+    done = host.run("sh", "-ec", script)
+    expect("%s: %s" % (script, done.stderr), done.returncode, 0)
+    return done.stdout
+
+
+def expect_refusal(host, reason, *words):
+    done = host.run("kith", *words)
+    expect_in("the error", reason, done.stderr)
+    expect("the status", done.returncode, 1)
+
+
+def await_starts(host, service, count):
+    wait("start %d of %s" % (count, service), lambda: shell(host, "cat %s/%s/0/starts" % (DATA, service)) == "s3cret\n" * count, 90)
+
+
+def await_backup(host, state):
+    wait("the backup to be " + state, lambda: json.loads(host.kith("backups", "db", "-o", "json"))[0]["state"] == state, 120)
+
+
+def the_original_is_backed_up(lab):
+    """A cluster with rotated keys, a secret, two data directories and a repository"""
+    host = lab.original
+    host.kith("setup")
+    host.kith("cluster", "rotate")
+    host.kith("backups", "init")
+    host.kith("secret", "set", "password", text="s3cret")
+    host.kith("apply", "--wait", "-", text=SERVICE % "db" + "backup: %s\n" % lab.directory)
+    host.kith("apply", "--wait", "-", text=SERVICE % "lost")
+    await_starts(host, "db", 1)
+    await_backup(host, "ok")
+    host.kith("backup", lab.backup)
+    shell(host, "cp -a /root/.config %s/db %s/copy/" % (DATA, lab.directory))
+
+
+def wrong_inputs_change_nothing(lab):
+    """A restore needs a backup, the keys of its cluster, and a host that is not set up"""
+    expect_refusal(lab.original, "is set up", "setup", "--restore", lab.backup)
+    expect_refusal(lab.founder, "needs the cluster's keys", "setup", "--restore", lab.backup)
+    lab.founder.kith("cluster", "init")
+    expect_refusal(lab.founder, "not a backup of cluster", "setup", "--restore", lab.backup)
+    expect_refusal(lab.founder, "not a Kith backup", "setup", "--restore", os.path.abspath(__file__))
+    expect("the files", shell(lab.founder, "find /etc/kith /var/lib/kith -mindepth 1"), "")
+
+
+def data_and_secrets_come_back(lab):
+    """The second host has one of the directories. Its service starts with the secret, and the other one does not start empty"""
+    shell(lab.founder, "cp -a %s/copy/.config /root/" % lab.directory)
+    shell(lab.heir, "mkdir -m 711 %s; cp -a %s/copy/db %s/" % (DATA, lab.directory, DATA))
+    invitation = lab.founder.kith("setup", "--restore", lab.backup)
+    lab.heir.kith(*re.search(r"^  kith (setup .*)$", invitation, re.M)[1].split())
+    await_starts(lab.heir, "db", 2)
+    wait("the missing data to be reported", lambda: re.search("not on this host|missing", lab.heir.run("kith", "why", "lost").stdout), 90)
+    for host in (lab.founder, lab.heir):
+        expect("the starts without data", host.run("cat", DATA + "/lost/0/starts").stdout, "")
+
+
+def the_repository_needs_adoption(lab):
+    """The restored cluster writes no backup until it takes the repository from the original"""
+    expect_refusal(lab.heir, "kith backups adopt", "backups", "run", "db")
+    lab.heir.kith("backups", "adopt", "db")
+    expect_refusal(lab.original, "kith backups adopt", "backups", "run", "db")
+
+
+def missing_data_are_restored(lab):
+    """Without any disk, the data come from the repository, whose password is in the restored state"""
+    host = lab.founder
+    lab.heir.kill_daemon()
+    host.kill_daemon()
+    shell(host, "rm /etc/kith/kithd.yaml")
+    host.kith("setup", "--restore", lab.backup)
+    expect("the previous states", len(shell(host, "ls /var/lib/kith/before-restore-*/registry.mdb").split()), 1)
+    host.kith("restore", "db/0", "--lost")
+    await_starts(host, "db", 3)
+
+
+def main():
+    if not shutil.which("restic"):
+        raise Skipped("no restic here")
+    with Namespaces(3, net="10.88.64") as spaces, tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+        os.mkdir(directory + "/copy")
+        hosts = [Host(spaces, number) for number in (1, 2, 3)]
+        for host in hosts:
+            stack.callback(host.end)
+        return story(*on(Lab(hosts, directory), the_original_is_backed_up, wrong_inputs_change_nothing, data_and_secrets_come_back,
+                         the_repository_needs_adoption, missing_data_are_restored))
+
+
+if __name__ == "__main__":
+    finish(main)

@@ -1,0 +1,74 @@
+#!/usr/bin/python3
+"""`kith setup --restore` over ssh brings a stack back on new hosts, which have the disks of the former ones.
+
+    test_state_restore.py PACKAGE"""
+import json
+import os
+import sys
+import tempfile
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
+import images  # noqa: E402
+from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
+from copy_lab import isolate_mounts  # noqa: E402
+from debian_hosts import DebianHosts, run  # noqa: E402
+
+SERVICES = {"plain": ("a", {}), "copied": ("b", {"data": {"copies": 1}})}
+PATIENCE_S = 120
+
+
+def setup(lab, *words):
+    return "setup", "--package", lab.package, *words
+
+
+def the_state_is_backed_up(lab):
+    """Each of two hosts has a volume. A restore refuses to add hosts to the running cluster"""
+    lab.kith(*setup(lab, "root@a", "root@b"))
+    services = {name: {"image": "oci:/srv/images:plain", "volumes": [name + ":/rows"], "environment": {"PASSWORD": "s3cret"},
+                       "restart": "always", "stop_signal": "SIGKILL", "x-kith": {**keys, "min_up": "100ms"}}
+                for name, (_, keys) in SERVICES.items()}
+    (lab.directory / "compose.yaml").write_text(json.dumps({"services": services, "volumes": {name: {} for name in SERVICES}}))
+    lab.kith("deploy", "-p", "shop", cwd=lab.directory)
+    for name, (host, _) in SERVICES.items():
+        wait("a move", lambda n=name, h=host: lab.kith("volume", "move", "shop_" + n, h, "--wait"), PATIENCE_S, 1)
+    lab.hosts[0].do("kith backup /root/state")
+    run("cp", lab.hosts[0].path("/root/state"), lab.directory)
+    for name in SERVICES:
+        wait("a write", lambda n=name: lab.kith("exec", "shop-" + n, "--", "sh", "-c", "echo row > /rows/table; echo done"), PATIENCE_S, 1)
+    expect_in("the refusal", "still set up", lab.try_kith(*setup(lab, "--restore", "state", "root@c"), cwd=lab.directory).stderr)
+
+
+def new_hosts_take_over_the_disks(lab):
+    """One new host has a whole data directory, and the other only the volumes"""
+    a, b, c, d = lab.hosts
+    b.do("sync -f /var/lib/kith/data/_pool")
+    a.power_off()
+    b.power_off()
+    run("cp", "-a", "%s/data/." % a.directory, c.directory / "data")
+    run("cp", "-a", b.directory / "data/data", d.directory / "data")
+    lab.kith(*setup(lab, "--restore", "state", "root@c"), cwd=lab.directory)
+    lab.kith(*setup(lab, "root@c", "root@d", "--restore", "state"), cwd=lab.directory)
+    for name in SERVICES:
+        found = wait(name, lambda n=name: lab.kith("exec", "shop-" + n, "--", "sh", "-c", "cat /rows/table; echo $PASSWORD"), PATIENCE_S, 1)
+        expect("the data and the environment", found.split(), ["row", "s3cret"])
+    expect("a former host in the context", "root@a" in lab.kith("context", "show"), False)
+    wait("a standby copy", lambda: any(v.get("copies") for v in json.loads(lab.kith("volumes", "-o", "json"))), PATIENCE_S, 1)
+
+
+def main():
+    isolate_mounts()
+    with tempfile.TemporaryDirectory() as layout:
+        os.chmod(layout, 0o755)
+        images.write_image(layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "9999"]})
+        with DebianHosts(os.path.abspath(sys.argv[1]), ["bookworm"] * 4, "10.89.64", {"/srv/images": layout}) as lab:
+            for host in lab.hosts:
+                host.add_loop_devices()
+            status = story(*on(lab, the_state_is_backed_up, new_hosts_take_over_the_disks))
+            for command in ("status", "volumes", "events") if status else ():
+                print(lab.try_kith(command).stdout)
+            return status
+
+
+if __name__ == "__main__":
+    finish(main)
