@@ -47,7 +47,8 @@ char *backup_job_source(struct backup_job *job, const struct backup_part *part)
                         job->data, ulid_text(&part->id).s);
 }
 
-char *backup_job_home(struct backup_job *job, const struct backup_part *part)
+/* Returns the data directory, or the volume's directory above its files. Either may be a link into the pool. */
+static char *backup_job_home(struct backup_job *job, const struct backup_part *part)
 {
     return part->directory.len
                ? procenv_data_dir(&job->mem, job->data, part->directory, job->order.slot)

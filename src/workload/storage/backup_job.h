@@ -44,8 +44,6 @@ bool backup_job_fail(struct backup_job *job, const char *format, ...)
 char *backup_job_path(struct backup_job *job, const char *name);
 /* Returns the directory that a part backs up, or NULL if its name is invalid. */
 char *backup_job_source(struct backup_job *job, const struct backup_part *part);
-/* Returns the data directory, or the volume's directory above its files. Either may be a link into the pool. */
-char *backup_job_home(struct backup_job *job, const struct backup_part *part);
 /* Returns the subvolume that has the part, or NULL if it is not in the pool. */
 const char *backup_job_subvolume(struct backup_job *job, const struct backup_part *part);
 
