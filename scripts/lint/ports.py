@@ -35,6 +35,7 @@ TABLES = [
         "{WIREGUARD} | UDP | WireGuard for [private networks](../concepts/networking.md) | all hosts | `kithd --network-port`. "
         "`--port-base` does not move it",
         "{RESOLVER} | TCP, UDP | DNS for containers on private networks | containers of the same host | fixed",
+        "{PRIVATE_API} | TCP | the [HTTP API for containers](http-api.md#from-a-container) | containers of the same host | fixed",
         "{INGRESS}, {INGRESS_TLS} | TCP | the [ingress](../guides/deploy/ingress.md). Open only while a service has an ingress name, "
         "and {INGRESS_TLS} once there is a certificate | your users, and the CA for [HTTPS](../guides/deploy/https.md) | `kith ingress"
         " set`, or `kithd --ingress`",

@@ -1,6 +1,7 @@
 #include "api/http/allowed_hosts.h"
 
 #include "api/http/tls.h"
+#include "core/network/network_names.h"
 #include "lib/base/buf.h"
 #include "lib/base/mem.h"
 
@@ -146,7 +147,8 @@ bool allowed_hosts_has(const struct allowed_hosts *a, const char *host)
 
     if (!parse_host_header(name, host))
         return false;
-    if (is_address(name) || is_in_domain(name, "localhost") || is_own_name(a, name))
+    if (is_address(name) || is_in_domain(name, "localhost") || is_own_name(a, name) ||
+        strcasecmp(name, NAMES_HOST_API) == 0)
         return true;
     for (size_t i = 0; i < c->names_n; i++) {
         if (strcasecmp(c->names[i], name) == 0)

@@ -166,6 +166,7 @@ struct exchange {
     bool unfiltered; /* do not filter the peer's reply by permission: only the handler sees it */
     bool handles_failed;        /* the reply callback also gets a `failed` response */
     bool is_local;              /* the client is on this host */
+    bool from_container;        /* on a private network of this host; never is_local */
     bool secure;                /* over TLS */
     bool wants_upgrade;         /* requests a WebSocket upgrade */
     bool cross_site;            /* the browser marked the request as cross-site */

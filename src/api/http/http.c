@@ -26,8 +26,9 @@
 
 struct http {
     const struct http_config *config;
-    zsock_t *feed_in, *feed; /* sending and receiving end for lookup jobs */
-    zsock_t *keys_in, *keys; /* the same for key jobs */
+    zsock_t *feed_in, *feed;     /* sending and receiving end for lookup jobs */
+    zsock_t *keys_in, *keys;     /* the same for key jobs */
+    zsock_t *blocks_in, *blocks; /* the same for http_serve_containers() */
     zactor_t *actor;
     void *context;
     struct hub hub;
@@ -42,6 +43,7 @@ struct http {
     struct event_feed event_feed;
     struct server_config server_config;
     struct server *server;
+    bool containers_failed; /* logged already */
 };
 
 /* ---- setup and teardown ---- */
@@ -186,6 +188,7 @@ struct http *http_open(const struct http_config *config, struct buf *why)
     event_list_init(&h->hub.events, &h->hub.directory);
     open_socket_pair(h, "feed", &h->feed_in, &h->feed);
     open_socket_pair(h, "keys", &h->keys_in, &h->keys);
+    open_socket_pair(h, "blocks", &h->blocks_in, &h->blocks);
     if (open_log(h, why) == 0 && open_tls(h, why) == 0 && open_server(h, why) == 0)
         return h;
     http_stop(h);
@@ -200,6 +203,13 @@ zsock_t *http_lookup_socket(struct http *h)
 zsock_t *http_key_socket(struct http *h)
 {
     return h->keys_in;
+}
+
+void http_serve_containers(struct http *h, uint32_t block)
+{
+    if (h->config->token.len)
+        actor_msg_send(h->blocks_in, job_new(&(struct effect){.kind = EFFECT_NETWORK,
+                                                              .network = {.block = block}}));
 }
 
 static void discard_jobs(zsock_t *feed)
@@ -225,10 +235,13 @@ void http_stop(struct http *h)
     peer_rpc_free(h->rpc);
     discard_jobs(h->feed);
     discard_jobs(h->keys);
+    discard_jobs(h->blocks);
     zsock_destroy(&h->feed_in);
     zsock_destroy(&h->feed);
     zsock_destroy(&h->keys_in);
     zsock_destroy(&h->keys);
+    zsock_destroy(&h->blocks_in);
+    zsock_destroy(&h->blocks);
     event_feed_deinit(&h->event_feed);
     event_list_deinit(&h->hub.events);
     key_cache_deinit(&h->hub.key_cache);
@@ -260,6 +273,17 @@ static void update_rolebook(struct hub *hub, const struct effect_keys *e)
         hub->rolebook_loading = false;
 }
 
+static void listen_for_containers(struct http *h, uint32_t block)
+{
+    struct buf why = {0};
+    bool failed = server_listen_for_containers(h->server, block, &why) != 0;
+
+    if (failed && !h->containers_failed)
+        log_line(LOG_WARN_, "containers cannot reach the HTTP API: %s", buf_cstr(&why));
+    h->containers_failed = failed;
+    buf_deinit(&why);
+}
+
 static void apply_effect(struct http *h, const struct effect *e)
 {
     if (e->kind == EFFECT_LOOKUP) {
@@ -268,6 +292,8 @@ static void apply_effect(struct http *h, const struct effect *e)
     } else if (e->kind == EFFECT_KEYS) {
         update_rolebook(&h->hub, &e->keys);
         key_cache_apply(&h->hub.key_cache, &e->keys);
+    } else if (e->kind == EFFECT_NETWORK) {
+        listen_for_containers(h, e->network.block);
     }
 }
 
@@ -333,7 +359,8 @@ static void run_http_actor(zsock_t *pipe, void *arg)
 {
     struct http *h = arg;
     struct pollset set;
-    struct pollset_item end_item = {0}, feed = {0}, keys = {0}, replies = {0}, hangup = {0};
+    struct pollset_item end_item = {0}, feed = {0}, keys = {0}, blocks = {0}, replies = {0},
+                        hangup = {0};
     int hangup_fd = open_sighup_fd();
     bool end = false;
 
@@ -341,6 +368,7 @@ static void run_http_actor(zsock_t *pipe, void *arg)
     pollset_add(&set, &end_item, zsock_resolve(pipe), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add(&set, &feed, zsock_resolve(h->feed), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add(&set, &keys, zsock_resolve(h->keys), /* on_ready= */ NULL, /* arg= */ NULL);
+    pollset_add(&set, &blocks, zsock_resolve(h->blocks), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add(&set, &replies, peer_rpc_socket(h->rpc), /* on_ready= */ NULL, /* arg= */ NULL);
     pollset_add_fd(&set, &hangup, hangup_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     server_add_to_pollset(h->server, &set);
@@ -354,6 +382,8 @@ static void run_http_actor(zsock_t *pipe, void *arg)
             receive_jobs(h, h->feed);
         if (pollset_ready(&keys))
             receive_jobs(h, h->keys);
+        if (pollset_ready(&blocks))
+            receive_jobs(h, h->blocks);
         if (pollset_ready(&replies))
             receive_replies(h);
         if (pollset_ready(&hangup))
@@ -370,6 +400,7 @@ static void run_http_actor(zsock_t *pipe, void *arg)
     pollset_remove(&hangup);
     close(hangup_fd);
     pollset_remove(&replies);
+    pollset_remove(&blocks);
     pollset_remove(&keys);
     pollset_remove(&feed);
     pollset_remove(&end_item);

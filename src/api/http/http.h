@@ -51,6 +51,11 @@ zsock_t *http_lookup_socket(struct http *h);
 /* Like http_lookup_socket(), for the peer thread's jobs about keys (daemon/loop.h). */
 zsock_t *http_key_socket(struct http *h);
 
+/* Also serves the containers of this address block (core/network/network_range.h); 0: none. A failure is logged, and
+ * the next call tries again. Only one thread may call it. Does nothing with --insecure, where a container would
+ * need no token. */
+void http_serve_containers(struct http *h, uint32_t block);
+
 /* Starts the thread. `context` comes from daemon/net/transport.h, and must stay valid until http_stop(). */
 void http_start(struct http *h, void *context);
 

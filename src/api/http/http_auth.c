@@ -3,7 +3,9 @@
 #include "api/http/http_stream.h"
 #include "api/http/session.h"
 #include "core/auth/access_text.h"
+#include "core/network/network_names.h"
 #include "core/wire/text.h"
+#include "lib/base/default_ports.h"
 #include "lib/os/clock.h"
 #include "lib/os/listen.h"
 
@@ -237,9 +239,10 @@ int http_auth_admit(struct exchange *x)
     }
     if ((change || x->wants_upgrade) && x->cross_site)
         return refuse_request(x, "cross-site changes and streams are not allowed");
-    if (change && x->hub->token.len && !x->is_local && !x->secure)
+    if (change && x->hub->token.len && !x->is_local && !x->from_container && !x->secure)
         return refuse_request(x, "changes from another host require TLS: the token would cross the "
-                                 "network unencrypted");
+                                 "network unencrypted. In a container, use http://" NAMES_HOST_API
+                                 ":" PORT_TEXT(PORT_HTTP_API));
     if (x->token_problem &&
         !(x->non_kith_token && needs_no_token(x) && !x->hub->rolebook.has_anonymous)) {
         http_auth_refuse_token(x, x->token_problem);

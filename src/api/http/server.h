@@ -67,6 +67,10 @@ void server_remove_from_pollset(struct server *s); /* call before the pollset is
 kith_time server_deadline(const struct server *s);
 void server_run(struct server *s);
 
+/* Serves the containers of this address block at its gateway, instead of those of the previous one. 0: none. Call after
+ * server_add_to_pollset(). Returns 0, or 1 with the reason in *why. */
+int server_listen_for_containers(struct server *s, uint32_t block, struct buf *why);
+
 /* Callback from the directory: the watcher's resource has changed. */
 void server_on_watcher_woken(struct server *s, struct watcher *w);
 /* Delivers the peer's reply to the request with this number. */

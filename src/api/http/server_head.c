@@ -174,6 +174,9 @@ static void read_client(struct server_request *req, const char *method)
 
     req->x.client = client ? client->client_addr : NULL;
     req->x.is_local = client && listen_is_local_client(client->client_addr, server_request_fd(req));
+    req->x.from_container =
+        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_DAEMON)->daemon ==
+        req->server->containers.daemon;
     if (server_config_of(req)->log) {
         snprintf(req->method, sizeof(req->method), "%s", method);
         listen_format_address(req->client, sizeof(req->client),

@@ -76,11 +76,21 @@ struct listener {
     struct pollset_item item;
 };
 
+/* The socket follows the host's address block, and a daemon with suspended connections cannot be stopped. So the daemon
+ * has no socket of its own, and is given each connection. */
+struct container_listener {
+    struct MHD_Daemon *daemon; /* one of server.listeners; NULL until the first block */
+    uint32_t block;            /* 0: `fd` is not open */
+    int fd;
+    struct pollset_item item;
+};
+
 struct server {
     const struct server_config *config;
     struct hub *hub;
-    struct listener listeners[SERVER_ADDRESSES_MAX];
+    struct listener listeners[SERVER_ADDRESSES_MAX + 1];
     unsigned listeners_n;
+    struct container_listener containers;
     unsigned parked_max;
     int disconnect_fd; /* epoll of suspended connections, to detect disconnects */
     struct pollset_item disconnect_item;
@@ -95,7 +105,7 @@ struct server {
 
 /* server_listen.c: how many connections the process may have. */
 unsigned server_connection_limit(void);
-/* Starts libmicrohttpd on a listening socket. Returns NULL on failure. */
+/* Starts libmicrohttpd on a listening socket, or on none if `fd` is -1. Returns NULL on failure. */
 struct MHD_Daemon *server_start(struct server *s, int fd, bool tls);
 
 /* Suspends the connection until a watched resource changes, the peer replies, the client disconnects, or

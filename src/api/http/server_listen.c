@@ -1,9 +1,12 @@
 #include "api/http/server_internal.h"
 
+#include "core/network/network_range.h"
+#include "lib/base/default_ports.h"
 #include "lib/os/listen.h"
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/resource.h>
 #include <unistd.h>
@@ -43,9 +46,22 @@ const char *server_strip_scheme(const char *address)
     return strncmp(address, SERVER_TLS, len) == 0 ? address + len : address;
 }
 
-int server_listen(struct server *s, const char *address, struct buf *why)
+static struct listener *add_listener(struct server *s, int fd, const char *address, struct buf *why)
 {
     struct listener *l = &s->listeners[s->listeners_n];
+
+    l->daemon = server_start(s, fd, server_strip_scheme(address) != address);
+    if (!l->daemon) {
+        buf_printf(why, "%s: libmicrohttpd does not start", address);
+        return NULL;
+    }
+    l->epoll_fd = MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
+    s->listeners_n++;
+    return l;
+}
+
+int server_listen(struct server *s, const char *address, struct buf *why)
+{
     const char *bare = server_strip_scheme(address);
 
     if (s->listeners_n == SERVER_ADDRESSES_MAX) {
@@ -57,14 +73,65 @@ int server_listen(struct server *s, const char *address, struct buf *why)
     if (fd < 0)
         return 1;
     set_options(fd);
-    l->daemon = server_start(s, fd, bare != address);
-    if (!l->daemon) {
-        buf_printf(why, "%s: libmicrohttpd does not start", address);
+    if (add_listener(s, fd, address, why))
+        return 0;
+    close(fd);
+    return 1;
+}
+
+/* The nftables table keeps other machines out too, but another program may flush it. */
+static void accept_container(void *arg)
+{
+    const struct container_listener *c = arg;
+    struct sockaddr_in from = {0};
+    socklen_t len = sizeof(from);
+    int fd = accept4(c->fd, (struct sockaddr *)&from, &len, SOCK_NONBLOCK | SOCK_CLOEXEC);
+
+    if (fd < 0)
+        return;
+    uint32_t client = ntohl(from.sin_addr.s_addr);
+
+    if (block_of(client) != c->block || client == block_gateway(c->block))
         close(fd);
-        return 1;
+    else /* closes `fd` on failure */
+        (void)MHD_add_connection(c->daemon, fd, (const struct sockaddr *)&from, len);
+}
+
+static void close_container_socket(struct container_listener *c)
+{
+    pollset_remove(&c->item);
+    if (c->block)
+        close(c->fd);
+    c->block = 0;
+}
+
+int server_listen_for_containers(struct server *s, uint32_t block, struct buf *why)
+{
+    struct container_listener *c = &s->containers;
+    struct pollset *set = s->disconnect_item.set;
+    char address[sizeof("255.255.255.255:65535")];
+
+    if (block == c->block)
+        return 0;
+    close_container_socket(c);
+    if (!block)
+        return 0;
+    snprintf(address, sizeof(address), "%s:%d", ipv4_text(block_gateway(block)).s,
+             PORT_PRIVATE_API);
+    if (!c->daemon) {
+        struct listener *l = add_listener(s, /* fd= */ -1, address, why);
+
+        if (!l)
+            return 1;
+        c->daemon = l->daemon;
+        pollset_add_fd(set, &l->item, l->epoll_fd, /* on_ready= */ NULL, /* arg= */ NULL);
     }
-    l->epoll_fd = MHD_get_daemon_info(l->daemon, MHD_DAEMON_INFO_EPOLL_FD)->epoll_fd;
-    s->listeners_n++;
+    c->fd = listen_open(address, SOCK_STREAM, why);
+    if (c->fd < 0)
+        return 1;
+    c->block = block;
+    set_options(c->fd);
+    pollset_add_fd(set, &c->item, c->fd, accept_container, c);
     return 0;
 }
 
@@ -81,6 +148,7 @@ void server_remove_from_pollset(struct server *s)
 {
     for (unsigned i = 0; i < s->listeners_n; i++)
         pollset_remove(&s->listeners[i].item);
+    close_container_socket(&s->containers);
     pollset_remove(&s->disconnect_item);
     pollset_remove(&s->sockets.item);
 }

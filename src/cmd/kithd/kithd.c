@@ -216,12 +216,14 @@ static void stop_container_dns(struct kithd_network *n)
     n->dns = NULL;
 }
 
-/* Starts, moves or stops the DNS server for containers, which listens on the gateway of this host's address block.
+/* Starts, moves or stops the DNS server and the API for containers, at the gateway of this host's address block.
  * Returns 0, or 1 with the error in *why. */
-static int update_container_dns(void *arg, const struct network_plan *plan, struct buf *why)
+static int serve_containers(void *arg, const struct network_plan *plan, struct buf *why)
 {
     struct kithd_network *n = arg;
 
+    if (n->http != NULL)
+        http_serve_containers(n->http, plan->block);
     if (n->block != plan->block)
         stop_container_dns(n);
     n->block = plan->block;
@@ -247,11 +249,8 @@ static void init_network(struct kithd_network *n, const struct dns_config *dns, 
                          const struct ulid *node, uint32_t mtu)
 {
     *n = (struct kithd_network){
-        .actor = {.data = data,
-                  .node = *node,
-                  .mtu = mtu,
-                  .serve_names = update_container_dns,
-                  .arg = n},
+        .actor =
+            {.data = data, .node = *node, .mtu = mtu, .serve_names = serve_containers, .arg = n},
         .dns_config = *dns,
         .addresses = {n->address},
     };
@@ -417,6 +416,7 @@ static void open_actors(struct daemon *d)
     d->parts.procs = procs_start(d->procs);
     d->procs = NULL;
     if (d->http != NULL) {
+        d->network.http = d->http;
         d->parts.keys = http_key_socket(d->http);
         http_start(d->http, transport_context(d->parts.transport));
     }

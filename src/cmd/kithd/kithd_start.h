@@ -28,8 +28,9 @@ struct kithd_network {
     struct dns_config dns_config;
     const char *addresses[1];
     char address[sizeof "255.255.255.255:65535"];
-    uint32_t block;  /* the address block in which `dns` listens */
-    struct dns *dns; /* NULL: none */
+    uint32_t block;    /* the address block in which `dns` listens */
+    struct dns *dns;   /* NULL: none */
+    struct http *http; /* NULL: none */
 };
 
 struct daemon {

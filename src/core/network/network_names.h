@@ -8,6 +8,8 @@
 
 /* The first search domain of a container. Without it, a wildcard in a search domain of the host would capture `db`. */
 #define NAMES_DOMAIN "stack.kith"
+/* Where a container reaches the HTTP API of its host. It has the address of the resolver. */
+#define NAMES_HOST_API "api.kith.internal"
 
 struct name_span {
     const struct plan_name *names;
@@ -32,7 +34,7 @@ uint32_t network_names_address(const struct plan_container *client, const struct
 struct bytes network_names_reverse(const struct network_plan *p,
                                    const struct plan_container *client, uint32_t address);
 
-/* Appends the service names as lines of /etc/hosts, until `out` has max_bytes. DNS answers the rest. */
+/* Appends NAMES_HOST_API and the service names to /etc/hosts, until `out` has max_bytes. DNS answers the rest. */
 void network_names_write_hosts(struct buf *out, const struct network_plan *p,
                                const struct plan_container *client, size_t max_bytes);
 

@@ -125,6 +125,9 @@ static const struct {
      "iifname \"kithv*\" ip daddr $range ip daddr != { $resolver, $mesh } "
      "iifgroup . ip daddr != @members drop\n"
      "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
+     "ip daddr $gateway tcp dport $private_api_port drop\n"
+     "iifname \"kithv*\" iifgroup != @internal ip daddr $resolver tcp dport $api_port "
+     "dnat to $gateway:$private_api_port\n"
      "jump translate\n"},
     /* Connections that processes of this host open. */
     {"own", "nat hook output priority -101",
@@ -386,6 +389,8 @@ static void write_variables(struct buf *out, const struct ruleset *r)
     buf_printf(out, "define gateway = %s\n", ipv4_text(block_gateway(r->block)).s);
     buf_printf(out, "define confined = %u-%u\n", RULESET_CONFINED, RULESET_CONFINED_LAST);
     buf_printf(out, "define resolver_port = %d\ndefine seen = %u\n", PORT_RESOLVER, RULESET_MARK);
+    buf_printf(out, "define api_port = %d\ndefine private_api_port = %d\n", PORT_HTTP_API,
+               PORT_PRIVATE_API);
 }
 
 static void write_chains(struct buf *out)

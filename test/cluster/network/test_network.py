@@ -1,6 +1,8 @@
 #!/usr/bin/python3
 """Private networks on three hosts in namespaces: names, isolation, published ports, failover and firewalls."""
 import contextlib
+import http.client
+import json
 import os
 import pathlib
 import re
@@ -15,7 +17,7 @@ import time
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
-from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
+from networked import NetworkedCluster, inside, run_in, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 
 RESOLVER = "10.75.0.53"
@@ -29,7 +31,7 @@ def service(cluster, name, host, network, more=""):
 
 
 def start(peer):
-    peer.start("--tag", "at=" + peer.name, "--ingress", "0.0.0.0:8000")
+    peer.start("--tag", "at=" + peer.name, "--ingress", "0.0.0.0:8000", "--http", "127.0.0.1:5486")
 
 
 def one(cluster, name):
@@ -227,6 +229,32 @@ def isolation(cluster):
     blocked(cluster, "the host of an internal network", at(cluster, "vault"), cluster.address(3), 8080)
     expect("outside names there", query(at(cluster, "vault"), "example.test")[0], 2)
     reaches(cluster, at(cluster, "vault"), db, "shop-db")
+
+
+def api_of_the_host(cluster):
+    """A container with a token uses its host's API, although that is bound to loopback. Nobody else gains access."""
+    first, second = cluster.peers[:2]
+    web, api = at(cluster, "web"), resolve(cluster, "web", "api.kith.internal")
+    token = pathlib.Path(first.data, "http.token").read_text().strip()
+
+    def request(method, path, secret, body=None):
+        with inside(web), contextlib.closing(http.client.HTTPConnection(api, 5486, timeout=60)) as connection:
+            connection.request(method, path, body, {"Host": "api.kith.internal:5486", "X-Consul-Token": secret})
+            response = connection.getresponse()
+            return response.status, response.read().decode().strip()
+
+    expect_in("/etc/hosts", api + " api.kith.internal\n", cluster.execute("web", "cat", "/etc/hosts"))
+    session = json.loads(request("PUT", "/v1/session/create", token)[1])["ID"]
+    wait("the lock", lambda: request("PUT", "/v1/kv/lock?acquire=" + session, token, "web") == (200, "true"), 90)
+    expect("a local read", cluster.get(cluster.host(first), "127.0.0.1", 5486, "/v1/kv/lock?raw", seconds=60), "web")
+    for method in ("GET", "PUT"):
+        expect(method + " without a valid token", [request(method, "/v1/kv/lock?raw", secret)[0] for secret in ("", "wrong")], [403, 403])
+    gateway = address(cluster, "web").rpartition(".")[0] + ".1"
+    run_in(cluster.outside, "ip", "route", "replace", "10.72.0.0/14", "via", first.addr)
+    for what, place in (("another machine", cluster.outside), ("another host", cluster.host(second)),
+                        ("its container", at(cluster, "shop-db"))):
+        blocked(cluster, what, place, gateway, 5491)
+    expect_in("an internal network", cluster.get(at(cluster, "vault"), api, 5486, seconds=0.7), ("Connection refused", "timeout"))
 
 
 def published_ports(cluster):
@@ -453,9 +481,9 @@ def main():
             install(cluster, peer)
             start(peer)
         cluster.wait_alive(60)
-        steps = [nothing_without_private_networks, names_and_addresses, names_of_docker, isolation, published_ports, port_conflicts,
-                 none_and_service, mesh_and_ingress, other_firewalls, daemons_restart_under_traffic, daemons_are_upgraded_under_traffic,
-                 failover, nothing_stays]
+        steps = [nothing_without_private_networks, names_and_addresses, names_of_docker, isolation, api_of_the_host, published_ports,
+                 port_conflicts, none_and_service, mesh_and_ingress, other_firewalls, daemons_restart_under_traffic,
+                 daemons_are_upgraded_under_traffic, failover, nothing_stays]
         status = story(*on(cluster, *[s for s in steps if not sys.argv[1:] or s.__name__ in sys.argv[1:]]))
         if status:
             cluster.show_logs()
