@@ -11,6 +11,7 @@ from collections.abc import Callable, Iterator
 
 import bench_outages
 from bench_moves import plain_move
+import bench_patroni
 from bench_rows import Rows
 from cluster import Failed, wait
 from copy_lab import Bank, CopyCluster, sh
@@ -163,6 +164,7 @@ def traffic(rows: Rows, rounds: int | None) -> None:
 PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic,
                                                         "move": plain_move}
 PARTS |= {name: functools.partial(bench_outages.measure, name) for name in bench_outages.CASES}
+PARTS |= {name: functools.partial(bench_patroni.measure, name) for name in bench_patroni.CASES}
 
 
 def data(options: argparse.Namespace) -> Rows:

@@ -1,8 +1,9 @@
 """docs/guides/operate."""
 import json
+import pathlib
 import time
 
-from cluster import expect
+from cluster import ROOT, expect
 from lab import PACKAGES
 from page import scenario
 from projects import DATABASE, PROCESS, WEB, deploy, enter, expect_rows, lose, write_rows
@@ -68,6 +69,13 @@ def backup_restore(page, lab):
         expect_rows(page, "shop-db", "saved")
     page.run("kith restore -p staging")
     expect_rows(page, "staging-db", "saved")
+
+
+@scenario("docs/guides/operate/patroni.md")
+def patroni(page, _lab):
+    page.terminal.write("role.yaml", pathlib.Path(ROOT, "deploy/examples/patroni/role.yaml").read_text())
+    for start in ("kith deploy", "kith exec"):  # the image needs a Debian mirror
+        page.delegate(start, "test/bench/bench_patroni.py")
 
 
 @scenario("docs/guides/operate/dashboard.md")

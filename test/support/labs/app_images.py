@@ -35,6 +35,23 @@ def layout(*tags: str) -> str:
     return str(directory / "oci")
 
 
+def from_dockerfile(dockerfile: pathlib.Path) -> str:
+    """Builds a Dockerfile that copies no files, with `base` in place of its Debian image. Returns the image's reference."""
+    images.need("buildah")
+    base = layout("base")
+
+    def build(new: pathlib.Path) -> None:
+        work = new.parent
+        buildah = ["unshare", "--mount", f"--wd={work}", "buildah", "--root", f"{work}/store", "--runroot", f"{work}/run"]
+        (work / "debian").symlink_to(base)  # buildah needs a path that is also a valid name of an image
+        (work / "apt.conf").write_text(run("apt-config", "dump", "Acquire"))
+        run(*buildah, "build", "--isolation", "chroot", "--volume", f"{work}/apt.conf:/etc/apt/apt.conf.d/99builder",
+            "--from", "oci:debian:base", "--tag", "built", dockerfile.parent)
+        run(*buildah, "push", "built", f"oci:{new}:latest")
+
+    return "oci:%s:latest" % cached("image-" + dockerfile.parent.name, (base, dockerfile.read_bytes()), build)
+
+
 if __name__ == "__main__":
     if not set(sys.argv[1:]) <= set(TAGS):
         sys.exit("%s\nTags: %s" % (__doc__, " ".join(TAGS)))
