@@ -45,6 +45,7 @@ struct backup_run {
     uint64_t task_id;         /* identifies the running task; 0 if none */
     struct buf error, result; /* error and result of the last task */
     struct buf prepared;      /* the result of STEP_PREPARE */
+    struct buf status;        /* the row that this host wrote last */
     kith_time began_us;
     uint64_t inputs_hash; /* hash_inputs() at the start; 0 if resumed after a daemon restart */
     int64_t captured_ms;  /* the backup contains no later writes */
@@ -80,6 +81,7 @@ static void free_run(struct backup_run **at)
     buf_deinit(&run->error);
     buf_deinit(&run->result);
     buf_deinit(&run->prepared);
+    buf_deinit(&run->status);
     mem_free(run);
 }
 
@@ -141,8 +143,24 @@ static bool write_status(struct slot_ctx *v, enum backup_activity activity)
     int r = state_put(v->t->state, TABLE_ID_BACKUP, bytes_of(key.b, key.len), buf_bytes(&value),
                       /* major= */ 0, v->now_ms + STATUS_TTL_MS);
 
-    buf_deinit(&value);
+    buf_deinit(&v->run->status);
+    v->run->status = value;
     return r == 0;
+}
+
+/* A host that has not heard of a failover still writes the row. Its version would make this host repeat a restore. */
+static void reclaim_status(struct slot_ctx *v)
+{
+    struct backup_status_row own;
+    struct wire_error err;
+
+    if (!v->run->status.len || ulid_is_zero(&v->status.node) ||
+        ulid_equal(&v->status.node, &v->c->self) ||
+        backup_status_row_decode(&own, arena_bytes(v->mem, buf_bytes(&v->run->status)), v->mem,
+                                 &err))
+        return;
+    v->status = own;
+    (void)write_status(v, own.activity);
 }
 
 static struct bytes make_status_text(const struct slot_ctx *v, const char *text)
@@ -526,6 +544,18 @@ static void on_fetched(struct slot_ctx *v)
         fail_run(v, "this host cannot write to the registry; the data are unchanged");
 }
 
+/* Until a volume is open, its link may point to the data from before a failover. */
+static bool are_volumes_open(const struct slot_ctx *v)
+{
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
+
+        if (volume && !fencing_is_pool_open(v->c, volume))
+            return false;
+    }
+    return true;
+}
+
 static void start_replace(struct slot_ctx *v)
 {
     struct backup_order order = make_order(v, BACKUP_TASK_REPLACE);
@@ -535,7 +565,7 @@ static void start_replace(struct slot_ctx *v)
         v->c->data_lock = make_lock(v, DATA_LOCK_REPLACE);
         v->c->dirty = true;
     }
-    if (!has_lock(v->c, v->run))
+    if (!has_lock(v->c, v->run) || !are_volumes_open(v))
         return;
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(v->locals))
     {
@@ -677,14 +707,14 @@ static struct backup_run *get_or_add_run(struct slot_ctx *v)
     return run;
 }
 
-/* Until a volume is open, its link may point to the data from before a failover. */
-static bool are_volumes_open(const struct slot_ctx *v)
+/* Without the lease, a standby may have taken over, and a backup of these data would pass for the newest. */
+static bool has_lease(const struct slot_ctx *v)
 {
     for (uint32_t k = 0; k < v->scope->parts_n; k++) {
         const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
 
-        if (volume && !fencing_is_pool_open(v->c, volume))
-            return false;
+        if (volume && volume->pool.fencing == VOLUME_FENCING_ON)
+            return v->t->boot_us < v->c->pool_access.lease_until_us;
     }
     return true;
 }
@@ -694,6 +724,10 @@ static void reconcile_slot(struct slot_ctx *v)
     struct backup_request_row request;
 
     v->status = backup_status_of(v->t->state, &v->service->id, &v->scope->slot, v->mem);
+    if (v->spec->backup) {
+        v->run = get_or_add_run(v);
+        reclaim_status(v);
+    }
     bool busy = v->status.activity != BACKUP_ACTIVITY_IDLE;
     bool requested =
         backup_find_request(&request, v->t, &v->service->id, &v->scope->slot, &v->status, v->mem) &&
@@ -714,7 +748,7 @@ static void reconcile_slot(struct slot_ctx *v)
         return;
     if (requested && v->run->step < STEP_FETCH)
         start_request(v, &request);
-    else if (v->run->step == STEP_IDLE && is_backup_due(v))
+    else if (v->run->step == STEP_IDLE && has_lease(v) && is_backup_due(v))
         start_prepare(v, BACKUP_ACTION_SAVE, /* force= */ false);
 }
 

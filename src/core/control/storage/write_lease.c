@@ -90,6 +90,8 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
     kith_time ttl_us =
         term_us + (lease->requested.has_grace ? FENCING_GRACE + LEASE_KILL_MARGIN
                                               : FENCING_SHORT_GRACE + SHORT_KILL_MARGIN);
+    int64_t written_ms =
+        lease->writable_ms > last->expires_ms ? lease->writable_ms : last->expires_ms;
 
     /* Nothing may start under a lease that this request cuts short. */
     if (!covered_us && t->boot_us + ttl_us < lease->fenced_us)
@@ -107,8 +109,7 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
                .requested_us = t->boot_us,
                .ttl_ms = (uint32_t)((kith_time_max(ttl_us, covered_us) + KITH_MS - 1) / KITH_MS),
                .covers_restart = lease->requested.covers_restart,
-               .expires_ms =
-                   has_withdrawn_all(w) ? last->expires_ms : (t->wall_us + term_us) / KITH_MS});
+               .expires_ms = has_withdrawn_all(w) ? written_ms : (t->wall_us + term_us) / KITH_MS});
 }
 
 static void apply_grant(struct volume_ctx *w, const struct lease_row *row)
@@ -143,6 +144,9 @@ bool write_lease_renew(struct volume_ctx *w)
 
     if (is_held && row.number == lease->request_seq && row.number != lease->granted_seq)
         apply_grant(w, &row);
+    /* A withdrawal can end and begin again between two renewals. */
+    if (!has_withdrawn_all(w) && t->boot_us < c->pool_access.lease_until_us)
+        lease->writable_ms = (t->wall_us + c->pool_access.lease_until_us - t->boot_us) / KITH_MS;
     kith_time interval_us =
         kith_time_min(lease->granted.term_us / RENEWALS_PER_TERM, LEASE_RENEW_INTERVAL);
 

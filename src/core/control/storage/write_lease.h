@@ -36,6 +36,7 @@ struct write_lease { /* valid when zeroed */
     uint64_t request_seq, granted_seq; /* sequence numbers of rows */
     struct lease_timing requested, granted;
     kith_time retry_us;   /* when to resend the last request */
+    int64_t writable_ms;  /* on the wall clock: the latest expiry that a writer may have received */
     kith_time granted_us; /* when the lease was last renewed */
     kith_time
         fenced_us; /* on the boot clock: by then, writers without a further renewal have stopped */

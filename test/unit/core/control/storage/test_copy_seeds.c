@@ -242,7 +242,14 @@ static void test_rare_seeds(void **state)
         343, 6337, /* a former home misses both the failover and the release of a data directory */
         2876,      /* a data directory becomes a volume after its sibling's conversion has failed */
     };
+    static const uint64_t with_disk_faults[] = {
+        576,  /* a restore resumes after a reboot, before the pool is open */
+        1015, /* a former home overwrites the status of a restore */
+        1727, /* a home with a failed disk resumes writing between renewals of its lease */
+    };
 
+    for (size_t k = 0; k < sizeof(with_disk_faults) / sizeof(*with_disk_faults); k++)
+        (void)run_seed(with_disk_faults[k], /* has_disk_faults= */ true);
     for (size_t k = 0; k < sizeof(seeds) / sizeof(*seeds); k++)
         (void)run_seed(seeds[k], /* has_disk_faults= */ false);
 }
