@@ -370,6 +370,9 @@ static void on_manifest_ended(void *arg, const struct stream_result *result)
     m->stream = NULL;
     on_manifest_data(m);
     close_shell(m);
+    /* Until the source has shown that its data are intact, an older copy on this host may be the last one. */
+    if (!result->why && access(m->dir.target, F_OK) == 0 && rmdir(m->dir.incoming) == 0)
+        lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage, /* needs_proof= */ true);
     m->is_tracked =
         !result->why && m->manifest.len == result->received &&
         manifest_outdate_files(m->dir.incoming, buf_bytes(&m->previous), buf_bytes(&m->manifest));
@@ -485,7 +488,8 @@ static void start_copy(struct move *m)
     m->state = STATE_COPYING;
     m->next_tick_us = clock_now_us() + DISK_CHECK_US;
     pool_layout_unlink(m->dir.target); /* such a link points to data from before a failover */
-    lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage, m->effect.checked);
+    if (!m->effect.checked)
+        lineage_reuse(m->dir.target, m->dir.incoming, &m->effect.lineage, /* needs_proof= */ false);
     int failed = staging_dir_make(&m->dir, &why);
 
     if (!failed && abort_if_disk_low(m))

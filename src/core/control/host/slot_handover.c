@@ -243,10 +243,11 @@ static void stop_for_move(struct context *c, struct turn *t, struct local_instan
 }
 
 /* Whether no process uses the data and none may start. */
-static bool is_quiesced(const struct local_instances *locals, const struct turn *t,
-                        const struct local_instance *i)
+static bool is_quiesced(const struct local_instances *locals, const struct context *c,
+                        const struct turn *t, const struct local_instance *i)
 {
-    return t->now_us < i->handover_until_us && !data_dirs_are_used(locals, &i->service, &i->slot);
+    return t->now_us < i->handover_until_us && !c->data_lock.for_retained &&
+           !data_dirs_are_used(locals, &i->service, &i->slot);
 }
 
 /* Another instance of the slot may have run on the same data since this one did. */
@@ -285,7 +286,7 @@ static bool transfer_slot(const struct local_instances *locals, struct context *
         .reasons_n = 1,
     };
 
-    return is_quiesced(locals, t, i) && last_start_ms(locals, i) == request->started_ms &&
+    return is_quiesced(locals, c, t, i) && last_start_ms(locals, i) == request->started_ms &&
            scheduler_write_handover(c, t, catalog_get(&c->catalog, &i->service), &i->slot, &row);
 }
 
@@ -311,7 +312,7 @@ handle_instance_step(const struct local_instances *locals, struct context *c, st
         .step = request->step,
         .committed = p && (ulid_equal(&p->row.instance, &request->successor) ||
                            ulid_equal(&p->row.data_node, to)),
-        .stopped = is_quiesced(locals, t, i),
+        .stopped = is_quiesced(locals, c, t, i),
         .started_ms = last_start_ms(locals, i)};
 }
 

@@ -6,6 +6,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/placement/slot_identity.h"
 #include "core/control/services/dedicated_uid.h"
+#include "core/control/services/references.h"
 #include "core/state/journal.h"
 #include "lib/base/mem.h"
 
@@ -252,7 +253,7 @@ static bool is_copy_obsolete(const struct context *c, const struct placement *p)
 static const struct placement *find_placement(const struct context *c, struct bytes service,
                                               struct bytes slot)
 {
-    const struct service *s = catalog_find(&c->catalog, service);
+    const struct service *s = references_data_owner(&c->catalog, service);
     struct placement *p, *ret = NULL;
     struct buf text = {0};
 

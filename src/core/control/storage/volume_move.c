@@ -1,6 +1,7 @@
 #include "core/control/storage/volume_move.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/slot_handover.h"
@@ -13,6 +14,7 @@
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
+#include "core/wire/fault_text.h"
 
 /* Prefixes of the volume notes that make a drain back off before retrying. */
 #define NOTE_CANCELLED "the move to "
@@ -65,6 +67,11 @@ static bool can_move(struct volume_ctx *w, const struct volume_group *group, con
             buf_printf(why,
                        "the volume " BYTES_FMT " is being synced: wait until that has finished",
                        BYTES_ARG(v->name));
+        else if (v && !volume_is_pooled(v) &&
+                 inventory_find_fault(w->turn->state, &v->home, &v->id))
+            buf_printf(why, "the volume " BYTES_FMT " %s: see `kith volume adopt --help`",
+                       BYTES_ARG(v->name),
+                       data_fault_text(inventory_find_fault(w->turn->state, &v->home, &v->id)));
         else if (v && v->leftovers_n + 3 > VOLUME_LEFTOVERS_MAX_ITEMS)
             buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
                        BYTES_ARG(v->name));
@@ -224,7 +231,8 @@ static void advance_on_source(struct volume_ctx *w, const struct volume *first)
     }
     if (first->state == VOLUME_STATE_STOPPED)
         cancel_if_snapshot_failed(w, first);
-    if (first->state != VOLUME_STATE_STOPPING || !ensure_flushed(w, first))
+    if (first->state != VOLUME_STATE_STOPPING || w->context->data_lock.for_retained ||
+        !ensure_flushed(w, first))
         return;
     MOVE_FOREACH (v, w, first) {
         if (volume_mounts_in_use(w->instances, v->name))
