@@ -4,6 +4,7 @@
 #include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
 
@@ -27,7 +28,7 @@ struct stamp {
     enum data_fault fault; /* none, unstamped or damaged */
     struct ulid lineage;
     uint64_t parent, files; /* fingerprints; 0: not bound */
-    bool copied;
+    bool has_binding, copied;
 };
 
 /* Derives the parent directory of `dir`, and the name of the stamp in it. */
@@ -66,6 +67,7 @@ static struct stamp parse_stamp(const char *text)
         if (*end != '\n')
             return damaged;
         text = end + 1;
+        ret.has_binding = true;
     }
     ret.copied = strcmp(text, COPIED) == 0;
     return ret.copied || !*text ? ret : damaged;
@@ -106,7 +108,7 @@ static int write_stamp(const char *dir, struct stamp next, struct buf *why)
     struct stamp old = read_stamp(dir);
     bool same_lineage = ulid_equal(&old.lineage, &next.lineage);
 
-    if (same_lineage && old.parent == next.parent && old.files == next.files &&
+    if (same_lineage && old.has_binding && old.parent == next.parent && old.files == next.files &&
         old.copied == next.copied)
         return 0;
     split_path(dir, parent, name);
@@ -173,7 +175,7 @@ enum data_fault lineage_check(const char *dir, const struct ulid *data)
 
     /* Release 0.3.0 created a slot's directory only when an instance needed it. */
     if (!found.exists)
-        return same_lineage && !stamp.parent && !found.is_volume && !found.is_link
+        return same_lineage && !stamp.has_binding && !found.is_volume && !found.is_link
                    ? DATA_FAULT_NONE
                    : DATA_FAULT_MISSING;
     if (stamp.fault != DATA_FAULT_NONE)
@@ -327,6 +329,15 @@ static int handle_fault(const char *dir, const struct lineage_want *want, struct
     return retain_old_data(dir, &ret->data, &ret->retained, why);
 }
 
+static bool check_disk(const char *dir, struct buf *why)
+{
+    char service[PATH_SIZE], root[PATH_SIZE], name[PATH_SIZE];
+
+    split_path(dir, service, name);
+    split_path(service, root, name);
+    return data_disk_check(root, why);
+}
+
 int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
                     struct buf *why)
 {
@@ -341,6 +352,8 @@ int lineage_prepare(const char *dir, const struct lineage_want *want, struct lin
     }
     int error = ret->fault == DATA_FAULT_NONE ? 0 : handle_fault(dir, want, ret, why);
 
+    if (!error && want->stateful && !has_entries(dir) && !check_disk(dir, why))
+        error = LINEAGE_IO_ERROR;
     return error ? error : lineage_adopt(dir, &ret->data, why);
 }
 
@@ -351,6 +364,38 @@ int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why)
         return write_stamp(dir, make_stamp(dir, data), why);
     buf_printf(why, "cannot create the data directory %s: %s", dir, strerror(errno));
     return LINEAGE_IO_ERROR;
+}
+
+static void bind_stamps_in(const char *parent, struct arena *mem)
+{
+    DIR *slots = opendir(parent);
+    struct buf why = {0};
+
+    for (const struct dirent *e; slots && (e = readdir(slots));) {
+        const char *dir = arena_printf(mem, "%s/%s", parent, e->d_name);
+        struct stamp stamp = read_stamp(dir);
+
+        if (stamp.fault == DATA_FAULT_NONE && !stamp.has_binding && has_entries(dir) &&
+            lineage_check(dir, &stamp.lineage) == DATA_FAULT_NONE)
+            (void)write_stamp(dir, make_stamp(dir, &stamp.lineage), &why);
+    }
+    if (slots)
+        closedir(slots);
+    buf_deinit(&why);
+}
+
+void lineage_bind_all(const char *data)
+{
+    struct arena mem = {0};
+    DIR *services = opendir(arena_printf(&mem, "%s/data", data));
+
+    for (const struct dirent *e; services && (e = readdir(services));) {
+        if (e->d_name[0] != '.')
+            bind_stamps_in(arena_printf(&mem, "%s/data/%s", data, e->d_name), &mem);
+    }
+    if (services)
+        closedir(services);
+    arena_deinit(&mem);
 }
 
 void lineage_mark_copied(const char *dir, const struct ulid *data)

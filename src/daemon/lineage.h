@@ -69,6 +69,9 @@ int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why);
 int lineage_install(const char *from, const char *dir, const struct ulid *data,
                     struct lineage_found *ret, struct buf *why);
 
+/* Binds the stamps that release 0.3.0 has left in the state directory `data`, whose services may keep running. */
+void lineage_bind_all(const char *data);
+
 /* Records that another host has the same contents. After a failure the directory is retained instead of deleted. */
 void lineage_mark_copied(const char *dir, const struct ulid *data);
 

@@ -18,6 +18,7 @@
 #include "core/pki/keys.h"
 #include "core/pki/token.h"
 #include "daemon/actor_message.h"
+#include "daemon/lineage.h"
 #include "daemon/loop.h"
 #include "daemon/mesh/ingress_certs.h"
 #include "daemon/pid1.h"
@@ -35,6 +36,7 @@
 #include "lib/base/version.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -140,6 +142,8 @@ static int open_data_dir(struct daemon *d)
         identity_open(&d->identity, data, clock_wall_us() / KITH_MS, &why) != 0)
         return log_failure(data, &why);
     storage_restrict_modes(data);
+    data_disk_record(data);
+    lineage_bind_all(data);
     if (d->flags.checkpoint_bytes > 0)
         store_set_checkpoint_size(d->store, d->flags.checkpoint_bytes);
     struct lookup_file_config lookups = {.dir = d->flags.lookups, .group = d->flags.lookup_group};

@@ -12,4 +12,7 @@ static inline const char *data_fault_text(enum data_fault fault)
                                            : "has other data in its place";
 }
 
+/* The fault in a copy row whose host has nothing of the set. */
+#define FAULT_TEXT_SET_MISSING "the data are missing from its disk"
+
 #endif

@@ -1,6 +1,8 @@
 #include "daemon/transfer/staging_dir.h"
 
 #include "lib/base/own_user.h"
+#include "lib/base/volume_names.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/procenv.h"
 
 #include <errno.h>
@@ -63,6 +65,9 @@ int staging_dir_make(const struct staging_dir *dir, struct buf *why)
 
     snprintf(parent, sizeof(parent), "%.*s", (int)(strrchr(dir->service, '/') - dir->service),
              dir->service);
+    /* Blobs can be fetched again. */
+    if (strcmp(basename(dir->service), BLOBS_SERVICE) != 0 && !data_disk_check(parent, why))
+        return 1;
     if (make_dir(parent, PARENT_MODE) == 0 && make_dir(dir->service, PARENT_MODE) == 0 &&
         make_dir(dir->incoming, 0700) == 0 && chown(dir->incoming, dir->uid, dir->gid) == 0)
         return 0;

@@ -6,6 +6,7 @@ kith_runtime_sources = files(
     'confine.c',
     'container.c',
     'container_user.c',
+    'data_disk.c',
     'exec_plan.c',
     'file_copy.c',
     'images.c',

@@ -2,6 +2,7 @@
 
 #include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_plain.h"
 #include "workload/storage/subprocess.h"
@@ -205,6 +206,8 @@ static bool ensure_pool(struct pool *p, bool create)
         return backup_job_fail(p->job, "the pool %s is missing", p->image);
     if (!is_absent(p->image))
         return ensure_btrfs(p);
+    if (!data_disk_check(p->parent_dir, &p->job->why))
+        return false;
     const char *reason =
         is_absent(p->root) ? pool_plain_detect_reason(p, is_btrfs(p->parent_dir)) : NULL;
 

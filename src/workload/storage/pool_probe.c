@@ -1,7 +1,9 @@
 #include "workload/storage/pool_probe.h"
 
+#include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 #include "lib/os/disk_usage.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <errno.h>
@@ -54,8 +56,10 @@ bool pool_probe_run(struct pool_set *s)
     struct disk_space pool = disk_measure(s->directory), disk = disk_measure(data);
     bool is_full = error == ENOSPC || (!pool.error && pool.free < FREE_MIN);
 
-    if (error == ENOENT && s->directory != data)
-        fault = "the data are missing from its disk";
+    if (!data_disk_check(data, /* why= */ NULL))
+        fault = "its data disk is not mounted";
+    else if (error == ENOENT && s->directory != data)
+        fault = FAULT_TEXT_SET_MISSING;
     else if (is_fault_of_disk(error))
         fault = arena_printf(mem, "its disk fails: %s", strerror(error));
     else if (!has_copy(s))

@@ -270,6 +270,43 @@ static void test_only_a_proven_ancestor_is_reused_or_deleted(void **state)
     }
 }
 
+static void test_upgraded_data_are_missed_before_their_first_start(void **state)
+{
+    (void)state;
+    struct place p;
+    struct ulid data = id(1);
+
+    begin(&p);
+    (void)start(&p, (struct lineage_want){.instance = data});
+    write_here(&p, "a");
+    lineage_unbind(p.dir, &data);
+    lineage_bind_all(p.root);
+    rig_remove(p.dir);
+    refuse(&p, (struct lineage_want){id(2), data, .stateful = true}, "is missing");
+    end(&p);
+}
+
+static void test_no_state_is_created_below_an_unmounted_disk(void **state)
+{
+    (void)state;
+    struct lineage_want want = {id(1), id(1), .stateful = true};
+    struct lineage_found found;
+    struct buf why = {0};
+    struct place p;
+    char marker[400];
+
+    begin(&p);
+    snprintf(marker, sizeof(marker), "%s/data.mounted", p.root);
+    assert_int_equal(file_write(marker, bytes_str(""), 0600), 0);
+    assert_int_equal(lineage_prepare(p.dir, &want, &found, &why), LINEAGE_IO_ERROR);
+    assert_non_null(strstr(buf_cstr(&why), marker));
+    assert_false(has(p.root, "data"));
+    assert_int_equal(unlink(marker), 0);
+    assert_is(start(&p, want).data, id(1));
+    buf_deinit(&why);
+    end(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -281,6 +318,8 @@ int main(void)
         cmocka_unit_test(test_transferred_data_replaces_the_directory),
         cmocka_unit_test(test_stamps_of_all_releases_are_read),
         cmocka_unit_test(test_only_a_proven_ancestor_is_reused_or_deleted),
+        cmocka_unit_test(test_upgraded_data_are_missed_before_their_first_start),
+        cmocka_unit_test(test_no_state_is_created_below_an_unmounted_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

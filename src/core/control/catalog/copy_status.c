@@ -4,6 +4,7 @@
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
+#include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 
 const char *copy_status_find_disk_fault(const struct catalog *c, const struct volume *v,
@@ -63,7 +64,7 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
     const char *fault = copy_status_find_disk_fault(c, v, &v->home, mem);
 
     if (!fault && v->pool.standbys_n && node_is_alive(c, &v->home) && lacks_volume(c, v, mem))
-        return "the data are missing from its disk";
+        return FAULT_TEXT_SET_MISSING;
     return fault;
 }
 
@@ -303,7 +304,8 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
         const struct ulid *node = &v->pool.standbys[k];
         struct copy_row row = copy_row_clamped(t->state, node, v, mem);
         const char *fault = copy_status_find_disk_fault(c, v, node, mem);
-        bool has_copy = copy_has_volume(&row.snapshot, &v->id);
+        bool has_copy = copy_has_volume(&row.snapshot, &v->id) &&
+                        !bytes_equal_str(row.fault, FAULT_TEXT_SET_MISSING);
 
         copies[info->copies_n++] = (struct copy_info){
             .host = node_name(c, node),
