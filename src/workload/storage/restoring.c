@@ -117,7 +117,15 @@ static const struct restic_snapshot *choose_snapshot(struct backup_job *job,
         backup_job_fail(job, "there is no backup of this slot%s%s: `kith backups ls` lists them",
                         job->order.at_ms ? " before " : "",
                         job->order.at_ms ? rfc3339_text(job->order.at_ms).s : "");
-    return found;
+    struct bytes intact = found ? restic_find_label(found, "emptied") : (struct bytes){0};
+
+    if (!intact.len || job->order.at_ms)
+        return found;
+    backup_job_fail(job,
+                    "the newest backup, %.*s, is of data that have emptied since " BYTES_FMT
+                    ": choose one with --snapshot or --at",
+                    RESTIC_SHORT_ID, found->id, BYTES_ARG(intact));
+    return NULL;
 }
 
 static const char *join_part_names(const struct backup_part *parts, uint32_t n, struct arena *mem)
