@@ -55,7 +55,7 @@ def emptied_data_expire_no_backup(lab):
     lab.kith("backups", "run", "shop-db")
     good = re.search(r"emptied since snapshot (\w+)", lab.kith("backups", "run", "shop-db"))[1]
     expect_in("the status", "no backup expires", status(lab))
-    expect_in("the refusal", good, lab.kith("restore", "shop-db", status=1))
+    lab.refusal(good, "restore", "shop-db")
     lab.kith("restore", "shop-db", "--snapshot", good)
     size, blocks = run(lab, "shop-db", "stat -c '%s %b' /rows/sparse")
     expect("the sparse file", (int(size), int(blocks) < 2048), (20 << 20, True))

@@ -164,7 +164,8 @@ void fencing_prepare_start(const struct context *c, struct local_instance *i)
     i->lease.frozen = false;
     i->launch.lease_freezes = i->lease.freezes = applies && will_freeze(c, i);
     i->launch.lease_grace_ms =
-        applies ? (i->lease.freezes ? FENCING_SHORT_GRACE : FENCING_GRACE) / KITH_MS : 0;
+        (uint32_t)(applies ? (i->lease.freezes ? FENCING_SHORT_GRACE : FENCING_GRACE) / KITH_MS
+                           : 0);
     if (applies) /* a lease lost during the port check gives a time in the past */
         i->launch.lease_us = instance_expiry_us(c, i) ? instance_expiry_us(c, i) : EXPIRED;
     i->lease.sent_until_us = i->launch.lease_us;
