@@ -535,7 +535,7 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
                                const struct service_spec *spec)
 {
     struct placement_row *slots = arena_array(&cmd->mem, spec->count, sizeof(*slots));
-    uint64_t *versions = arena_array(&cmd->mem, spec->count, sizeof(*versions));
+    int64_t *arrived_ms = arena_array(&cmd->mem, spec->count, sizeof(*arrived_ms));
 
     for (struct row row = {0}; state_walk(cmd->turn->state, TABLE_ID_DATA, &row);) {
         struct wire_error err;
@@ -549,13 +549,12 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
         struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
 
         memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
-        /* A lineage is the ULID of one history of a slot's data. The newest wins. The source of a move may still have
-         * the same one, in an older row. */
+        /* A lineage is the ULID of one history of a slot's data. The newest wins, on the host that got it last. */
         int order = ulid_compare(&lineage, &slot->lineage);
 
-        if ((order > 0 || (order == 0 && row.version.minor > versions[slot - slots])) &&
+        if ((order > 0 || (order == 0 && data.arrived_ms > arrived_ms[slot - slots])) &&
             !slot_data_is_dropped(cmd->turn->state, &lineage)) {
-            versions[slot - slots] = row.version.minor;
+            arrived_ms[slot - slots] = data.arrived_ms;
             *slot = (struct placement_row){.cause = cmd->id, .lineage = lineage};
             memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
         }

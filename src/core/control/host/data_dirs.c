@@ -299,9 +299,13 @@ void data_dirs_tick(struct local_instances *locals, struct context *c, struct tu
         i->publish_data_us = KITH_NEVER;
     } else if (t->now_us >= i->publish_data_us &&
                members_feature_level(c->catalog.members) >= DATA_TABLE_LEVEL) {
+        struct data_row last = {0};
+
+        (void)data_dirs_read(c, t, &i->data_lineage, &last, &mem);
         write_row(c, t, &i->data_lineage,
                   &(struct data_row){.service = spec_data_dir(i->spec),
-                                     .slot = slot_text(&i->slot, &mem)});
+                                     .slot = slot_text(&i->slot, &mem),
+                                     .arrived_ms = last.arrived_ms});
         i->publish_data_us = KITH_NEVER;
     } else if (t->now_us >= i->publish_data_us) {
         i->publish_data_us = t->now_us + PUBLISH_RETRY;
@@ -327,7 +331,10 @@ void data_dirs_finish_transfer(struct context *c, struct turn *t, struct bytes s
 {
     struct arena mem = {0};
 
-    write_row(c, t, data, &(struct data_row){.service = service, .slot = slot_text(slot, &mem)});
+    write_row(c, t, data,
+              &(struct data_row){.service = service,
+                                 .slot = slot_text(slot, &mem),
+                                 .arrived_ms = t->wall_us / KITH_MS});
     arena_deinit(&mem);
 }
 
