@@ -77,6 +77,21 @@ def one_host_has_no_standby():
         expect("seconds of lost commits", bank.handover(2)[0], 0)
 
 
+def no_pool_is_created_below_an_unmounted_disk():
+    """A later mount would hide it. The remedy in the message gives the disk up."""
+    with CopyCluster(2) as cluster:
+        other = cluster.peers[1]
+        os.makedirs(other.data + "/data", exist_ok=True)
+        sh("mount", "-t", "tmpfs", "kith-test", other.data + "/data")
+        bank = start(cluster)
+        sh("umount", "--lazy", other.data + "/data")
+        cluster.deploy(bank, data=COPIES)
+        await_problem(cluster, "the data disk is not mounted")
+        expect("a pool on the system's disk", os.path.exists(other.pool + ".img"), False)
+        os.remove(other.data + "/data.mounted")
+        cluster.await_protected("db", "manual")
+
+
 def full_disks_are_reported():
     """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
     with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
@@ -140,4 +155,4 @@ def a_pass_waits_for_its_pool_to_grow():
 
 if __name__ == "__main__":
     finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
-                         a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow))
+                         a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow, no_pool_is_created_below_an_unmounted_disk))

@@ -162,6 +162,8 @@ static void test_a_service_waits_for_each_remedy(void **state)
         begin_story(has_volume);
         assert_false(move_data(/* empty= */ true));
         reboot_with(DATA_FAULT_MISSING);
+        if (has_volume)
+            assert_false(move_data(/* empty= */ false));
         s.data.fault = DATA_FAULT_NONE;
         expect_running();
         reboot_with(DATA_FAULT_DAMAGED);
