@@ -79,7 +79,8 @@ class Hosts:
         self.await_voters()
 
     def await_voters(self) -> None:
-        wait("three voters", lambda: all(self.query("info", via=s)["counters"].get("keys.voters_there") == 3 for s in self.servers), 90, 0.5)
+        wait("three voters", lambda: all(self.query("info", via=s)["counters"].get("keys.voters_there") == 3 for s in self.servers),
+             90, 0.5)
 
 
 @contextlib.contextmanager

@@ -155,4 +155,5 @@ def a_pass_waits_for_its_pool_to_grow():
 
 if __name__ == "__main__":
     finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
-                         a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow, no_pool_is_created_below_an_unmounted_disk))
+                         a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow,
+                         no_pool_is_created_below_an_unmounted_disk))

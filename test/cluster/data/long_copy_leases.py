@@ -34,7 +34,8 @@ def writers_start(cluster):
     for bank, volume in ((container, "container"), (process, "process/0")):
         bank.await_writer(1)
         cluster.await_volume(volume, "a lease", lambda v: v["failover"] == "automatic")
-    cluster.pids = wait("two pids", lambda: len(pids := [i["pid"] for i in cluster.peers[0].ask("instances") if i["pid"]]) == 2 and pids, 60)
+    cluster.pids = wait("two pids",
+                        lambda: len(pids := [i["pid"] for i in cluster.peers[0].ask("instances") if i["pid"]]) == 2 and pids, 60)
 
 
 def no_majority_freezes_them(cluster):
