@@ -42,7 +42,7 @@ static struct name_span find_span(const struct network_plan *p, uint32_t scope, 
     while (to < p->names_n && p->names[to].scope == scope &&
            (!name.len || bytes_equal(p->names[to].name, name)))
         to++;
-    return (struct name_span){to > from ? &p->names[from] : NULL, to - from};
+    return to > from ? (struct name_span){&p->names[from], to - from} : (struct name_span){0};
 }
 
 struct name_span network_names_find(const struct network_plan *p,

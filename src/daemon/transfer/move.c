@@ -77,11 +77,12 @@ struct move {
 };
 
 TAILQ_HEAD(move_list, move);
+LIST_HEAD(baseline_list, baseline);
 
 struct mover {
     const struct mover_config *config;
     struct move_list list;
-    LIST_HEAD(, baseline) baselines;
+    struct baseline_list baselines;
     bool has_shell; /* prepare_remote_shell() has copied kith-run */
 };
 

@@ -49,7 +49,7 @@ static bool fail_no_backups(struct request_ctx *req, const struct service *s)
 static bool find_source(struct request_ctx *req, const struct service *s, struct bytes from,
                         struct backup_source *ret)
 {
-    const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : s;
+    const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : NULL;
     struct bytes origin = restore_drill_origin(service_spec(&req->c->catalog, s));
     const struct service *drilled =
         origin.len && from.len ? catalog_find_current(&req->c->catalog, origin) : NULL;
