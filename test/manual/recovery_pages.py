@@ -83,3 +83,9 @@ def import_from_old_disk(page: Page, lab: ManualLab) -> None:
     page.run("kith volumes shop", shows=volume["id"])
     page.run("kith deploy")
     expect_rows(page, "shop-db", "saved")
+
+
+@scenario("docs/guides/operate/recovery.md#Recover retained data")
+def retained_data(page: Page, _lab: ManualLab) -> None:
+    for verb in ("export", "restore", "discard"):
+        page.delegate("kith volume " + verb, "test/cluster/data/long_retained.py")

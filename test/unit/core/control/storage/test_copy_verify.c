@@ -110,7 +110,8 @@ static void test_only_an_operator_promotes_a_damaged_copy(void **state)
         world_pass(s.w, 30 * KITH_SEC);
         assert_int_equal(world_running(s.w, "db"), !both);
         if (both) {
-            assert_true(contains(&s, get_info(&s)->problem, "damaged; see `kith volume promote`"));
+            assert_true(
+                contains(&s, get_info(&s)->problem, "damaged; see `kith volume promote aa`"));
             request(&s, VOLUME_ACTION_PROMOTE, s.w->nodes[s.third].name);
         }
         world_until(s.w, world_running_on(s.w, s.third, "db"), 30 * KITH_SEC);
