@@ -86,6 +86,16 @@ def import_from_old_disk(page: Page, lab: ManualLab) -> None:
 
 
 @scenario("docs/guides/operate/recovery.md#Recover retained data")
-def retained_data(page: Page, _lab: ManualLab) -> None:
-    for verb in ("export", "restore", "discard"):
-        page.delegate("kith volume " + verb, "test/cluster/data/long_retained.py")
+def retained_data(page: Page, lab: ManualLab) -> None:
+    lab.provide_images("postgres:16")
+    page.do("kith backups init")
+    deploy(page, "shop", BACKED_UP)
+    write_rows(page, "shop-db", "saved")
+    page.do("kith backups run shop-db")
+    write_rows(page, "shop-db", "replaced")
+    page.do("kith restore shop-db")
+    expect_rows(page, "shop-db", "saved")
+    page.await_output("kith volume retained", "shop_rows")
+    [page.replacements["ID"]] = [data["id"] for data in page.query("volume retained")]
+    page.run("kith volume restore")
+    expect_rows(page, "shop-db", "replaced")
