@@ -799,6 +799,9 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("no backups", get(peer, "/backups"), [])
     expect("a service without backups", [call(peer, method, "/backups/web/" + path)[0]
                                          for method, path in (("GET", "snapshots"), ("POST", "run"), ("POST", "restore"))], [409] * 3)
+    expect("no backups to verify", call(peer, "POST", "/backups/web/actions", {"action": "verify"})[0], 409)
+    expect("a hold, and its release",
+           [call(peer, "POST", "/backups/holds", {"stack": "later", "release": release})[0] for release in (False, True)], [200] * 2)
     expect("no repository", call(peer, "POST", "/backups/secrets", {"repository": "backups"})[0], 409)
     expect("no images", get(peer, "/images"), [])
     expect("a prune", call(peer, "POST", "/images/prune")[0], 200)

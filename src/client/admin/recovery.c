@@ -249,6 +249,18 @@ int recovery_restore_lost(struct backup_client *b, struct backup_selection selec
     return KITH_FAILED;
 }
 
+/* A plain volume that is missing from a live host can be restored in place. */
+static bool needs_new_storage(struct backup_client *b, const struct backup_info *info)
+{
+    int status;
+
+    if (!info->lost_volume.len || info->lost_directory || info->state == BACKUP_STATE_UNAVAILABLE)
+        return is_lost(info);
+    const struct volume_info *v = volume_find(b->conn, info->lost_volume, &status);
+
+    return !v || !ulid_is_zero(&v->set);
+}
+
 int recovery_restore_stack(struct backup_client *b, struct bytes stack,
                            struct restore_backup source)
 {
@@ -259,11 +271,11 @@ int recovery_restore_stack(struct backup_client *b, struct bytes stack,
     for (uint32_t i = 0; !status && i < slots.backups_n; i++) {
         const struct backup_info *info = &slots.backups[i];
 
-        if (is_lost(info) || info->held)
+        if (needs_new_storage(b, info) || info->held)
             return kith_failed("the data of " BYTES_FMT
                                " %s, so nothing was changed: --lost restores only such data",
                                BYTES_ARG(info->service),
-                               info->held ? "wait for a restore" : "are on a host that is down");
+                               info->held ? "wait for a restore" : "have lost their host or pool");
         if (info->slot.len)
             status = check_has_backup(b, info, &source);
     }
