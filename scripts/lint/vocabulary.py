@@ -18,8 +18,7 @@ import layers  # noqa: E402
 
 LIST = "scripts/lint/vocabulary.txt"
 SINCE = "436b2a3"
-EXEMPT = (LIST, "scripts/lint/vocabulary.py", "scripts/lint/selftest.py", "docs/internals/protocol.md", "test/fuzz/seeds/",
-          "docs/internals/benchmarks.csv")  # it quotes the model of the CPU
+EXEMPT = (LIST, "scripts/lint/vocabulary.py", "scripts/lint/selftest.py", "docs/internals/protocol.md", "test/fuzz/seeds/")
 C_FILES = (".c", ".h")
 C_TOKEN = re.compile(r"""(?P<text>/\*.*?\*/|//[^\n]*|"(?:\\.|[^"\\\n])*")|'(?:\\.|[^'\\\n])+'|(?P<name>\w+)""", re.S)
 PARSED = {" ITSELF   IN ALL  PROCESSOR TIME IN"}  # released text that scripts search for

@@ -100,7 +100,8 @@ def run_benchmark(arguments: str) -> list[Row]:
 def describe_hardware() -> str:
     with open("/proc/cpuinfo", encoding="utf-8") as file:
         model = re.search(r"^model name\s*: (.+)$", file.read(), re.M)
-    return f"{len(os.sched_getaffinity(0))} cores" + (f" ({model[1]})" if model else "")
+    name = re.sub(r"\((R|TM)\)|( [A-Za-z]+)? @.*", "", model[1]) if model else ""
+    return f"{len(os.sched_getaffinity(0))} cores" + (f" ({name})" if name else "")
 
 
 def main(names: list[str]) -> int:
