@@ -389,7 +389,7 @@ paths:
                 action:
                   type: string
                   enum: [save, adopt, accept, verify, rekey]
-                  description: rekey takes the new password from the secret backup-password-next.
+                  description: rekey takes the new password from the password's secret with the suffix -next, such as backup-password-next.
                 slot: {type: string, description: 'Default: all slots.'}
                 force: {type: boolean, description: 'Back up even if the repository is missing, or has other data.'}
       responses:
@@ -503,6 +503,7 @@ paths:
                     parts:
                       type: array
                       items: {type: string}
+                    warning: {type: string, description: Set if the data had emptied or gone back in time.}
         default: {$ref: '#/components/responses/Error'}
   /batches:
     post:
