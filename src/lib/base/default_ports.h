@@ -16,10 +16,13 @@
 #define PORT_CLIENT      5488
 #define PORT_BRIDGE      5489
 #define PORT_RELAY       5490
-#define PORT_PRIVATE_API 5491 /* PORT_HTTP_API may be bound on all addresses */
 #define PORT_WEBSOCKET   5494
 #define PORT_INGRESS     80
 #define PORT_INGRESS_TLS 443
+
+/* Containers send their tokens here, also while kithd is down, so no unprivileged program may be able to bind it. It is
+ * below the source ports of NFS and RPC clients. */
+#define PORT_PRIVATE_API 296
 
 #define PORT_SERVICE_FIRST   20000
 #define PORT_SERVICE_LAST    29999

@@ -253,7 +253,8 @@ def api_of_the_host(cluster):
     run_in(cluster.outside, "ip", "route", "replace", "10.72.0.0/14", "via", first.addr)
     for what, place in (("another machine", cluster.outside), ("another host", cluster.host(second)),
                         ("its container", at(cluster, "shop-db"))):
-        blocked(cluster, what, place, gateway, 5491)
+        blocked(cluster, what, place, gateway, 296)
+    expect_in("a privileged port", gateway + ":296 ", run_in(cluster.host(first), "ss", "-ltn"))
     expect_in("an internal network", cluster.get(at(cluster, "vault"), api, 5486, seconds=0.7), ("Connection refused", "timeout"))
 
 
