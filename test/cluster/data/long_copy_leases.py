@@ -66,21 +66,36 @@ def a_failed_disk_causes_a_failover(cluster):
     """The daemon stays up, and can report neither the fault nor the end of its instances."""
     first, second, third = cluster.peers
     cluster.wait_alive(60)
+    cluster.manual = cluster.bank("manual")
+    cluster.deploy(cluster.manual, data={"copies": 1, "failover": "manual"})
+    cluster.manual.await_writer(1)
     for peer in (second, third):
         cluster.run("undrain", peer.name)
     for volume in ("container", "process/0"):
         cluster.await_protected(volume)
+    cluster.await_protected("manual", "manual")
+    cluster.runners = first.runners()
     first.fail_disk()
     for bank in cluster.banks:
         wait("another writer of " + bank.name, lambda: any(w.acks and w.sound for w in bank.writers[1:]), 120)  # noqa: B023
     wait("the alert", lambda: "a disk of h1" in second.kith("status", check=False).stdout, 60, 0.5)
 
 
+def a_promotion_without_a_lease_needs_the_host_off(cluster):
+    """Its writer could otherwise continue on a separate data disk."""
+    first, second = cluster.peers[:2]
+    wait("the fault", lambda: "disk has failed" in next(v for v in second.ask("volumes") if v["name"] == "manual")["problem"], 60, 0.5)
+    expect_in("the refusal", "power it off", second.kith("volume", "promote", "manual", check=False).stderr)
+    first.kill_host(cluster.runners)
+    wait("the promotion", lambda: second.kith("volume", "promote", "manual"), 90, 0.5)
+    wait("another writer", lambda: any(w.acks and w.sound for w in cluster.manual.writers[1:]), 120)
+
+
 def main():
     with CopyCluster(3) as cluster:
         cluster.start().wait_alive(60)
         return story(*on(cluster, writers_start, no_majority_freezes_them, a_blocked_supervisor_does_not_keep_them_running,
-                         a_failed_disk_causes_a_failover))
+                         a_failed_disk_causes_a_failover, a_promotion_without_a_lease_needs_the_host_off))
 
 
 if __name__ == "__main__":

@@ -203,6 +203,13 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
             "some hosts run a version that takes over only from a host that is down: shut " BYTES_FMT
             " down first",
             BYTES_ARG(host_name(w, &v->home)));
+    if (pool.fencing == VOLUME_FENCING_OFF &&
+        stalled_nodes_has(&c->stalled_nodes, c->members, &v->home))
+        return set_response(
+            r, RESULT_REJECTED,
+            BYTES_FMT " cannot stop its services while its system disk does not work, and no lease "
+                      "stops them: power it off, and repeat this command",
+            BYTES_ARG(host_name(w, &v->home)));
     pool.promote = *host;
     if (ulid_is_zero(host) ? !copy_status_find_best(c, w->turn, v, &pool.promote)
                            : !keeps_older_data && !copy_status_can_serve(c, w->turn, v, host))
