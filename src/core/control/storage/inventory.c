@@ -325,6 +325,30 @@ static void delete_data_rows(struct context *c, struct turn *t, const struct inv
     }
 }
 
+/* A failover leaves no trace in the directory that it supersedes, but begins a generation. So does a later move,
+ * which is why a published time stays. */
+static void date_failovers(const struct context *c, const struct turn *t, struct inventory *found,
+                           struct arena *mem)
+{
+    struct inventory before = inventory_of(t->state, &c->self, mem);
+    struct retained_data *items = arena_array(mem, found->retained_n + 1, sizeof(*items));
+
+    for (uint32_t k = 0; k < found->retained_n; k++) {
+        const struct volume *v = volumes_get(&c->catalog.volumes, &found->retained[k].origin.id);
+
+        items[k] = found->retained[k];
+        if (items[k].reason != RETAINED_REASON_FAILOVER)
+            continue;
+        if (v && ulid_ms(&v->pool.generation) > items[k].time_ms)
+            items[k].time_ms = ulid_ms(&v->pool.generation);
+        for (uint32_t n = 0; n < before.retained_n; n++) {
+            if (ulid_equal(&before.retained[n].id, &items[k].id))
+                items[k].time_ms = before.retained[n].time_ms;
+        }
+    }
+    found->retained = items;
+}
+
 void inventory_on_result(struct inventory_tasks *tasks, struct local_instances *locals,
                          struct context *c, struct turn *t, const struct event_data_moved *e)
 {
@@ -343,6 +367,7 @@ void inventory_on_result(struct inventory_tasks *tasks, struct local_instances *
     if (!e->why.len && inventory_decode(&found, e->result, &mem, &err) == 0) {
         if (is_change)
             delete_data_rows(c, t, &found, &mem);
+        date_failovers(c, t, &found, &mem);
         data_faults_publish(c, t, &found);
     } else if (!is_change) {
         effect_log(t->out, LOG_WARN_, "cannot scan the data of this host: " BYTES_FMT,

@@ -4,6 +4,7 @@
 #include "core/control/placement/slot_data.h"
 #include "world.h"
 
+#include "backup_model.h"
 #include "copy_cluster.h"
 #include "test.h"
 
@@ -16,6 +17,7 @@ static struct story {
     struct data_ref data;
     struct retained_data retained;
     bool has_retained;
+    kith_time restore_us; /* how long a restore takes */
 } s;
 
 static void run_order(struct node *n, const struct effect_data_backup *e)
@@ -46,7 +48,8 @@ static void run_order(struct node *n, const struct effect_data_backup *e)
         .kind = EVENT_DATA_MOVED,
         .data_moved = {.number = e->number, .result = arena_bytes(&s.w->kept, buf_bytes(&out))}};
 
-    world_later(s.w, n->index, LATENCY, (struct pending){.kind = PENDING_EVENT, .event = done});
+    world_later(s.w, n->index, LATENCY + (order->action == DATA_ACTION_RESTORE ? s.restore_us : 0),
+                (struct pending){.kind = PENDING_EVENT, .event = done});
     buf_deinit(&out);
 }
 
@@ -213,6 +216,111 @@ static void test_retained_data_are_managed_through_any_host(void **state)
     }
 }
 
+static void test_a_move_waits_for_a_restore_of_retained_data(void **state)
+{
+    (void)state;
+    for (int has_volume = 0; has_volume < 2; has_volume++) {
+        struct buf request = {0};
+
+        begin_story(has_volume);
+        s.has_retained = true;
+        s.restore_us = 25 * KITH_SEC;
+        pass_seconds(2);
+        manage_data_encode(&request, &(struct manage_data){.action = DATA_ACTION_RESTORE,
+                                                           .name = bytes_str(s.name),
+                                                           .retained = s.retained.id});
+        world_request(s.w, s.home, WIRE_MANAGE_DATA, buf_bytes(&request));
+        buf_deinit(&request);
+        pass_seconds(2);
+        assert_true(move_data(/* empty= */ false));
+        pass_seconds(20);
+        assert_int_equal(world_running(s.w, "db"), 0);
+        pass_seconds(60);
+        expect_running();
+        assert_int_not_equal(world_host_of(s.w, "db"), s.home);
+        world_free(s.w);
+    }
+}
+
+/* Leaves the other tasks to the model of the pools. */
+static bool on_inventory_effect(struct node *n, const struct effect *e)
+{
+    struct backup_order order;
+    struct wire_error err;
+
+    return e->kind == EFFECT_DATA_BACKUP &&
+           backup_order_decode(&order, e->data_backup.order, &s.w->kept, &err) == 0 &&
+           order.inventory && on_effect(n, e);
+}
+
+/* `other` is the standby. */
+static void begin_story_with_copy(void)
+{
+    s = (struct story){.w = cluster_new(3), .name = "aa"};
+    s.spec = cluster_spec(s.w, "db", "a", 1, /* manual= */ false);
+    backup_model_enable(s.w, &s.spec, KITH_HOUR);
+    world_apply(s.w, 0, &s.spec, 1);
+    world_pass(s.w, 30 * KITH_SEC);
+    s.home = world_host_of(s.w, "db");
+    s.other = cluster_index(s.w, cluster_volume(s.w, 0, s.name)->pool.standbys);
+    s.data.id = cluster_volume(s.w, 0, s.name)->id;
+    s.w->on_effect = on_inventory_effect;
+}
+
+static void test_a_volume_is_lost_with_its_pool_and_its_standby(void **state)
+{
+    (void)state;
+    begin_story_with_copy();
+    cluster_power_off(s.w, s.other);
+    cluster_power_off(s.w, s.home);
+    pool_disks_settings(s.w)->faults[s.home] = DISK_FAILS;
+    s.data.fault = DATA_FAULT_MISSING;
+    world_restart(s.w, s.home);
+    pass_seconds(60);
+    s.other = 3 - s.home - s.other;
+    const struct backup_list *all =
+        world_question(s.w, s.other, WIRE_GET_BACKUPS, &(struct get_backups){0});
+
+    assert_true(bytes_equal_str(all->backups->lost_volume, s.name));
+    assert_true(move_data(/* empty= */ true));
+    cluster_free(s.w);
+}
+
+static int64_t retained_ms(void)
+{
+    pass_seconds(INVENTORY_INTERVAL / KITH_SEC + 10);
+    const struct retained_list *list =
+        world_question(s.w, s.other, WIRE_GET_RETAINED, &(struct get_retained){0});
+
+    assert_int_equal(list->retained_n, 1);
+    return list->retained->time_ms;
+}
+
+static void test_retained_writes_have_the_time_of_their_failover(void **state)
+{
+    (void)state;
+    begin_story_with_copy();
+    cluster_power_off(s.w, s.home);
+    world_until(s.w, world_running(s.w, "db"), KITH_MIN);
+    int64_t failover_ms = ulid_ms(&cluster_volume(s.w, s.other, s.name)->pool.generation);
+
+    world_restart(s.w, s.home);
+    world_pass(s.w, KITH_MIN);
+    s.has_retained = true;
+    s.retained = (struct retained_data){.id = {{7}},
+                                        .reason = RETAINED_REASON_FAILOVER,
+                                        .origin.id = s.data.id,
+                                        .time_ms = 1000,
+                                        .path = bytes_str("_pool/x")};
+    assert_int_equal(retained_ms(), failover_ms);
+    assert_true(move_data(/* empty= */ false));
+    world_pass(s.w, KITH_MIN);
+    cluster_power_off(s.w, s.home);
+    world_restart(s.w, s.home);
+    assert_int_equal(retained_ms(), failover_ms);
+    cluster_free(s.w);
+}
+
 static void test_a_service_that_is_applied_again_returns_to_its_data(void **state)
 {
     (void)state;
@@ -254,6 +362,9 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_a_service_waits_for_each_remedy),
         cmocka_unit_test(test_retained_data_are_managed_through_any_host),
+        cmocka_unit_test(test_a_move_waits_for_a_restore_of_retained_data),
+        cmocka_unit_test(test_a_volume_is_lost_with_its_pool_and_its_standby),
+        cmocka_unit_test(test_retained_writes_have_the_time_of_their_failover),
         cmocka_unit_test(test_a_service_that_is_applied_again_returns_to_its_data),
         cmocka_unit_test(test_an_isolated_home_waits_if_a_standby_may_have_been_promoted),
     };
