@@ -50,6 +50,20 @@ static bool has_lost_host(const struct backup_list *all, struct backup_selection
     return false;
 }
 
+static void report_unaccepted(const struct backup_list *all, struct backup_selection target,
+                              const struct ulid *id)
+{
+    for (uint32_t i = 0; i < all->backups_n; i++) {
+        const struct backup_info *info = &all->backups[i];
+
+        if (matches_target(info, target) && !ulid_equal(&info->request, id))
+            kith_progress(BYTES_FMT
+                          "/" BYTES_FMT
+                          ": waiting for its host to open the data and accept the request",
+                          BYTES_ARG(info->service), BYTES_ARG(info->slot));
+    }
+}
+
 static int report_outcomes(struct backup_client *b, const struct backup_list *all,
                            struct backup_selection target, const struct ulid *id)
 {
@@ -83,6 +97,7 @@ static int request_and_wait(struct backup_client *b, enum wire_kind kind, const 
 {
     kith_time began_us = clock_now_us(), last_up_us = began_us;
     int status, timeout_ms = connection_timeout_ms(b->conn, INT_MAX);
+    bool is_reported = false;
     const struct done *accepted = connection_request(b->conn, kind, request, WIRE_DONE, &status);
 
     if (!accepted)
@@ -90,7 +105,7 @@ static int request_and_wait(struct backup_client *b, enum wire_kind kind, const 
     b->conn->change_accepted = true;
     if (b->detach)
         return b->print(b->user, accepted->text);
-    while (clock_now_us() < began_us + timeout_ms * KITH_MS) {
+    do {
         arena_reset(b->conn->mem);
         const struct backup_list *all =
             connection_request(b->conn, WIRE_GET_BACKUPS, &(struct get_backups){target.service},
@@ -105,8 +120,12 @@ static int request_and_wait(struct backup_client *b, enum wire_kind kind, const 
             has_finished(all, target, id,
                          clock_now_us() > began_us + BACKUP_REQUEST_TTL_MS * KITH_MS))
             return report_outcomes(b, all, target, id);
+        if (!is_reported && clock_now_us() > began_us + BACKUP_PROGRESS_DELAY) {
+            report_unaccepted(all, target, id);
+            is_reported = true;
+        }
         connection_pause();
-    }
+    } while (clock_now_us() < began_us + timeout_ms * KITH_MS);
     return kith_failed("the request may still be running: `kith backups " BYTES_FMT
                        " -o wide` shows its result",
                        BYTES_ARG(target.service));

@@ -7,6 +7,8 @@
 #include "client/connection/connection.h"
 #include "core/wire/gen/backup.h"
 
+#define BACKUP_PROGRESS_DELAY (10 * KITH_SEC) /* a longer wait is explained */
+
 struct backup_client {
     struct connection *conn;
     bool detach;                                   /* requests are only submitted */

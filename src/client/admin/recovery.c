@@ -142,55 +142,82 @@ static int check_lost(struct backup_client *b, const struct backup_list *slots,
 
 /* ---- new storage ---- */
 
-static int replace_lost(struct backup_client *b, const struct backup_list *slots)
+/* The progress of recovery_restore_lost(). */
+struct recovery {
+    struct backup_client *client;
+    struct backup_selection selection;
+    struct restore_backup source;
+    struct buf finished; /* array of struct backup_info: restored, or given up */
+    bool has_failed;
+};
+
+static bool is_finished(const struct recovery *r, const struct backup_info *info)
+{
+    const struct backup_info *all = (const void *)r->finished.data;
+
+    for (size_t i = 0; i < r->finished.len / sizeof(*all); i++) {
+        if (bytes_equal(all[i].service, info->service) && bytes_equal(all[i].slot, info->slot))
+            return true;
+    }
+    return false;
+}
+
+static void finish_slot(struct recovery *r, const struct backup_info *info, int status)
+{
+    buf_append(&r->finished, info, sizeof(*info));
+    r->has_failed |= status != KITH_DONE;
+}
+
+static void report_no_storage(const struct backup_info *info, const char *problem)
+{
+    kith_progress(BYTES_FMT "%s" BYTES_FMT " %s: `kith why-not " BYTES_FMT "` shows where it fits",
+                  BYTES_ARG(info->service), info->slot.len ? "/" : "", BYTES_ARG(info->slot),
+                  problem, BYTES_ARG(info->service));
+}
+
+static int hold_lost(struct connection *conn, const struct backup_list *slots)
 {
     int status = KITH_DONE;
 
     for (uint32_t i = 0; !status && i < slots->backups_n; i++) {
         if (is_lost(&slots->backups[i]))
-            status =
-                send_hold(b->conn, (struct hold_for_restore){.service = slots->backups[i].service,
-                                                             .slot = slots->backups[i].slot});
+            status = send_hold(conn, (struct hold_for_restore){.service = slots->backups[i].service,
+                                                               .slot = slots->backups[i].slot});
     }
-    for (uint32_t i = 0; !status && i < slots->backups_n; i++) {
+    return status;
+}
+
+/* Tied volumes are replaced once, for their first user. */
+static int replace_volume(struct recovery *r, const struct backup_list *slots, uint32_t i)
+{
+    struct bytes name = slots->backups[i].lost_volume;
+
+    for (uint32_t k = 0; k < i; k++) {
+        if (bytes_equal(slots->backups[k].lost_volume, name))
+            return is_finished(r, &slots->backups[k]) ? KITH_FAILED : KITH_DONE;
+    }
+    return volume_move(r->client->conn,
+                       (struct change_volume){.action = VOLUME_ACTION_REPLACE, .name = name});
+}
+
+static void replace_lost(struct recovery *r, const struct backup_list *slots)
+{
+    for (uint32_t i = 0; i < slots->backups_n; i++) {
         const struct backup_info *info = &slots->backups[i];
         struct change move = {.id = connection_new_id(),
                               .kind = COMMAND_KIND_MOVE,
                               .service = info->service,
                               .slot = info->slot,
                               .empty = true};
+        int status = info->lost_volume.len ? replace_volume(r, slots, i) : KITH_DONE;
 
-        if (info->lost_volume.len && !count_users(slots, i, info->lost_volume))
-            status = volume_move(b->conn, (struct change_volume){.action = VOLUME_ACTION_REPLACE,
-                                                                 .name = info->lost_volume});
         if (!status && info->lost_directory)
-            (void)connection_request(b->conn, WIRE_CHANGE, &move, WIRE_CHANGED, &status);
+            (void)connection_request(r->client->conn, WIRE_CHANGE, &move, WIRE_CHANGED, &status);
+        if (status) {
+            report_no_storage(info, "got no new storage");
+            finish_slot(r, info, status);
+        }
     }
-    return status;
-}
-
-/* A slot is not listed while it has no storage, so this also waits until the list is as long as before. */
-static int await_storage(struct backup_client *b, struct backup_selection selection,
-                         struct backup_list *slots)
-{
-    kith_time until_us =
-        clock_now_us() + connection_timeout_ms(b->conn, STORAGE_TIMEOUT_MS) * KITH_MS;
-    uint32_t expected = slots->backups_n;
-
-    selection.slot = (struct bytes){0};
-    do {
-        if (backup_client_list(b, selection, slots))
-            return KITH_FAILED;
-        bool is_ready = slots->backups_n >= expected;
-
-        for (uint32_t i = 0; i < slots->backups_n; i++)
-            is_ready = is_ready && !(slots->backups[i].held &&
-                                     (slots->backups[i].settling || is_lost(&slots->backups[i])));
-        if (is_ready)
-            return KITH_DONE;
-        connection_pause();
-    } while (clock_now_us() < until_us);
-    return kith_failed("the data have no host yet: `kith status` shows why");
 }
 
 /* ---- restoring ---- */
@@ -209,42 +236,90 @@ static int restore_slot(struct backup_client *b, const struct backup_info *info,
     return backup_client_restore(b, source);
 }
 
-/* Continues after a failure, so that a service without a backup is the only one that a release leaves empty. */
-static int restore_held(struct backup_client *b, const struct backup_list *slots,
-                        struct bytes only_slot, struct restore_backup source)
+/* The slot starts without waiting for the others, unless its whole stack is held or its volumes are tied to theirs. */
+static void restore_and_release(struct recovery *r, const struct backup_info *info)
 {
-    int status = KITH_DONE;
+    struct hold_for_restore release = {
+        .service = info->service, .slot = info->slot, .release = true};
+    int status = restore_slot(r->client, info, r->source);
 
+    if (status == KITH_DONE && info->slot.len)
+        (void)connection_query(r->client->conn, WIRE_HOLD_FOR_RESTORE, &release, WIRE_DONE,
+                               CONN_TIMEOUT_MS);
+    finish_slot(r, info, status);
+}
+
+/* Returns a held slot that has its storage, or NULL. *ret_waiting is then one that has none, or NULL. */
+static const struct backup_info *find_ready(const struct recovery *r,
+                                            const struct backup_list *slots,
+                                            const struct backup_info **ret_waiting)
+{
+    *ret_waiting = NULL;
     for (uint32_t i = 0; i < slots->backups_n; i++) {
         const struct backup_info *info = &slots->backups[i];
 
-        if (info->held && (!only_slot.len || bytes_equal(info->slot, only_slot)) &&
-            restore_slot(b, info, source))
-            status = KITH_FAILED;
+        if (!info->held || is_finished(r, info))
+            continue;
+        if (!info->settling && !is_lost(info))
+            return info;
+        *ret_waiting = info;
     }
-    return status;
+    return NULL;
+}
+
+/* Restores each slot once it has storage. It continues after a failure, so that one slot never blocks another. */
+static int restore_held(struct recovery *r)
+{
+    kith_time timeout_us = connection_timeout_ms(r->client->conn, STORAGE_TIMEOUT_MS) * KITH_MS;
+    kith_time began_us = clock_now_us();
+    bool is_reported = false;
+    struct backup_list slots;
+
+    while (backup_client_list(r->client, r->selection, &slots) == KITH_DONE) {
+        const struct backup_info *waiting, *ready = find_ready(r, &slots, &waiting);
+
+        if (ready) {
+            restore_and_release(r, ready);
+            began_us = clock_now_us();
+        } else if (!waiting) {
+            return r->has_failed ? KITH_FAILED : KITH_DONE;
+        } else if (clock_now_us() - began_us >= timeout_us) {
+            report_no_storage(waiting, "got no new storage");
+            finish_slot(r, waiting, KITH_FAILED);
+        } else if (!is_reported && clock_now_us() - began_us >= BACKUP_PROGRESS_DELAY) {
+            report_no_storage(waiting, "waits for its new storage");
+            is_reported = true;
+        } else {
+            connection_pause();
+        }
+    }
+    return KITH_FAILED;
 }
 
 int recovery_restore_lost(struct backup_client *b, struct backup_selection selection,
                           struct restore_backup source)
 {
-    struct backup_list slots, siblings;
+    struct recovery r = {.client = b, .selection = selection, .source = source};
+    struct backup_list slots;
 
-    if (backup_client_list(b, selection, &slots) || check_lost(b, &slots, &source) ||
-        backup_client_list(
-            b, (struct backup_selection){.stack = selection.stack, .service = selection.service},
-            &siblings))
+    if (backup_client_list(b, selection, &slots) || check_lost(b, &slots, &source))
         return KITH_FAILED;
     b->conn->change_accepted = true;
-    if (!replace_lost(b, &slots) && !await_storage(b, selection, &siblings) &&
-        !restore_held(b, &siblings, selection.slot, source))
+    int status = hold_lost(b->conn, &slots);
+
+    if (status == KITH_DONE) {
+        replace_lost(&r, &slots);
+        status = restore_held(&r);
+    }
+    buf_deinit(&r.finished);
+    if (status == KITH_DONE)
         return recovery_release(b, selection);
     const char *target = selection.stack.len
                              ? arena_printf(&b->mem, "-p " BYTES_FMT, BYTES_ARG(selection.stack))
                              : arena_str(&b->mem, selection.service);
 
     kith_progress(
-        "nothing starts on these data until `kith restore %s --lost` succeeds, or `kith backups release %s` accepts them as they are",
+        "nothing starts on the remaining data until `kith restore %s --lost` succeeds, or `kith backups release %s` accepts them as they are",
         target, target);
     return KITH_FAILED;
 }

@@ -12,7 +12,8 @@
 int recovery_hold_new_stack(struct connection *conn, struct bytes stack);
 /* Call if that deploy has failed. The hold stays if the stack may have been created. */
 void recovery_abandon_new_stack(struct connection *conn, struct bytes stack);
-/* Restores the selected slots that are held, or whose host is down. The others keep their data. */
+/* Restores the selected slots that are held, or whose data are lost. The others keep their data. A slot that fails
+ * or finds no host stays held. */
 int recovery_restore_lost(struct backup_client *b, struct backup_selection selection,
                           struct restore_backup source);
 /* Restores every service of a stack that has backups. */

@@ -129,6 +129,11 @@ bool backup_is_new_repository(const struct service *s, const struct backup_spec 
     return status->repository != hash;
 }
 
+bool backup_has_failed(const struct backup_status_row *status)
+{
+    return status->failures && !(status->restored && ulid_is_zero(&status->failed_version));
+}
+
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms)
 {

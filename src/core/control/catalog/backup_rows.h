@@ -54,6 +54,8 @@ struct backup_source backup_source_of(const struct backup_spec *backup, struct b
 /* Returns whether the service's current repository has no backup of this slot, as far as the cluster knows. */
 bool backup_is_new_repository(const struct service *s, const struct backup_spec *backup,
                               const struct backup_status_row *status);
+/* Returns whether the last backup has failed, and no restore has replaced those data since. */
+bool backup_has_failed(const struct backup_status_row *status);
 /* When the next backup is due, by the wall clock. */
 int64_t backup_next_ms(const struct service *s, const struct backup_spec *backup,
                        const struct backup_status_row *status, int64_t now_ms);

@@ -146,7 +146,7 @@ struct backup_risk data_risks_assess_backup(const struct catalog *c, const struc
         uint64_t own_ms = backup_age_ms(s, &status, t->wall_us / KITH_MS);
 
         risk.age_ms = own_ms > risk.age_ms ? own_ms : risk.age_ms;
-        risk.failed += status.failures > 0;
+        risk.failed += backup_has_failed(&status);
         risk.expiry_suspended |= status.suspension.snapshot.len > 0;
         risk.verify_failed |= status.verify_error.len > 0;
     }

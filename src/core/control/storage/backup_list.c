@@ -29,13 +29,14 @@ static enum backup_state state_of(const struct listing *l, const struct service 
         return BACKUP_STATE_RESTORING;
     if (!backup)
         return BACKUP_STATE_OFF;
-    if (status->failures)
+    if (backup_has_failed(status))
         return BACKUP_STATE_FAILED;
     if (backup_is_overdue(backup, backup_age_ms(s, status, l->t->wall_us / KITH_MS)))
         return BACKUP_STATE_OVERDUE;
     if (status->activity == BACKUP_ACTIVITY_SAVING)
         return BACKUP_STATE_RUNNING;
-    return backup_is_new_repository(s, backup, status) ? BACKUP_STATE_PENDING : BACKUP_STATE_OK;
+    return status->failures || backup_is_new_repository(s, backup, status) ? BACKUP_STATE_PENDING
+                                                                           : BACKUP_STATE_OK;
 }
 
 static struct bytes message_of(struct listing *l, const struct service *s,
@@ -96,9 +97,9 @@ static bool has_lost_directory(const struct catalog *c, const struct service *s,
     return !ulid_is_zero(&data.node) && !node_is_alive(c, &data.node);
 }
 
-/* Whether a restore now would miss a slot, or be cancelled by a move into the pool. */
+/* Whether a restore now would be cancelled by a move, such as that into the pool. */
 static bool is_settling(const struct catalog *c, const struct service *s,
-                        const struct backup_scope *scope, uint32_t scopes_n)
+                        const struct backup_scope *scope)
 {
     const struct service_spec *spec = service_spec(c, s);
 
@@ -108,8 +109,7 @@ static bool is_settling(const struct catalog *c, const struct service *s,
         if (v && (v->state != VOLUME_STATE_READY || volume_awaits_pool(c, spec, v)))
             return true;
     }
-    return scope->moving || (backup_has_directory(spec) && !service_is_per_host(s) &&
-                             scopes_n < (s->has_count ? s->count.count : s->spec_count.count));
+    return scope->moving;
 }
 
 static struct backup_info describe_backup(struct listing *l, const struct service *s,
@@ -151,28 +151,62 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};
 }
 
-static void add_service(struct listing *l, const struct service *s, bool requested_by_name)
+static struct backup_info describe_without_data(struct listing *l, const struct service *s,
+                                                const struct slot *slot)
+{
+    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+
+    return (struct backup_info){
+        .service = s->row.name,
+        .held = restore_holds_cover(l->t->state, spec, slot),
+        .settling = !s->is_job && (!s->has_count || s->count.count || service_is_per_host(s)),
+        .password = spec && spec->backup ? spec->backup->password : (struct bytes){0},
+        .message = bytes_str("the service has no data yet")};
+}
+
+/* A client that did not see such a slot would release it, and it would start empty. */
+static void add_held_without_host(struct listing *l, const struct service *s,
+                                  const struct backup_scope *scopes, uint32_t n)
+{
+    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    uint32_t count = s->has_count ? s->count.count : s->spec_count.count;
+
+    if (!spec || !backup_has_directory(spec) || s->is_job || service_is_per_host(s))
+        return;
+    for (uint32_t number = 0, k = 0; number < count; number++) {
+        struct slot slot = slot_ordinal(number);
+        struct backup_info info = describe_without_data(l, s, &slot);
+
+        if (k < n && slot_compare(&scopes[k].slot, &slot) == 0) {
+            k++;
+        } else if (info.held) {
+            info.slot = bytes_str(arena_printf(&l->mem, "%u", number));
+            info.message = bytes_str("its restore waits for a host");
+            buf_append(&l->items, &info, sizeof(info));
+        }
+    }
+}
+
+static void add_service(struct listing *l, const struct service *s)
 {
     const struct backup_scope *scopes;
     uint32_t n = backup_list_scopes(&scopes, &l->c->catalog, s, &l->mem);
     const struct slot first = slot_ordinal(0);
-    struct backup_info info = {
-        .service = s->row.name,
-        .held = restore_holds_cover(l->t->state, service_spec(&l->c->catalog, s), &first),
-        .settling = !s->is_job && (!s->has_count || s->count.count || service_is_per_host(s)),
-        .message = bytes_str("the service has no data yet")};
+    size_t len_before = l->items.len;
+    struct backup_info info;
 
-    if (!n && s->has_backup)
-        buf_append(&l->items, &info, sizeof(info));
     for (uint32_t k = 0; k < n; k++) {
         struct backup_status_row status =
             backup_status_of(l->t->state, &s->id, &scopes[k].slot, &l->mem);
 
         info = describe_backup(l, s, &scopes[k], &status);
-        info.settling = info.held && is_settling(&l->c->catalog, s, &scopes[k], n);
-        if (s->has_backup || requested_by_name)
-            buf_append(&l->items, &info, sizeof(info));
+        info.settling = info.held && is_settling(&l->c->catalog, s, &scopes[k]);
+        buf_append(&l->items, &info, sizeof(info));
     }
+    add_held_without_host(l, s, scopes, n);
+    info = describe_without_data(l, s, &first);
+    if (l->items.len == len_before && s->has_backup)
+        buf_append(&l->items, &info, sizeof(info));
 }
 
 static int compare_backups(const void *a, const void *b)
@@ -215,12 +249,12 @@ void backup_list_respond(const struct context *c, struct turn *t, const struct i
         SERVICES_FOREACH(s, &c->catalog)
         {
             if (s->has_backup && service_exists(&c->catalog, s))
-                add_service(&l, s, /* requested_by_name= */ false);
+                add_service(&l, s);
         }
         send_listing(&l, t, in);
     } else if ((s = catalog_find(&c->catalog, request.service)) != NULL &&
                service_exists(&c->catalog, s)) {
-        add_service(&l, s, /* requested_by_name= */ true);
+        add_service(&l, s);
         send_listing(&l, t, in);
     } else {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "there is no service " BYTES_FMT,

@@ -1,5 +1,6 @@
 #include "core/control/storage/backup_runs.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
@@ -148,7 +149,8 @@ static bool write_status(struct slot_ctx *v, enum backup_activity activity)
     return r == 0;
 }
 
-/* A host that has not heard of a failover still writes the row. Its version would make this host repeat a restore. */
+/* A host that has not heard of a failover still writes the row. Its version would make this host repeat a restore.
+ * A major version cannot fence that write, because release 0.3.0 rejects one in this table. */
 static void reclaim_status(struct slot_ctx *v)
 {
     struct backup_status_row own;
@@ -654,6 +656,29 @@ static void start_request(struct slot_ctx *v, const struct backup_request_row *r
         start_prepare(v, request->action, request->force);
 }
 
+/* A request waits while a pool is being opened, but not once that has failed. */
+static void refuse_if_pool_failed(struct slot_ctx *v, const struct backup_request_row *request)
+{
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        const struct volume *volume = volumes_get(&v->c->catalog.volumes, &v->scope->parts[k].id);
+
+        if (!volume || fencing_is_pool_open(v->c, volume))
+            continue;
+        struct bytes error = copy_row_of(v->t->state, &v->c->self, &volume->pool.set, v->mem).error;
+
+        if (!error.len)
+            continue;
+        v->status.request = request->id;
+        v->status.outcome = BACKUP_OUTCOME_PENDING;
+        finish_run(v, BACKUP_OUTCOME_FAILED,
+                   arena_printf(v->mem,
+                                "its host cannot open the pool: " BYTES_FMT
+                                ". If the pool is lost, run `kith restore " BYTES_FMT " --lost`",
+                                BYTES_ARG(error), BYTES_ARG(v->service->row.name)));
+        return;
+    }
+}
+
 /* Moves on to the next step. Called when no task is running. */
 static void advance_run(struct slot_ctx *v)
 {
@@ -744,6 +769,8 @@ static void reconcile_slot(struct slot_ctx *v)
         cancel_if_requester_lost(v);
     if (v->run->step != STEP_IDLE && !v->run->task_id)
         advance_run(v);
+    if (requested && v->run->step == STEP_IDLE)
+        refuse_if_pool_failed(v, &request);
     if (!are_volumes_open(v))
         return;
     if (requested && v->run->step < STEP_FETCH)

@@ -5,6 +5,8 @@
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/placement/data_risks.h"
 
+#include <string.h>
+
 #include "test.h"
 
 #define SETTLE (8 * KITH_SEC)
@@ -134,6 +136,64 @@ static void nothing_starts_on_the_empty_successor_of_lost_data(void **state)
     restore_after_loss("0a");
 }
 
+static void a_held_slot_without_a_host_is_listed(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+    struct service_spec spec = cluster_spec(w, "db", "0", 0, /* manual= */ false);
+
+    backup_model_enable(w, &spec, KITH_HOUR);
+    spec.count = 2;
+    spec.resources.memory_bytes = UINT64_C(1) << 50;
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, SETTLE);
+    assert_true(
+        hold(w, 0, (struct hold_for_restore){.service = spec.name, .slot = bytes_str("1")}));
+    const struct backup_info *info = info_at(w, 0);
+
+    assert_true(info->held && info->settling && bytes_equal_str(info->slot, "1"));
+    cluster_free(w);
+}
+
+static void a_restore_into_a_lost_pool_fails_at_once(void **state)
+{
+    (void)state;
+    struct world *w = with_backup("a", 1);
+    unsigned home = world_host_of(w, "db");
+
+    cluster_power_off(w, cluster_index(w, cluster_volume(w, home, "aa")->pool.standbys));
+    cluster_power_off(w, home);
+    pool_disks_settings(w)->faults[home] = DISK_FAILS;
+    world_restart(w, home);
+    world_pass(w, 4 * SETTLE);
+    assert_true(backup_model_request_restore(w, home, "db"));
+    world_pass(w, 2 * KITH_SEC);
+    assert_int_equal(info_at(w, home)->outcome, BACKUP_OUTCOME_FAILED);
+    assert_non_null(strstr(arena_str(&w->kept, info_at(w, home)->result), "--lost"));
+    cluster_free(w);
+}
+
+static void a_restore_ends_the_failure_of_earlier_backups(void **state)
+{
+    (void)state;
+    struct world *w = with_backup("a", 0);
+    struct hold_for_restore request = {.service = bytes_str("db"), .slot = bytes_str("0")};
+
+    backup_model_settings(w)->failing = 1u << BACKUP_TASK_PREPARE;
+    assert_int_equal(manage(w, BACKUP_ACTION_SAVE)->state, BACKUP_STATE_FAILED);
+    assert_true(hold(w, 0, request)); /* delays the next backup */
+    assert_true(backup_model_request_restore(w, 0, "db"));
+    world_pass(w, SETTLE);
+    assert_int_equal(info_at(w, 0)->state, BACKUP_STATE_PENDING);
+    assert_false(risk_of(w).failed);
+    request.release = true;
+    assert_true(hold(w, 0, request));
+    world_pass(w, SETTLE);
+    assert_int_equal(info_at(w, 0)->state, BACKUP_STATE_FAILED);
+    assert_true(risk_of(w).failed);
+    cluster_free(w);
+}
+
 static void a_hold_neither_saves_nor_replaces_the_data_of_a_running_service(void **state)
 {
     (void)state;
@@ -241,6 +301,9 @@ int main(void)
         cmocka_unit_test(a_snapshot_of_the_pool_needs_no_pause),
         cmocka_unit_test(a_restore_survives_a_crash_at_any_time),
         cmocka_unit_test(nothing_starts_on_the_empty_successor_of_lost_data),
+        cmocka_unit_test(a_held_slot_without_a_host_is_listed),
+        cmocka_unit_test(a_restore_into_a_lost_pool_fails_at_once),
+        cmocka_unit_test(a_restore_ends_the_failure_of_earlier_backups),
         cmocka_unit_test(a_hold_neither_saves_nor_replaces_the_data_of_a_running_service),
         cmocka_unit_test(a_stack_remembers_when_it_was_held),
         cmocka_unit_test(the_expiry_is_suspended_until_the_data_are_accepted),
