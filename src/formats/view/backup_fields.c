@@ -61,10 +61,21 @@ static const struct column backup_items[] = {
 };
 COLUMNS(backup, backup_info);
 
+static json_t *make_warning(const void *item)
+{
+    const struct backup_suspension *s = &((const struct snapshot_info *)item)->suspension;
+
+    if (!s->snapshot.len)
+        return json_string("");
+    return json_sprintf("%s since " BYTES_FMT, s->reverted ? "gone back in time" : "emptied",
+                        BYTES_ARG(s->snapshot));
+}
+
 static const struct column snapshot_items[] = {
     {.name = "id", .title = "SNAPSHOT", .field = "id"},
     {.name = "time", .title = "TIME", .field = "time_ms", .as = COLUMN_TIME},
     {.name = "slot", .title = "SLOT", .field = "slot"},
     {.name = "parts", .title = "PARTS", .field = "parts"},
+    {.name = "warning", .title = "WARNING", .as = COLUMN_COMPUTED, .make = make_warning},
 };
 COLUMNS(snapshot, snapshot_info);

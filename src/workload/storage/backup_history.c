@@ -27,6 +27,17 @@ uint64_t backup_history_allocated_bytes(const struct restic_snapshot *s)
     return number_or_zero(restic_find_label(s, "allocated"));
 }
 
+struct backup_suspension backup_history_read_suspension(const struct restic_snapshot *s,
+                                                        struct arena *mem)
+{
+    struct bytes reverted = restic_find_label(s, "reverted");
+    struct bytes intact = reverted.len ? reverted : restic_find_label(s, "emptied");
+
+    return (struct backup_suspension){
+        .snapshot = wire_text_sanitize(mem, intact, BACKUP_SUSPENSION_SNAPSHOT_MAX),
+        .reverted = reverted.len > 0};
+}
+
 /* Returns the last snapshot with labels, or NULL. `host` selects one slot, unless it is NULL. */
 static const struct restic_snapshot *find_last_labelled(const struct restic_snapshots *all,
                                                         const char *host)
@@ -108,17 +119,13 @@ static void inherit_labels(struct backup_job *job, const struct restic_snapshot 
 {
     struct backup_plan *plan = &job->result.plan;
     uint64_t *sizes = arena_array(&job->mem, job->order.parts_n, sizeof(*sizes));
-    struct bytes reverted = restic_find_label(last, "reverted");
 
     for (uint32_t i = 0; i < job->order.parts_n; i++)
         sizes[i] = number_or_zero(restic_find_label(last, size_label(job, i)));
     plan->previous = bytes_of(last->id, strnlen(last->id, RESTIC_SHORT_ID));
     plan->previous_bytes = sizes;
     plan->previous_bytes_n = job->order.parts_n;
-    plan->suspension.reverted = reverted.len > 0;
-    plan->suspension.snapshot =
-        wire_text_sanitize(&job->mem, reverted.len ? reverted : restic_find_label(last, "emptied"),
-                           BACKUP_SUSPENSION_SNAPSHOT_MAX);
+    plan->suspension = backup_history_read_suspension(last, &job->mem);
 }
 
 /*

@@ -23,5 +23,8 @@ bool backup_history_plan(struct backup_job *job, const struct restic_snapshots *
 const char *backup_history_make_labels(struct backup_job *job, const char *directory);
 /* Returns the disk space that a snapshot's data took, or 0 if that is unknown. */
 uint64_t backup_history_allocated_bytes(const struct restic_snapshot *s);
+/* Reads the labels `emptied` and `reverted`. */
+struct backup_suspension backup_history_read_suspension(const struct restic_snapshot *s,
+                                                        struct arena *mem);
 
 #endif

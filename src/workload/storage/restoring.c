@@ -355,7 +355,8 @@ static struct snapshot_info describe_snapshot(const struct restic_snapshot *s, s
         .slot = wire_text_sanitize(mem, bytes_str(s->host + strlen(RESTIC_SLOT_PREFIX)),
                                    SNAPSHOT_INFO_SLOT_MAX),
         .parts = parts,
-        .parts_n = s->parts_n};
+        .parts_n = s->parts_n,
+        .suspension = backup_history_read_suspension(s, mem)};
 }
 
 bool restoring_list(struct backup_job *job, struct buf *out)
