@@ -1,24 +1,17 @@
 /* `kith backups` and `kith restore`. */
+#include "client/admin/backup_password.h"
 #include "client/admin/omitted_data.h"
 #include "client/admin/recovery.h"
-#include "client/connection/operator_dir.h"
 #include "client/connection/wait.h"
-#include "cmd/kith/access/secrets.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 #include "cmd/kith/verbs.h"
 #include "core/control/requests/backup_requests.h"
 #include "core/wire/frame.h"
-#include "core/wire/gen/secret.h"
-#include "daemon/store/identity.h"
 #include "formats/spec/units.h"
 #include "formats/view/rfc3339.h"
-#include "lib/base/ascii.h"
 #include "lib/base/backup_target.h"
-#include "lib/os/file.h"
 
-#include <errno.h>
-#include <stdio.h>
 #include <string.h>
 
 #define READ_MS ((int)(BACKUP_READ_TIMEOUT / KITH_MS) + 5000)
@@ -74,78 +67,6 @@ static int cmd_backups_secrets(struct kith *k)
         .credentials = bytes_or_empty(k->args.text[FLAG_CREDENTIALS])};
 
     return request_and_show(k, WIRE_RESTORE_SECRETS, &request, WIRE_DONE);
-}
-
-/* ---- the password ---- */
-
-static int create_password(struct kith *k, const char *path, struct buf *ret)
-{
-    uint8_t random[24];
-
-    identity_random(random, sizeof(random));
-    ascii_print_hex(ret, bytes_of(random, sizeof(random)));
-    buf_byte(ret, '\n');
-    int status = operator_dir_write(&k->conn, path, buf_bytes(ret), args_has(&k->args, FLAG_FORCE));
-
-    if (status == KITH_DONE)
-        kith_progress(
-            "wrote a new password to %s. Keep a copy in a safe place: without it, no backup can be read",
-            path);
-    return status;
-}
-
-static int set_password(struct kith *k, const char *path, bool is_set)
-{
-    struct buf password = {0};
-    int r = file_read(&password, path, BACKUP_ORDER_PASSWORD_MAX), status = KITH_DONE;
-
-    if (r == FILE_ABSENT && is_set)
-        status = kith_failed(
-            "the cluster has a backup password already, and %s does not exist: get that "
-            "file from the person who ran `kith backups init`",
-            path);
-    else if (r == FILE_ABSENT)
-        status = create_password(k, path, &password);
-    else if (r != 0 || !password.len)
-        status = kith_failed("cannot read %s: %s", path,
-                             r < 0 ? strerror(-r) : "it is empty or too large");
-    if (status == KITH_DONE && is_set)
-        kith_progress(
-            "the secret " BACKUP_PASSWORD_SECRET
-            " is set already, and was left unchanged. It cannot be compared with the file. If that is another password, `kith secret set " BACKUP_PASSWORD_SECRET
-            " %s` sets it",
-            path);
-    else if (status == KITH_DONE)
-        status = secrets_set(k, bytes_str(BACKUP_PASSWORD_SECRET), buf_bytes(&password));
-    buf_deinit(&password);
-    return status;
-}
-
-static int find_secret(struct kith *k, const char *name, bool *ret_is_set)
-{
-    int status = KITH_DONE;
-    const struct secret_list *all =
-        cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
-
-    *ret_is_set = false;
-    for (uint32_t i = 0; all && i < all->secrets_n; i++)
-        *ret_is_set |= bytes_equal_str(all->secrets[i].name, name);
-    return status;
-}
-
-static int cmd_backups_init(struct kith *k)
-{
-    struct buf path = {0};
-    bool is_set;
-    int status = find_secret(k, BACKUP_PASSWORD_SECRET, &is_set);
-
-    if (status != KITH_DONE)
-        return status;
-    status = operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET)
-                 ? set_password(k, buf_cstr(&path), is_set)
-                 : kith_failed("there is no directory for the password: set $HOME, or give --dir");
-    buf_deinit(&path);
-    return status;
 }
 
 /* ---- requests ---- */
@@ -315,97 +236,23 @@ static int cmd_restore(struct kith *k)
     return restore_target(k, request);
 }
 
-/* ---- rotating the password ---- */
+/* ---- the password ---- */
 
-/* The file is written first, so that no repository ever has a password that only the cluster knows. */
-static int stage_password(struct kith *k, const char *path, struct buf *ret)
+static int cmd_backups_init(struct kith *k)
 {
-    bool is_staged;
-    int r = file_read(ret, path, BACKUP_ORDER_PASSWORD_MAX);
+    struct backup_client b = make_client(k);
+    int status = backup_password_init(&b);
 
-    if (find_secret(k, BACKUP_NEXT_PASSWORD_SECRET, &is_staged))
-        return KITH_FAILED;
-    if (r == FILE_ABSENT && is_staged)
-        return kith_failed(
-            "a rotation is under way, and %s does not exist: complete it where it was started",
-            path);
-    if (r != FILE_ABSENT && (r != 0 || !ret->len))
-        return kith_failed("cannot read %s: %s", path,
-                           r < 0 ? strerror(-r) : "it is empty or too large");
-    if (r == FILE_ABSENT && create_password(k, path, ret))
-        return KITH_FAILED;
-    return secrets_set(k, bytes_str(BACKUP_NEXT_PASSWORD_SECRET), buf_bytes(ret));
-}
-
-static int rekey_repositories(struct backup_client *b)
-{
-    struct backup_list all;
-    int status = backup_client_list(b, (struct backup_selection){0}, &all);
-
-    for (uint32_t i = 0; i < all.backups_n; i++) {
-        const struct backup_info *info = &all.backups[i];
-
-        if (!bytes_equal_str(info->password, BACKUP_PASSWORD_SECRET))
-            kith_progress("skipped " BYTES_FMT ", which has %s", BYTES_ARG(info->service),
-                          info->slot.len
-                              ? "a password of its own"
-                              : "no data yet; an existing repository keeps the old password");
-        else if (backup_client_manage(b, &(struct backup_list){info, 1},
-                                      (struct manage_backups){.action = BACKUP_ACTION_REKEY}))
-            status = KITH_FAILED;
-    }
-    if (status != KITH_DONE)
-        kith_progress(
-            "the rotation is incomplete. Backups continue with both passwords: keep both files, and run this again");
+    arena_deinit(&b.mem);
     return status;
-}
-
-static int commit_password(struct kith *k, const char *path, const char *next_path,
-                           struct bytes password)
-{
-    struct drop_secret drop = {.name = bytes_str(BACKUP_NEXT_PASSWORD_SECRET)};
-    struct ulid id = connection_new_id();
-    int status = secrets_set(k, bytes_str(BACKUP_PASSWORD_SECRET), password);
-
-    if (status != KITH_DONE || !cli_request(k, WIRE_DROP_SECRET, &drop, WIRE_DONE, &status))
-        return status;
-    const char *old_path = arena_printf(&k->mem, "%s.old-%s", path, ulid_text(&id).s);
-
-    if (rename(path, old_path) == 0)
-        kith_progress("the old password is in %s. Repositories of removed services still need it",
-                      old_path);
-    else if (errno != ENOENT)
-        return kith_failed("cannot rename %s: %s", path, strerror(errno));
-    int r = file_replace(next_path, path);
-
-    if (r != 0)
-        return kith_failed("cannot rename %s: %s", next_path, strerror(-r));
-    kith_progress("the new password is now in %s. Keep a copy in a safe place", path);
-    return KITH_DONE;
 }
 
 static int cmd_backups_rotate(struct kith *k)
 {
+    const char *secret = k->args.text[FLAG_PASSWORD_SECRET];
     struct backup_client b = make_client(k);
-    struct buf path = {0}, next_path = {0}, password = {0};
-    int status;
+    int status = backup_password_rotate(&b, secret ? secret : BACKUP_PASSWORD_SECRET);
 
-    if (!connection_request(&k->conn, WIRE_MANAGE_BACKUPS,
-                            &(struct manage_backups){.action = BACKUP_ACTION_REKEY}, WIRE_DONE,
-                            &status))
-        return status;
-    status = operator_dir_path(&k->conn, &path, BACKUP_PASSWORD_SECRET) &&
-                     operator_dir_path(&k->conn, &next_path, BACKUP_NEXT_PASSWORD_SECRET)
-                 ? stage_password(k, buf_cstr(&next_path), &password)
-                 : kith_failed("there is no directory for the password: set $HOME, or give --dir");
-
-    if (status == KITH_DONE)
-        status = rekey_repositories(&b);
-    if (status == KITH_DONE)
-        status = commit_password(k, buf_cstr(&path), buf_cstr(&next_path), buf_bytes(&password));
-    buf_deinit(&path);
-    buf_deinit(&next_path);
-    buf_deinit(&password);
     arena_deinit(&b.mem);
     return status;
 }
@@ -442,9 +289,10 @@ static const struct verb verbs[] = {
      "After `kith deploy --restore` or `kith restore --lost` has failed, they start on the data that they\n"
      "have, which may be empty.\n",
      "kith backups release -p shop", cmd_backups_release},
-    {"backups rotate", "", 0, 0, 0, "replace the backup password in all repositories",
-     "It also replaces the secret and the file backup-password. After an interruption, backups continue,\n"
-     "and the same command completes the rotation.\n",
+    {"backups rotate", "", 0, 0, F(PASSWORD_SECRET),
+     "replace a backup password in all its repositories",
+     "It also replaces the secret and the file backup-password, or NAME.backup-password for another secret.\n"
+     "After an interruption, backups continue, and the same command completes the rotation.\n",
      "kith backups rotate", cmd_backups_rotate},
     {"backups secrets", "REPOSITORY", 1, 1, F(PASSWORD_SECRET) | F(CREDENTIALS),
      "restore the secrets of a backed-up service",

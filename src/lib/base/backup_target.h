@@ -3,11 +3,11 @@
 /* Parses backup destinations in restic's syntax ("Preparing a new repository" in its manual), and their credentials. */
 #include "lib/base/arena.h"
 
-#define BACKUP_PASSWORD_SECRET      "backup-password"
-#define BACKUP_NEXT_PASSWORD_SECRET BACKUP_PASSWORD_SECRET "-next" /* exists during a rotation */
-#define BACKUP_VERIFY_SUBSETS       30u /* a scheduled verification reads one of them */
-#define BACKUP_EVERY_MIN_MS         10000u
-#define BACKUP_VOLUMES_MAX          32u /* writable named volumes of one service */
+#define BACKUP_PASSWORD_SECRET "backup-password"
+#define BACKUP_NEXT_SUFFIX     "-next" /* of the secret with the new password, during a rotation */
+#define BACKUP_VERIFY_SUBSETS  30u     /* a scheduled verification reads one of them */
+#define BACKUP_EVERY_MIN_MS    10000u
+#define BACKUP_VOLUMES_MAX     32u /* writable named volumes of one service */
 
 enum backup_target_kind { BACKUP_TARGET_DIRECTORY, BACKUP_TARGET_SFTP, BACKUP_TARGET_S3 };
 

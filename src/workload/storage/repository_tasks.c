@@ -32,7 +32,7 @@ bool repository_tasks_rekey(struct backup_job *job)
     struct restic r;
 
     if (!job->order.next_password.len)
-        return backup_job_fail(job, "this host lacks the secret " BACKUP_NEXT_PASSWORD_SECRET);
+        return backup_job_fail(job, "this host lacks the secret with the new password");
     if (!restic_open(&r, job))
         return false;
     const char *argv[] = {"key", "passwd", "--new-password-file", r.next_password_file, NULL};

@@ -38,6 +38,10 @@ def count_snapshots(lab):
     return len(os.listdir(lab.target / "shop-db/snapshots"))
 
 
+def list_warnings(lab):
+    return [row["warning"] for row in lab.cluster.peers[0].ask("backups", "ls", "shop-db")]
+
+
 def status(lab):
     return lab.cluster.peers[0].kith("status", check=False).stdout
 
@@ -55,6 +59,7 @@ def emptied_data_expire_no_backup(lab):
     lab.kith("backups", "run", "shop-db")
     good = re.search(r"emptied since snapshot (\w+)", lab.kith("backups", "run", "shop-db"))[1]
     expect_in("the status", "no backup expires", status(lab))
+    expect("the warnings", list_warnings(lab), ["", "emptied since " + good, "emptied since " + good])
     lab.refusal(good, "restore", "shop-db")
     lab.kith("restore", "shop-db", "--snapshot", good)
     size, blocks = run(lab, "shop-db", "stat -c '%s %b' /rows/sparse")
@@ -70,6 +75,7 @@ def reverted_data_expire_no_backup(lab):
         path.write_text(text)
     expect_in("the result", "gone back in time", lab.kith("backups", "run", "shop-db"))
     expect("the snapshots", count_snapshots(lab), 2)
+    expect_in("the list", "gone back in time since", lab.kith("backups", "ls", "shop-db"))
     lab.kith("backups", "accept", "shop-db")
 
 
@@ -114,6 +120,23 @@ def an_interrupted_rotation_is_completed(lab):
         expect("the keys", len(json.loads(lab.restic(service, "key", "list", "--json"))), 1)
 
 
+def an_own_password_is_rotated(lab):
+    """The default password stays. So does a secret that has another use."""
+    default, own = lab.password.read_text(), lab.password.with_name("own.backup-password")
+    rotate, backup = ("backups", "rotate", "--password-secret", "own"), "{to: %s, password: own}" % lab.target
+    lab.kith("secret", "set", "own", lab.write("own", "first"))
+    lab.refusal("no service", *rotate)
+    lab.kith("apply", "--wait", "--", lab.bank("bank", backup, "secrets: {PASSWORD: own}"))
+    lab.await_state("bank", "ok")
+    lab.refusal("another purpose", *rotate)
+    lab.kith("apply", "--wait", "--", lab.bank("bank", backup))
+    lab.kith(*rotate)
+    lab.kith("backups", "run", "bank")
+    expect("the keys", len(json.loads(lab.restic("bank", "-p", str(own), "key", "list", "--json"))), 1)
+    expect("the default password", lab.password.read_text(), default)
+    lab.kith("rm", "bank", "--purge")
+
+
 def damage_is_found(lab):
     """The status reports it until a verification passes."""
     pack = next((lab.target / "shop-db/data").glob("*/*"))
@@ -145,7 +168,8 @@ def main():
         cluster.start().wait_alive(60)
         lab.disk = pathlib.Path(cluster.peers[0].data, "data")
         return story(*on(lab, emptied_data_expire_no_backup, reverted_data_expire_no_backup, a_replaced_disk_is_filled,
-                         a_rehearsal_only_reads, an_interrupted_rotation_is_completed, damage_is_found, new_volumes_displace_no_backup))
+                         a_rehearsal_only_reads, an_interrupted_rotation_is_completed, an_own_password_is_rotated, damage_is_found,
+                         new_volumes_displace_no_backup))
 
 
 finish(main)

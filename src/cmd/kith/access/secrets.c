@@ -1,6 +1,7 @@
-/* `kith secret`. Values are encrypted here, before they are sent to a host. */
+/* `kith secret`. */
 #include "cmd/kith/access/secrets.h"
 
+#include "client/admin/secret_client.h"
 #include "cmd/kith/cli_request.h"
 #include "core/pki/sealed.h"
 #include "core/wire/gen/secret.h"
@@ -8,7 +9,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <sodium.h>
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
@@ -76,28 +76,15 @@ static int read_value(struct value *ret, const struct kith *k)
     return status;
 }
 
-int secrets_set(struct kith *k, struct bytes name, struct bytes value)
+static int set_secret(struct kith *k, struct bytes name, struct bytes value)
 {
     int status;
-    const struct secret_list *list =
-        cli_request(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST, &status);
-    uint8_t wrapped_key[SEALED_KEY_BYTES];
-    struct arena mem = {0};
-    struct key32 key;
+    const struct done *done = secret_client_set(&k->conn, name, value, &status);
 
-    if (!list)
+    if (!done)
         return status;
-    randombytes_buf(key.b, sizeof(key.b));
-    struct put_secret request = {.name = name,
-                                 .value = sealed_value_make(name, value, &key, &mem),
-                                 .key = bytes_of(wrapped_key, sizeof(wrapped_key))};
-    bool sealed = sealed_key_make(wrapped_key, &key, &list->seal_to, /* own= */ &key);
-
-    keys_wipe(&key, sizeof(key));
-    status = sealed ? cli_request_show(k, WIRE_PUT_SECRET, &request, WIRE_DONE, VIEW_LIST)
-                    : kith_failed("the host has no key to encrypt a secret to");
-    arena_deinit(&mem);
-    return status;
+    (void)view_response(&k->out, WIRE_DONE, done, kith_style(k, VIEW_LIST));
+    return kith_print(k);
 }
 
 int kith_secret_set(struct kith *k)
@@ -116,7 +103,7 @@ int kith_secret_set(struct kith *k)
         kith_progress(
             "warning: the value begins with a byte-order mark, which is kept as a part of it");
     if (status == KITH_DONE)
-        status = secrets_set(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
+        status = set_secret(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
     keys_wipe(&value, sizeof(value));
     return status;
 }
@@ -137,7 +124,7 @@ int secrets_set_password(struct kith *k, struct bytes name, const char *head)
         status = kith_failed("the password must have 1 byte to %u KiB; give it on standard input",
                              SEALED_VALUE_MAX / 1024 - 1);
     if (status == KITH_DONE)
-        status = secrets_set(k, name, buf_bytes(&value));
+        status = set_secret(k, name, buf_bytes(&value));
     keys_wipe(&password, sizeof(password));
     keys_wipe(value.data, value.len);
     buf_deinit(&value);

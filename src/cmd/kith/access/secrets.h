@@ -3,9 +3,6 @@
 /* Secrets that other commands store. */
 #include "cmd/kith/kith.h"
 
-/* Returns an exit status. The value has at most SEALED_VALUE_MAX bytes. */
-int secrets_set(struct kith *k, struct bytes name, struct bytes value);
-
 /* Reads a password without its line ending, and stores `head` plus the password as the secret `name`. Returns an
  * exit status. */
 int secrets_set_password(struct kith *k, struct bytes name, const char *head);

@@ -21,12 +21,13 @@ const char *backup_order_set_source(struct backup_order *order, const struct con
                                     struct arena *mem)
 {
     const char *why = open_secret(&order->password, c, t, source->password, mem);
+    struct bytes next =
+        bytes_str(arena_printf(mem, BYTES_FMT BACKUP_NEXT_SUFFIX, BYTES_ARG(source->password)));
 
     order->repository = source->repository;
     order->cluster = restore_get_owner(t->state, &t->post->cluster);
-    if (!why && bytes_equal_str(source->password, BACKUP_PASSWORD_SECRET) &&
-        state_get(t->state, TABLE_ID_SECRET, bytes_str(BACKUP_NEXT_PASSWORD_SECRET)))
-        why = open_secret(&order->next_password, c, t, bytes_str(BACKUP_NEXT_PASSWORD_SECRET), mem);
+    if (!why && label_is_valid(next) && state_get(t->state, TABLE_ID_SECRET, next))
+        why = open_secret(&order->next_password, c, t, next, mem);
     if (!why && source->credentials.len)
         why = open_secret(&order->credentials, c, t, source->credentials, mem);
     return why;
