@@ -61,6 +61,11 @@ def disagreement(world: World) -> str:
     return str(views) if len(set(views.values())) > 1 else ""
 
 
+def unwanted_btrfs(world: World) -> str:
+    return " ".join(f"{server.name} has mounted btrfs" for server in world.servers
+                    if server.plain_pool and f"{server.data}/data/_pool btrfs" in server.shell("findmnt -rno TARGET,FSTYPE"))
+
+
 def demand(world: World, check: str, subject: str, problem: str) -> None:
     if problem:
         world.violate(check, subject, f"{problem}\nThe status has: {status_problems(world)}")
@@ -82,6 +87,7 @@ def converge(world: World) -> None:
         world.violate("false-alarm", "status", alarm)
         raise Broken()
     demand(world, "no-recovery", "site", await_service(world))
+    demand(world, "no-effect", "plain-pool", unwanted_btrfs(world))
     check_ledgers(world)
     for ledger in world.ledgers.values():
         ledger.end_excuses(now())

@@ -19,7 +19,7 @@ from watchers import Watchers
 from world import Broken, NotApplicable, World
 
 HEAD_START_S = 2  # of a step that the next one overlaps
-NEED_QUIET = ("repair", "replace-host", "revert-disk", "clone")
+NEED_QUIET = ("repair", "replace-host", "revert-disk", "clone", "restore-state", "lose-pools")
 
 
 @dataclasses.dataclass
@@ -45,7 +45,8 @@ class Player:
         build = self.setup.previous_build if world.may_be_mixed else self.setup.build
         make_network(world.directory)
         subprocess.run([f"{build}/kith", "cluster", "init"], env=world.environment, capture_output=True, check=True)
-        world.servers += [Server(world.directory, n + 1, build, int(start["disks"])) for n in range(int(start["hosts"]))]
+        world.servers += [Server(world.directory, n + 1, build, int(start["disks"]), n < int(start["plain"]))
+                          for n in range(int(start["hosts"]))]
         self.cleanup.callback(world.processes.remove_cgroups)
         self.cleanup.callback(self.power_off)
         for server in world.servers:

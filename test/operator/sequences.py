@@ -17,7 +17,8 @@ from collections.abc import Callable, Iterable, Iterator
 from project import NOTES_MOUNTS
 from steps import KINDS, Kind
 
-START = {"hosts": "3", "disks": "1", "database": "stand-in", "notes": "volume", "migrate": "no", "copies": "off", "docker": "no"}
+START = {"hosts": "3", "disks": "1", "database": "stand-in", "notes": "volume", "migrate": "no", "copies": "off", "docker": "no",
+         "plain": "0"}  # so many hosts run with --plain-pool
 DRAWN = [kind for kind in KINDS.values() if kind.family]
 FAMILIES = sorted({kind.family for kind in DRAWN})
 COMPARED_WITH_DOCKER = ("code", "shape", "services")
@@ -113,6 +114,8 @@ def draw(seed: int, coverage: Coverage, with_docker: bool) -> Sequence:
     sequence = Sequence(start, list(draw_steps(rng, coverage, DRAWN, start["copies"], overlap=0.2)))
     if sequence.has("missing-disk"):
         start["disks"] = "2"
+    if not sequence.has("upgrade"):  # release 0.3.0 lacks the flag
+        start["plain"] = rng.choice(("0", "0", "0", "2", start["hosts"]))
     if sequence.has("sync"):
         start["notes"] = "directory"
     return Sequence(start, sequence.steps)

@@ -39,8 +39,8 @@ def children_of(pid: int) -> list[int]:
 class Server:
     """With two disks, the second one has the data of services."""
 
-    def __init__(self, directory: Path, number: int, build: str, disks: int) -> None:
-        self.number, self.build = number, build
+    def __init__(self, directory: Path, number: int, build: str, disks: int, plain_pool: bool = False) -> None:
+        self.number, self.build, self.plain_pool = number, build, plain_pool
         self.name, self.address = f"h{number}", f"{NETWORK}.{number}"
         self.data = directory / self.name
         self.token = directory / f"{self.name}.token"
@@ -78,7 +78,7 @@ class Server:
     def start_daemon(self) -> None:
         with open(f"{self.data}.log", "ab") as log:
             self.daemon = subprocess.Popen(self.command(f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind",
-                                                        self.address, "--token", str(self.token)),
+                                                        self.address, "--token", str(self.token), *["--plain-pool"] * self.plain_pool),
                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def stop_daemon(self, number: int = signal.SIGTERM) -> bool:

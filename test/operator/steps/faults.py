@@ -199,7 +199,7 @@ def replace_host(world: World, where: str) -> None:
     await_service(world, FAILOVER_S if world.project.copies == "automatic" else 10)
     persists(lambda: "dead" not in str(world.query("members")), 30)
     follow_remedies(world)
-    new = Server(world.directory, max(server.number for server in world.servers) + 1, lost.build, len(lost.disks))
+    new = Server(world.directory, max(server.number for server in world.servers) + 1, lost.build, len(lost.disks), lost.plain_pool)
     world.servers[world.servers.index(lost)] = new
     join(world, new)
     await_voters(world)

@@ -1,13 +1,47 @@
-"""Steps that examine standby copies."""
+"""Steps that examine and lose standby copies."""
+from convergence import converge, demand, persists
+from deploying import has_releases
+from project import STACK
 from steps.data import ORDERS
+from steps.faults import repair, start
 from steps.kinds import step
-from world import World, require
+from watchers import status_problems
+from world import World, now, require
 
 
 @step("data", needs=("copies automatic",))
 def verify_copies(world: World) -> None:
-    """It may fail, because a standby can be down or new. No fault damages a copy."""
+    """It may fail only if a standby is down or new. No fault damages a copy."""
     require(world.project.copies != "off" and world.in_effect and not world.checkout.for_old_hosts)
-    outcome = world.kith("volume verify", ORDERS, may_fail=True)
+    copies = [copy for volume in world.query("volumes") or [] if volume["name"] == ORDERS for copy in volume.get("copies", [])]
+    outcome = world.kith("volume verify", ORDERS, may_fail=not copies or not all(copy["up"] and copy["time"] for copy in copies))
     if "does not match its checksum" in outcome.output:
         world.violate("failed", "volume-verify", outcome.output)
+
+
+@step("disk", needs=("copies automatic", "backups on"), changes_stack=True, may_overlap=False)
+def lose_pools(world: World) -> None:
+    """Every server loses its pool, so the standby copies are gone too. A restore has to name --lost, which has to work."""
+    require(world.project.copies != "off" and world.project.backups and not world.emptied and has_releases(world))
+    require(world.project.uploads == "none" and world.project.protects("worker"))
+    repair(world)
+    requested = now()
+    require(world.kith("backups run", "-p", STACK).ok)
+    world.disturb()
+    world.recent.append("lose-pools")
+    world.previous, world.snapshot = None, None
+    world.excuse_loss(written_since=requested)
+    for server in world.servers:
+        server.power_off()
+    for server in world.servers:
+        server.power_on()
+        server.shell(f"rm -rf {server.data}/data/_pool {server.data}/data/_pool.img")
+    start(world, world.servers)
+    demand(world, "false-health", "pools", persists(lambda: [
+        name for name in (world.project.db, "worker")
+        if not any(f"{STACK}-{name}" in problem and "missing" in problem for problem in status_problems(world))]))
+    refusal = world.kith("restore", "-p", STACK, world.project.db).output
+    demand(world, "remedy", "restore", refusal * ("--lost" not in refusal))
+    outcome = world.kith("restore", "-p", STACK, "--lost")
+    demand(world, "remedy", "restore", outcome.output * (not outcome.ok))
+    converge(world)

@@ -1,23 +1,38 @@
 """Steps that use the data that Kith has kept aside."""
 import tarfile
+from pathlib import Path
+from typing import Any
 
+from lab import wait
 from project import STACK
 from steps.kinds import step
 from world import World, require
 
 
+def compare_archive(archive: Path, directory: Path) -> str:
+    with tarfile.open(archive) as tar:
+        exported = {Path(member.name): file.read() for member in tar if not member.issym() and (file := tar.extractfile(member))}
+    stored = {path.relative_to(directory): path.read_bytes() for path in directory.rglob("*") if path.is_file() and not path.is_symlink()}
+    return " ".join(f"{name} differs" for name in exported.keys() | stored.keys() if exported.get(name) != stored.get(name))
+
+
 @step("data", needs=("backups on", "restore-backup orders"), may_overlap=False)
 def clean_retained(world: World) -> None:
-    """Downloads what restores and failovers have left, and then deletes it."""
-    def list_ids() -> list[str]:
-        return [row["id"] for row in world.query("volume", "retained", STACK) or [] if row["reason"] in ("restore", "failover")]
+    """Downloads what a restore or a failover has left, and then deletes it. Both are checked on the disk."""
+    def list_retained() -> list[Any]:
+        return [row for row in world.query("volume", "retained", STACK) or [] if row["reason"] in ("restore", "failover")]
 
-    found = list_ids()
-    require(bool(found) and not world.recovering)
+    require(not world.recovering and wait(list_retained, 10, 1))
+    row = list_retained()[0]
+    server = next(server for server in world.servers if server.name == row["host"])
+    directory = Path(server.own_disk(server.data), "data", row["path"])
+    files = directory / "data" if (directory / "data").is_dir() else directory
     archive = world.directory / f"retained{next(world.numbers)}.tar"
-    outcome = world.kith("volume export", found[0], "--out", str(archive))
-    world.expect_effect("volume-export", outcome, lambda: "" if tarfile.is_tarfile(archive) else "the file is not an archive")
-    world.expect_effect("volume-discard", world.kith("volume discard", found[0]), lambda: "still listed" * (found[0] in list_ids()))
+    outcome = world.kith("volume export", row["id"], "--out", str(archive))
+    world.expect_effect("volume-export", outcome, lambda: compare_archive(archive, files), within_s=0)
+    outcome = world.kith("volume discard", row["id"])
+    world.expect_effect("volume-discard", outcome, lambda: "still on the disk" * directory.exists(), within_s=0)
+    world.expect_effect("volume-discard", outcome, lambda: "still listed" * (row["id"] in str(list_retained())))
 
 
 @step("data", may_overlap=False)

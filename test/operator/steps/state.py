@@ -1,0 +1,92 @@
+"""Steps that use and restore the cluster's state."""
+import re
+import subprocess
+from pathlib import Path
+
+from convergence import converge, demand, persists
+from deploying import has_releases
+from lab import wait
+from project import STACK
+from servers import Server
+from steps.faults import await_voters, repair
+from steps.kinds import step
+from world import STORES, TIMEOUT_S, World, require
+
+PUT_KEY = """import http.client, sys
+for value, token in (sys.argv[1:], ("intruder", "")):
+    api = http.client.HTTPConnection("api.kith.internal", 5486, timeout=30)
+    api.request("PUT", "/v1/kv/from-container", value, {"X-Consul-Token": token})
+    print(api.getresponse().status, end=" ")
+"""
+
+
+def wrong_value(world: World, key: str, expected: str) -> str:
+    values = {server.name: world.execute(["kv", "get", key], server, TIMEOUT_S)[1].strip() for server in world.servers}
+    return f"{key} is {values} instead of {expected}" * (set(values.values()) != {expected})
+
+
+@step("lifecycle", may_overlap=False)
+def call_api(world: World) -> None:
+    """The worker writes a key through its host's API, first with a token and then without."""
+    require(world.in_effect and not world.recovering and has_releases(world))
+    server, value = world.choose_server("worker"), str(next(world.numbers))
+    token = server.shell(f"cat {server.data}/http.token").strip()
+    outcome = world.kith("exec", "-p", STACK, "worker", "--", "python3", "-c", PUT_KEY, value, token)
+    world.expect_effect("api", outcome, lambda: f"the statuses are {outcome.output}" * ("200 403" not in outcome.output), within_s=0)
+    world.expect_effect("api", outcome, lambda: wrong_value(world, "from-container", value))
+
+
+def run_setup(world: World, server: Server, *words: str) -> str:
+    """Runs `kith setup` with the server's files at the default paths. The test takes the part of systemd."""
+    config = world.directory / f"config{next(world.numbers)}"
+    config.mkdir()
+    (config / "systemctl").write_text(f"#!/bin/sh\ntouch {config}/enabled\n")
+    (config / "systemctl").chmod(0o755)
+    script = f"""mount -t tmpfs none /run; mkdir -p /run/systemd/system /etc/kith /var/lib/kith
+        mount --bind {config} /etc/kith; mount --rbind {server.data} /var/lib/kith
+        PATH={config}:$PATH exec {server.build}/kith -a {server.data}/kithd.sock setup --bind {server.address} "$@" """
+    with subprocess.Popen(server.command("unshare", "--mount", "sh", "-ec", script, "sh", *words), env=world.environment,
+                          stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True) as setup:
+        wait(lambda: (config / "enabled").exists() or setup.poll() is not None, TIMEOUT_S)
+        server.token = config / "token"
+        if setup.poll() is None:
+            server.start_daemon()
+        output = setup.communicate()[0]
+    world.log(f"$ kith setup on {server.name}: status {setup.returncode}\n{output}")
+    demand(world, "failed", "setup", output * bool(setup.returncode))
+    return output
+
+
+def can_adopt_all(world: World) -> bool:
+    """The repository of a service that returns later would still belong to the previous cluster."""
+    in_use = {f"{STACK}-{world.project.service(role)}" for role in STORES.values() if world.project.backups}
+    return {path.name for path in world.checkout.backups.iterdir()} <= in_use
+
+
+@step("hosts", ("db", "standby", "other"), changes_stack=True, may_overlap=False)
+def restore_state(world: World, first: str) -> None:
+    """All servers lose the cluster's state, and are set up from its backup. Their disks keep the data, so no write may be lost."""
+    require(has_releases(world) and can_adopt_all(world))
+    repair(world)
+    founder, backup = world.choose_server(first), str(world.directory / f"state{next(world.numbers)}")
+    world.kith("kv put", "marker", "saved")
+    world.kith("backup", backup)
+    world.kith("kv put", "marker", "later")
+    world.disturb()
+    world.recent.append("restore-state")
+    world.previous, world.snapshot, world.in_effect, world.should_serve = None, None, False, False
+    for server in world.servers:
+        server.power_off()
+    for server in world.servers:
+        server.power_on()
+        for path in Path(server.own_disk(server.data)).glob("registry.*"):
+            path.unlink()
+    invitation = re.findall(r"^  kith setup (.*)$", run_setup(world, founder, "--restore", backup), re.M)[0]
+    for server in world.servers:
+        if server is not founder:
+            run_setup(world, server, *invitation.split())
+    await_voters(world)
+    demand(world, "no-effect", "setup", persists(lambda: wrong_value(world, "marker", "saved")))
+    if world.project.backups:
+        demand(world, "remedy", "adopt", persists(lambda: not world.kith("backups adopt", "-p", STACK, *["--force"] * world.emptied).ok))
+    converge(world)
