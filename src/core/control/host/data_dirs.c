@@ -305,7 +305,8 @@ void data_dirs_tick(struct local_instances *locals, struct context *c, struct tu
         write_row(c, t, &i->data_lineage,
                   &(struct data_row){.service = spec_data_dir(i->spec),
                                      .slot = slot_text(&i->slot, &mem),
-                                     .arrived_ms = last.arrived_ms});
+                                     .arrived_ms =
+                                         last.incoming ? t->wall_us / KITH_MS : last.arrived_ms});
         i->publish_data_us = KITH_NEVER;
     } else if (t->now_us >= i->publish_data_us) {
         i->publish_data_us = t->now_us + PUBLISH_RETRY;

@@ -386,6 +386,66 @@ static void test_a_host_that_missed_a_move_does_not_undo_it(void **state)
     world_free(w);
 }
 
+/* The source keeps its copy, because the service is removed before it is healthy on the target. */
+static void test_a_recreated_service_returns_to_the_target_of_its_move(void **state)
+{
+    (void)state;
+    for (unsigned to = 0; to < 2; to++) {
+        unsigned host, from = 1 - to;
+        struct world *w = with_db(DATA_KIND_PERSISTENT, &host);
+        struct service_spec spec = world_spec("db", 1, NULL);
+
+        move(w, 0, from);
+        world_pass(w, 30 * KITH_SEC);
+        w->nodes[to].ails = "db";
+        move(w, 0, to);
+        world_until(w, world_running_on(w, to, "db"), 5 * KITH_SEC);
+        world_pass(w, KITH_SEC);
+        world_restart(w, from); /* its row is now the newer one */
+        world_change(w, to, COMMAND_KIND_RM, "db", 0, false);
+        world_pass(w, 2 * KITH_MIN);
+        assert_int_equal(sim_data_dirs_count(w->data_dirs, from), 1);
+        w->nodes[to].ails = NULL;
+        spec.data = DATA_KIND_PERSISTENT;
+        world_apply(w, 0, &spec, 1);
+        world_until(w, is_at(w, to), KITH_MIN);
+        assert_null(strstr(buf_cstr(&w->log), "WRONG"));
+        world_free(w);
+    }
+}
+
+/* In a stack, the directory does not have the name of its service. */
+static void test_a_restart_keeps_the_handed_over_directory_of_a_stack(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = world_spec("shop-db", 1, NULL);
+
+    spec.data = DATA_KIND_PERSISTENT;
+    spec.stack = (struct stack_member){.name = bytes_str("shop"), .service = bytes_str("db")};
+    spec.container.image = bytes_str("db");
+    struct deployment shop = {
+        .stack = spec.stack.name, .bundles = &(struct bundle){0}, .bundles_n = 1};
+
+    assert_non_null(world_question(
+        w, 0, WIRE_APPLY, &(struct apply){.specs = &spec, .specs_n = 1, .deployment = &shop}));
+    world_pass(w, 30 * KITH_SEC);
+    unsigned from = world_host_of(w, "shop-db"), to = (from + 1) % 3;
+
+    ask(w, from,
+        (struct change){
+            .kind = COMMAND_KIND_MOVE, .service = spec.name, .node = bytes_str(w->nodes[to].name)});
+    world_until(w,
+                ulid_equal(&service_first_placement(world_service(w, from, "shop-db"))->row.node,
+                           &w->nodes[to].id),
+                5 * KITH_SEC);
+    world_restart(w, to);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(world_running_on(w, to, "shop-db"), 1);
+    assert_null(strstr(buf_cstr(&w->log), "WRONG"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -402,6 +462,8 @@ int main(void)
         cmocka_unit_test(test_no_move_to_a_drained_host),
         cmocka_unit_test(test_data_that_a_move_sets_aside_are_listed),
         cmocka_unit_test(test_a_host_that_missed_a_move_does_not_undo_it),
+        cmocka_unit_test(test_a_recreated_service_returns_to_the_target_of_its_move),
+        cmocka_unit_test(test_a_restart_keeps_the_handed_over_directory_of_a_stack),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
