@@ -48,6 +48,40 @@ static void format_stamp_path(char ret[2 * PATH_SIZE], const char *dir)
     snprintf(ret, (size_t)2 * PATH_SIZE, "%s/%s", parent, name);
 }
 
+/* ---- the disk ---- */
+
+static const char *format_root(char ret[PATH_SIZE], const char *dir)
+{
+    char service[PATH_SIZE], name[PATH_SIZE];
+
+    split_path(dir, service, name);
+    split_path(service, ret, name);
+    return ret;
+}
+
+static void record_disk(const char *dir)
+{
+    char root[PATH_SIZE];
+
+    data_disk_record(format_root(root, dir));
+}
+
+static bool check_disk(const char *dir, struct buf *why)
+{
+    char root[PATH_SIZE];
+
+    return data_disk_check(format_root(root, dir), why);
+}
+
+bool lineage_is_hidden(const char *dir, struct buf *why)
+{
+    char root[PATH_SIZE];
+    const char *relative = dir + strlen(format_root(root, dir));
+
+    return !bytes_starts(bytes_str(relative), bytes_str("/" BLOBS_SERVICE "/")) &&
+           data_disk_hides_data(root, why);
+}
+
 /* ---- the stamp ---- */
 
 static struct stamp parse_stamp(const char *text)
@@ -115,8 +149,10 @@ static int write_stamp(const char *dir, struct stamp next, struct buf *why)
     snprintf(text, sizeof text, "%s\n" BINDING "%" PRIx64 " %" PRIx64 "\n%s",
              ulid_text(&next.lineage).s, next.parent, next.files, next.copied ? COPIED : "");
     if (rundir_write(parent, name, bytes_str(text), /* sync= */ true) == 0 ||
-        (same_lineage && truncate_stamp(dir)))
+        (same_lineage && truncate_stamp(dir))) {
+        record_disk(dir);
         return 0;
+    }
     buf_printf(why, "cannot write %s/%s: %s", parent, name, strerror(errno));
     return LINEAGE_IO_ERROR;
 }
@@ -227,7 +263,8 @@ void lineage_forget(const char *dir)
     char path[2 * PATH_SIZE];
 
     format_stamp_path(path, dir);
-    (void)unlink(path);
+    if (unlink(path) == 0)
+        record_disk(dir);
 }
 
 static struct ulid make_retained_id(void)
@@ -329,19 +366,12 @@ static int handle_fault(const char *dir, const struct lineage_want *want, struct
     return retain_old_data(dir, &ret->data, &ret->retained, why);
 }
 
-static bool check_disk(const char *dir, struct buf *why)
-{
-    char service[PATH_SIZE], root[PATH_SIZE], name[PATH_SIZE];
-
-    split_path(dir, service, name);
-    split_path(service, root, name);
-    return data_disk_check(root, why);
-}
-
 int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
                     struct buf *why)
 {
     *ret = (struct lineage_found){.data = want->data};
+    if (lineage_is_hidden(dir, why))
+        return LINEAGE_IO_ERROR;
     if (ulid_is_zero(&want->data)) {
         struct ulid on_disk = read_stamp(dir).lineage;
 
@@ -387,11 +417,13 @@ static void bind_stamps_in(const char *parent, struct arena *mem)
 void lineage_bind_all(const char *data)
 {
     struct arena mem = {0};
-    DIR *services = opendir(arena_printf(&mem, "%s/data", data));
+    const char *root = arena_printf(&mem, "%s/data", data);
+    DIR *services = opendir(root);
 
+    data_disk_record(root);
     for (const struct dirent *e; services && (e = readdir(services));) {
         if (e->d_name[0] != '.')
-            bind_stamps_in(arena_printf(&mem, "%s/data/%s", data, e->d_name), &mem);
+            bind_stamps_in(arena_printf(&mem, "%s/%s", root, e->d_name), &mem);
     }
     if (services)
         closedir(services);
@@ -427,7 +459,7 @@ int lineage_install(const char *from, const char *dir, const struct ulid *data,
 
     *ret = (struct lineage_found){.data = *data};
     split_path(dir, parent, name);
-    if (retain_old_data(dir, data, &ret->retained, why) != 0 ||
+    if (lineage_is_hidden(dir, why) || retain_old_data(dir, data, &ret->retained, why) != 0 ||
         write_stamp(dir, make_stamp(from, data), why) != 0)
         return 1;
     if ((rmdir(dir) == 0 || errno == ENOENT) && rename(from, dir) == 0 && rundir_sync(parent) == 0)

@@ -31,6 +31,10 @@ enum data_fault lineage_check(const char *dir, const struct ulid *data);
 /* The same, but returns false with the reason appended to *why. */
 bool lineage_verify(const char *dir, const struct ulid *data, struct buf *why);
 
+/* Whether a mount hides `dir` (workload/runtime/data_disk.h), with the reason in *why. Whatever is at its path must
+ * then be left alone. Blobs are exempt, because their contents never change. */
+bool lineage_is_hidden(const char *dir, struct buf *why);
+
 struct lineage_want {
     struct ulid instance; /* the instance that is about to start */
     struct ulid data;     /* the required lineage; zero: any; the instance's own id: start empty */

@@ -36,7 +36,6 @@
 #include "lib/base/version.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
-#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -142,7 +141,6 @@ static int open_data_dir(struct daemon *d)
         identity_open(&d->identity, data, clock_wall_us() / KITH_MS, &why) != 0)
         return log_failure(data, &why);
     storage_restrict_modes(data);
-    data_disk_record(data);
     lineage_bind_all(data);
     if (d->flags.checkpoint_bytes > 0)
         store_set_checkpoint_size(d->store, d->flags.checkpoint_bytes);

@@ -465,6 +465,7 @@ void control_on_sample(struct control *c, struct turn *t)
     c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
     c->alerts.inputs.disk_failed = disk_watch_tick(&c->storage.disk, &c->context, t,
                                                    inventory_has_data(&c->storage.inventory));
+    c->alerts.inputs.data_hidden = c->storage.disk.hides_data;
     alerts_tick(&c->alerts, &c->context, t);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh_report.status);

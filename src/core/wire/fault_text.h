@@ -14,5 +14,7 @@ static inline const char *data_fault_text(enum data_fault fault)
 
 /* The fault in a copy row whose host has nothing of the set. */
 #define FAULT_TEXT_SET_MISSING "the data are missing from its disk"
+/* The result of a probe after a disk was mounted over the data. */
+#define FAULT_TEXT_HIDDEN "a mount hides its data"
 
 #endif

@@ -135,6 +135,8 @@ int data_sender_accept(void *arg, struct stream *s, const struct stream_call *ca
     if (failed || !dir || !is_capability_list(wanted.capabilities)) {
         buf_str(why, "the request does not specify which data");
         failed = 1;
+    } else if (lineage_is_hidden(dir, why)) {
+        failed = 1;
     } else if (lstat(dir, &st) != 0 || !S_ISDIR(st.st_mode)) {
         buf_printf(why, "that host has no data of " BYTES_FMT "/" BYTES_FMT,
                    BYTES_ARG(wanted.service), BYTES_ARG(wanted.slot));

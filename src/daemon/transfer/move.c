@@ -173,6 +173,17 @@ static void finish_move(struct move *m, const char *why)
     start_next(mover);
 }
 
+static bool finish_if_hidden(struct move *m)
+{
+    struct buf why = {0};
+    bool is_hidden = lineage_is_hidden(m->dir.target, &why);
+
+    if (is_hidden)
+        finish_move(m, buf_cstr(&why));
+    buf_deinit(&why);
+    return is_hidden;
+}
+
 /* ---- removing staged data ---- */
 
 static void on_cleaned(void *arg, int status, const char *why)
@@ -690,6 +701,8 @@ static void start_move(struct move *m)
     m->progress_us = clock_now_us();
     m->backoff_us = MOVE_BACKOFF_MIN_US;
     take_baseline(m);
+    if (!is_probe(&m->effect) && finish_if_hidden(m))
+        return;
     switch (m->effect.pass) {
     case DATA_PASS_REMOVE:
         retire_local_data(m);

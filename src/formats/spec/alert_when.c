@@ -35,6 +35,8 @@ static const struct {
     {"kith/mesh_out", METRIC_UNIT_COUNT},    /* the host's mesh is down */
     {"kith/network_out", METRIC_UNIT_COUNT}, /* its private networks are down */
     {"kith/backup_pause", METRIC_UNIT_COUNT},
+    {"kith/data_hidden", METRIC_UNIT_COUNT},
+    {"kith/data_fault", METRIC_UNIT_COUNT},
     {"kith/ports_taken", METRIC_UNIT_COUNT},
     {"kith/no_majority", METRIC_UNIT_COUNT},
     {"kith/ingress_certificate_bad", METRIC_UNIT_COUNT},
@@ -82,6 +84,7 @@ static const struct {
     {"instance/*/*/store_used", METRIC_UNIT_PERCENT},
     {"instance/*/*/left_out", METRIC_UNIT_COUNT}, /* queues and streams without metrics */
     {"member/*/gone", METRIC_UNIT_COUNT},
+    {"member/*/disk_failed", METRIC_UNIT_COUNT},
     {"member/*/audit_broken", METRIC_UNIT_COUNT},
     {"realm/*/behind", METRIC_UNIT_MS},
     {"volume/*/copy_age", METRIC_UNIT_MS},
@@ -112,6 +115,9 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "kith/network_out",
                                                  "kith/ports_taken",
                                                  "kith/backup_pause",
+                                                 "kith/data_hidden",
+                                                 "kith/data_fault",
+                                                 "member/*/disk_failed",
                                                  "kith/no_majority",
                                                  "service/*/https_left",
                                                  "service/*/https_used",

@@ -2,6 +2,7 @@
 
 #include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/storage/backup_snapshot.h"
 #include "workload/storage/pool_clone.h"
 #include "workload/storage/pool_snapshots.h"
@@ -133,7 +134,10 @@ bool backup_task_run(struct backup_job *job, struct buf *out)
         [BACKUP_TASK_SECRETS] = restoring_read_secrets,
         [BACKUP_TASK_VERIFY] = repository_tasks_verify,
         [BACKUP_TASK_REKEY] = repository_tasks_rekey};
+    bool is_probe = job->order.task == BACKUP_TASK_POOL && job->order.pool.task == POOL_TASK_PROBE;
 
+    if (!is_probe && data_disk_hides_data(arena_printf(&job->mem, "%s/data", job->data), &job->why))
+        return false;
     job->root = arena_printf(&job->mem, "%s/data/" BACKUPS_SERVICE, job->data);
     if (job->order.task == BACKUP_TASK_SWEEP)
         return sweep_workspaces(job);

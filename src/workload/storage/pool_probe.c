@@ -47,6 +47,12 @@ bool pool_probe_run(struct pool_set *s)
     struct arena *mem = &s->job->mem;
     const char *data = arena_printf(mem, "%s/data", s->job->data), *fault = "";
 
+    if (data_disk_hides_data(data, /* why= */ NULL)) {
+        s->result.fault = bytes_str(FAULT_TEXT_HIDDEN);
+        return true;
+    }
+    if (ulid_is_zero(&s->order->set))
+        data_disk_record(data); /* an operator may have accepted a new disk */
     s->directory = ulid_is_zero(&s->order->set) ? data
                                                 : arena_printf(mem, "%s/" POOL_DIRECTORY "/%s",
                                                                data, ulid_text(&s->order->set).s);

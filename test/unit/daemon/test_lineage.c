@@ -11,6 +11,7 @@
 
 #include "lib/os/file.h"
 #include "test.h"
+#include "workload/runtime/storage_layout.h"
 
 /* The slot's data directory, which a previous instance may have created. */
 struct place {
@@ -307,6 +308,42 @@ static void test_no_state_is_created_below_an_unmounted_disk(void **state)
     end(&p);
 }
 
+/* The stamp of a link has no fingerprints, like one that release 0.3.0 wrote for an unused directory. */
+static void test_a_removed_link_into_the_pool_is_missed(void **state)
+{
+    (void)state;
+    struct ulid data = id(1);
+    struct arena mem = {0};
+    struct buf why = {0};
+    struct place p;
+
+    begin(&p);
+    lineage_make_parents(p.dir);
+    assert_int_equal(
+        symlink(arena_printf(&mem, POOL_LINK_PREFIX "set/live/%s", ulid_text(&data).s), p.dir), 0);
+    assert_int_equal(lineage_adopt(p.dir, &data, &why), 0);
+    assert_int_equal(unlink(p.dir), 0);
+    refuse(&p, (struct lineage_want){id(2), data, .stateful = true}, "is missing");
+    arena_deinit(&mem);
+    end(&p);
+}
+
+static void test_a_host_without_data_may_get_a_disk(void **state)
+{
+    (void)state;
+    struct ulid data = id(1);
+    struct buf doomed = {0};
+    struct place p;
+
+    begin(&p);
+    (void)start(&p, (struct lineage_want){.instance = data});
+    assert_true(has(p.root, "data.local"));
+    lineage_retire(&doomed, p.dir, &data, /* needs_proof= */ false);
+    assert_false(has(p.root, "data.local"));
+    buf_deinit(&doomed);
+    end(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -320,6 +357,8 @@ int main(void)
         cmocka_unit_test(test_only_a_proven_ancestor_is_reused_or_deleted),
         cmocka_unit_test(test_upgraded_data_are_missed_before_their_first_start),
         cmocka_unit_test(test_no_state_is_created_below_an_unmounted_disk),
+        cmocka_unit_test(test_a_removed_link_into_the_pool_is_missed),
+        cmocka_unit_test(test_a_host_without_data_may_get_a_disk),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,6 +8,7 @@
 #include "core/control/alerts/shared_user.h"
 #include "core/control/audit/audit.h"
 #include "core/control/catalog/certificate_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/placement/data_risks.h"
@@ -19,6 +20,7 @@
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/state/state.h"
+#include "core/wire/fault_text.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 
@@ -27,7 +29,7 @@
 #define FIXED_ONE 1000u /* the value 1; metric values are in thousandths */
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
 #define METRICS_PER_SERVICE   13u
-#define METRICS_PER_DAEMON    9u
+#define METRICS_PER_DAEMON    12u
 #define METRICS_PER_VOLUME    3u
 #define METRICS_PER_BUS       1u
 #define FAILED_REPAIRS_MAX    64u
@@ -263,6 +265,28 @@ static void collect_backup_pause(struct metric_batch *out, const struct context 
         out->metrics[out->count - 1].why = s->row.name;
 }
 
+/* An instance that waits for its data says so itself, but a running one may pass its checks without them. */
+static void collect_data_fault(struct metric_batch *out, const struct context *c,
+                               const struct turn *t)
+{
+    struct inventory all = inventory_of(t->state, &c->self, out->mem);
+
+    add_metric(out, "kith/data_fault", 0, METRIC_UNIT_COUNT);
+    struct metric_value *metric = &out->metrics[out->count - 1];
+
+    for (uint32_t k = 0; k < all.faults_n; k++) {
+        const struct data_ref *ref = &all.faults[k];
+        struct data_row row = {.service = volume_directory_service(ref->directory),
+                               .slot = volume_directory_slot(ref->directory)};
+
+        if (!slot_data_is_live(&c->catalog, &row, &c->self, &ref->id))
+            continue;
+        metric->value += FIXED_ONE;
+        metric->why = bytes_str(arena_printf(out->mem, BYTES_FMT " %s", BYTES_ARG(ref->directory),
+                                             data_fault_text(ref->fault)));
+    }
+}
+
 static void collect_volumes(struct metric_batch *out, const struct catalog *c, const struct turn *t)
 {
     const struct volume_risk *risks;
@@ -448,7 +472,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
                       REALMS_MAX + RECEIVERS_MAX + c->audit->broken_logs.count +
                       METRICS_PER_SERVICE * (size_t)c->catalog.with_row_n +
                       METRICS_PER_VOLUME * (size_t)c->catalog.volumes.count +
-                      members_dead_count(c->catalog.members);
+                      members_dead_count(c->catalog.members) + c->catalog.stalled_nodes.n;
     struct metric_batch out = {.metrics = arena_array(mem, capacity, sizeof(*out.metrics)),
                                .mem = mem};
     kith_time skew_us = state_clock_skew(t->state);
@@ -470,6 +494,8 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     add_metric(&out, SERIES_AUDIT, c->audit->flush_failed ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_MAJORITY, lacks_majority(&c->catalog) ? FIXED_ONE : 0,
                METRIC_UNIT_COUNT);
+    add_metric(&out, "kith/data_hidden", f->data_hidden ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
+    collect_data_fault(&out, c, t);
     collect_backup_pause(&out, c);
     collect_audit_breaks(&out, c, t);
     collect_services(&out, &c->catalog, t);

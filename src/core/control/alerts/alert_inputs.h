@@ -18,10 +18,10 @@ struct alert_inputs { /* zero-initialize before use */
     struct arena mem;
     struct metric_value *samples;
     uint32_t samples_n, capacity;
-    kith_time sampled_us;    /* time of the measurement; 0 if there was none */
-    bool mesh_down;          /* this host has services in the mesh, but the mesh does not work */
-    bool disk_failed;        /* storage/disk_watch.h */
-    bool network_down;       /* private networks do not work on this host */
+    kith_time sampled_us; /* time of the measurement; 0 if there was none */
+    bool mesh_down;       /* this host has services in the mesh, but the mesh does not work */
+    bool disk_failed, data_hidden; /* storage/disk_watch.h */
+    bool network_down;             /* private networks do not work on this host */
     uint32_t port_conflicts; /* number of published ports that other programs occupy on this host */
     bool ingress_cert_bad;   /* the ingress certificates cannot be used */
 };

@@ -152,6 +152,20 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("a disk of {subject} has failed, is full or hangs"),
      .advice =
          TEXT("See `df` and `dmesg` on that host. `kith volumes` shows which data are there.")},
+    {.name = TEXT("data-hidden"),
+     .series = TEXT("kith/data_hidden"),
+     .condition = TEXT("kith/data_hidden > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("a disk was mounted over the data of {subject}"),
+     .advice = TEXT(
+         "Unmount DATA/data on that host. If the data were copied to that disk with their services stopped, delete DATA/data.local instead.")},
+    {.name = TEXT("data-fault"),
+     .series = TEXT("kith/data_fault"),
+     .condition = TEXT("kith/data_fault > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the data of a running service on {subject} are not in their place"),
+     .advice = TEXT(
+         "Undo any recent mount or rename in DATA/data on that host. Otherwise see `kith volume adopt --help`.")},
     {.name = TEXT("backup-pause"),
      .series = TEXT("kith/backup_pause"),
      .condition = TEXT("kith/backup_pause > 0 for 15s"),

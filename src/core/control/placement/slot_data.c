@@ -371,6 +371,19 @@ bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
            (ulid_is_zero(&current.lineage) || ulid_equal(&current.lineage, lineage));
 }
 
+bool slot_data_is_live(const struct catalog *c, const struct data_row *row, const struct ulid *node,
+                       const struct ulid *lineage)
+{
+    const struct service *s = row->service.len ? references_data_owner(c, row->service) : NULL;
+    const struct placement *p = s ? slot_data_find_placement(s, row->slot) : NULL;
+    const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;
+    struct data_location data = slot_data_locate_placed(c, p);
+
+    return i && (i->state == INSTANCE_STATE_RUNNING || i->state == INSTANCE_STATE_UNHEALTHY) &&
+           ulid_equal(&data.node, node) && ulid_equal(&data.lineage, lineage) &&
+           slot_data_is_persistent(c, s, p) && !volumes_get(&c->volumes, lineage);
+}
+
 struct bytes slot_data_find_stranded(const struct catalog *c, const struct ulid *node,
                                      struct arena *mem)
 {

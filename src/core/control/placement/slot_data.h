@@ -84,6 +84,10 @@ struct bytes slot_data_find_stranded(const struct catalog *c, const struct ulid 
 bool slot_data_is_current(const struct catalog *c, const struct data_row *row,
                           const struct ulid *node, const struct ulid *lineage);
 
+/* Whether those data are also persistent, no volume, and in use by a running instance. */
+bool slot_data_is_live(const struct catalog *c, const struct data_row *row, const struct ulid *node,
+                       const struct ulid *lineage);
+
 /* Returns a volume that binds all slots of the service to its home, or NULL. */
 const struct volume *slot_data_find_pinning_volume(const struct catalog *c,
                                                    const struct service *s);

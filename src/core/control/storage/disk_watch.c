@@ -2,6 +2,7 @@
 
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/copy_health.h"
+#include "core/wire/fault_text.h"
 
 bool disk_watch_tick(struct disk_watch *w, struct context *c, struct turn *t, bool has_data)
 {
@@ -30,9 +31,13 @@ bool disk_watch_on_result(struct disk_watch *w, const struct turn *t,
 
     if (!w->probe_id || e->number != w->probe_id)
         return false;
-    *w = (struct disk_watch){.changed_us = t->now_us};
-    w->has_failed = e->result.len && pool_result_decode(&result, e->result, &mem, &err) == 0 &&
-                    result.fault.len;
+    w->probe_id = 0;
+    w->changed_us = t->now_us;
+    /* A probe that could not run says nothing about the disk. */
+    if (!e->why.len && pool_result_decode(&result, e->result, &mem, &err) == 0) {
+        w->hides_data = bytes_equal_str(result.fault, FAULT_TEXT_HIDDEN);
+        w->has_failed = result.fault.len && !w->hides_data;
+    }
     arena_deinit(&mem);
     return true;
 }

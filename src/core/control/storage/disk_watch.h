@@ -13,6 +13,7 @@ struct disk_watch {       /* valid when zeroed */
     uint64_t probe_id;    /* 0: none is running */
     kith_time changed_us; /* when the last probe began or ended */
     bool has_failed;
+    bool hides_data; /* it was mounted over the data: the alert `data-hidden` */
 };
 
 /* Call about once a second. Returns whether the disk has failed, is full or hangs. */

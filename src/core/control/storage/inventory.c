@@ -100,12 +100,17 @@ static void survey_directories(struct survey *s)
 
         s->hash += hash64_pair(row->key, row->value);
         memcpy(id.b, row->key.data + self.len, sizeof(id.b));
-        if (data_row_decode(&data, row->value, &s->mem, &err) == 0 && data.retained &&
-            !has_successor(s, &data))
-            add_ref(&s->superseded, &id,
-                    inventory_directory_name(data.service, data.slot, &s->mem));
+        if (data_row_decode(&data, row->value, &s->mem, &err) != 0)
+            continue;
+        struct bytes name = inventory_directory_name(data.service, data.slot, &s->mem);
+
+        if (data.retained && !has_successor(s, &data))
+            add_ref(&s->superseded, &id, name);
+        else if (slot_data_is_live(&s->c->catalog, &data, &s->c->self, &id) &&
+                 !inventory_find_fault(s->state, &s->c->self, &id))
+            add_ref(&s->expected, &id, name);
     }
-    /* Only a start finds a fault of a slot, because a cache has none. */
+    /* A known fault is checked until it ends, whether or not an instance runs. */
     for (uint32_t k = 0; k < s->known.faults_n; k++) {
         const struct data_ref *ref = &s->known.faults[k];
         struct data_row slot = {.service = volume_directory_service(ref->directory),

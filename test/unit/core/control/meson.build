@@ -102,6 +102,7 @@ unit_modules = [
     'storage/copies',
     'storage/copy_seeds',
     'storage/copy_verify',
+    'storage/disk_watch',
     'storage/image_catalog',
     'storage/inventory',
     'storage/snapshots',
