@@ -430,6 +430,15 @@ void lineage_bind_all(const char *data)
     arena_deinit(&mem);
 }
 
+void lineage_create_unused(const char *dir)
+{
+    struct stamp stamp = read_stamp(dir);
+
+    if (stamp.fault == DATA_FAULT_NONE && lineage_check(dir, &stamp.lineage) == DATA_FAULT_NONE &&
+        check_disk(dir, /* why= */ NULL))
+        (void)mkdir(dir, 0700);
+}
+
 void lineage_mark_copied(const char *dir, const struct ulid *data)
 {
     struct stamp stamp = make_stamp(dir, data);

@@ -53,7 +53,7 @@ struct lineage_found {
 enum { LINEAGE_ABSENT = 1, LINEAGE_IO_ERROR };
 
 /* Prepares `dir` before an instance starts. Returns 0, LINEAGE_ABSENT if the required data is not on this host, or
- * LINEAGE_IO_ERROR if a write failed. The reason is appended to *why. */
+ * LINEAGE_IO_ERROR if a write failed or the wrong disk is mounted. The reason is appended to *why. */
 int lineage_prepare(const char *dir, const struct lineage_want *want, struct lineage_found *ret,
                     struct buf *why);
 
@@ -73,8 +73,12 @@ int lineage_adopt(const char *dir, const struct ulid *data, struct buf *why);
 int lineage_install(const char *from, const char *dir, const struct ulid *data,
                     struct lineage_found *ret, struct buf *why);
 
-/* Binds the stamps that release 0.3.0 has left in the state directory `data`, whose services may keep running. */
+/* Binds the stamps that release 0.3.0 has left in the state directory `data`, whose services may keep running. Also
+ * records which disk has the data. */
 void lineage_bind_all(const char *data);
+
+/* Creates `dir` if release 0.3.0 has stamped it, but had no use for it. A start would do the same. */
+void lineage_create_unused(const char *dir);
 
 /* Records that another host has the same contents. After a failure the directory is retained instead of deleted. */
 void lineage_mark_copied(const char *dir, const struct ulid *data);

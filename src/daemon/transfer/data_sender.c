@@ -132,6 +132,8 @@ int data_sender_accept(void *arg, struct stream *s, const struct stream_call *ca
 
     if (!failed)
         dir = procenv_data_dir(&mem, sender->data, wanted.service, wanted.slot);
+    if (dir)
+        lineage_create_unused(dir);
     if (failed || !dir || !is_capability_list(wanted.capabilities)) {
         buf_str(why, "the request does not specify which data");
         failed = 1;

@@ -1,9 +1,9 @@
 /*
  * For test_data_moves.py: a kithd that also requests the data transfers listed in a file. DATA is $KITH_MOVES.
  *
- * DATA/move holds one line: NUMBER PASS SERVICE SLOT USER FROM RATE. PASS is 0 to 2 (enum data_pass), and FROM is a
- * member's name. The file is deleted once the transfer is requested. Results are appended to DATA/moved as NUMBER BYTES
- * WHY.
+ * DATA/move holds one line: NUMBER PASS SERVICE SLOT USER FROM RATE CHECKED. PASS is 0 to 2 (enum data_pass). FROM is a
+ * member's name, and its id is the lineage. The file is deleted once the transfer is requested. Results are appended to
+ * DATA/moved as NUMBER BYTES WHY.
  */
 #include "core/peer/peer.h"
 #include "core/state/members.h"
@@ -35,14 +35,14 @@ static void ask(const struct peer *p, const char *path, struct effects *ret)
 {
     char service[64], slot[64], user[64], from[64];
     unsigned long long number, rate;
-    unsigned pass;
+    unsigned pass, checked;
     FILE *file = fopen(path, "r");
 
     if (!file)
         return;
-    int n = fscanf(file, "%llu %u %63s %63s %63s %63s %llu", &number, &pass, service, slot, user,
-                   from, &rate);
-    const struct member *m = n == 7 ? members_find(peer_members(p), bytes_str(from)) : NULL;
+    int n = fscanf(file, "%llu %u %63s %63s %63s %63s %llu %u", &number, &pass, service, slot, user,
+                   from, &rate, &checked);
+    const struct member *m = n == 8 ? members_find(peer_members(p), bytes_str(from)) : NULL;
 
     fclose(file);
     if (!m)
@@ -58,6 +58,7 @@ static void ask(const struct peer *p, const char *path, struct effects *ret)
                                                     .user = bytes_str(user),
                                                     .from = m->id,
                                                     .uri = member_uri(m, ADDR_ROLE_BULK),
+                                                    .checked = checked,
                                                     .rate = rate}});
 }
 

@@ -8,9 +8,10 @@ import shutil
 import subprocess
 import sys
 import time
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
-from cluster import Cluster, Failed, Peer, expect, finish, on, story, wait  # noqa: E402
+from cluster import Cluster, Failed, Peer, expect, expect_in, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 
 NET = "10.87.1"
@@ -40,11 +41,11 @@ class Host(Peer):
     def folder(self, service, slot="0"):
         return os.path.join(self.data, "data", service, slot)
 
-    def ask_for(self, service, pass_, source, rate=0):
+    def ask_for(self, service, pass_, source, rate=0, checked=False):
         self.asked += 1
         path = os.path.join(self.data, "move")
         with open(path + ".new", "w", encoding="utf-8") as file:
-            file.write("%d %d %s 0 nobody %s %d\n" % (self.asked, pass_, service, source.name, rate))
+            file.write("%d %d %s 0 nobody %s %d %d\n" % (self.asked, pass_, service, source.name, rate, checked))
         os.rename(path + ".new", path)
         return self.asked
 
@@ -57,8 +58,8 @@ class Host(Peer):
             return None
         return next(((int(line[1]), line[2]) for line in lines if int(line[0]) == number), None)
 
-    def bring(self, service, pass_, source, seconds=120, rate=0):
-        number = self.ask_for(service, pass_, source, rate)
+    def bring(self, service, pass_, source, seconds=120, rate=0, checked=False):
+        number = self.ask_for(service, pass_, source, rate, checked)
         return wait("data of %s" % service, lambda: self.answer(number), seconds)
 
 
@@ -181,13 +182,42 @@ def what_cannot_be(lab):
             raise Failed("why not: " + why)
 
 
+def write_stamp(lab, peer, service, more=""):
+    """With the lineage that `both_passes` has used, in the format of release 0.3.0."""
+    lineage = Path(lab.peers[1].folder("db", ".0.lineage")).read_text().split()[0]
+    os.makedirs(peer.folder(service, ""), exist_ok=True)
+    Path(peer.folder(service, ".0.lineage")).write_text(lineage + "\n" + more)
+
+
+def an_older_copy_survives_a_faulty_source(lab):
+    """It may be the last one, so it stays in place until the source has shown that its data are intact."""
+    source, target = lab.peers[:2]
+    fill(source.folder("back"), 4)
+    write_stamp(lab, source, "back")
+    expect("the first move", target.bring("back", LAST, source, checked=True)[1], "")
+    os.remove(source.folder("back", ".0.lineage"))
+    expect_in("the refusal", "has lost its stamp", target.bring("back", LIVE, source, checked=True)[1])
+    expect_alike(source.folder("back"), target.folder("back"))
+
+
+def an_unused_directory_moves(lab):
+    """Release 0.3.0 left only a stamp for a container without an anonymous volume. A lost directory is still refused."""
+    source, target = lab.peers[:2]
+    for service, checked in (("mixed", False), ("upgraded", True)):
+        write_stamp(lab, source, service, "directory 1 2\n")
+        expect_in("the refusal", "has no data", target.bring(service, LAST, source, checked=checked)[1])
+        write_stamp(lab, source, service)
+        expect("the move", target.bring(service, LAST, source, checked=checked)[1], "")
+
+
 def main():
     with Namespaces(3, net=NET) as hosts, Lab(3, hosts) as lab:
         for peer in lab.peers[:2]:
             peer.start()
         lab.peers[2].start_without("/usr/bin/rsync")
         lab.wait_alive(60)
-        return story(*on(lab, both_passes, cut_in_the_middle, full_disk, what_cannot_be))
+        return story(*on(lab, both_passes, cut_in_the_middle, full_disk, what_cannot_be, an_older_copy_survives_a_faulty_source,
+                         an_unused_directory_moves))
 
 
 if __name__ == "__main__":
