@@ -1,6 +1,7 @@
 #include "core/control/control.h"
 #include "core/control/endpoints/orphaned_registrations.h"
 #include "core/control/host/file_watch.h"
+#include "core/control/host/legacy_state.h"
 #include "core/control/host/request_drain.h"
 
 #include "core/control/access/access_requests.h"
@@ -199,6 +200,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     acceptor_start(&c->kv, t, start);
     sessions_start(&c->kv, ctx, t);
     kv_server_start(&c->kv, t);
+    legacy_state_find(&c->storage.legacy_services, ctx, t->state);
     adopt_instances(&c->local_instances, ctx, t, start);
     backup_runs_start(&c->storage.backups, &c->local_instances, ctx, t);
     cmd_tracker_take_over(&c->cmd_tracker, ctx, t, &ctx->self);

@@ -32,6 +32,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/failover.h"
 #include "core/control/host/host.h"
+#include "core/control/host/legacy_state.h"
 #include "core/control/host/mesh_use.h"
 #include "core/control/kv/grant_request.h"
 #include "core/control/kv/lease_expiry.h"
@@ -86,6 +87,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
 
         ctx->dirty = ctx->cluster_dirty = false;
         ctx->deadline_us = control_watch_lost_hosts(c, t);
+        legacy_state_convert(&c->storage.legacy_services, ctx, t);
         add_deadline(ctx, scheduler_reconcile(&c->scheduler, ctx, t));
         add_deadline(ctx, rebalancer_reconcile(&c->scheduler, &c->rebalancer, ctx, t));
         add_deadline(ctx, descheduler_reconcile(&c->scheduler, &c->affinity_repair, ctx, t));

@@ -215,6 +215,7 @@ kith_control_sources = files(
     'host/dep_order.c',
     'host/launch.c',
     'host/lease.c',
+    'host/legacy_state.c',
     'host/lifecycle.c',
     'host/listen_wait.c',
     'host/local_instance.c',

@@ -203,21 +203,24 @@ static void reset_backoff(const struct context *c, const struct turn *t, struct 
     i->retry_us = t->now_us;
 }
 
-/* Whether an operator may have promoted a standby meanwhile, without a lease that would keep this host from writing. A
- * restart that was requested since the daemon started says that none was. */
-static bool may_have_been_promoted(const struct context *c, const struct turn *t,
-                                   const struct local_instance *i)
+/* Whether the slot may have continued elsewhere, without a lease that would keep this host from writing: after its
+ * timeout, or on a standby that an operator has promoted. A restart requested since the daemon started denies that. */
+static bool may_be_superseded(const struct context *c, const struct turn *t,
+                              const struct local_instance *i)
 {
     int64_t requested_ms = (int64_t)(i->restart_stamp >> 16); /* the time of the command's id */
     int64_t started_ms = (t->wall_us - (t->now_us - c->started_us)) / KITH_MS;
+    /* Of two hosts, the other one can promote only by force. */
+    bool can_promote =
+        members_alive_count(c->catalog.members) + members_dead_count(c->catalog.members) > 2;
 
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
-        if (v && v->pool.standbys_n && v->pool.fencing == VOLUME_FENCING_OFF)
+        if (can_promote && v && v->pool.standbys_n && v->pool.fencing == VOLUME_FENCING_OFF)
             return requested_ms < started_ms;
     }
-    return false;
+    return i->spec->data_wait_ms && requested_ms < started_ms;
 }
 
 /* Whether a stateful instance must wait for state synchronization after a daemon restart (see host.h). */
@@ -234,12 +237,10 @@ static bool awaits_cluster_state(struct context *c, struct turn *t, struct local
         *at_us = kith_time_min(*at_us, until_us);
         local_instance_set_reason(
             i, "waits until another host confirms that its data is still current");
-    } else if (members_alive_count(members) + members_dead_count(members) > 2 &&
-               may_have_been_promoted(c, t, i)) {
-        /* Of two hosts, the other one can promote only by force. */
+    } else if (may_be_superseded(c, t, i)) {
         local_instance_set_reason(
             i,
-            "waits until another host confirms that no standby was promoted; if none was, `kith restart " BYTES_FMT
+            "waits until another host confirms that it has not continued elsewhere; if it has not, `kith restart " BYTES_FMT
             "` on this host starts it",
             BYTES_ARG(i->spec->name));
     } else {

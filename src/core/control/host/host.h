@@ -12,7 +12,7 @@
  * A restarted daemon adopts the instances that still run (adopt.h). Missing instances restart after HOST_RESTART_DELAY,
  * so that the host can first learn whether they were rescheduled. A stateful instance also waits until the cluster
  * state has been synchronized: if it was replaced, its writes would be lost. That wait ends after
- * HOST_CATCH_UP_TIMEOUT, since the host may be isolated, unless a standby may have been promoted by hand.
+ * HOST_CATCH_UP_TIMEOUT, since the host may be isolated, unless a promotion or timeout may have replaced its data.
  */
 #include "core/control/common/context.h"
 

@@ -19,6 +19,7 @@
 void storage_deinit(struct storage *s)
 {
     backup_runs_deinit(&s->backups);
+    buf_deinit(&s->legacy_services);
     blobs_deinit(&s->blobs);
     image_copies_deinit(&s->images);
     image_pushes_deinit(&s->pushes);

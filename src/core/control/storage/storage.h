@@ -26,7 +26,8 @@ struct storage { /* valid when zeroed */
     struct volume_requests requests;
     struct volume_proposals proposals;
     struct write_lease lease;
-    bool delays_shutdown; /* a shutdown must wait for the final snapshots */
+    struct buf legacy_services; /* host/legacy_state.h */
+    bool delays_shutdown;       /* a shutdown must wait for the final snapshots */
     kith_time deadline_us;
 };
 

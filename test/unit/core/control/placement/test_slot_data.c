@@ -1,5 +1,6 @@
 #include "core/control/placement/slot_data.h"
 
+#include "core/control/host/local_instance.h"
 #include "core/control/requests/explain.h"
 #include "world.h"
 
@@ -282,6 +283,55 @@ static void test_a_host_that_refused_has_no_data(void **state)
     world_free(w);
 }
 
+static enum data_kind restart_daemon(struct world *w, unsigned host)
+{
+    unsigned other = other_than(host);
+
+    world_restart(w, host);
+    world_pass(w, 30 * KITH_SEC);
+    return service_spec(&w->nodes[other].control->context.catalog, world_service(w, other, "db"))
+        ->data;
+}
+
+static void report_no_lineage(struct node *n)
+{
+    struct local_instance *i = local_instances_first(&n->control->local_instances);
+    struct turn t = world_begin(n);
+
+    i->data_lineage = (struct ulid){0};
+    local_instance_publish(&n->control->context, &t, i);
+    world_finish(n, &t);
+    world_pass(n->world, KITH_SEC);
+}
+
+static void test_a_service_of_the_first_release_becomes_stateful(void **state)
+{
+    (void)state;
+    for (int overrides = 0; overrides < 2; overrides++) {
+        unsigned host;
+        struct world *w = with_cache(&host);
+        struct service_spec cache = world_spec("db", 1, NULL);
+        struct bytes uses_data = bytes_str("${data}");
+        size_t started = world_log_end(w);
+
+        assert_int_equal(restart_daemon(w, host), DATA_KIND_CACHE);
+        report_no_lineage(&w->nodes[host]);
+        assert_int_equal(restart_daemon(w, host), DATA_KIND_PERSISTENT);
+        if (overrides) {
+            cache.argv = &uses_data;
+            cache.argv_n = 1;
+            world_apply(w, 0, &cache, 1);
+            world_pass(w, 10 * KITH_SEC);
+            assert_int_equal(restart_daemon(w, host), DATA_KIND_CACHE);
+        }
+        assert_int_equal(world_logged(w, "start db", started), 0);
+        world_power_off(w, host);
+        world_pass(w, 5 * KITH_MIN);
+        assert_int_equal(world_running(w, "db"), overrides);
+        world_free(w);
+    }
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -295,6 +345,7 @@ int main(void)
         cmocka_unit_test(test_stateful_slot_waits_for_a_host_that_left),
         cmocka_unit_test(test_a_slot_that_is_wanted_again_finds_its_data),
         cmocka_unit_test(test_a_host_that_refused_has_no_data),
+        cmocka_unit_test(test_a_service_of_the_first_release_becomes_stateful),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

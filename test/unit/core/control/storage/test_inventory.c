@@ -357,6 +357,43 @@ static void test_an_isolated_home_waits_if_a_standby_may_have_been_promoted(void
     cluster_free(w);
 }
 
+static void test_an_isolated_host_waits_if_its_data_may_have_been_replaced(void **state)
+{
+    (void)state;
+    for (int has_timeout = 0; has_timeout < 2; has_timeout++) {
+        begin_story(/* has_volume= */ false);
+        s.spec.data_wait_ms = has_timeout ? 60000 : 0;
+        world_apply(s.w, 0, &s.spec, 1);
+        pass_seconds(10);
+        s.w->repairs = true;
+        world_power_off(s.w, s.home);
+        world_power_off(s.w, s.other);
+        world_power_off(s.w, (s.other + 1) % 3);
+        world_restart(s.w, s.home);
+        pass_seconds(120);
+        assert_int_equal(world_running(s.w, "db"), !has_timeout);
+        world_change(s.w, s.home, COMMAND_KIND_RESTART, "db", 0, false);
+        expect_running();
+        world_free(s.w);
+    }
+}
+
+static void test_the_directory_of_a_running_service_is_checked(void **state)
+{
+    (void)state;
+    begin_story(/* has_volume= */ false);
+    const struct node *home = &s.w->nodes[s.home];
+
+    pass_seconds(5);
+    s.data.fault = DATA_FAULT_MISSING;
+    pass_seconds(INVENTORY_INTERVAL / KITH_SEC);
+    assert_int_equal(inventory_find_fault(home->state, &home->id, &s.data.id), DATA_FAULT_MISSING);
+    s.data.fault = DATA_FAULT_NONE;
+    expect_running();
+    assert_int_equal(inventory_find_fault(home->state, &home->id, &s.data.id), DATA_FAULT_NONE);
+    world_free(s.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -367,6 +404,8 @@ int main(void)
         cmocka_unit_test(test_retained_writes_have_the_time_of_their_failover),
         cmocka_unit_test(test_a_service_that_is_applied_again_returns_to_its_data),
         cmocka_unit_test(test_an_isolated_home_waits_if_a_standby_may_have_been_promoted),
+        cmocka_unit_test(test_an_isolated_host_waits_if_its_data_may_have_been_replaced),
+        cmocka_unit_test(test_the_directory_of_a_running_service_is_checked),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
