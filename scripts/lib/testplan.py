@@ -59,6 +59,7 @@ FURTHER_BUILDS = {
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_volume_seeds"}
 # The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
+    "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/long_operator.py": "0.3.0",
     "cluster/long_stack_upgrade.py": "0.3.0",
     "cluster/network/test_ingress.py": "0.2.0",

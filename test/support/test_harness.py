@@ -163,7 +163,8 @@ class Selection(unittest.TestCase):
             self.assertRaisesRegex(suites.UsageError, "test_renamed", self.names)
 
     def test_the_plan_names_only_tests_that_exist(self):
-        self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES), self.names("quick", "long"))
+        self.assertLessEqual(testplan.USE_MESH_ADDRESSES | testplan.NEED_RELEASE | set(testplan.TEST_UPGRADES),
+                             self.names("quick", "long", "slow"))
 
     def test_a_single_test_gets_all_of_its_builds(self):
         for name in [*testplan.FURTHER_BUILDS, "cluster/long_stack_upgrade.py"]:

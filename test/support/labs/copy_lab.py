@@ -218,12 +218,13 @@ class DiskHost(Peer):
 
 class CopyCluster(Cluster):
     """`disks` has the size and file system of each host's disk; the default is 12G of ext4. `lacks` is as in DiskHost."""
+    host_class = DiskHost
 
     def __init__(self, peers: int, net: str | None = None, disks: dict[int, tuple[str, str]] | None = None,
                  lacks: dict[int, str] | None = None) -> None:
         isolate_mounts()
         super().__init__(peers, net=net)
-        self.peers: list[Any] = [DiskHost(self, n) for n in range(1, peers + 1)]
+        self.peers: list[Any] = [self.host_class(self, n) for n in range(1, peers + 1)]
         self.image = host_image(os.path.join(self.folder, "images"))
         for peer in self.peers:
             peer.lacks = (lacks or {}).get(peer.number, "")
