@@ -12,6 +12,7 @@ from collections.abc import Callable, Iterator
 import bench_outages
 from bench_moves import plain_move
 import bench_patroni
+import bench_reboot
 from bench_rows import Rows
 from cluster import Failed, wait
 from copy_lab import Bank, CopyCluster, sh
@@ -162,7 +163,7 @@ def traffic(rows: Rows, rounds: int | None) -> None:
 
 
 PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "planned": planned, "rate": commit_rate, "traffic": traffic,
-                                                        "move": plain_move}
+                                                        "move": plain_move, "reboot": bench_reboot.measure}
 PARTS |= {name: functools.partial(bench_outages.measure, name) for name in bench_outages.CASES}
 PARTS |= {name: functools.partial(bench_patroni.measure, name) for name in bench_patroni.CASES}
 

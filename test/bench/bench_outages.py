@@ -5,11 +5,11 @@ import contextlib
 import dataclasses
 import json
 import random
-import signal
 import subprocess
 import sys
 import time
 from collections.abc import Callable
+from pathlib import Path
 from typing import Any
 
 from postgres_hosts import PASSWORD, Client, Hosts, measure_isolated, report, started_hosts  # it extends sys.path
@@ -27,11 +27,6 @@ def fill_disk(home: Server) -> None:
     home.fill_disks()
     home.shell(f"for size in 256M 16M 1M; do for n in $(seq 40); do fallocate -l $size {home.data}/data/_pool/filler-$size-$n || break; "
                "done; done")
-
-
-def reboot(home: Server) -> None:
-    home.stop_daemon(signal.SIGINT)  # what SIGTERM means while systemd shuts the system down
-    home.power_off(sync=True)
 
 
 def stop_daemon(home: Server) -> None:
@@ -73,29 +68,28 @@ CASES = {"power-loss": Case("power loss", Server.power_off, 10, 10, may_lose=Tru
          "disk-hangs": Case("the disk hangs", lambda home: home.hang_disk(home.data), 30, may_lose=True),
          "data-disk-fails": Case("a data disk fails", lambda home: home.fail_disk(home.mounted[1]), 30, may_lose=True, disks=2),
          "data-disk-hangs": Case("a data disk hangs", lambda home: home.hang_disk(home.mounted[1]), 30, may_lose=True, disks=2),
-         "reboot": Case("clean reboot", reboot, 3),
          "restart": Case("kithd stopped for 30 s", stop_daemon, None, 1),
          "hiccup": Case("no majority for 3 s", cut_off, None, 5),
          "busy": Case("busy for 3 min", overload, None, 1)}
 
 
-def deploy(hosts: Hosts, images: str) -> None:
-    file = hosts.directory / "compose.yaml"
+def deploy(kith: Callable[..., str], directory: Path, images: str) -> None:
+    file = directory / "compose.yaml"
     file.write_text(json.dumps({"name": "bench", "volumes": {"rows": {}}, "services": {"db": {
         "image": f"oci:{images}:postgres", "restart": "always", "environment": {"POSTGRES_PASSWORD": PASSWORD}, "ports": ["5432:5432"],
         "volumes": ["rows:/var/lib/postgresql/data"], "x-kith": {"data": {"copies": 1}}}}}))
-    hosts.kith("deploy", "-f", str(file), "--timeout", "8m")
+    kith("deploy", "-f", str(file), "--timeout", "8m")
+
+
+def is_protected(volume: Any, since: float) -> bool:
+    return volume["failover"] == "automatic" and not volume["problem"] and any(
+        copy["time"] and copy["age_ms"] / 1000 < time.monotonic() - since for copy in volume["copies"])
 
 
 def await_protected(hosts: Hosts) -> Server:
     """Returns the home, once a standby has the commits so far."""
     began = time.monotonic()
-
-    def is_protected(volume: Any) -> bool:
-        return volume["failover"] == "automatic" and not volume["problem"] and any(
-            copy["time"] and copy["age_ms"] / 1000 < time.monotonic() - began for copy in volume["copies"])
-
-    wait("a current copy", lambda: all(is_protected(hosts.query("volumes", via=server)[0]) for server in hosts.servers), 180, 1)
+    wait("a current copy", lambda: all(is_protected(hosts.query("volumes", via=server)[0], began) for server in hosts.servers), 180, 1)
     return next(server for server in hosts.servers if server.name == hosts.query("volumes")[0]["host"])
 
 
@@ -135,7 +129,7 @@ def play_round(hosts: Hosts, case: Case) -> float:
 def main(name: str, rounds: str, images: str) -> None:
     case = CASES[name]
     with started_hosts(case.disks) as hosts:
-        deploy(hosts, images)
+        deploy(hosts.kith, hosts.directory, images)
         Client(hosts.servers[0].address).finish()
         report(case.title, "no writes for, worst", "s", max(play_round(hosts, case) for _ in range(int(rounds))), case.outage_s)
 

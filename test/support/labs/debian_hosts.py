@@ -108,6 +108,12 @@ def repository(suite: str, package: str, preinstalled: str = "") -> pathlib.Path
     return cached("packages-" + suite, (BASE, preinstalled, names), make)
 
 
+def remove_cgroups(top: pathlib.Path) -> None:
+    for path, _names, _files in os.walk(top, topdown=False):
+        with contextlib.suppress(OSError):
+            os.rmdir(path)
+
+
 class Host:
     """One server. Besides root it has the users admin, with sudo, and guest."""
 
@@ -136,7 +142,6 @@ class Host:
             (upper / "etc/systemd/system" / unit).symlink_to("/dev/null")
 
     def boot(self) -> None:
-        self.prepare()
         self.cgroup.mkdir(parents=True)
         inner = ["unshare", "--mount", "--uts", "--ipc", "--cgroup", "--pid", "--kill-child", "sh", "-c", BOOT, "sh",
                  str(self.directory), str(bare_root(self.suite, self.lab.preinstalled)),
@@ -172,8 +177,18 @@ class Host:
 
     def add_loop_devices(self) -> None:
         """Its /dev is no devtmpfs, so the kernel creates no nodes there."""
-        self.do("mknod /dev/loop-control c 10 237 && for n in $(seq 0 255); do mknod /dev/loop$n b 7 $((n * %d)); done"
-                % (int(pathlib.Path("/sys/module/loop/parameters/max_part").read_text(encoding="ascii")) + 1))
+        minors = int(pathlib.Path("/sys/module/loop/parameters/max_part").read_text(encoding="ascii")) + 1
+        nodes = ["c /dev/loop-control 0600 - - - 10:237\n"] + [f"b /dev/loop{n} 0600 - - - 7:{n * minors}\n" for n in range(256)]
+        self.do("cat >/etc/tmpfiles.d/loop.conf && systemd-tmpfiles --create loop.conf", "".join(nodes))
+
+    def reboot(self) -> None:
+        """Without CAP_SYS_BOOT, systemd ends its shutdown by exiting. The network namespace stays."""
+        assert self.process
+        self.run("systemctl reboot")
+        self.process.wait(timeout=300)
+        remove_cgroups(self.cgroup)
+        self.boot()
+        wait("%s to boot" % self.name, self.booted, 180, 0.3)
 
     def power_off(self) -> None:
         if self.process:
@@ -211,6 +226,7 @@ class DebianHosts:
             self.network.__enter__()
             run("ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.directory / "key")
             for host in self.hosts:
+                host.prepare()
                 host.boot()
             for host in self.hosts:
                 wait("%s to boot" % host.name, host.booted, 180, 0.3)
@@ -234,9 +250,7 @@ class DebianHosts:
     def __exit__(self, *_: object) -> None:
         for host in self.hosts:
             host.power_off()
-        for path, _names, _files in os.walk(self.cgroup, topdown=False):
-            with contextlib.suppress(OSError):
-                os.rmdir(path)
+        remove_cgroups(self.cgroup)
         self.network.__exit__()
         shutil.rmtree(self.directory)
 
