@@ -170,6 +170,19 @@ static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
     return copy_age_ms(copy, until_ms);
 }
 
+static const char *explain_missing_copy(const struct catalog *c, const struct volume *v,
+                                        struct arena *mem)
+{
+    for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
+        const struct ulid *node = &v->pool.standbys[k];
+
+        if (node_is_alive(c, node) && volume_has_leftover_on(v, node))
+            return arena_printf(mem, BYTES_FMT " is still cleaning up after the move",
+                                BYTES_ARG(node_name(c, node)));
+    }
+    return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
+}
+
 /* Returns a deficiency of the copies themselves, which applies to automatic and manual failover alike, or NULL. */
 static const char *find_copy_defect(const struct catalog *c, const struct turn *t,
                                     const struct volume *v, struct ulid *ret, struct arena *mem)
@@ -180,7 +193,7 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
         return arena_printf(mem, "the copies lack the volume " BYTES_FMT,
                             BYTES_ARG(uncopied->name));
     if (!copy_status_find_best(c, t, v, ret))
-        return v->pool.standbys_n ? "no live standby has a copy" : "no other host can be a standby";
+        return explain_missing_copy(c, v, mem);
     struct copy_row best = copy_row_clamped(t->state, ret, v, mem);
     struct copy_snapshot copy = best.snapshot;
     struct copy_row home = copy_row_clamped(t->state, &v->home, v, mem);

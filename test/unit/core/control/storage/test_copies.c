@@ -795,6 +795,8 @@ static void move_to(struct story *s, unsigned host)
     assert_true(change(s, s->third, VOLUME_ACTION_MOVE, s->w->nodes[host].name));
     world_until(s->w, !world_running(s->w, "db"), 10 * KITH_SEC);
     world_until(s->w, runs_on(s, host), 3 * KITH_SEC);
+    world_until(s->w, cluster_volume(s->w, host, "aa")->state == VOLUME_STATE_READY, KITH_MIN);
+    assert_null(strstr(problem(s->w, host), "no live standby has a copy"));
     world_pass(s->w, KITH_MIN);
     assert_problem(s->w, host, "");
     assert_int_equal(cluster_info(s->w, host, "aa")->retained_on_n, 0);
