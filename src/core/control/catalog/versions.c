@@ -90,8 +90,8 @@ struct ulid version_in_effect(const struct state *state, const struct ulid *serv
                : *applied;
 }
 
-const struct service_spec *version_spec(const struct state *state, const struct ulid *service,
-                                        const struct ulid *spec, struct arena *mem)
+const struct spec_row *version_read(const struct state *state, const struct ulid *service,
+                                    const struct ulid *spec, struct arena *mem)
 {
     uint8_t key[2 * sizeof(service->b)];
     struct spec_row *value = arena_alloc(mem, sizeof(*value));
@@ -103,7 +103,15 @@ const struct service_spec *version_spec(const struct state *state, const struct 
 
     if (!row || spec_row_decode(value, arena_bytes(mem, row->value), mem, &err))
         return NULL;
-    return &value->spec;
+    return value;
+}
+
+const struct service_spec *version_spec(const struct state *state, const struct ulid *service,
+                                        const struct ulid *spec, struct arena *mem)
+{
+    const struct spec_row *row = version_read(state, service, spec, mem);
+
+    return row ? &row->spec : NULL;
 }
 
 struct ulid version_command(const struct state *state, const struct ulid *service,

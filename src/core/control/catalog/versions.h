@@ -28,6 +28,9 @@ struct ulid version_in_effect(const struct state *state, const struct ulid *serv
 /* Decodes a version's specification into `mem`. Returns NULL if it is not available. */
 const struct service_spec *version_spec(const struct state *state, const struct ulid *service,
                                         const struct ulid *spec, struct arena *mem);
+/* The same for the whole row. */
+const struct spec_row *version_read(const struct state *state, const struct ulid *service,
+                                    const struct ulid *spec, struct arena *mem);
 
 /* Returns the command that wrote a version, or zero if unknown. */
 struct ulid version_command(const struct state *state, const struct ulid *service,

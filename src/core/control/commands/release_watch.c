@@ -146,6 +146,8 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
     if (!version_spec(state, &id, &e->version, &p->cmd.mem)) {
         struct service_spec inherited = new_version_inherit(&p->cmd, s, spec);
 
+        p->cmd.awaited_release =
+            version_read(state, &e->id, &e->version, &p->cmd.mem)->awaited_release;
         cmd_txn_put_spec(&p->cmd, &id, &e->version, &inherited);
     }
     if (is_count_outdated(p, e, s))

@@ -318,7 +318,7 @@ static bool may_start_again(const struct context *c, const struct turn *t,
     if (i->scheduled_run_ms)
         return local_job_may_retry(c, t, i);
     return (i->state == INSTANCE_STATE_STOPPED && !i->done) ||
-           rolling_update_is_pending(c, t, s, i);
+           (rolling_update_is_pending(c, t, s, i) && !local_migration_is_superseded(t, s, i));
 }
 
 static void reconcile_idle(struct scheduler *scheduler, struct local_instances *locals,

@@ -3,6 +3,7 @@
 #include "core/control/services/run_grants.h"
 #include "core/control/stacks/migration_lock.h"
 #include "core/control/stacks/migration_snapshots.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 
@@ -95,6 +96,22 @@ bool local_migration_must_wait(struct local_instances *locals, struct context *c
     if (waits)
         local_instance_publish(c, t, i);
     return waits;
+}
+
+bool local_migration_is_superseded(const struct turn *t, const struct service *s,
+                                   const struct local_instance *i)
+{
+    if (!s->row.migrates_for || !i->spec)
+        return false;
+    struct arena mem = {0};
+    const struct release_row *r = release_read_newest(t->state, i->spec->stack.name, &mem);
+    const struct release_service *e = release_find_service(r, s->row.name);
+    bool is_superseded = e && e->role == RELEASE_ROLE_MIGRATION &&
+                         r->stage == RELEASE_STAGE_ROLLING && r->order > s->row.migrates_for &&
+                         release_read(t->state, r->stack, &s->row.command, &mem);
+
+    arena_deinit(&mem);
+    return is_superseded;
 }
 
 void local_migration_unlock(struct local_instance *i)

@@ -7,6 +7,10 @@
 /* For PHASE_IDLE, when the other preconditions are met. Always false for other services. */
 bool local_migration_must_wait(struct local_instances *locals, struct context *c, struct turn *t,
                                struct local_instance *i);
+/* Of two concurrent deploys, the one that loses may win the migration's row until the newest release repairs it. A run
+ * meanwhile would discard the result of that release, and apply older code to its schema. */
+bool local_migration_is_superseded(const struct turn *t, const struct service *s,
+                                   const struct local_instance *i);
 /* Call before publishing an instance that has ended. */
 void local_migration_unlock(struct local_instance *i);
 /* Whether the instance's row has to stay, as the proof that the lock is free. */

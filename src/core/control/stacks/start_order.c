@@ -137,10 +137,13 @@ static bool is_covered_by_skip(const struct catalog *c, const struct service_spe
 {
     struct arena mem = {0};
     const struct release_row *r = release_read_newest(c->state, spec->stack.name, &mem);
+    const struct release_service *e = release_find_service(r, spec->name);
     bool is_superseded = r && release_is_open(r) && r->order < migration->row.migrates_for;
+    bool is_removed = e && r->stage == RELEASE_STAGE_ROLLING && e->role == RELEASE_ROLE_REMOVED;
 
     arena_deinit(&mem);
-    return !is_superseded && !release_is_stray(c, c->state, catalog_find(c, spec->name));
+    return !is_superseded && !is_removed &&
+           !release_is_stray(c, c->state, catalog_find(c, spec->name));
 }
 
 static bool is_satisfied(const struct catalog *c, const struct service_spec *spec,
