@@ -15,7 +15,6 @@
 #include "core/wire/image_reference.h"
 #include "core/wire/image_volumes.h"
 #include "core/wire/text.h"
-#include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 
 #include <stdarg.h>
@@ -520,45 +519,14 @@ static void remove_services(struct cmd_txn *cmd, struct stack_names names)
     }
 }
 
-/* Parses the slot of a data row. Returns UINT32_MAX unless it is a number below `count`. */
-static uint32_t parse_slot(struct bytes text, uint32_t count)
-{
-    uint64_t number;
-
-    return ascii_read_number(text, UINT32_MAX, &number) && number < count ? (uint32_t)number
-                                                                          : UINT32_MAX;
-}
-
 /* After its removal, the data of a service's slots are still on their hosts. Each slot begins with a placement that
  * names them, so that it waits for that host instead of starting empty on another (placement/slot_data.h). */
 static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
                                const struct service_spec *spec)
 {
-    struct placement_row *slots = arena_array(&cmd->mem, spec->count, sizeof(*slots));
-    int64_t *arrived_ms = arena_array(&cmd->mem, spec->count, sizeof(*arrived_ms));
+    const struct data_location *slots =
+        slot_data_find_newest(&cmd->control->context.catalog, spec, spec->count, &cmd->mem);
 
-    for (struct row row = {0}; state_walk(cmd->turn->state, TABLE_ID_DATA, &row);) {
-        struct wire_error err;
-        struct data_row data;
-        struct ulid lineage;
-
-        if (data_row_decode(&data, row.value, &cmd->mem, &err) || data.retained || data.incoming ||
-            !bytes_equal(data.service, spec_data_dir(spec)) ||
-            parse_slot(data.slot, spec->count) == UINT32_MAX)
-            continue;
-        struct placement_row *slot = &slots[parse_slot(data.slot, spec->count)];
-
-        memcpy(lineage.b, row.key.data + sizeof(lineage.b), sizeof(lineage.b));
-        /* A lineage is the ULID of one history of a slot's data. The newest wins, on the host that got it last. */
-        int order = ulid_compare(&lineage, &slot->lineage);
-
-        if ((order > 0 || (order == 0 && data.arrived_ms > arrived_ms[slot - slots])) &&
-            !slot_data_is_dropped(cmd->turn->state, &lineage)) {
-            arrived_ms[slot - slots] = data.arrived_ms;
-            *slot = (struct placement_row){.cause = cmd->id, .lineage = lineage};
-            memcpy(slot->data_node.b, row.key.data, sizeof(slot->data_node.b));
-        }
-    }
     for (uint32_t k = 0; k < spec->count; k++) {
         struct slot slot = slot_ordinal(k);
         struct buf key = {0}, value = {0};
@@ -566,7 +534,9 @@ static void bind_slots_to_data(struct cmd_txn *cmd, const struct ulid *id,
         if (ulid_is_zero(&slots[k].lineage))
             continue;
         placement_key_put(&key, id, &slot);
-        placement_row_encode(&value, &slots[k]);
+        placement_row_encode(&value, &(struct placement_row){.cause = cmd->id,
+                                                             .lineage = slots[k].lineage,
+                                                             .data_node = slots[k].node});
         (void)context_put(&cmd->control->context, cmd->turn, TABLE_ID_PLACEMENT, buf_bytes(&key),
                           buf_bytes(&value), /* major= */ 1);
         buf_deinit(&key);

@@ -24,6 +24,7 @@
 #include "core/control/host/slot_handover.h"
 #include "core/control/host/step_down.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/placement/preempt.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/run_grants.h"
@@ -358,21 +359,19 @@ static void set_being_replaced(struct context *c, struct turn *t, struct local_i
     local_instance_publish(c, t, i);
 }
 
-static bool can_run_on(struct scheduler *scheduler, struct context *c, struct turn *t,
-                       const struct local_instance *i, const struct ulid *node)
+static bool can_run_on(const struct context *c, const struct service *s, const struct ulid *node)
 {
-    struct service *s = catalog_get(&c->catalog, &i->service);
-    bool may_preempt = service_spec(&c->catalog, s)->priority != 0;
-    struct ulid ignored;
+    struct arena mem = {0};
+    bool fits = preempt_can_fit(&c->catalog, &(struct ranking){.mem = &mem}, s, node);
 
-    return node_is_alive(&c->catalog, node) &&
-           (may_preempt || scheduler_pick_target(scheduler, c, t, s, &i->slot, node, &ignored));
+    arena_deinit(&mem);
+    return fits;
 }
 
 /* A healthy instance is restarted only once the preflight check has passed and the new version's data is ready. If
  * that is on another host, this one then refuses the new version, and the slot is placed there. */
-static bool can_start_new_version(struct scheduler *scheduler, struct context *c, struct turn *t,
-                                  struct local_instance *i, kith_time *at_us)
+static bool can_start_new_version(struct context *c, struct turn *t, struct local_instance *i,
+                                  kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     const struct service_spec *next = service_spec(&c->catalog, s);
@@ -382,16 +381,16 @@ static bool can_start_new_version(struct scheduler *scheduler, struct context *c
         return true;
     if (!preflight_allows(c, t, i, s, at_us) ||
         (slot_data_find_left_behind(&c->catalog, local_own_placement(c, i), &data) &&
-         !can_run_on(scheduler, c, t, i, &data.node)))
+         !can_run_on(c, s, &data.node)))
         return false;
     /* If a replacement was requested, the host of the volumes has no capacity for it. */
     if (i->being_replaced || !volume_mounts_are_elsewhere(c, next))
         return volume_mounts_are_ready(c, t, next);
-    return can_run_on(scheduler, c, t, i, &volumes_find_pinning(&c->catalog, next)->home);
+    return can_run_on(c, s, &volumes_find_pinning(&c->catalog, next)->home);
 }
 
-static void reconcile_running(struct scheduler *scheduler, struct context *c, struct turn *t,
-                              struct local_instance *i, kith_time *at_us)
+static void reconcile_running(struct context *c, struct turn *t, struct local_instance *i,
+                              kith_time *at_us)
 {
     const char *why = "";
 
@@ -404,7 +403,7 @@ static void reconcile_running(struct scheduler *scheduler, struct context *c, st
             set_being_replaced(c, t, i, true);
         break;
     case ROLLING_RESTART:
-        if (!can_start_new_version(scheduler, c, t, i, at_us))
+        if (!can_start_new_version(c, t, i, at_us))
             break;
         i->being_replaced = false;
         restart_reset_history(&i->exit_history);
@@ -565,7 +564,7 @@ static enum instance_goal reconcile_instance(struct scheduler *scheduler,
         if (i->phase == PHASE_IDLE)
             reconcile_idle(scheduler, locals, c, t, i, at_us);
         else if (i->phase == PHASE_UP && !i->scheduled_run_ms)
-            reconcile_running(scheduler, c, t, i, at_us);
+            reconcile_running(c, t, i, at_us);
         else if (i->phase == PHASE_STARTING)
             lifecycle_cancel_stale_fetch(c, t, i);
         break;

@@ -169,20 +169,28 @@ static bool has_pending_slot(const struct catalog *c, const struct service *s)
     return false;
 }
 
-/* Whether the host would be eligible without the chosen victims. */
-static bool would_fit(struct scheduler *scheduler, const struct context *c, const struct turn *t,
-                      const struct slot_eval *v, const struct ranked_host *h,
-                      const struct preempt_candidate *all, uint32_t n)
+static struct ranked_host remove_victims(const struct ranked_host *h,
+                                         const struct preempt_candidate *all, uint32_t n)
 {
     struct ranked_host without = *h;
-    struct ulid data_host;
-    bool bound = slot_data_find_bound_host(&c->catalog, &scheduler->lost_hosts, t, v->service,
-                                           v->previous, &data_host, &scheduler->recheck_us);
 
     for (uint32_t k = 0; k < n; k++) {
         if (all[k].chosen)
             adjust_resources(&without.used, &all[k].uses, /* add= */ false);
     }
+    return without;
+}
+
+/* Whether the host would be eligible without the chosen victims. */
+static bool would_fit(struct scheduler *scheduler, const struct context *c, const struct turn *t,
+                      const struct slot_eval *v, const struct ranked_host *h,
+                      const struct preempt_candidate *all, uint32_t n)
+{
+    struct ranked_host without = remove_victims(h, all, n);
+    struct ulid data_host;
+    bool bound = slot_data_find_bound_host(&c->catalog, &scheduler->lost_hosts, t, v->service,
+                                           v->previous, &data_host, &scheduler->recheck_us);
+
     return host_select_evaluate(scheduler, c, t, v, &without, bound ? &data_host : NULL) ==
            HOST_ELIGIBLE;
 }
@@ -235,4 +243,29 @@ const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const s
     }
     arena_deinit(&mem);
     return best;
+}
+
+bool preempt_can_fit(const struct catalog *c, struct ranking *ranking, const struct service *s,
+                     const struct ulid *node)
+{
+    const struct service_spec *spec = service_spec(c, s);
+    uint32_t n, count = 0;
+
+    ranking_select_service(ranking, c, s);
+    const struct ranked_host *h = ranking_find_host(ranking, node);
+
+    if (!h || !node_is_alive(c, node))
+        return false;
+    const struct placed_candidate *all = list_candidates(c, ranking, spec, &n, ranking->mem);
+    struct preempt_candidate *here = arena_array(ranking->mem, n, sizeof(*here));
+    struct resources shortfall = preempt_shortfall(&h->allocatable, &h->used, &spec->resources);
+
+    for (uint32_t k = 0; k < n; k++) {
+        if (&ranking->hosts[all[k].host] == h)
+            here[count++] = all[k].candidate;
+    }
+    struct ranked_host freed =
+        preempt_choose(here, count, &shortfall) ? remove_victims(h, here, count) : *h;
+
+    return ranking_host_fits(&freed, spec);
 }

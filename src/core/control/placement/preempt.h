@@ -37,4 +37,8 @@ const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const s
                                             const struct turn *t, const struct slot_eval *v,
                                             const struct ranking *ranking, uint32_t *ret_n);
 
+/* Whether `node` is up and can take one more instance of the service, if necessary by preemption. */
+bool preempt_can_fit(const struct catalog *c, struct ranking *ranking, const struct service *s,
+                     const struct ulid *node);
+
 #endif

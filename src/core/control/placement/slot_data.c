@@ -3,6 +3,7 @@
 #include "core/control/services/references.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/mount_traits.h"
+#include "lib/base/ascii.h"
 
 #include <string.h>
 
@@ -125,34 +126,35 @@ static bool had_version_without_directory(const struct catalog *c, const struct 
     return false;
 }
 
-/* Returns zeros unless exactly one host has a directory of the slot: a stale one must not replace the current one. */
-static struct data_location find_only_directory(const struct catalog *c, struct bytes dir,
-                                                const struct slot *slot, struct arena *mem)
+const struct data_location *slot_data_find_newest(const struct catalog *c,
+                                                  const struct service_spec *spec, uint32_t count,
+                                                  struct arena *mem)
 {
-    struct data_location found = {0};
-    struct buf name = {0};
-    uint32_t count = 0;
+    struct data_location *slots = arena_array(mem, count, sizeof(*slots));
+    int64_t *arrived_ms = arena_array(mem, count, sizeof(*arrived_ms));
 
-    slot_print(&name, slot);
     for (struct row row = {0}; state_walk(c->state, TABLE_ID_DATA, &row);) {
+        struct data_location one;
         struct data_row data;
         struct wire_error err;
+        uint64_t slot;
 
         if (row.key.len != 2 * sizeof(struct ulid) ||
             data_row_decode(&data, row.value, mem, &err) != 0 || data.retained || data.incoming ||
-            !bytes_equal(data.service, dir) || !bytes_equal(data.slot, buf_bytes(&name)))
+            !bytes_equal(data.service, spec_data_dir(spec)) ||
+            !ascii_read_number(data.slot, UINT32_MAX, &slot) || slot >= count)
             continue;
-        struct data_location one;
-
         memcpy(one.node.b, row.key.data, sizeof(one.node.b));
         memcpy(one.lineage.b, row.key.data + sizeof(one.node.b), sizeof(one.lineage.b));
-        if (!slot_data_is_dropped(c->state, &one.lineage)) {
-            found = one;
-            count++;
+        int order = ulid_compare(&one.lineage, &slots[slot].lineage);
+
+        if ((order > 0 || (order == 0 && data.arrived_ms > arrived_ms[slot])) &&
+            !slot_data_is_dropped(c->state, &one.lineage)) {
+            arrived_ms[slot] = data.arrived_ms;
+            slots[slot] = one;
         }
     }
-    buf_deinit(&name);
-    return count == 1 ? found : (struct data_location){0};
+    return slots;
 }
 
 bool slot_data_find_left_behind(const struct catalog *c, const struct placement *p,
@@ -167,8 +169,12 @@ bool slot_data_find_left_behind(const struct catalog *c, const struct placement 
     struct data_location placed = slot_data_locate_placed(c, p), found = {0};
     struct arena mem = {0};
 
-    if (ulid_is_zero(&placed.lineage) && had_version_without_directory(c, s, &mem))
-        found = find_only_directory(c, spec_data_dir(spec), &p->slot, &mem);
+    if (ulid_is_zero(&placed.lineage) && p->slot.len == SLOT_ORDINAL_LEN &&
+        service_wants_slot(c, s, &p->slot) && had_version_without_directory(c, s, &mem)) {
+        uint32_t number = slot_number(&p->slot);
+
+        found = slot_data_find_newest(c, spec, number + 1, &mem)[number];
+    }
     arena_deinit(&mem);
     if (ulid_is_zero(&found.node) || ulid_equal(&found.node, &placed.node))
         return false;

@@ -63,6 +63,11 @@ const struct mount_spec *slot_data_find_host_path(const struct service_spec *spe
 struct data_location slot_data_locate(const struct catalog *c, const struct placement *p);
 /* Like slot_data_locate(), but uses only the placement and its instance, and ignores volumes. */
 struct data_location slot_data_locate_placed(const struct catalog *c, const struct placement *p);
+/* Locates the directories of the first `count` slots from the hosts' reports alone. The newest lineage wins, on the
+ * host that got it last. A slot without a directory has zeros. */
+const struct data_location *slot_data_find_newest(const struct catalog *c,
+                                                  const struct service_spec *spec, uint32_t count,
+                                                  struct arena *mem);
 /* A version without a data directory moves without it, and its placements forget it. Returns true if the desired
  * version needs that directory again, as after a rollback, and the placement does not lead to it. `p` may be NULL. */
 bool slot_data_find_left_behind(const struct catalog *c, const struct placement *p,

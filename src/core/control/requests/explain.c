@@ -9,6 +9,7 @@
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/descheduler.h"
 #include "core/control/placement/host_fit.h"
+#include "core/control/placement/preempt.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
 #include "core/control/placement/slot_data.h"
@@ -229,16 +230,46 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
     return ret;
 }
 
-void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i)
+static struct ulid find_next_data_host(const struct catalog *c, const struct instance *i)
 {
     const struct volume *volume = volumes_find_pinning(c, service_spec(c, i->service));
     struct slot slot = instance_slot(i);
     struct data_location data = {.node = volume ? volume->home : *instance_node(i)};
 
     (void)slot_data_find_left_behind(c, catalog_placement(i->service, &slot), &data);
-    if (!ulid_equal(&data.node, instance_node(i)))
+    return data.node;
+}
+
+void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i)
+{
+    struct ulid node = find_next_data_host(c, i);
+
+    if (!ulid_equal(&node, instance_node(i)))
         buf_printf(out, "; its data is on " BYTES_FMT ", which has to be up and have capacity",
-                   BYTES_ARG(node_display_name(c, &data.node)));
+                   BYTES_ARG(node_display_name(c, &node)));
+}
+
+struct bytes explain_blocked_update(const struct catalog *c, const struct service *s,
+                                    struct ranking *ranking)
+{
+    const struct instance *i;
+
+    if (s->is_job || !service_is_active(c, s))
+        return (struct bytes){0};
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(instance_spec(i), &s->row.spec) ||
+            !node_is_alive(c, instance_node(i)))
+            continue;
+        struct ulid node = find_next_data_host(c, i);
+
+        if (!ulid_equal(&node, instance_node(i)) && !service_is_placed_on(s, &node) &&
+            !preempt_can_fit(c, ranking, s, &node))
+            return bytes_str(arena_printf(
+                ranking->mem, "the desired version waits for its data on " BYTES_FMT ", which %s",
+                BYTES_ARG(node_display_name(c, &node)),
+                node_is_alive(c, &node) ? "has no room for it" : "is down"));
+    }
+    return (struct bytes){0};
 }
 
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,

@@ -19,6 +19,9 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
  * ranking's arena. */
 struct bytes explain_broken_rule(const struct catalog *c, const struct service *s,
                                  struct ranking *ranking);
+/* The same for an update or rollback whose data is on a host where the service cannot run. */
+struct bytes explain_blocked_update(const struct catalog *c, const struct service *s,
+                                    struct ranking *ranking);
 
 /* Appends a clause about the host with the data that the instance's next version needs, if that is another host. */
 void explain_next_data_host(struct buf *out, const struct catalog *c, const struct instance *i);

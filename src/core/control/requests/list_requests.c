@@ -158,6 +158,8 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         info->condition = SERVICE_CONDITION_HEALTHY;
     if (!info->problem.len) {
         info->problem = explain_broken_rule(&c->catalog, s, ranking);
+        if (!info->problem.len)
+            info->problem = explain_blocked_update(&c->catalog, s, ranking);
         if (info->problem.len)
             info->condition = SERVICE_CONDITION_MISPLACED;
     } else if (s->is_job && service_is_active(&c->catalog, s)) {

@@ -514,8 +514,9 @@ static void the_container_of_kith_run_is_in_no_release(void **state)
     world_free(w);
 }
 
-/* `volumes` is as in cluster_spec(). */
-static void deploy_volumes(struct world *w, unsigned version, const char *volumes, uint32_t copies)
+/* `volumes` is as in cluster_spec(). A site that reserves memory has priority 1. */
+static void deploy_reserving(struct world *w, unsigned version, const char *volumes,
+                             uint32_t copies, uint64_t memory_bytes)
 {
     struct start_dependency after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false};
     struct service_spec specs[] = {shop_spec(w, "web", version, false),
@@ -528,11 +529,18 @@ static void deploy_volumes(struct world *w, unsigned version, const char *volume
     specs[0].container = with_data.container;
     specs[0].copies = with_data.copies;
     specs[0].data = with_data.data;
+    specs[0].resources.memory_bytes = memory_bytes;
+    specs[0].priority = memory_bytes ? 1 : 0;
     specs[0].depends_on = &after;
     specs[0].depends_on_n = 1;
     specs[1].on_exit = ON_EXIT_NEVER;
     ask(w, 0, WIRE_APPLY, &(struct apply){.specs = specs, .specs_n = 2, .deployment = &deployment});
     accepted(w, "");
+}
+
+static void deploy_volumes(struct world *w, unsigned version, const char *volumes, uint32_t copies)
+{
+    deploy_reserving(w, version, volumes, copies, /* memory_bytes= */ 0);
 }
 
 static void a_site_fails_over_while_a_version_with_other_volumes_waits(void **state)
@@ -631,6 +639,77 @@ static void a_rollback_returns_to_the_data_that_a_version_left_behind(void **sta
         world_pass(w, 2 * KITH_MIN);
         if (!runs(w, "shop-web", 1) || world_host_of(w, "shop-web") != home)
             fail_msg("no return from \"%s\" to \"%s\"", edits[k][1], edits[k][0]);
+        cluster_free(w);
+    }
+}
+
+/* The source of a move keeps its directory until it learns that the move has ended. */
+static void a_rollback_chooses_the_newer_of_two_directories(void **state)
+{
+    (void)state;
+    struct world *w = cluster_new(3);
+
+    deploy_volumes(w, 1, "0", /* copies= */ 0);
+    run_migration(w, 1, 0);
+    unsigned from = world_host_of(w, "shop-web"), to = (from + 1) % 3, third = (from + 2) % 3;
+
+    ask(w, 0, WIRE_CHANGE,
+        &(struct change){.kind = COMMAND_KIND_MOVE,
+                         .service = bytes_str("shop-web"),
+                         .node = bytes_str(w->nodes[to].name)});
+    world_until(w, world_running_on(w, to, "shop-web"), KITH_MIN);
+    cluster_isolate(w, from);
+    world_pass(w, KITH_MIN);
+    assert_int_not_equal(from, 0); /* it receives the deploys */
+    deploy_volumes(w, 2, "", /* copies= */ 0);
+    run_migration(w, 2, 0);
+    ask(w, 0, WIRE_CHANGE,
+        &(struct change){.kind = COMMAND_KIND_MOVE,
+                         .service = bytes_str("shop-web"),
+                         .node = bytes_str(w->nodes[third].name)});
+    world_pass(w, KITH_MIN);
+    assert_int_equal(world_host_of(w, "shop-web"), third);
+    ask(w, 0, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("shop")});
+    world_pass(w, 2 * KITH_MIN);
+    world_until(w, runs(w, "shop-web", 1), KITH_MIN);
+    assert_int_equal(world_host_of(w, "shop-web"), to);
+    cluster_free(w);
+}
+
+static void a_site_stops_for_its_data_only_if_it_can_preempt_there(void **state)
+{
+    (void)state;
+    for (uint32_t priority = 0; priority < 2; priority++) {
+        struct world *w = cluster_new(3);
+        struct service_spec other = cluster_spec(w, "other", "b", 0, /* manual= */ false);
+
+        other.resources.memory_bytes =
+            w->nodes[0].control->context.allocatable.memory_bytes / 3 * 2;
+        other.priority = priority;
+        deploy_reserving(w, 1, "0", /* copies= */ 0, other.resources.memory_bytes);
+        run_migration(w, 1, 0);
+        unsigned home = world_host_of(w, "shop-web");
+
+        deploy_volumes(w, 2, "", /* copies= */ 0);
+        world_pass(w, SOON);
+        cluster_power_off(w, home);
+        world_pass(w, KITH_MIN);
+        run_migration(w, 2, 0);
+        world_restart_empty(w, home);
+        world_pass(w, KITH_MIN);
+        cluster_ask(w, 0, VOLUME_ACTION_CREATE, "bb", w->nodes[home].name);
+        world_pass(w, SOON);
+        world_apply(w, 0, &other, 1);
+        world_until(w, world_running_on(w, home, "other"), KITH_MIN);
+        ask(w, 0, WIRE_ROLL_BACK_RELEASE, &(struct roll_back_release){.stack = bytes_str("shop")});
+        accepted(w, "");
+        world_pass(w, KITH_MIN);
+        const struct services *listed = world_question(
+            w, 0, WIRE_GET_SERVICES, &(struct get_services){.service = bytes_str("shop-web")});
+
+        assert_true(runs(w, "shop-web", priority ? 2 : 1));
+        assert_int_equal(listed->services->condition,
+                         priority ? SERVICE_CONDITION_MISPLACED : SERVICE_CONDITION_HEALTHY);
         cluster_free(w);
     }
 }
@@ -795,6 +874,8 @@ int main(void)
         cmocka_unit_test(the_previous_version_never_starts_without_its_data),
         cmocka_unit_test(copies_end_only_after_the_migration),
         cmocka_unit_test(a_rollback_returns_to_the_data_that_a_version_left_behind),
+        cmocka_unit_test(a_rollback_chooses_the_newer_of_two_directories),
+        cmocka_unit_test(a_site_stops_for_its_data_only_if_it_can_preempt_there),
         cmocka_unit_test(a_rollback_goes_on_once_those_data_are_given_up),
         cmocka_unit_test(a_refused_slot_follows_its_replaced_volume),
         cmocka_unit_test(a_first_volume_does_not_pin_the_previous_version),
