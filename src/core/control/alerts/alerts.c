@@ -10,6 +10,8 @@
 #include <string.h>
 
 #define EVENT_MAX_AGE_MS 60000 /* an older change was only replicated late, and gets no event */
+/* Longer than that, so that a new cause does not repeat the event. */
+#define CAUSE_INTERVAL_MS 65000
 
 void alerts_deinit(struct alerts *a)
 {
@@ -93,16 +95,32 @@ static bool is_resolved(const struct eval_pass *pass, const struct alert *alert)
     return evaluator_can_resolve(&pass->alerts->evaluator, alert->id, pass->turn->now_us);
 }
 
-static void update_active_alert(const struct eval_pass *pass, struct alert *alert)
+/* The cause of an alert can change, and its remedy with it. It may contain an age, so the rate is limited. */
+static bool update_cause(struct eval_pass *pass, struct alert *alert,
+                         const struct alert_match *match)
+{
+    const struct context *c = pass->context;
+    int64_t written_ms = alert->expires_ms - ALERT_ROW_TTL / KITH_MS;
+    struct bytes before = alert->row.text;
+
+    if (!match->metric->why.len || pass->turn->wall_us / KITH_MS - written_ms < CAUSE_INTERVAL_MS)
+        return false;
+    alert_text_fill(&alert->row, match, node_name(&c->catalog, &c->self), &pass->mem);
+    return !bytes_equal(alert->row.text, before);
+}
+
+static void update_active_alert(struct eval_pass *pass, struct alert *alert)
 {
     int64_t now_ms = pass->turn->wall_us / KITH_MS;
+    const struct alert_match *match = find_match(pass, alert->id);
 
-    if (!find_match(pass, alert->id)) {
+    if (!match) {
         if (!is_resolved(pass, alert))
             return;
         alert->row.resolved_ms = now_ms;
         write_row(pass, alert, ALERTS_RESOLVED_TTL);
-    } else if (alert->expires_ms - now_ms < ALERT_ROW_TTL / KITH_MS / 2) {
+    } else if (update_cause(pass, alert, match) ||
+               alert->expires_ms - now_ms < ALERT_ROW_TTL / KITH_MS / 2) {
         write_row(pass, alert, ALERT_ROW_TTL);
     }
 }

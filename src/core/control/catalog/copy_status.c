@@ -414,7 +414,8 @@ static const char *find_problem(const struct volume_info *info, const struct cat
     const char *why = copy_status_find_home_fault(c, v, mem);
     struct ulid best;
 
-    if (node_is_restarting(c, &v->home))
+    /* Just after its own start, a daemon takes every silent host for restarting. */
+    if (node_is_restarting(c, &v->home) && members_get(c->members, &v->home)->row->return_within_ms)
         return "it is not copied until the daemon of its host is back";
     if (!node_is_alive(c, &v->home))
         return describe_failover(c, t, v, mem);

@@ -879,9 +879,31 @@ static void a_long_pause_of_a_backup_is_critical(void **state)
     world_free(w);
 }
 
+static void an_alert_follows_its_cause(void **state)
+{
+    (void)state;
+    static const char *const names[] = {"orders", "invoices"};
+    struct world *w = world_new(1);
+    struct alert_info seen[2];
+
+    for (size_t k = 0; k < 2; k++) {
+        struct service_spec spec = world_spec(names[k], 0, NULL);
+
+        world_apply(w, 0, &spec, 1);
+        w->nodes[0].control->context.data_lock = (struct data_lock){
+            .mode = DATA_LOCK_CAPTURE, .service = world_service(w, 0, names[k])->id};
+        pass(w, 70 * KITH_SEC);
+        assert_int_equal(listed(w, 0, /* all= */ true, &seen[k], &w->kept), 1);
+        assert_non_null(strstr(arena_str(&w->kept, seen[k].text), names[k]));
+    }
+    assert_int_equal(seen[0].since_ms, seen[1].since_ms);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_alert_follows_its_cause),
         cmocka_unit_test(a_long_pause_of_a_backup_is_critical),
         cmocka_unit_test(test_host_loss_and_recovery_each_notify_once),
         cmocka_unit_test(test_each_of_several_receivers_is_notified_once),
