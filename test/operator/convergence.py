@@ -116,5 +116,8 @@ def remove_everything(world: World) -> None:
     persists(lambda: any(leftovers(server).keys() - {"image"} for server in world.servers), interval_s=2)
     # Other hosts prune in the background, and one may still be prefetching an image.
     persists(lambda: world.kith("images prune").ok and any("image" in leftovers(server) for server in world.servers), interval_s=3)
+    for server in world.servers:
+        if "mount" in leftovers(server):
+            world.log(server.shell(f"find {server.data}/data/_pool -maxdepth 3 || :"))
     for kind, detail in {kind: detail for server in world.servers for kind, detail in leftovers(server).items()}.items():
         world.violate("leftover", kind, detail)

@@ -62,19 +62,36 @@ struct volume_snapshot *snapshot_editor_add(struct snapshot_editor *editor,
                                             struct volume_snapshot s)
 {
     const struct volumes *volumes = &editor->context->catalog.volumes;
+    const struct volume *first = copy_set_first(volumes, &editor->set);
     struct ulid *ids = arena_array(&editor->mem, VOLUME_SNAPSHOT_VOLUMES_MAX_ITEMS, sizeof(*ids));
 
     if (editor->row.snapshots_n == SNAPSHOT_ROW_SNAPSHOTS_MAX_ITEMS)
         return NULL;
     for (uint32_t k = 0; k < volumes->count && s.volumes_n < VOLUME_SNAPSHOT_VOLUMES_MAX_ITEMS;
          k++) {
-        if (copy_set_has(editor->first_volume, &volumes->items[k]))
+        if (first && copy_set_has(first, &volumes->items[k]))
             ids[s.volumes_n++] = volumes->items[k].id;
     }
     s.volumes = ids;
     s.time_ms = editor->turn->wall_us / KITH_MS;
     editor->snapshots[editor->row.snapshots_n] = s;
     return &editor->snapshots[editor->row.snapshots_n++];
+}
+
+void snapshot_editor_adopt(struct snapshot_editor *editor, const struct snapshot_result *listed)
+{
+    /* Without a volume they would count as orphans, and be deleted. */
+    if (!copy_set_first(&editor->context->catalog.volumes, &editor->set))
+        return;
+    for (const struct ulid *id = listed->present; id < listed->present + listed->present_n; id++) {
+        if (snapshot_find(&editor->row, id))
+            continue;
+        struct volume_snapshot *s = snapshot_editor_add(
+            editor, (struct volume_snapshot){.id = *id, .state = SNAPSHOT_STATE_READY});
+
+        if (s)
+            s->time_ms = ulid_ms(id);
+    }
 }
 
 static struct volume_snapshot *as_mutable(struct snapshot_editor *editor,

@@ -31,6 +31,8 @@ void snapshot_editor_delete(struct snapshot_editor *editor);
  * full. */
 struct volume_snapshot *snapshot_editor_add(struct snapshot_editor *editor,
                                             struct volume_snapshot s);
+/* Adds the snapshots in the pool that the row lacks. Their reason is unknown, so they stay as requested ones do. */
+void snapshot_editor_adopt(struct snapshot_editor *editor, const struct snapshot_result *listed);
 /* Both return NULL if there is no such snapshot. */
 struct volume_snapshot *snapshot_editor_find(struct snapshot_editor *editor, const struct ulid *id);
 struct volume_snapshot *snapshot_editor_find_creating(struct snapshot_editor *editor);

@@ -1,4 +1,6 @@
 #include "copy_cluster.h"
+#include "core/control/storage/snapshot_editor.h"
+#include "core/state/restore.h"
 
 #include "test.h"
 
@@ -85,6 +87,34 @@ static void test_only_the_newest_snapshots_are_kept(void **state)
     assert_int_equal(count_snapshots(w, "ready"), 2);
     assert_int_equal(count_snapshots(w, "removing"), 0);
     cluster_free(w);
+}
+
+/* A backup of the cluster state has no rows of hosts. */
+static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
+{
+    (void)state;
+    for (int moves = 0; moves < 2; moves++) {
+        struct world *w = begin();
+        unsigned host = world_host_of(w, "db");
+        struct volume_pool pool = cluster_volume(w, host, "aa")->pool;
+        struct snapshot_editor editor;
+
+        if (moves)
+            cluster_ask(w, 0, VOLUME_ACTION_MOVE, "aa",
+                        w->nodes[cluster_index(w, pool.standbys)].name);
+        world_pass(w, KITH_MIN);
+        struct turn t = world_begin(&w->nodes[host]);
+
+        snapshot_editor_init(&editor, &w->nodes[host].control->context, &t, &pool.set);
+        snapshot_editor_delete(&editor);
+        snapshot_editor_deinit(&editor);
+        assert_int_equal(restore_put_owner(t.state, &pool.set), 0);
+        world_finish(&w->nodes[host], &t);
+        world_restart(w, host);
+        world_pass(w, KITH_MIN);
+        assert_int_equal(count_snapshots(w, moves ? "unavailable" : "ready"), 1);
+        cluster_free(w);
+    }
 }
 
 static void test_a_failed_snapshot_fails_the_update(void **state)
@@ -280,6 +310,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
+        cmocka_unit_test(test_snapshots_are_listed_after_a_restore_of_the_state),
         cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
         cmocka_unit_test(test_a_rollback_behind_a_partition_waits_for_the_operator),
