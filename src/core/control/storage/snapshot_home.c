@@ -648,8 +648,8 @@ static void load_and_reconcile_set(struct volume_ctx *w, struct local_instances 
     snapshot_editor_deinit(&ctx.editor);
 }
 
-/* A restored cluster state lacks the rows of hosts. A home finds its snapshots when it reads the label, but a standby
- * may have some too, from its time as the home. */
+/* A restored cluster state lacks the rows of hosts. A home finds its snapshots when it reads the label, but other hosts
+ * may have some too, from their time as the home. */
 static void find_unlisted(struct volume_ctx *w, const struct ulid *set)
 {
     struct task *task = tasks_get(w->tasks, w->turn, TASK_FIND_SAVED, set, set);
@@ -693,7 +693,7 @@ void snapshot_home_reconcile(struct volume_ctx *w, struct local_instances *local
     VOLUMES_FOREACH (v, w) {
         if (volume_is_pooled(v) && ulid_equal(&v->home, self) && pool_ops_first_volume(w, v) == v)
             buf_append(&sets, v->pool.set.b, sizeof(set.b));
-        else if (copy_is_standby(v, self) && was_state_restored(w->turn) &&
+        else if (volume_is_pooled(v) && was_state_restored(w->turn) &&
                  pool_ops_first_volume(w, v) == v)
             find_unlisted(w, &v->pool.set);
     }
