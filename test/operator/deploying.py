@@ -55,6 +55,7 @@ def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0)
     if outcome.ok:
         world.in_effect = world.should_serve = True
         world.ports = {project.port}
+        world.deployed_replicas.append(project.replicas)
         if accepted and was_in_effect:
             world.previous, world.command_id = before, accepted[1]
         world.expect_effect("deploy", outcome, lambda: unfinished_migration(world, project), within_s=0)

@@ -35,6 +35,7 @@ def release_rollback(world: World, kept: str = "") -> None:
     previous = world.previous or world.project
     require(previous.release != world.project.release and has_releases(world))
     world.previous, world.in_effect = None, False
+    previous = replace(previous, replicas=world.deployed_replicas[-2])
     outcome = world.kith("release rollback", "-p", STACK, *["--downgrade"] * world.checkout.for_old_hosts, *["--keep", kept] * bool(kept))
     world.expect_effect("release-rollback", outcome, lambda: "".join(
         differences(world, world.project if role == kept else previous, role) for role in previous.counts()))
