@@ -1,5 +1,7 @@
 #include "core/control/stacks/release_rows.h"
 
+#include "core/control/catalog/versions.h"
+
 #include <string.h>
 
 #define TOMBSTONE_MAJOR 255u /* above every stage */
@@ -171,9 +173,13 @@ static bool is_stray(const struct state *state, struct bytes stack, const struct
     const struct release_row *author = release_read(state, stack, &s->row.command, mem);
 
     e = release_find_service(author, s->row.name);
-    /* A user may have added it between the target and the release that has failed. */
-    return author &&
-           !(e && author->fallback_order == target->order && !ulid_is_zero(&e->previous_version));
+    if (!e || author->fallback_order != target->order || ulid_is_zero(&e->previous_version))
+        return author != NULL;
+    /* A user may have added it between the target and the release that has failed. So may a concurrent release, of
+     * which the author did not know yet. */
+    const struct spec_row *found = version_read(state, &e->id, &e->previous_version, mem);
+
+    return found && release_read(state, stack, &found->command, mem);
 }
 
 bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s)
