@@ -166,6 +166,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     struct context *ctx = &c->context;
     ctx->self = start->node;
     ctx->catalog.self = start->node;
+    ctx->catalog.state = t->state;
     ctx->catalog.voters.first_start = t->first_start;
     hostaddr_init(&ctx->host, start);
     ctx->cluster_name = bytes_of(mem_copy(start->cluster_name.data, start->cluster_name.len),
