@@ -20,15 +20,18 @@
 
 #define PATH_SIZE 4200 /* a data directory's path plus a suffix */
 
-#define STAMP_SIZE 128
-#define BINDING    "directory "
-#define COPIED     "copied\n"
+#define STAMP_SIZE  256
+#define TARGET_SIZE 128
+#define POOLED      "pool "
+#define BINDING     "directory "
+#define COPIED      "copied\n"
 
 struct stamp {
     enum data_fault fault; /* none, unstamped or damaged */
     struct ulid lineage;
     uint64_t parent, files; /* fingerprints; 0: not bound */
     bool has_binding, copied;
+    char target[TARGET_SIZE]; /* of the link into the pool, or empty */
 };
 
 /* Derives the parent directory of `dir`, and the name of the stamp in it. */
@@ -103,6 +106,15 @@ static struct stamp parse_stamp(const char *text)
         text = end + 1;
         ret.has_binding = true;
     }
+    if (strncmp(text, POOLED, strlen(POOLED)) == 0) {
+        text += strlen(POOLED);
+        size_t len = strcspn(text, "\n");
+
+        if (!text[len] || len >= sizeof(ret.target))
+            return damaged;
+        memcpy(ret.target, text, len);
+        text += len + 1;
+    }
     ret.copied = strcmp(text, COPIED) == 0;
     return ret.copied || !*text ? ret : damaged;
 }
@@ -143,11 +155,12 @@ static int write_stamp(const char *dir, struct stamp next, struct buf *why)
     bool same_lineage = ulid_equal(&old.lineage, &next.lineage);
 
     if (same_lineage && old.has_binding && old.parent == next.parent && old.files == next.files &&
-        old.copied == next.copied)
+        old.copied == next.copied && strcmp(old.target, next.target) == 0)
         return 0;
     split_path(dir, parent, name);
-    snprintf(text, sizeof text, "%s\n" BINDING "%" PRIx64 " %" PRIx64 "\n%s",
-             ulid_text(&next.lineage).s, next.parent, next.files, next.copied ? COPIED : "");
+    snprintf(text, sizeof text, "%s\n" BINDING "%" PRIx64 " %" PRIx64 "%s%s\n%s",
+             ulid_text(&next.lineage).s, next.parent, next.files, *next.target ? "\n" POOLED : "",
+             next.target, next.copied ? COPIED : "");
     if (rundir_write(parent, name, bytes_str(text), /* sync= */ true) == 0 ||
         (same_lineage && truncate_stamp(dir))) {
         record_disk(dir);
@@ -173,6 +186,7 @@ struct directory {
     bool exists, is_volume, is_link;
     struct ulid pooled;     /* the lineage that a link into the pool names */
     uint64_t parent, files; /* as in struct stamp */
+    char target[TARGET_SIZE];
 };
 
 static struct directory inspect_directory(const char *dir)
@@ -188,7 +202,9 @@ static struct directory inspect_directory(const char *dir)
 
     ret.exists = stat(files, &st) == 0 && S_ISDIR(st.st_mode);
     ret.is_link = target && ulid_parse(&ret.pooled, bytes_str(basename(target))) == 0;
-    if (!ret.is_link) {
+    if (ret.is_link) {
+        snprintf(ret.target, sizeof(ret.target), "%s", target);
+    } else {
         ret.parent = read_fingerprint(parent);
         ret.files = read_fingerprint(files);
     }
@@ -199,8 +215,32 @@ static struct directory inspect_directory(const char *dir)
 static struct stamp make_stamp(const char *dir, const struct ulid *data)
 {
     struct directory found = inspect_directory(dir);
+    struct stamp ret = {.lineage = *data, .parent = found.parent, .files = found.files};
 
-    return (struct stamp){.lineage = *data, .parent = found.parent, .files = found.files};
+    memcpy(ret.target, found.target, sizeof(ret.target));
+    return ret;
+}
+
+static bool is_unlinked(const char *dir, const struct stamp *stamp, const struct directory *found)
+{
+    char root[PATH_SIZE], pooled[2 * PATH_SIZE];
+
+    if (!*stamp->target || strcmp(stamp->target, found->target) == 0)
+        return false;
+    snprintf(pooled, sizeof(pooled), "%s/" POOL_DIRECTORY "/%s", format_root(root, dir),
+             stamp->target);
+    return found->exists || access(pooled, F_OK) == 0; /* otherwise the data are missing */
+}
+
+bool lineage_is_unlinked(const char *dir, const struct ulid *data, struct buf *why)
+{
+    struct stamp stamp = read_stamp(dir);
+    struct directory found = inspect_directory(dir);
+
+    if (!ulid_equal(&stamp.lineage, data) || !is_unlinked(dir, &stamp, &found))
+        return false;
+    buf_printf(why, "%s " FAULT_TEXT_UNLINKED ": see `kith volume adopt --help`", dir);
+    return true;
 }
 
 enum data_fault lineage_check(const char *dir, const struct ulid *data)
@@ -209,6 +249,8 @@ enum data_fault lineage_check(const char *dir, const struct ulid *data)
     struct directory found = inspect_directory(dir);
     bool same_lineage = ulid_equal(&stamp.lineage, data);
 
+    if (same_lineage && is_unlinked(dir, &stamp, &found))
+        return DATA_FAULT_FOREIGN;
     /* Release 0.3.0 created a slot's directory only when an instance needed it. */
     if (!found.exists)
         return same_lineage && !stamp.has_binding && !found.is_volume && !found.is_link
@@ -227,7 +269,7 @@ bool lineage_verify(const char *dir, const struct ulid *data, struct buf *why)
 {
     enum data_fault fault = lineage_check(dir, data);
 
-    if (fault != DATA_FAULT_NONE)
+    if (fault != DATA_FAULT_NONE && !lineage_is_unlinked(dir, data, why))
         buf_printf(why, "%s %s: see `kith volume adopt --help`", dir, data_fault_text(fault));
     return fault == DATA_FAULT_NONE;
 }
@@ -379,6 +421,10 @@ int lineage_prepare(const char *dir, const struct lineage_want *want, struct lin
         ret->data = ulid_is_zero(&on_disk) || !has_entries(dir) ? want->instance : on_disk;
     } else {
         ret->fault = lineage_check(dir, &want->data);
+    }
+    if (lineage_is_unlinked(dir, &ret->data, why)) {
+        ret->fault = DATA_FAULT_FOREIGN;
+        return LINEAGE_ABSENT;
     }
     int error = ret->fault == DATA_FAULT_NONE ? 0 : handle_fault(dir, want, ret, why);
 

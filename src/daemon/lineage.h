@@ -3,14 +3,15 @@
 /*
  * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service) or of a
  * named volume. A lineage is the id that a data set gets when it starts empty, and keeps when it moves between hosts
- * (core/control/placement/slot_data.h). The stamp, the file .SLOT.lineage next to the directory, has up to three lines:
+ * (core/control/placement/slot_data.h). The stamp, the file .SLOT.lineage next to the directory, has up to four lines:
  *
  *     LINEAGE                  all that release 0.3.0 reads and writes
  *     directory PARENT FILES   fingerprints of two inodes, which bind the stamp to one directory
+ *     pool TARGET              the path must be this link into the pool
  *     copied                   nothing has used the data since the last pass of a move sent or received them
  *
  * The binding holds only below the same parent, so DATA can be copied to another disk. A link into the pool needs none,
- * because its target names the lineage.
+ * because its target is recorded. Anything else in its place would get writes that no snapshot covers.
  *
  * `copied` proves that the directory is an ancestor of the data on the slot's next host. Without it, the directory may
  * have writes that exist nowhere else, so a move neither overwrites nor deletes it.
@@ -30,6 +31,9 @@
 enum data_fault lineage_check(const char *dir, const struct ulid *data);
 /* The same, but returns false with the reason appended to *why. */
 bool lineage_verify(const char *dir, const struct ulid *data, struct buf *why);
+
+/* Whether the stamp records a link into the pool, and `dir` is not that link. The reason is appended to *why. */
+bool lineage_is_unlinked(const char *dir, const struct ulid *data, struct buf *why);
 
 /* Whether a mount hides `dir` (workload/runtime/data_disk.h), with the reason in *why. Whatever is at its path must
  * then be left alone. Blobs are exempt, because their contents never change. */

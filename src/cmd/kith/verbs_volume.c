@@ -76,7 +76,12 @@ static const struct verb verbs[] = {
      "Kith does not start a service on data whose stamp is missing, damaged or that of other data, and\n"
      "neither moves them nor backs them up. First check that the right disk is mounted. If the files are\n"
      "the right ones, this writes a new stamp. NAME is a volume, or SERVICE/SLOT for a data directory\n"
-     "or anonymous volumes.\n",
+     "or anonymous volumes.\n"
+     "\n"
+     "The path of a volume with copies or snapshots is a link into the pool. This restores the link and\n"
+     "restarts the services. Files that have replaced the link are copied into the pool, whose data are\n"
+     "retained. To continue with the pool's data, first move those files away. A container that was\n"
+     "running when the link was replaced has kept writing to the pool.\n",
      "kith volume adopt shop_db", kith_volume_adopt},
     {"cp", "SERVICE:PATH LOCAL | LOCAL SERVICE:PATH", 2, 2, F(STACK),
      "copy files into or out of a running instance",

@@ -12,6 +12,8 @@ static inline const char *data_fault_text(enum data_fault fault)
                                            : "has other data in its place";
 }
 
+/* What DATA_FAULT_FOREIGN means for a volume in the pool. */
+#define FAULT_TEXT_UNLINKED "is not linked to its data in the pool"
 /* The fault in a copy row whose host has nothing of the set. */
 #define FAULT_TEXT_SET_MISSING "the data are missing from its disk"
 /* The result of a probe after a disk was mounted over the data. */

@@ -67,22 +67,24 @@ static struct data_ref make_part_ref(struct backup_job *job, const struct backup
     return ref;
 }
 
-/* A backup of the wrong data would displace the good ones. */
+/* A backup of the wrong data would displace the good ones. A restore that cannot succeed must stop no service. */
 static bool verify_parts(struct backup_job *job)
 {
     bool reads = job->order.task == BACKUP_TASK_PREPARE || job->order.task == BACKUP_TASK_CAPTURE;
 
-    for (uint32_t i = 0; reads && i < job->order.parts_n; i++) {
+    for (uint32_t i = 0; i < job->order.parts_n; i++) {
         struct data_ref ref = make_part_ref(job, &job->order.parts[i]);
         const char *path = retained_locate(job, &ref);
 
-        if (!path || !lineage_verify(path, &ref.id, &job->why))
+        if (job->order.task == BACKUP_TASK_FETCH && !retained_check_target(job, &ref))
+            return false;
+        if (reads && (!path || !lineage_verify(path, &ref.id, &job->why)))
             return false;
     }
     return true;
 }
 
-/* A restore is a remedy for any fault, since it retains whatever it replaces. */
+/* A restore is a remedy for faults, since it retains whatever it replaces. */
 static bool replace_parts(struct backup_job *job)
 {
     const struct backup_order *order = &job->order;

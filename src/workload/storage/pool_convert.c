@@ -44,8 +44,9 @@ static bool is_converted(struct pool_set *s)
     const char *target = pool_layout_target(path, &s->job->mem);
 
     if (is_leaving_pool(s))
-        return !target && access(path, F_OK) == 0;
-    return target && strcmp(target, pool_set_target(s, &s->order->volume)) == 0;
+        return !target && access(path, F_OK) == 0 &&
+               !lineage_is_unlinked(path, &s->order->volume, &s->job->why);
+    return pool_set_is_linked(s, &s->order->volume, path);
 }
 
 /* ---- copying ---- */
@@ -156,7 +157,9 @@ bool pool_convert_switch(struct pool_set *s)
         if (renameat2(AT_FDCWD, staged, AT_FDCWD, path, RENAME_EXCHANGE) != 0)
             return backup_job_fail(s->job, "cannot replace %s: %s", path, strerror(errno));
     }
-    if (file_sync_directory_of(path) == 0) /* else a power loss could undo the exchange */
-        retire_old_copy(s, staged);
+    if (file_sync_directory_of(path) != 0) /* a power loss could undo the exchange */
+        return true;
+    retire_old_copy(s, staged);
+    (void)lineage_adopt(path, &s->order->volume, &s->job->why);
     return true;
 }

@@ -87,6 +87,30 @@ char *pool_set_target(struct pool_set *s, const struct ulid *volume)
                         ulid_text(&s->order->generation).s, ulid_text(volume).s);
 }
 
+bool pool_set_is_linked(struct pool_set *s, const struct ulid *volume, const char *path)
+{
+    const char *target = pool_layout_target(path, &s->job->mem);
+
+    return target && strcmp(target, pool_set_target(s, volume)) == 0;
+}
+
+bool pool_set_link(struct pool_set *s, const struct ulid *volume, const char *path)
+{
+    struct backup_job *job = s->job;
+    const char *draft = arena_printf(&job->mem, "%.*s/.%s.link", (int)(strrchr(path, '/') - path),
+                                     path, ulid_text(volume).s);
+    struct lineage_found found;
+
+    pool_layout_unlink(path);
+    pool_layout_unlink(draft);
+    lineage_make_parents(path);
+    if (symlink(arena_printf(&job->mem, POOL_LINK_PREFIX "%s", pool_set_target(s, volume)),
+                draft) != 0)
+        return backup_job_fail(job, "cannot create %s: %s", draft, strerror(errno));
+    buf_reset(&job->why);
+    return lineage_install(draft, path, volume, &found, &job->why) == 0;
+}
+
 static bool points_into_set(struct pool_set *s, const char *link)
 {
     const char *target = pool_layout_target(link, &s->job->mem);

@@ -42,6 +42,10 @@ bool pool_set_lock(struct pool_set *s, bool create);
 char *pool_set_volume_path(struct pool_set *s, const struct ulid *volume, const char *suffix);
 /* Returns the link target for a volume in the order's generation, without POOL_LINK_PREFIX. */
 char *pool_set_target(struct pool_set *s, const struct ulid *volume);
+/* Whether `path` is the link to that target. */
+bool pool_set_is_linked(struct pool_set *s, const struct ulid *volume, const char *path);
+/* Makes it that link. A directory at the path is retained under another name. */
+bool pool_set_link(struct pool_set *s, const struct ulid *volume, const char *path);
 /* Removes a data directory's link if it points into this set, so that no later instance starts on outdated data. */
 void pool_set_unlink_dir(struct pool_set *s, const char *directory);
 /* On a host that is not the home: removes the links of the data directories, and dangling links into this set. */

@@ -1,5 +1,6 @@
 #include "workload/storage/pool_tasks.h"
 
+#include "core/wire/fault_text.h"
 #include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/file.h"
@@ -54,28 +55,26 @@ static bool shrink_pool(struct pool_set *s)
 
 /* ---- on the home ---- */
 
-/* A directory at the link's path is an old copy from before the volume entered the pool. It is retained under
- * another name. */
-static bool link_volume(struct pool_set *s, const struct ulid *volume)
+/* A directory that has replaced the link may have the newest writes, so an operator decides. Any other one is an old
+ * copy from before the volume entered the pool, or came to this host. */
+static bool link_volume(struct pool_set *s, const struct ulid *volume, bool is_new_generation)
 {
     struct backup_job *job = s->job;
     const char *path = pool_set_volume_path(s, volume, /* suffix= */ NULL);
-    const char *draft = pool_set_volume_path(s, volume, ".link");
     const char *target = pool_set_target(s, volume);
-    const char *current = pool_layout_target(path, &job->mem);
-    struct lineage_found found;
 
     if (access(arena_printf(&job->mem, "%s/%s", s->pool.root, target), F_OK) != 0)
         return backup_job_fail(job, "%s/%s is missing", s->pool.root, target);
-    if (current && strcmp(current, target) == 0)
+    if (pool_set_is_linked(s, volume, path)) {
+        if (lineage_check(path, volume) ==
+            DATA_FAULT_NONE) /* release 0.3.0 did not record the link */
+            (void)lineage_adopt(path, volume, &job->why);
         return true;
-    pool_layout_unlink(path);
-    pool_layout_unlink(draft);
-    lineage_make_parents(path);
-    if (symlink(arena_printf(&job->mem, POOL_LINK_PREFIX "%s", target), draft) != 0)
-        return backup_job_fail(job, "cannot create %s: %s", draft, strerror(errno));
-    buf_reset(&job->why);
-    return lineage_install(draft, path, volume, &found, &job->why) == 0;
+    }
+    bool is_replaced = !is_new_generation && !pool_layout_target(path, &job->mem) &&
+                       access(path, F_OK) == 0 && lineage_is_unlinked(path, volume, &job->why);
+
+    return is_replaced || pool_set_link(s, volume, path);
 }
 
 /* Lists the newest complete snapshots first. */
@@ -99,9 +98,11 @@ static bool open_set(struct pool_set *s)
 
     if (!pool_set_lock(s, /* create= */ false) || !pool_transfer_discard(s))
         return false;
-    if (access(live, F_OK) != 0 && ulid_is_zero(&order->snapshot.id))
+    bool is_new_generation = access(live, F_OK) != 0;
+
+    if (is_new_generation && ulid_is_zero(&order->snapshot.id))
         return backup_job_fail(s->job, "%s is missing", live);
-    if (access(live, F_OK) != 0 &&
+    if (is_new_generation &&
         !(pool_set_reserve(s, 0) &&
           pool_subvolume_snapshot(&s->pool, pool_set_snapshot_path(s, &order->snapshot.id), live,
                                   /* read_only= */ false)))
@@ -117,7 +118,7 @@ static bool open_set(struct pool_set *s)
                                 s->pool.parent_dir, BYTES_ARG(volume_directory_service(name))));
     }
     for (uint32_t k = 0; k < order->volumes_n; k++) {
-        if (!link_volume(s, &order->volumes[k]))
+        if (!link_volume(s, &order->volumes[k], is_new_generation))
             return false;
     }
     s->result.snapshot.ancestors_n = list_snapshots(s, &s->result.snapshot.ancestors);
@@ -138,7 +139,8 @@ static void delete_retired(struct pool_set *s, const char *directory)
     }
 }
 
-/* The loss of a volume's directory must not reach its copies. */
+/* The loss of a volume's directory must not reach its copies, and they must not pass for current while
+ * the writes may go elsewhere. */
 static bool check_volumes_present(struct pool_set *s)
 {
     for (uint32_t k = 0; k < s->order->snapshot.volumes_n; k++) {
@@ -147,6 +149,9 @@ static bool check_volumes_present(struct pool_set *s)
 
         if (pool_layout_target(path, &s->job->mem) && lineage_check(path, id) == DATA_FAULT_MISSING)
             return backup_job_fail(s->job, "%s is missing", path);
+        if (access(path, F_OK) == 0 && !pool_set_is_linked(s, id, path))
+            return backup_job_fail(
+                s->job, "%s " FAULT_TEXT_UNLINKED ": see `kith volume adopt --help`", path);
     }
     return true;
 }

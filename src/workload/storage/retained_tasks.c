@@ -97,11 +97,19 @@ static bool discard_entry(struct backup_job *job, const struct retained_data *en
 
 /* ---- restoring ---- */
 
+bool retained_check_target(struct backup_job *job, const struct data_ref *target)
+{
+    buf_reset(&job->why);
+    const char *path = retained_locate(job, target);
+
+    return path && !lineage_is_unlinked(path, &target->id, &job->why);
+}
+
 bool retained_prepare_target(struct backup_job *job, const struct data_ref *target)
 {
     const char *path = retained_locate(job, target);
 
-    if (!path)
+    if (!path || !retained_check_target(job, target))
         return false;
     lineage_make_parents(path);
     return target->directory.len || backup_job_mkdir(job, path);
@@ -143,17 +151,17 @@ static bool exchange_files(struct backup_job *job, const char *holder, const cha
 }
 
 /* btrfs renames only within a subvolume, so the present data are retained by a reflink copy. */
-static bool restore_in_pool(struct backup_job *job, const struct retained_data *entry,
+static bool restore_in_pool(struct backup_job *job, const char *source, bool from_pool,
                             const char *live, const char *files)
 {
-    const char *source = locate_files(job, entry), *draft = join_path(job, live, DRAFT), *warning;
+    const char *draft = join_path(job, live, DRAFT), *warning;
     struct pool pool;
 
     if (!pool_open(&pool, job, /* create= */ false))
         return false;
     uint64_t bytes = pool.no_btrfs_reason ? disk_measure_tree(files).allocated : 0;
 
-    if (pool.no_btrfs_reason || !is_in_pool(entry))
+    if (pool.no_btrfs_reason || !from_pool)
         bytes += disk_measure_tree(source).allocated;
     bool ok = pool_reserve(&pool, bytes, &warning) && copy_to_draft(job, source, draft) &&
               (access(files, F_OK) != 0 || retain_copy(job, files, pool.root)) &&
@@ -180,12 +188,32 @@ static bool restore_outside_pool(struct backup_job *job, const struct retained_d
     return exchange_files(job, kept, files);
 }
 
+/* Copies any files that are in the place of the link into the pool. Both originals are retained. */
+static bool relink_target(struct backup_job *job, const struct data_ref *target, const char *path)
+{
+    struct pool_set s = {.job = job, .order = &job->order.pool};
+
+    if (ulid_is_zero(&s.order->set) || pool_set_is_linked(&s, &target->id, path))
+        return true;
+    bool is_volume = !target->directory.len;
+    const char *source = join_path(job, path, is_volume ? STORAGE_VOLUME_FILES "/." : ".");
+    const char *real =
+        join_path(job, make_path(job, bytes_str(POOL_DIRECTORY)), pool_set_target(&s, &target->id));
+    const char *files = is_volume ? join_path(job, real, STORAGE_VOLUME_FILES) : real;
+
+    if (access(source, F_OK) == 0 &&
+        ((is_volume && !backup_job_mkdir(job, real)) ||
+         !restore_in_pool(job, source, /* from_pool= */ false, parent_of(job, real), files)))
+        return false;
+    return pool_set_link(&s, &target->id, path);
+}
+
 static bool adopt_target(struct backup_job *job)
 {
     const struct data_ref *target = &job->order.inventory->target;
     const char *path = retained_locate(job, target);
 
-    if (!path)
+    if (!path || !relink_target(job, target, path))
         return false;
     if (lineage_check(path, &target->id) == DATA_FAULT_MISSING)
         return backup_job_fail(
@@ -206,7 +234,8 @@ static bool restore_entry(struct backup_job *job, const struct retained_data *en
     const char *files = target->directory.len ? real : join_path(job, real, STORAGE_VOLUME_FILES);
 
     return (real == path ? restore_outside_pool(job, entry, path, files)
-                         : restore_in_pool(job, entry, parent_of(job, real), files)) &&
+                         : restore_in_pool(job, locate_files(job, entry), is_in_pool(entry),
+                                           parent_of(job, real), files)) &&
            adopt_target(job);
 }
 

@@ -10,7 +10,10 @@
 
 bool retained_tasks_run(struct backup_job *job, struct buf *out);
 
-/* Creates the directories above the files of `target`, which a new disk lacks. */
+/* Whether restored files at the path of `target` would be in the right place. */
+bool retained_check_target(struct backup_job *job, const struct data_ref *target);
+
+/* Checks that, and creates the directories above the files of `target`, which a new disk lacks. */
 bool retained_prepare_target(struct backup_job *job, const struct data_ref *target);
 
 #endif

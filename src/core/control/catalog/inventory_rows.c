@@ -35,9 +35,20 @@ enum data_fault inventory_find_fault(const struct state *state, const struct uli
     return fault;
 }
 
-const char *inventory_explain_fault(enum data_fault fault, struct bytes name, bool is_volume,
+const char *inventory_explain_fault(const struct catalog *c, const struct ulid *node,
+                                    const struct ulid *lineage, struct bytes name,
                                     struct arena *mem)
 {
+    enum data_fault fault = inventory_find_fault(c->state, node, lineage);
+    const struct volume *v = volumes_get(&c->volumes, lineage);
+
+    if (v && volume_is_pooled(v) && fault == DATA_FAULT_FOREIGN)
+        return arena_printf(
+            mem,
+            FAULT_TEXT_UNLINKED
+            ": `kith volume adopt " BYTES_FMT
+            "` copies the files that replaced the link into the pool. To continue with the pool's data, first move those files away",
+            BYTES_ARG(name));
     const char *remedy =
         fault == DATA_FAULT_MISSING
             ? "mount that disk"
@@ -49,7 +60,7 @@ const char *inventory_explain_fault(enum data_fault fault, struct bytes name, bo
         mem,
         "%s: %s. Otherwise `kith restore` brings back a backup, and `kith %smove " BYTES_FMT
         " --empty` starts without the data",
-        data_fault_text(fault), remedy, is_volume ? "volume " : "", BYTES_ARG(name));
+        data_fault_text(fault), remedy, v ? "volume " : "", BYTES_ARG(name));
 }
 
 struct bytes inventory_directory_name(struct bytes service, struct bytes slot, struct arena *mem)

@@ -15,8 +15,9 @@ struct inventory inventory_of(const struct state *state, const struct ulid *node
 enum data_fault inventory_find_fault(const struct state *state, const struct ulid *node,
                                      const struct ulid *lineage);
 
-/* The cause and the remedies, to follow the name of a volume or of SERVICE/SLOT. */
-const char *inventory_explain_fault(enum data_fault fault, struct bytes name, bool is_volume,
+/* The cause and the remedies of a fault, to follow `name`, which is that of a volume or SERVICE/SLOT. */
+const char *inventory_explain_fault(const struct catalog *c, const struct ulid *node,
+                                    const struct ulid *lineage, struct bytes name,
                                     struct arena *mem);
 
 struct retained_item {

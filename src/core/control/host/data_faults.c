@@ -66,16 +66,15 @@ static const char *explain_wait(const struct context *c, const struct local_inst
     struct data_location data = slot_data_locate(&c->catalog, p);
 
     if (v && v->state != VOLUME_STATE_REMOVING && spec_mounts_volume(i->spec, v->name))
-        return arena_printf(
-            mem, "the volume " BYTES_FMT " %s", BYTES_ARG(v->name),
-            inventory_explain_fault(ref->fault, v->name, /* is_volume= */ true, mem));
+        return arena_printf(mem, "the volume " BYTES_FMT " %s", BYTES_ARG(v->name),
+                            inventory_explain_fault(&c->catalog, &c->self, &ref->id, v->name, mem));
     if (!ulid_equal(&data.lineage, &ref->id) ||
         (i->spec->data != DATA_KIND_PERSISTENT && !slot_data_is_pinned(&c->catalog, p)))
         return NULL;
     return arena_printf(mem, "its data directory %s",
-                        inventory_explain_fault(ref->fault,
+                        inventory_explain_fault(&c->catalog, &c->self, &ref->id,
                                                 format_slot_name(i->spec->name, &i->slot, mem),
-                                                /* is_volume= */ false, mem));
+                                                mem));
 }
 
 bool data_faults_must_wait(struct context *c, struct turn *t, struct local_instance *i)

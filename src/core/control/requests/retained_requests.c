@@ -202,6 +202,11 @@ static const char *check_action(struct action *a, const struct context *c)
     const struct volume *v = volumes_get(&catalog->volumes, &a->item.data.origin.id);
     bool is_volume = v && inventory_is_volume(&catalog->volumes, &a->item.data);
 
+    if (a->request.action == DATA_ACTION_ADOPT && a->target.volume &&
+        volume_is_pooled(a->target.volume) &&
+        (a->target.volume->state == VOLUME_STATE_STOPPED ||
+         a->target.volume->state == VOLUME_STATE_SWITCHING))
+        return "its data are being moved: wait until that has finished";
     if (a->request.action == DATA_ACTION_ADOPT)
         return data_dirs_are_checked(c) ||
                        inventory_find_fault(catalog->state, &a->target.node, &a->target.ref.id) !=
@@ -266,7 +271,9 @@ static void start_action(struct action *a, struct inventory_tasks *tasks, struct
                                     .target = a->target.ref,
                                     .is_volume = is_volume};
 
-    if (r->action == DATA_ACTION_RESTORE)
+    /* An adoption may replace the files in the pool. */
+    if (r->action == DATA_ACTION_RESTORE ||
+        (a->target.volume && volume_is_pooled(a->target.volume)))
         c->data_lock = make_lock(&a->target);
     inventory_start_action(tasks, c, t, order, query);
 }

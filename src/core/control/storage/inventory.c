@@ -210,12 +210,17 @@ static uint64_t hash_inputs(const struct survey *s, const struct inventory_order
 }
 
 /* A task replaces the one with the same workspace. Exports have none, and run alongside. */
-static void send_order(struct turn *t, const struct inventory_order *order, uint64_t number)
+static void send_order(const struct context *c, struct turn *t, const struct inventory_order *order,
+                       uint64_t number)
 {
+    const struct volume *v = volumes_get(&c->catalog.volumes, &order->target.id);
+    struct volume_pool pool = v ? v->pool : (struct volume_pool){0};
+
     backup_order_send(
         t,
         &(struct backup_order){.task = BACKUP_TASK_INVENTORY,
                                .workspace = bytes_str((number & INVENTORY_EXPORT) ? "" : WORKSPACE),
+                               .pool = {.set = pool.set, .generation = pool.generation},
                                .inventory = order},
         number);
 }
@@ -250,7 +255,7 @@ void inventory_tick(struct inventory_tasks *tasks, struct context *c, struct tur
         (hash != tasks->inputs_hash || (tasks->scanned_us && t->now_us >= due_us))) {
         tasks->inputs_hash = hash;
         tasks->is_scanning = true;
-        send_order(t, &order, INVENTORY_SCAN | ++tasks->scans);
+        send_order(c, t, &order, INVENTORY_SCAN | ++tasks->scans);
     }
     end_survey(&s);
 }
@@ -271,7 +276,7 @@ static void send_action(const struct context *c, struct turn *t, struct inventor
     struct survey s;
 
     begin_survey(&s, c, t, &order);
-    send_order(t, &order, number);
+    send_order(c, t, &order, number);
     end_survey(&s);
 }
 
@@ -284,7 +289,7 @@ void inventory_start_action(struct inventory_tasks *tasks, struct context *c, st
     }
     outdate_scan(tasks);
     tasks->change = INVENTORY_CHANGE | query;
-    if (order.action == DATA_ACTION_RESTORE)
+    if (c->data_lock.for_retained)
         inventory_order_encode(&tasks->restore, &order);
     else
         send_action(c, t, order, tasks->change);

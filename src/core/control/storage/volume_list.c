@@ -43,15 +43,15 @@ static struct volume_info describe_volume(const struct context *c, const struct 
         .owner = v->service};
 }
 
-static void describe_fault(struct volume_info *info, const struct turn *t, struct arena *mem)
+static void describe_fault(struct volume_info *info, const struct catalog *c, struct arena *mem)
 {
-    enum data_fault fault = inventory_find_fault(t->state, &info->home, &info->id);
+    enum data_fault fault = inventory_find_fault(c->state, &info->home, &info->id);
+    bool is_cause = fault == DATA_FAULT_FOREIGN && node_is_alive(c, &info->home);
 
-    if (fault != DATA_FAULT_NONE && !info->problem.len)
+    if (is_cause || (fault != DATA_FAULT_NONE && !info->problem.len))
         info->problem = wire_text_clip(
             bytes_str(arena_printf(
-                mem, "it %s",
-                inventory_explain_fault(fault, info->name, /* is_volume= */ true, mem))),
+                mem, "it %s", inventory_explain_fault(c, &info->home, &info->id, info->name, mem))),
             VOLUME_INFO_PROBLEM_MAX);
 }
 
@@ -159,7 +159,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
         copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
                              count_wanted_copies(&c->catalog, &all->items[k], services, services_n),
                              mem);
-        describe_fault(&infos[count], t, mem);
+        describe_fault(&infos[count], &c->catalog, mem);
         add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
     }
     qsort(infos, count, sizeof(*infos), compare_names);

@@ -72,6 +72,11 @@ static bool can_move(struct volume_ctx *w, const struct volume_group *group, con
             buf_printf(why, "the volume " BYTES_FMT " %s: see `kith volume adopt --help`",
                        BYTES_ARG(v->name),
                        data_fault_text(inventory_find_fault(w->turn->state, &v->home, &v->id)));
+        else if (v && inventory_find_fault(w->turn->state, &v->home, &v->id) == DATA_FAULT_FOREIGN)
+            buf_printf(why,
+                       "the volume " BYTES_FMT " " FAULT_TEXT_UNLINKED
+                       ": see `kith volume adopt --help`",
+                       BYTES_ARG(v->name));
         else if (v && v->leftovers_n + 3 > VOLUME_LEFTOVERS_MAX_ITEMS)
             buf_printf(why, "too many lost hosts have a copy of " BYTES_FMT ": `kith forget` them",
                        BYTES_ARG(v->name));
