@@ -428,7 +428,7 @@ int lineage_prepare(const char *dir, const struct lineage_want *want, struct lin
     }
     int error = ret->fault == DATA_FAULT_NONE ? 0 : handle_fault(dir, want, ret, why);
 
-    if (!error && want->stateful && !has_entries(dir) && !check_disk(dir, why))
+    if (!error && want->stateful && !check_disk(dir, why))
         error = LINEAGE_IO_ERROR;
     return error ? error : lineage_adopt(dir, &ret->data, why);
 }

@@ -4,6 +4,7 @@
 #include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/file.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_convert.h"
 #include "workload/storage/pool_older.h"
@@ -29,6 +30,8 @@ static bool pool_claim_directory(struct pool_set *s)
     const char *path = pool_set_volume_path(s, id, /* suffix= */ NULL);
     struct lineage_found found;
 
+    if (!data_disk_check(arena_printf(&job->mem, "%s/data", job->data), &job->why))
+        return false;
     pool_layout_unlink(path); /* a link to a previous volume, whose data stays in the pool */
     buf_reset(&job->why);
     if (s->order->empty

@@ -3,6 +3,7 @@
 #include "daemon/lineage.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
+#include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/retained_scan.h"
@@ -33,6 +34,11 @@ static const char *join_path(struct backup_job *job, const char *directory, cons
 static const char *parent_of(struct backup_job *job, const char *path)
 {
     return arena_printf(&job->mem, "%.*s", (int)(strrchr(path, '/') - path), path);
+}
+
+static bool check_disk(struct backup_job *job, struct buf *why)
+{
+    return data_disk_check(join_path(job, job->data, "data"), why);
 }
 
 static bool run_tool(struct backup_job *job, const char *const *argv)
@@ -102,7 +108,7 @@ bool retained_check_target(struct backup_job *job, const struct data_ref *target
     buf_reset(&job->why);
     const char *path = retained_locate(job, target);
 
-    return path && !lineage_is_unlinked(path, &target->id, &job->why);
+    return path && check_disk(job, &job->why) && !lineage_is_unlinked(path, &target->id, &job->why);
 }
 
 bool retained_prepare_target(struct backup_job *job, const struct data_ref *target)
@@ -213,7 +219,8 @@ static bool adopt_target(struct backup_job *job)
     const struct data_ref *target = &job->order.inventory->target;
     const char *path = retained_locate(job, target);
 
-    if (!path || !relink_target(job, target, path))
+    buf_reset(&job->why);
+    if (!path || !check_disk(job, &job->why) || !relink_target(job, target, path))
         return false;
     if (lineage_check(path, &target->id) == DATA_FAULT_MISSING)
         return backup_job_fail(
@@ -316,13 +323,18 @@ static void find_faults(struct backup_job *job, struct inventory *ret)
 {
     const struct inventory_order *order = job->order.inventory;
     struct data_ref *faults = arena_array(&job->mem, INVENTORY_FAULTS_MAX_ITEMS, sizeof(*faults));
+    bool has_disk = check_disk(job, /* why= */ NULL);
 
     ret->faults = faults;
+    if (!has_disk)
+        faults[ret->faults_n++] = (struct data_ref){.id = order->node, .fault = DATA_FAULT_MISSING};
     for (uint32_t k = 0; k < order->expected_n && ret->faults_n < INVENTORY_FAULTS_MAX_ITEMS; k++) {
         struct data_ref ref = order->expected[k];
         const char *path = retained_locate(job, &ref);
 
-        ref.fault = path ? lineage_check(path, &ref.id) : DATA_FAULT_NONE;
+        ref.fault = !has_disk ? DATA_FAULT_MISSING
+                    : path    ? lineage_check(path, &ref.id)
+                              : DATA_FAULT_NONE;
         if (ref.fault != DATA_FAULT_NONE)
             faults[ret->faults_n++] = ref;
     }

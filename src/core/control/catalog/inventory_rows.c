@@ -1,5 +1,6 @@
 #include "core/control/catalog/inventory_rows.h"
 
+#include "core/control/catalog/service_status.h"
 #include "core/wire/fault_text.h"
 
 #include <string.h>
@@ -35,6 +36,11 @@ enum data_fault inventory_find_fault(const struct state *state, const struct uli
     return fault;
 }
 
+bool inventory_lacks_disk(const struct catalog *c, const struct ulid *node)
+{
+    return node_is_alive(c, node) && inventory_find_fault(c->state, node, node) != DATA_FAULT_NONE;
+}
+
 const char *inventory_explain_fault(const struct catalog *c, const struct ulid *node,
                                     const struct ulid *lineage, struct bytes name,
                                     struct arena *mem)
@@ -42,6 +48,8 @@ const char *inventory_explain_fault(const struct catalog *c, const struct ulid *
     enum data_fault fault = inventory_find_fault(c->state, node, lineage);
     const struct volume *v = volumes_get(&c->volumes, lineage);
 
+    if (inventory_lacks_disk(c, node))
+        return "is missing, because " INVENTORY_NO_DISK;
     if (v && volume_is_pooled(v) && fault == DATA_FAULT_FOREIGN)
         return arena_printf(
             mem,

@@ -149,6 +149,10 @@ static void move_without_data(struct cmd_txn *cmd, struct slot_move *m)
                           "its data is on a live host and moves with it: omit --empty");
         return;
     }
+    if (inventory_lacks_disk(c, ulid_is_zero(&m->to) ? &m->data.node : &m->to)) {
+        (void)refuse_move(cmd, m->service->row.name, INVENTORY_NO_DISK);
+        return;
+    }
     print_destination(cmd, m, &m->to);
     buf_printf(&cmd->text, ", and starts without the data on " BYTES_FMT,
                BYTES_ARG(node_display_name(c, &m->data.node)));

@@ -1,5 +1,6 @@
 #include "core/control/requests/backup_requests.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
@@ -211,6 +212,20 @@ static bool handle_manage(struct request_ctx *req, const struct manage_backups *
                (struct backup_request_row){.id = r->id, .force = r->force, .action = r->action});
 }
 
+/* The hold would keep the service from starting on its intact data once the disk is mounted. */
+static bool check_disk_mounted(struct request_ctx *req, const struct service *s, struct bytes slot)
+{
+    const struct catalog *c = &req->c->catalog;
+    const struct backup_scope *all;
+
+    for (uint32_t k = 0, n = backup_list_scopes(&all, c, s, &req->mem); k < n; k++) {
+        if (bytes_equal(all[k].slot_name, slot) && inventory_lacks_disk(c, &all[k].node))
+            return REFUSE(req, REJECTED, BYTES_FMT ": " INVENTORY_NO_DISK,
+                          BYTES_ARG(node_display_name(c, &all[k].node)));
+    }
+    return true;
+}
+
 static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *r)
 {
     struct restore_hold hold = {.stack = r->stack, .service = r->service, .slot = r->slot};
@@ -222,6 +237,8 @@ static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *
         return REFUSE(req, REJECTED, "give either a stack, or a service and a slot");
     if ((!r->release && !check_upgraded(req)) ||
         (r->service.len && !find_service(req, r->service, &s)))
+        return false;
+    if (s && !r->release && !check_disk_mounted(req, s, r->slot))
         return false;
     if (s)
         hold.service = service_spec(&req->c->catalog, s)->name;

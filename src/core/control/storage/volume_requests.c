@@ -362,6 +362,9 @@ static enum result handle_replace(struct volume_ctx *w, struct volume_request *r
                             BYTES_ARG(user->row.name), BYTES_ARG(v->name));
     if (!find_new_home(w, r, v, host, &home))
         return RESULT_REJECTED;
+    if (inventory_lacks_disk(&w->context->catalog, &home))
+        return set_response(r, RESULT_REJECTED, BYTES_FMT ": " INVENTORY_NO_DISK,
+                            BYTES_ARG(host_name(w, &home)));
     if (!ulid_is_zero(&v->target))
         volume_move_cancel(w, v, "the volume was replaced");
     for (uint32_t k = 0; k < group.names_n && result == RESULT_PENDING; k++) {
