@@ -1,5 +1,6 @@
 #include "core/control/storage/backup_list.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
@@ -17,7 +18,31 @@ struct listing {
     struct arena mem;
 };
 
-static enum backup_state state_of(const struct listing *l, const struct service *s,
+static bool is_restore_pending(struct listing *l, const struct service *s,
+                               const struct backup_scope *scope,
+                               const struct backup_status_row *status)
+{
+    struct backup_request_row request;
+
+    return backup_find_request(&request, l->t, &s->id, &scope->slot, status, &l->mem) &&
+           request.restore;
+}
+
+/* No backup is attempted without the pool, so the status records no failure. */
+static struct bytes find_pool_fault(struct listing *l, const struct backup_scope *scope)
+{
+    struct bytes fault = {0};
+
+    for (uint32_t k = 0; k < scope->parts_n && !fault.len; k++) {
+        const struct volume *v = volumes_get(&l->c->catalog.volumes, &scope->parts[k].id);
+
+        if (v && volume_is_pooled(v))
+            fault = copy_row_of(l->t->state, &v->home, &v->pool.set, &l->mem).fault;
+    }
+    return fault;
+}
+
+static enum backup_state state_of(struct listing *l, const struct service *s,
                                   const struct backup_scope *scope,
                                   const struct backup_status_row *status)
 {
@@ -25,11 +50,11 @@ static enum backup_state state_of(const struct listing *l, const struct service 
 
     if (!node_is_alive(&l->c->catalog, &scope->node))
         return BACKUP_STATE_UNAVAILABLE;
-    if (status->activity >= BACKUP_ACTIVITY_FETCHING)
+    if (status->activity >= BACKUP_ACTIVITY_FETCHING || is_restore_pending(l, s, scope, status))
         return BACKUP_STATE_RESTORING;
     if (!backup)
         return BACKUP_STATE_OFF;
-    if (backup_has_failed(status))
+    if (backup_has_failed(status) || find_pool_fault(l, scope).len)
         return BACKUP_STATE_FAILED;
     if (backup_is_overdue(backup, backup_age_ms(s, status, l->t->wall_us / KITH_MS)))
         return BACKUP_STATE_OVERDUE;
@@ -40,11 +65,18 @@ static enum backup_state state_of(const struct listing *l, const struct service 
 }
 
 static struct bytes message_of(struct listing *l, const struct service *s,
+                               const struct backup_scope *scope,
                                const struct backup_status_row *status)
 {
     const struct service_spec *spec = service_spec(&l->c->catalog, s);
     const struct mount_spec *path = slot_data_find_host_path(spec);
+    struct bytes fault = find_pool_fault(l, scope);
     const char *text = NULL;
+
+    if (is_restore_pending(l, s, scope, status))
+        return bytes_str("a restore waits for its host, and expires after a minute");
+    if (fault.len)
+        return wire_text_clip(fault, BACKUP_INFO_MESSAGE_MAX);
 
     if (spec->backup && status->verify_error.len && !status->message.len)
         return status->verify_error;
@@ -136,7 +168,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .next_ms = spec->backup ? backup_next_ms(s, spec->backup, status, now_ms) : 0,
         .snapshot = status->snapshot,
         .paused_ms = status->paused_ms,
-        .message = message_of(l, s, status),
+        .message = message_of(l, s, scope, status),
         .verified_ms = status->verified_ms,
         .verify_error = status->verify_error,
         .expiry_suspended = status->suspension.snapshot.len > 0,
