@@ -324,13 +324,15 @@ int recovery_restore_lost(struct backup_client *b, struct backup_selection selec
     return KITH_FAILED;
 }
 
-/* A plain volume that is missing from a live host can be restored in place. */
+/* A plain volume or directory that is missing from a live host can be restored in place. */
 static bool needs_new_storage(struct backup_client *b, const struct backup_info *info)
 {
     int status;
 
-    if (!info->lost_volume.len || info->lost_directory || info->state == BACKUP_STATE_UNAVAILABLE)
+    if (info->state == BACKUP_STATE_UNAVAILABLE)
         return is_lost(info);
+    if (!info->lost_volume.len)
+        return false;
     const struct volume_info *v = volume_find(b->conn, info->lost_volume, &status);
 
     return !v || !ulid_is_zero(&v->set);

@@ -126,7 +126,11 @@ static bool has_lost_directory(const struct catalog *c, const struct service *s,
         return false;
     struct data_location data = slot_data_locate(c, catalog_placement(s, &scope->slot));
 
-    return !ulid_is_zero(&data.node) && !node_is_alive(c, &data.node);
+    if (!node_is_alive(c, &data.node))
+        return !ulid_is_zero(&data.node);
+    /* A running instance may still have its data, and cannot be held. */
+    return inventory_find_fault(c->state, &data.node, &data.lineage) == DATA_FAULT_MISSING &&
+           !slot_best_instance(c, s, &scope->slot);
 }
 
 /* Whether a restore now would be cancelled by a move, such as that into the pool. */
