@@ -157,6 +157,13 @@ static int change_by_force(struct connection *conn, struct change_volume request
     return request_change(conn, request);
 }
 
+/* A live host with a fault hands the volume over. The problem of the volume then begins with its name. */
+static bool host_keeps_volume(const struct volume_info *v, struct arena *mem)
+{
+    return host_is_up(v) && !bytes_starts(v->problem, bytes_str(arena_printf(mem, BYTES_FMT ": ",
+                                                                             BYTES_ARG(v->host))));
+}
+
 /* With automatic failover the standby first waits for the lease of the previous host to expire. */
 static int await_promotion(struct connection *conn, struct bytes name, struct ulid previous)
 {
@@ -176,7 +183,7 @@ static int await_promotion(struct connection *conn, struct bytes name, struct ul
                           BYTES_ARG(v->host), v->note.len ? ": " : "", BYTES_ARG(v->note));
             return KITH_DONE;
         }
-        if (host_is_up(v))
+        if (host_keeps_volume(v, conn->mem))
             return kith_failed(BYTES_FMT " is up again and keeps " BYTES_FMT
                                          ": no copy was promoted",
                                BYTES_ARG(v->host), BYTES_ARG(name));
@@ -194,10 +201,13 @@ int volume_promote(struct connection *conn, struct change_volume request, bool f
     int status;
     const struct volume_info *before = volume_find(conn, request.name, &status);
     struct ulid previous = before ? before->home : (struct ulid){0};
+    bool stays = before && request.host.len &&
+                 (bytes_equal(request.host, before->host) ||
+                  bytes_equal_str(request.host, ulid_text(&previous).s));
 
     if (status == KITH_DONE)
         status = force ? change_by_force(conn, request) : request_change(conn, request);
-    return status == KITH_DONE ? await_promotion(conn, request.name, previous) : status;
+    return status == KITH_DONE && !stays ? await_promotion(conn, request.name, previous) : status;
 }
 
 static bool is_being_verified(const struct volume_info *v)
