@@ -50,6 +50,12 @@ const char *inventory_explain_fault(const struct catalog *c, const struct ulid *
 
     if (inventory_lacks_disk(c, node))
         return "is missing, because " INVENTORY_NO_DISK;
+    if (v && inventory_is_abandoned(c, v))
+        return arena_printf(
+            mem,
+            "is missing from the disk, and was replaced: unless that disk returns, run `kith volume rm " BYTES_FMT
+            "`",
+            BYTES_ARG(name));
     if (v && volume_is_pooled(v) && fault == DATA_FAULT_FOREIGN)
         return arena_printf(
             mem,
@@ -91,6 +97,13 @@ struct bytes inventory_original_name(const struct volume *v)
         memcmp(v->name.data + v->name.len - id_len, id.s + ULID_TEXT_LEN - id_len, id_len) == 0;
 
     return is_old ? bytes_of(v->name.data, len) : v->name;
+}
+
+bool inventory_is_abandoned(const struct catalog *c, const struct volume *v)
+{
+    return inventory_original_name(v).len < v->name.len && node_is_alive(c, &v->home) &&
+           !inventory_lacks_disk(c, &v->home) &&
+           inventory_find_fault(c->state, &v->home, &v->id) == DATA_FAULT_MISSING;
 }
 
 bool inventory_is_volume(const struct volumes *all, const struct retained_data *data)

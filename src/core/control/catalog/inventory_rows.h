@@ -41,6 +41,9 @@ bool inventory_retains_volume(const struct state *state, const struct ulid *node
 /* Whether the entry is a whole volume that `--empty` has renamed to NAME.old-ID. */
 bool inventory_is_volume(const struct volumes *all, const struct retained_data *data);
 
+/* Whether `--empty` has replaced the volume, and its host has none of its data. */
+bool inventory_is_abandoned(const struct catalog *c, const struct volume *v);
+
 /* Strips .old-ID from the name of a volume. */
 struct bytes inventory_original_name(const struct volume *v);
 

@@ -1,5 +1,6 @@
 #include "core/control/commands/cmd_tracker.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command_history.h"
@@ -55,12 +56,12 @@ static bool is_in_desired_state(const struct context *c, const struct ulid *id)
 
 /* A moved volume still counts for its previous host, to which it may return until its services are healthy on the
  * new one. */
-static bool has_volumes(const struct volumes *all, const struct ulid *node)
+static bool has_volumes(const struct catalog *c, const struct ulid *node)
 {
-    for (uint32_t k = 0; k < all->count; k++) {
-        const struct volume *v = &all->items[k];
+    for (uint32_t k = 0; k < c->volumes.count; k++) {
+        const struct volume *v = &c->volumes.items[k];
 
-        if (v->state != VOLUME_STATE_REMOVING &&
+        if (v->state != VOLUME_STATE_REMOVING && !inventory_is_abandoned(c, v) &&
             (ulid_equal(&v->home, node) || ulid_equal(&v->previous, node) ||
              ulid_equal(&v->target, node)))
             return true;
@@ -90,7 +91,7 @@ static bool is_drain_done(const struct context *c, const struct state *state,
     arena_deinit(&mem);
     if (!host || !drains_has(&c->drains, &host->id))
         return true;
-    if (has_stranded_data || has_volumes(&c->catalog.volumes, &host->id))
+    if (has_stranded_data || has_volumes(&c->catalog, &host->id))
         return false;
     SERVICES_FOREACH(s, &c->catalog)
     {

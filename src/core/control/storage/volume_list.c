@@ -46,7 +46,8 @@ static struct volume_info describe_volume(const struct context *c, const struct 
 static void describe_fault(struct volume_info *info, const struct catalog *c, struct arena *mem)
 {
     enum data_fault fault = inventory_find_fault(c->state, &info->home, &info->id);
-    bool is_cause = fault == DATA_FAULT_FOREIGN && node_is_alive(c, &info->home);
+    bool is_cause = (fault == DATA_FAULT_FOREIGN && node_is_alive(c, &info->home)) ||
+                    inventory_is_abandoned(c, volumes_get(&c->volumes, &info->id));
 
     if (is_cause || (fault != DATA_FAULT_NONE && !info->problem.len))
         info->problem = wire_text_clip(

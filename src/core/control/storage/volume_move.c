@@ -514,7 +514,8 @@ void volume_move_reconcile(struct volume_ctx *w)
         bool is_home = ulid_equal(&v->home, self);
 
         if (is_home && v->state == VOLUME_STATE_READY && !v->moved_back &&
-            drains_has(&w->context->drains, self))
+            drains_has(&w->context->drains, self) &&
+            !inventory_is_abandoned(&w->context->catalog, v))
             drain_volume(w, v);
         if (!volume_is_moving(v) || !is_first_of_move(w, v))
             continue;
