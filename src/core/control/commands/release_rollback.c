@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/new_version.h"
@@ -215,12 +216,30 @@ static void note_unrestored_data(const struct planner *p)
 
 static const char *check_restore(const struct planner *p)
 {
+    bool has_snapshots = false;
+
     if (start_order_is_migrating(&p->context->catalog, p->request->stack))
         return "a migration is running: wait for it, or stop it with `kith release cancel`";
     for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
         if (is_restored(p, k))
             return NULL;
     }
+    for (uint32_t k = 0; k < p->target->services_n; k++) {
+        const struct catalog *c = &p->context->catalog;
+        const struct service *s = catalog_find_current(c, p->target->services[k].name);
+        const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+        const struct volume *v = spec ? snapshot_volume_of(c, spec) : NULL;
+
+        if (v && !node_is_alive(c, &v->home))
+            return arena_printf(
+                p->mem,
+                "the snapshots of " BYTES_FMT " are on " BYTES_FMT
+                ", which is unreachable: wait for it, or roll back without --with-data",
+                BYTES_ARG(v->name), BYTES_ARG(node_display_name(c, &v->home)));
+        has_snapshots |= v != NULL;
+    }
+    if (has_snapshots)
+        return "no later release has taken a snapshot yet: see `kith volume snapshots`, or roll back without --with-data";
     return "no later release has taken a snapshot: they need `x-kith: {data: {snapshots: N}}`";
 }
 
