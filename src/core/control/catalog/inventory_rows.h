@@ -18,7 +18,7 @@ enum data_fault inventory_find_fault(const struct state *state, const struct uli
 /* Whether a live host has reported that its data disk is not mounted, by a fault with its own id. */
 bool inventory_lacks_disk(const struct catalog *c, const struct ulid *node);
 #define INVENTORY_NO_DISK                                                                          \
-    "the host's data disk is not mounted: mount it, or delete DATA/data.mounted there if it is gone for good"
+    "the host's data disk is not mounted: mount it, or delete DATA/data.mounted there if it is lost permanently"
 
 /* The cause and the remedies of a fault, to follow `name`, which is that of a volume or SERVICE/SLOT. */
 const char *inventory_explain_fault(const struct catalog *c, const struct ulid *node,
