@@ -304,6 +304,9 @@ static void test_no_state_is_created_below_an_unmounted_disk(void **state)
     assert_false(has(p.root, "data"));
     assert_int_equal(unlink(marker), 0);
     assert_is(start(&p, want).data, id(1));
+    write_here(&p, "outdated"); /* as after the data were copied to a new disk */
+    assert_int_equal(file_write(marker, bytes_str(""), 0600), 0);
+    assert_int_equal(lineage_prepare(p.dir, &want, &found, &why), LINEAGE_IO_ERROR);
     buf_deinit(&why);
     end(&p);
 }
@@ -344,6 +347,41 @@ static void test_a_host_without_data_may_get_a_disk(void **state)
     end(&p);
 }
 
+static void test_only_the_recorded_link_leads_into_the_pool(void **state)
+{
+    (void)state;
+    struct ulid data = id(1);
+    struct lineage_want want = {id(2), data, .stateful = true};
+    struct arena mem = {0};
+    struct buf why = {0};
+    const char *targets[2];
+    struct place p;
+
+    begin(&p);
+    for (int k = 0; k < 2; k++) {
+        targets[k] =
+            arena_printf(&mem, "%s/data/_pool/set/live-%d/%s", p.root, k, ulid_text(&data).s);
+        assert_int_equal(file_make_directory(targets[k], 0700), 0);
+        targets[k] = arena_printf(&mem, "..%s", strstr(targets[k], "/_pool"));
+    }
+    lineage_make_parents(p.dir);
+    assert_int_equal(symlink(targets[0], p.dir), 0);
+    assert_int_equal(lineage_adopt(p.dir, &data, &why), 0);
+    assert_is(start(&p, want).data, data);
+    assert_int_equal(unlink(p.dir), 0);
+    assert_int_equal(symlink(targets[1], p.dir), 0);
+    refuse(&p, want, "is not linked");
+    assert_int_equal(unlink(p.dir), 0);
+    refuse(&p, want, "is not linked");
+    write_here(&p, "rows");
+    refuse(&p, want, "is not linked");
+    want.stateful = false;
+    refuse(&p, want, "is not linked");
+    assert_true(has(p.dir, "rows"));
+    arena_deinit(&mem);
+    end(&p);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -359,6 +397,7 @@ int main(void)
         cmocka_unit_test(test_no_state_is_created_below_an_unmounted_disk),
         cmocka_unit_test(test_a_removed_link_into_the_pool_is_missed),
         cmocka_unit_test(test_a_host_without_data_may_get_a_disk),
+        cmocka_unit_test(test_only_the_recorded_link_leads_into_the_pool),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -7,12 +7,14 @@
 
 static struct volume_info volume;
 static bool has_majority;
-static unsigned removals, resets;
+static unsigned removals, resets, polls_until_promoted;
 
 static enum kith_client_result respond(enum wire_kind kind, const void *request)
 {
     const struct change_volume *change = request;
 
+    if (kind == WIRE_GET_VOLUMES && polls_until_promoted && !--polls_until_promoted)
+        volume.home.b[0]++;
     if (kind == WIRE_GET_VOLUMES)
         return fake_daemon_reply(WIRE_VOLUME_LIST,
                                  &(struct volume_list){.volumes = &volume, .volumes_n = 1});
@@ -21,7 +23,7 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
         has_majority = true;
     } else if (!has_majority) {
         return fake_daemon_refuse(FAIL_CODE_NO_MAJORITY, "there is no majority");
-    } else if (change->action == VOLUME_ACTION_PROMOTE) {
+    } else if (change->action == VOLUME_ACTION_PROMOTE && !polls_until_promoted) {
         volume.home.b[0]++;
     } else if (change->action == VOLUME_ACTION_REMOVE) {
         removals++;
@@ -59,11 +61,33 @@ static void voters_are_reset_only_by_force_and_without_a_majority(void **state)
     fake_daemon_stop();
 }
 
+static void a_promotion_is_awaited_while_a_live_host_has_a_fault(void **state)
+{
+    (void)state;
+    struct connection *conn = fake_daemon_start(respond);
+    struct change_volume request = {.action = VOLUME_ACTION_PROMOTE, .name = bytes_str("db")};
+
+    volume = (struct volume_info){.name = request.name,
+                                  .host = bytes_str("h1"),
+                                  .host_state = MEMBER_STATE_ALIVE,
+                                  .problem = bytes_str("h1: its disk is full")};
+    has_majority = true;
+    polls_until_promoted = 4;
+    assert_int_equal(volume_promote(conn, request, /* force= */ false), KITH_DONE);
+    volume.problem = (struct bytes){0};
+    polls_until_promoted = 100;
+    assert_int_equal(volume_promote(conn, request, /* force= */ false), KITH_FAILED);
+    request.host = volume.host;
+    assert_int_equal(volume_promote(conn, request, /* force= */ false), KITH_DONE);
+    fake_daemon_stop();
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_volume_that_cannot_be_filled_is_removed),
         cmocka_unit_test(voters_are_reset_only_by_force_and_without_a_majority),
+        cmocka_unit_test(a_promotion_is_awaited_while_a_live_host_has_a_fault),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

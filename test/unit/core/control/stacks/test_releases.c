@@ -346,6 +346,7 @@ static void a_migration_starts_only_after_its_snapshot(void **state)
     assert_int_equal(world_logged(w, "start shop-migrate", since), 0);
     ROLL_BACK(w, .with_data = true);
     assert_true(world_refused(w, "no later release has taken a snapshot"));
+    assert_true(world_refused(w, "roll back without --with-data"));
     cluster_free(w);
 }
 

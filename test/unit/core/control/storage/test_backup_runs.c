@@ -170,6 +170,11 @@ static void a_restore_into_a_lost_pool_fails_at_once(void **state)
     world_pass(w, 2 * KITH_SEC);
     assert_int_equal(info_at(w, home)->outcome, BACKUP_OUTCOME_FAILED);
     assert_non_null(strstr(arena_str(&w->kept, info_at(w, home)->result), "--lost"));
+    assert_int_equal(info_at(w, home)->state, BACKUP_STATE_FAILED);
+    pool_disks_settings(w)->faults[home] = DISK_WORKS;
+    world_until(w, world_running(w, "db"), KITH_MIN);
+    world_pass(w, SETTLE);
+    assert_false(world_logged(w, "backup fetch", 0));
     cluster_free(w);
 }
 
@@ -295,6 +300,24 @@ static void a_failed_verification_outlasts_successful_backups(void **state)
     cluster_free(w);
 }
 
+static void a_restore_is_listed_before_its_host_accepts_it(void **state)
+{
+    (void)state;
+    struct world *w = with_backup("a", 1);
+    unsigned home = world_host_of(w, "db");
+
+    cluster_power_off(w, cluster_index(w, cluster_volume(w, home, "aa")->pool.standbys));
+    cluster_power_off(w, home);
+    pool_disks_settings(w)->faults[home] = DISK_HANGS;
+    world_restart(w, home);
+    world_pass(w, SETTLE);
+    assert_true(backup_model_request_restore(w, home, "db"));
+    assert_int_equal(info_at(w, home)->state, BACKUP_STATE_RESTORING);
+    world_pass(w, BACKUP_REQUEST_TTL_MS * KITH_MS);
+    assert_int_not_equal(info_at(w, home)->state, BACKUP_STATE_RESTORING);
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -309,6 +332,7 @@ int main(void)
         cmocka_unit_test(the_expiry_is_suspended_until_the_data_are_accepted),
         cmocka_unit_test(a_volume_without_backups_reports_that_it_has_emptied),
         cmocka_unit_test(a_failed_verification_outlasts_successful_backups),
+        cmocka_unit_test(a_restore_is_listed_before_its_host_accepts_it),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
