@@ -378,6 +378,7 @@ kith_control_sources = files(
     'storage/disk_watch.c',
     'storage/inventory.c',
     'storage/pushed_tags.c',
+    'storage/restored_pool.c',
     'storage/snapshot_home.c',
     'storage/snapshot_editor.c',
     'storage/snapshot_requests.c',

@@ -11,7 +11,6 @@
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/snapshot_editor.h"
-#include "core/state/restore.h"
 #include "core/wire/gen/backup.h"
 
 #include <string.h>
@@ -648,34 +647,6 @@ static void load_and_reconcile_set(struct volume_ctx *w, struct local_instances 
     snapshot_editor_deinit(&ctx.editor);
 }
 
-/* A restored cluster state lacks the rows of hosts. A home finds its snapshots when it reads the label, but other hosts
- * may have some too, from their time as the home. */
-static void find_unlisted(struct volume_ctx *w, const struct ulid *set)
-{
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_FIND_SAVED, set, set);
-    struct snapshot_editor editor;
-    struct snapshot_result result;
-    struct wire_error err;
-
-    snapshot_editor_init(&editor, w->context, w->turn, set);
-    if (!editor.row_existed && pool_ops_is_task_due(w, task))
-        snapshot_home_start_task(w, task, set, &(struct snapshot_order){.set = *set});
-    if (task->result.len &&
-        snapshot_result_decode(&result, buf_bytes(&task->result), &editor.mem, &err) == 0) {
-        snapshot_editor_adopt(&editor, &result);
-        if (!result.present_n || snapshot_editor_write(&editor))
-            buf_reset(&task->result);
-    }
-    snapshot_editor_deinit(&editor);
-}
-
-static bool was_state_restored(const struct turn *t)
-{
-    struct ulid owner = restore_get_owner(t->state, &zero_id);
-
-    return !ulid_is_zero(&owner);
-}
-
 void snapshot_home_reconcile(struct volume_ctx *w, struct local_instances *locals)
 {
     const struct ulid *self = &w->context->self;
@@ -693,9 +664,6 @@ void snapshot_home_reconcile(struct volume_ctx *w, struct local_instances *local
     VOLUMES_FOREACH (v, w) {
         if (volume_is_pooled(v) && ulid_equal(&v->home, self) && pool_ops_first_volume(w, v) == v)
             buf_append(&sets, v->pool.set.b, sizeof(set.b));
-        else if (volume_is_pooled(v) && was_state_restored(w->turn) &&
-                 pool_ops_first_volume(w, v) == v)
-            find_unlisted(w, &v->pool.set);
     }
     for (size_t k = 0; k < sets.len; k += sizeof(set.b)) {
         memcpy(set.b, sets.data + k, sizeof(set.b));

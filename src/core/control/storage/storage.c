@@ -11,6 +11,7 @@
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/directory_volumes.h"
 #include "core/control/storage/pool_reports.h"
+#include "core/control/storage/restored_pool.h"
 #include "core/control/storage/snapshot_home.h"
 #include "core/control/storage/volume_home.h"
 #include "core/control/storage/volume_move.h"
@@ -121,6 +122,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     s->delays_shutdown = copy_handover_reconcile(&w);
     s->delays_shutdown |= copy_home_reconcile(&w);
     copy_health_reconcile(&w);
+    restored_pool_reconcile(&w);
     snapshot_home_reconcile(&w, locals);
     snapshot_requests_reconcile(&s->snapshots, &w);
     directory_volumes_reconcile(&w);

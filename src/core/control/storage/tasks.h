@@ -52,7 +52,10 @@ enum task_kind {
     TASK_PURGE,
     /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */
     TASK_USER_SNAPSHOTS,
-    TASK_FIND_SAVED, /* lists those on a former home */
+    /* These three are for restored_pool.h. */
+    TASK_LIST_SETS,
+    TASK_FIND_SAVED,
+    TASK_STRAY_MARKER,
     TASK_SNAPSHOT_TIMER,
 };
 enum task_state { TASK_NEW, TASK_RUNNING, TASK_DONE, TASK_FAILED };

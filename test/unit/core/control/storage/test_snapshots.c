@@ -105,6 +105,7 @@ static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
         world_pass(w, KITH_MIN);
         struct turn t = world_begin(&w->nodes[host]);
 
+        pool_disks_settings(w)->stray_set = &pool.set;
         snapshot_editor_init(&editor, &w->nodes[host].control->context, &t, &pool.set);
         snapshot_editor_delete(&editor);
         snapshot_editor_deinit(&editor);
@@ -113,6 +114,10 @@ static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
         world_restart(w, host);
         world_pass(w, KITH_MIN);
         assert_int_equal(count_snapshots(w, moves ? "unavailable" : "ready"), 1);
+        /* The third host has reported the set too, as a replaced standby would. */
+        size_t dropped = world_logged(w, "pool drop@", 0);
+
+        assert_true(dropped && !world_logged(w, "pool drop@", dropped));
         cluster_free(w);
     }
 }
