@@ -135,9 +135,10 @@ static int check_lost(struct backup_client *b, const struct backup_list *slots,
     }
     if (count > 1 && source->snapshot.len)
         return kith_failed("a snapshot has the data of one slot: write SERVICE/SLOT");
-    return count ? KITH_DONE
-                 : kith_failed(
-                       "none of these data are lost or wait for a restore, so nothing was changed");
+    return count
+               ? KITH_DONE
+               : kith_failed(
+                     "none of these data are lost or wait for a restore, so nothing was changed. Data that have a standby copy continue with `kith volume promote`");
 }
 
 /* ---- new storage ---- */
@@ -175,14 +176,17 @@ static void report_no_storage(const struct backup_info *info, const char *proble
                   problem, BYTES_ARG(info->service));
 }
 
-static int hold_lost(struct connection *conn, const struct backup_list *slots)
+static int hold_lost(struct connection *conn, const struct backup_list *slots, bool *ret_any_held)
 {
     int status = KITH_DONE;
 
-    for (uint32_t i = 0; !status && i < slots->backups_n; i++) {
-        if (is_lost(&slots->backups[i]))
-            status = send_hold(conn, (struct hold_for_restore){.service = slots->backups[i].service,
-                                                               .slot = slots->backups[i].slot});
+    *ret_any_held = false;
+    for (const struct backup_info *info = slots->backups; info < slots->backups + slots->backups_n;
+         info++) {
+        if (!status && is_lost(info))
+            status = send_hold(
+                conn, (struct hold_for_restore){.service = info->service, .slot = info->slot});
+        *ret_any_held |= info->held || (!status && is_lost(info));
     }
     return status;
 }
@@ -305,8 +309,11 @@ int recovery_restore_lost(struct backup_client *b, struct backup_selection selec
     if (backup_client_list(b, selection, &slots) || check_lost(b, &slots, &source))
         return KITH_FAILED;
     b->conn->change_accepted = true;
-    int status = hold_lost(b->conn, &slots);
+    bool is_any_held;
+    int status = hold_lost(b->conn, &slots, &is_any_held);
 
+    if (!is_any_held)
+        return KITH_FAILED;
     if (status == KITH_DONE) {
         replace_lost(&r, &slots);
         status = restore_held(&r);

@@ -5,6 +5,8 @@
 #include "core/wire/gen/snapshot.h"
 #include "lib/base/volume_names.h"
 
+#include <string.h>
+
 /* `snapshot` may be NULL. */
 static int read_request(struct kith *k, struct change_volume_snapshot *request,
                         const char *snapshot)
@@ -54,8 +56,13 @@ int kith_volume_restore(struct kith *k)
 
     if (status != KITH_DONE)
         return status;
-    if (!retained_data_exist(&k->conn, &named.snapshot))
-        return submit_snapshot_change(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+    if (!retained_data_exist(&k->conn, &named.snapshot)) {
+        status = submit_snapshot_change(k, SNAPSHOT_ACTION_RESTORE, kith_word(k, 1));
+        if (status != KITH_DONE && strchr(kith_word(k, 0), '/'))
+            kith_progress(
+                "if you meant retained data, see `kith volume retained`: a move to their host gives them a new id");
+        return status;
+    }
     status = retained_data_change(&k->conn, &(struct manage_data){.action = DATA_ACTION_RESTORE,
                                                                   .name = named.volume,
                                                                   .retained = named.snapshot});

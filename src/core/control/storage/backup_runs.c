@@ -673,8 +673,11 @@ static void refuse_if_pool_failed(struct slot_ctx *v, const struct backup_reques
         finish_run(v, BACKUP_OUTCOME_FAILED,
                    arena_printf(v->mem,
                                 "its host cannot open the pool: " BYTES_FMT
-                                ". If the pool is lost, run `kith restore " BYTES_FMT " --lost`",
-                                BYTES_ARG(error), BYTES_ARG(v->service->row.name)));
+                                ". If the pool is lost, run `kith restore " BYTES_FMT " --lost`%s",
+                                BYTES_ARG(error), BYTES_ARG(v->service->row.name),
+                                volume->pool.standbys_n
+                                    ? ", or `kith volume promote` if a copy is left"
+                                    : ""));
         return;
     }
 }

@@ -9,6 +9,7 @@
 
 /* The stack has two services with lost data. The first one fits on no host. */
 static struct backup_info slots[2];
+static bool refuses_holds;
 
 static struct backup_info *slot_of(struct bytes name)
 {
@@ -20,6 +21,8 @@ static enum kith_client_result respond_to_change(enum wire_kind kind, const void
     if (kind == WIRE_HOLD_FOR_RESTORE) {
         const struct hold_for_restore *hold = request;
 
+        if (refuses_holds)
+            return fake_daemon_refuse(FAIL_CODE_REJECTED, "the data disk is not mounted");
         if (hold->service.len)
             slot_of(hold->service)->held = !hold->release;
     } else if (kind == WIRE_RESTORE_BACKUP) {
@@ -103,10 +106,24 @@ static void a_service_without_a_host_blocks_no_other(void **state)
     }
 }
 
+static void a_refused_recovery_claims_no_hold(void **state)
+{
+    (void)state;
+    slots[0] = slots[1] = (struct backup_info){
+        .service = bytes_str("small"), .slot = bytes_str("0"), .lost_directory = true};
+    refuses_holds = true;
+    const char *output = restore_lost(KITH_FAILED);
+
+    refuses_holds = false;
+    assert_non_null(strstr(output, "not mounted"));
+    assert_null(strstr(output, "nothing starts"));
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_service_without_a_host_blocks_no_other),
+        cmocka_unit_test(a_refused_recovery_claims_no_hold),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
