@@ -87,13 +87,16 @@ static void add_existing_service(struct release_draft *d, const struct service *
     const struct release_service *last = release_find_service(d->predecessor, s->row.name);
     const struct instance *i;
 
-    *e = (struct release_service){.name = arena_bytes(&d->cmd->mem, s->row.name),
-                                  .role = RELEASE_ROLE_UNTOUCHED,
-                                  .previous_version = s->row.spec,
-                                  .previous_count = s->count.count,
-                                  .was_stopped = s->row.desired == DESIRED_STOPPED,
-                                  .on_rollback = last ? last->on_rollback : ON_ROLLBACK_DEFAULT,
-                                  .built = last && last->built};
+    *e = (struct release_service){
+        .name = arena_bytes(&d->cmd->mem, s->row.name),
+        .role = RELEASE_ROLE_UNTOUCHED,
+        .previous_version = s->row.spec,
+        .previous_count = s->count.count,
+        .was_stopped =
+            s->row.desired == DESIRED_STOPPED &&
+            !release_was_stopped_as_stray(d->cmd->turn->state, d->row.stack, s, &d->cmd->mem),
+        .on_rollback = last ? last->on_rollback : ON_ROLLBACK_DEFAULT,
+        .built = last && last->built};
     note_current_state(e, s);
     INSTANCES_FOREACH (i, service_instances(s)) {
         uint32_t exits = instance_decode(i, &d->cmd->mem)->exits;

@@ -191,7 +191,8 @@ static void repair_services(const struct pass *of_newest)
             release_reinstate_version(&p.cmd, &s->id, &e->version);
         if (s && (e->role == RELEASE_ROLE_DEPLOYED || e->role == RELEASE_ROLE_MIGRATION) &&
             (!is_fallback || !version_applied_us(p.cmd.turn->state, &s->id, &e->version) ||
-             has_version_of_earlier_release(&p, e, s)))
+             has_version_of_earlier_release(&p, e, s) ||
+             release_was_stopped_as_stray(p.cmd.turn->state, target->stack, s, &p.cmd.mem)))
             repair_service(&p, e, s);
     }
     cmd_txn_deinit(&p.cmd);

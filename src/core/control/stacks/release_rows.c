@@ -182,6 +182,15 @@ static bool is_stray(const struct state *state, struct bytes stack, const struct
     return found && release_read(state, stack, &found->command, mem);
 }
 
+bool release_was_stopped_as_stray(const struct state *state, struct bytes stack,
+                                  const struct service *s, struct arena *mem)
+{
+    const struct release_row *author =
+        s->row.desired == DESIRED_STOPPED ? release_read(state, stack, &s->row.command, mem) : NULL;
+
+    return author && !release_find_service(author, s->row.name);
+}
+
 bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s)
 {
     const struct service_spec *spec = s ? service_spec(c, s) : NULL;

@@ -67,6 +67,9 @@ static inline bool release_service_is_changed(const struct release_service *e)
 
 /* Whether another release than the target has left this service (may be NULL), which the target does not have. */
 bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s);
+/* Whether a release that did not know the service has stopped it. Unlike a user's stop, a failure takes that back. */
+bool release_was_stopped_as_stray(const struct state *state, struct bytes stack,
+                                  const struct service *s, struct arena *mem);
 /* Whether the newest release replaces one of the two services with the other, so that they must not write the same
  * data together. `version` is that of `starting`. */
 bool release_separates(const struct state *state, const struct service_spec *running,
