@@ -37,6 +37,17 @@ const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct 
     return found;
 }
 
+bool copy_status_home_lacks_set(const struct catalog *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    bool lacks = volume_is_pooled(v) &&
+                 bytes_equal_str(copy_row_of(c->state, &v->home, &v->pool.set, &mem).fault,
+                                 FAULT_TEXT_SET_MISSING);
+
+    arena_deinit(&mem);
+    return lacks;
+}
+
 static bool lacks_volume(const struct catalog *c, const struct volume *v, struct arena *mem)
 {
     struct inventory found = inventory_of(c->state, &v->home, mem);

@@ -17,6 +17,8 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
                                         struct arena *mem);
 /* Whether the home is down, or has such a fault. */
 bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v);
+/* Whether the home's probe finds nothing of the set. Its inventory may report that only a minute later. */
+bool copy_status_home_lacks_set(const struct catalog *c, const struct volume *v);
 /* Returns whether `node` is a live standby with a working disk and a copy of the whole set. */
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
                            const struct ulid *node);

@@ -1,6 +1,7 @@
 #include "core/control/storage/backup_list.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
@@ -95,7 +96,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
 
 static bool is_lost(const struct catalog *c, const struct volume *v)
 {
-    return !node_is_alive(c, &v->home) ||
+    return !node_is_alive(c, &v->home) || copy_status_home_lacks_set(c, v) ||
            inventory_find_fault(c->state, &v->home, &v->id) == DATA_FAULT_MISSING;
 }
 

@@ -284,6 +284,7 @@ static struct bytes retired_name(const struct volume *v, struct arena *mem)
 static bool is_lost(const struct volume_ctx *w, const struct volume *v)
 {
     return !node_is_alive(&w->context->catalog, &v->home) ||
+           copy_status_home_lacks_set(&w->context->catalog, v) ||
            inventory_find_fault(w->turn->state, &v->home, &v->id) != DATA_FAULT_NONE;
 }
 

@@ -1,6 +1,7 @@
 #include "pool_disks.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/wire/fault_text.h"
 #include "core/wire/gen/backup.h"
 #include "lib/base/mem.h"
 
@@ -804,7 +805,9 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
         result.snapshot = order->snapshot;
     report_history(&result, n, order, ancestors);
-    if (n->world->pools->settings.faults[n->index])
+    if (n->world->pools->settings.faults[n->index] == DISK_LACKS_POOL)
+        result.fault = bytes_str(FAULT_TEXT_SET_MISSING);
+    else if (n->world->pools->settings.faults[n->index])
         result.fault = bytes_str("its disk fails");
     else if (ulid_compare(&result.newest, &order->snapshot.id) < 0)
         result.fault = bytes_str("its latest copy is missing");

@@ -15,7 +15,7 @@
 
 #define POOL_TASK_BIT(task) (1u << (task))
 
-enum disk_fault { DISK_WORKS, DISK_FAILS, DISK_HANGS };
+enum disk_fault { DISK_WORKS, DISK_FAILS, DISK_HANGS, DISK_LACKS_POOL };
 
 struct pool_settings { /* a test may change these at any time */
     /* Each a set of POOL_TASK_BIT(), by host. */

@@ -155,6 +155,19 @@ static void a_held_slot_without_a_host_is_listed(void **state)
     cluster_free(w);
 }
 
+static void a_missing_pool_counts_as_lost_before_the_next_inventory(void **state)
+{
+    (void)state;
+    struct world *w = with_backup("a", 1);
+    unsigned home = world_host_of(w, "db");
+
+    for (unsigned k = 0; k < w->nodes_n; k++)
+        pool_disks_settings(w)->faults[k] = DISK_LACKS_POOL;
+    world_pass(w, 12 * KITH_SEC);
+    assert_true(bytes_equal_str(info_at(w, home)->lost_volume, "aa"));
+    cluster_free(w);
+}
+
 static void a_restore_into_a_lost_pool_fails_at_once(void **state)
 {
     (void)state;
@@ -325,6 +338,7 @@ int main(void)
         cmocka_unit_test(a_restore_survives_a_crash_at_any_time),
         cmocka_unit_test(nothing_starts_on_the_empty_successor_of_lost_data),
         cmocka_unit_test(a_held_slot_without_a_host_is_listed),
+        cmocka_unit_test(a_missing_pool_counts_as_lost_before_the_next_inventory),
         cmocka_unit_test(a_restore_into_a_lost_pool_fails_at_once),
         cmocka_unit_test(a_restore_ends_the_failure_of_earlier_backups),
         cmocka_unit_test(a_hold_neither_saves_nor_replaces_the_data_of_a_running_service),
