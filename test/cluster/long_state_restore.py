@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """`kith setup --restore` on the hosts themselves. test/systemd/test_state_restore.py has ssh, stacks and volumes."""
 import contextlib
+import glob
 import json
 import os
 import re
@@ -9,7 +10,7 @@ import sys
 import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
-from cluster import Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
+from cluster import ROOT, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
 from hosts import Namespaces  # noqa: E402
 from test_setup import Host  # noqa: E402
 
@@ -105,6 +106,18 @@ def missing_data_are_restored(lab):
     await_starts(host, "db", 3)
 
 
+def stored_backups_open(lab):
+    """Each sample of test/compat/make_state.py gives a cluster that can read its secret"""
+    host, samples = lab.heir, glob.glob(ROOT + "/test/compat/states/*.tar.xz")
+    expect("any samples", bool(samples), True)
+    for sample in samples:
+        shell(host, "rm -rf /etc/kith/* /var/lib/kith/* /root/.config; tar -C /root -xf " + shutil.copy(sample, lab.directory))
+        host.kith("setup", "--restore", "/root/state")
+        host.kith("apply", "--wait", "-", text=SERVICE % "reader")
+        await_starts(host, "reader", 1)
+        host.kill_daemon()
+
+
 def main():
     if not shutil.which("restic"):
         raise Skipped("no restic here")
@@ -114,7 +127,7 @@ def main():
         for host in hosts:
             stack.callback(host.end)
         return story(*on(Lab(hosts, directory), the_original_is_backed_up, wrong_inputs_change_nothing, data_and_secrets_come_back,
-                         the_repository_needs_adoption, missing_data_are_restored))
+                         the_repository_needs_adoption, missing_data_are_restored, stored_backups_open))
 
 
 if __name__ == "__main__":
