@@ -139,7 +139,8 @@ static bool is_covered_by_skip(const struct catalog *c, const struct service_spe
     const struct release_row *r = release_read_newest(c->state, spec->stack.name, &mem);
     const struct release_service *e = release_find_service(r, spec->name);
     bool is_superseded = r && release_is_open(r) && r->order < migration->row.migrates_for;
-    bool is_removed = e && r->stage == RELEASE_STAGE_ROLLING && e->role == RELEASE_ROLE_REMOVED;
+    bool is_removed =
+        r && e && r->stage == RELEASE_STAGE_ROLLING && e->role == RELEASE_ROLE_REMOVED;
 
     arena_deinit(&mem);
     return !is_superseded && !is_removed &&
