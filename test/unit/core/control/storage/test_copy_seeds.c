@@ -183,7 +183,10 @@ static bool recovers(struct run *r)
         world_pass(r->w, 30 * KITH_SEC);
         if (has_recovered(r))
             return true;
-        if (k >= 3 && !world_running(r->w, "db"))
+        if (k < 3 || world_running(r->w, "db"))
+            continue;
+        world_pass(r->w, 5 * KITH_SEC); /* that conversion restarts the service */
+        if (!world_running(r->w, "db"))
             break;
     }
     return false;
