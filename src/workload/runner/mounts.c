@@ -130,6 +130,15 @@ static void create_subpath(struct preparation *p, int files, struct bytes subpat
         close(fd);
 }
 
+/* The volume of a single file lacks it after `kith volume move --empty`. narrow_to_subpath() reports a failure. */
+static void create_single_file(const struct preparation *p, int files)
+{
+    const struct container_user *who = p->opts->user;
+    if (mknodat(files, BLOB_SINGLE_FILE, S_IFREG | 0644, 0) == 0 &&
+        fchownat(files, BLOB_SINGLE_FILE, who->uid, who->gid, AT_SYMLINK_NOFOLLOW) != 0)
+        (void)unlinkat(files, BLOB_SINGLE_FILE, 0);
+}
+
 /* Closes `dir`, which may be -1 with errno. */
 static int use_volume(struct preparation *p, const struct mount_spec *spec, int dir,
                       struct container_mount *m)
@@ -146,7 +155,10 @@ static int use_volume(struct preparation *p, const struct mount_spec *spec, int 
         close(files);
     }
     /* Bind mounts have no_copy. Any other absent subpath is an error, as in Docker. */
-    if (rc == 0 && spec->no_copy && spec->subpath.len)
+    if (rc == 0 && spec->no_copy && bytes_equal_str(spec->subpath, BLOB_SINGLE_FILE) &&
+        volume_is_empty(files))
+        create_single_file(p, files);
+    else if (rc == 0 && spec->no_copy && spec->subpath.len)
         create_subpath(p, files, spec->subpath);
     if (rc == 0)
         rc = mount_volume(p, files, spec->kind == MOUNT_KIND_VOLUME, spec->read_only, m);

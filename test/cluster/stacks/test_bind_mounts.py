@@ -44,6 +44,10 @@ def files_keep_their_writes(cluster):
     expect("after a sync", p.inside("app", "cat /conf /db"), "localdump")
     saved = piped(p, "deploy", "--dry-run")[2].split("until you delete ")[1].split()[0]
     expect("what was replaced", (pathlib.Path(saved).read_text(), replaced(cluster, "file")), ("edited", ["rows"]))
+    on_disk(cluster, "_volumes/*/data/file")[0].unlink()  # as in the volume that --empty creates
+    p.set(V=3)
+    p.kith("deploy")
+    expect("a file that starts empty", p.inside("app", "printf new >>/db; cat /db"), "new")
 
 
 def a_sync_spares_live_data(cluster):
