@@ -72,6 +72,14 @@ def demand(world: World, check: str, subject: str, problem: str) -> None:
         raise Broken()
 
 
+def unexplained_problems(world: World) -> list[str]:
+    """Kith rightly refuses to back up data that the operator has replaced by empty ones. Its remedy has to end that."""
+    problems = status_problems(world)
+    if world.emptied and any("`kith backups run --force`" in problem for problem in problems):
+        world.kith("backups run", "-p", STACK, "--force")
+    return problems
+
+
 def converge(world: World) -> None:
     """Without faults the site serves again unaided, the last good files deploy, and then the status is clean."""
     demand(world, "no-recovery", "site", await_service(world))
@@ -83,7 +91,7 @@ def converge(world: World) -> None:
         world.recovering = False
         if not deploy(world, world.project):
             raise Broken()
-    if alarm := persists(lambda: status_problems(world)):
+    if alarm := persists(lambda: unexplained_problems(world)):
         world.violate("false-alarm", "status", alarm)
         raise Broken()
     demand(world, "no-recovery", "site", await_service(world))

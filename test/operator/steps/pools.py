@@ -40,6 +40,10 @@ def lose_pools(world: World) -> None:
     demand(world, "false-health", "pools", persists(lambda: [
         name for name in (world.project.db, "worker")
         if not any(f"{STACK}-{name}" in problem and "missing" in problem for problem in status_problems(world))]))
+    # A standby counts as having its copy until its first probe.
+    demand(world, "false-health", "copies", persists(lambda: [
+        volume["name"] for server in world.servers for volume in world.query("volumes", via=server) or []
+        if any(copy["time"] for copy in volume.get("copies", []))]))
     refusal = world.kith("restore", "-p", STACK, world.project.db).output
     demand(world, "remedy", "restore", refusal * ("--lost" not in refusal))
     outcome = world.kith("restore", "-p", STACK, "--lost")
