@@ -331,6 +331,8 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
         bool has_copy = copy_has_volume(&row.snapshot, &v->id) &&
                         !bytes_equal_str(row.fault, FAULT_TEXT_SET_MISSING);
 
+        if (fault && !has_copy && row.error.len) /* why no new copy replaces the missing one */
+            fault = arena_printf(mem, "%s; " BYTES_FMT, fault, BYTES_ARG(row.error));
         copies[info->copies_n++] = (struct copy_info){
             .host = node_name(c, node),
             .up = node_is_alive(c, node),
@@ -339,7 +341,7 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
             .verified_ms = row.check.error.len ? 0 : row.check.time_ms,
             .verifying =
                 !ulid_equal(&row.check.request, &v->pool.verify) && !copy_needs_repair(&row),
-            .error = fault           ? bytes_str(fault)
+            .error = fault           ? wire_text_clip(bytes_str(fault), COPY_INFO_ERROR_MAX)
                      : row.error.len ? row.error
                                      : row.check.error};
     }
