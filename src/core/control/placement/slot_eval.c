@@ -258,6 +258,17 @@ static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
     return true;
 }
 
+/* A new placement would then name the same host again. */
+static bool is_bound_to_its_host(struct scheduler *sched, const struct catalog *c,
+                                 const struct turn *t, const struct slot_eval *eval)
+{
+    struct ulid host;
+
+    return slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous, &host,
+                                     &sched->recheck_us) &&
+           ulid_equal(&host, &eval->previous->row.node);
+}
+
 /* A standby has taken over the volumes, so an instance still running on the previous host is useless. */
 static bool has_failed_over(const struct catalog *c, struct slot_eval *eval)
 {
@@ -299,8 +310,8 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
     /* Wait, or coordinator and host could swap two slots forever. */
     if (serves_other_slot(c, i, &eval->slot))
         return !is_placement_recent(sched, t, previous);
-    if (i && i->unconfirmed &&
-        has_failed_over(c, eval)) /* a host with a failed disk reports no stop */
+    /* A host with a failed disk reports no stop. */
+    if (i && i->unconfirmed && !is_bound_to_its_host(sched, c, t, eval) && has_failed_over(c, eval))
         return true;
     if (node_is_alive(c, &previous->row.node))
         return is_slot_released(sched, t, i, eval) &&

@@ -246,9 +246,10 @@ static void test_rare_seeds(void **state)
         2876,      /* a data directory becomes a volume after its sibling's conversion has failed */
     };
     static const uint64_t with_disk_faults[] = {
-        576,  /* a restore resumes after a reboot, before the pool is open */
-        1015, /* a former home overwrites the status of a restore */
-        1727, /* a home with a failed disk resumes writing between renewals of its lease */
+        576,   /* a restore resumes after a reboot, before the pool is open */
+        1015,  /* a former home overwrites the status of a restore */
+        1727,  /* a home with a failed disk resumes writing between renewals of its lease */
+        16541, /* a slot is placed on one host endlessly, because only its volume has failed over */
     };
 
     for (size_t k = 0; k < sizeof(with_disk_faults) / sizeof(*with_disk_faults); k++)
