@@ -723,11 +723,20 @@ static bool has_unpaused_writer(struct node *n, const struct running_task *task)
     return false;
 }
 
+/* pool_convert_switch() needs no space to repeat a switch that has happened. */
+static bool is_repeated_switch(struct node *n, const struct pool_order *order)
+{
+    return order->task == POOL_TASK_SWITCH &&
+           ulid_equal(&disk_of(n)->links[volume_index(n->world->pools, &order->volume)],
+                      &order->generation);
+}
+
 static const char *work(struct node *n, struct running_task *task)
 {
     const struct pool_order *order = &task->order;
 
-    if (n->world->pools->settings.failing[n->index] & POOL_TASK_BIT(order->task))
+    if ((n->world->pools->settings.failing[n->index] & POOL_TASK_BIT(order->task)) &&
+        !is_repeated_switch(n, order))
         return "no space left on device";
     if (order->task == POOL_TASK_PROBE)
         return NULL;
