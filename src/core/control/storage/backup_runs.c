@@ -156,6 +156,10 @@ static void reclaim_status(struct slot_ctx *v)
     struct backup_status_row own;
     struct wire_error err;
 
+    /* A restore that resumes after a restart of the daemon has not written the row yet. */
+    if (!v->run->status.len && v->status.activity >= BACKUP_ACTIVITY_FETCHING &&
+        ulid_equal(&v->status.node, &v->c->self))
+        backup_status_row_encode(&v->run->status, &v->status);
     if (!v->run->status.len || ulid_is_zero(&v->status.node) ||
         ulid_equal(&v->status.node, &v->c->self) ||
         backup_status_row_decode(&own, arena_bytes(v->mem, buf_bytes(&v->run->status)), v->mem,

@@ -250,6 +250,7 @@ static void test_rare_seeds(void **state)
         1015,  /* a former home overwrites the status of a restore */
         1727,  /* a home with a failed disk resumes writing between renewals of its lease */
         16541, /* a slot is placed on one host endlessly, because only its volume has failed over */
+        17865, /* a former home overwrites the status of a restore that has resumed */
     };
 
     for (size_t k = 0; k < sizeof(with_disk_faults) / sizeof(*with_disk_faults); k++)
