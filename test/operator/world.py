@@ -61,6 +61,7 @@ class World:
         self.environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "KITH_DIR": str(directory / "keys")}
         self.servers: list[Server] = []
         self.deployed_replicas: list[int] = []  # of each successful deploy: `kith scale` is not part of a release
+        self.outdated_daemons: list[object] = []  # a fault has kept them from an upgrade, until the repair
         self.may_be_mixed = False  # some hosts may run the previous release
         self.after_deploy: Callable[[], None] = lambda: None
 

@@ -72,6 +72,8 @@ def repair(world: World) -> None:
             server.free_disks()
         if server.daemon and server.daemon.poll() is not None:
             server.daemon = None
+        if server.daemon in world.outdated_daemons:
+            stop(world, server, signal.SIGTERM)
         server.faults.clear()
     apply_network_faults(world.servers)
     start(world, [server for server in world.servers if not server.daemon])
@@ -217,5 +219,7 @@ def upgrade(world: World) -> None:
             stop(world, server, signal.SIGTERM)
             start(world, [server])
             persists(lambda: not any(m["name"] == server.name and m["state"] == "alive" for m in world.query("members") or []), 20, 0.2)
+        elif server.daemon:
+            world.outdated_daemons.append(server.daemon)
     if restarted := [c.role for c in before if c not in world.running() and c.role != "migrate"]:
         world.violate("no-effect", "upgrade", f"it has restarted {restarted}")
