@@ -209,7 +209,7 @@ accepted("mount_spec: at read_only no_copy options uid gid mode content seed", "
                  {"slot": "b_data", "at": "/slot", "read_only": True}, {"tmpfs": "/memory", "options": "suid,dev,exec"},
                  {"secret": "a-password", "at": "/run/b-password", "uid": 0, "gid": 65534, "mode": "0777"},
                  {"content": "./seed", "at": "@B_DIR@/own"}])
-accepted("network_use: aliases internal; network_spec: dns_search dns_options; published_port: protocol", "box",
+accepted("network_use: aliases internal; network_spec: dns_search dns_options ipv6 no_ipv6; published_port: protocol", "box",
          network={"networks": {"a_default": {"aliases": ["b-db", "db"]}, "a_inner": {"internal": True}}, "dns_search": ["b"],
                   "dns_options": ["ndots:15"], "publish": ["%d:80/udp" % PUBLISHED]})
 accepted("service_spec: depends_on order; start_dependency: condition optional", "box", order="start-first",
