@@ -277,7 +277,12 @@ static bool has_purged_since(const struct volume_ctx *w, kith_time since_us)
 
 static void drop_set(struct volume_ctx *w, const struct ulid *set)
 {
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_DROP_SET, set, set);
+    struct copy_key key = copy_key(&w->context->self, set);
+    /* Saved snapshots keep the set's directory, so another task has to follow their removal. */
+    bool has_snapshots =
+        state_get(w->turn->state, TABLE_ID_SNAPSHOT, bytes_of(key.b, sizeof(key.b))) != NULL;
+    struct task *task =
+        tasks_get(w->tasks, w->turn, TASK_DROP_SET, set, has_snapshots ? &(struct ulid){0} : set);
     const struct volume *first = copy_set_first(w->draft.base, set);
     struct pool_order order = {.task = POOL_TASK_DROP, .set = *set};
     struct copy_row row = pool_ops_row_after_task(w, set, task);

@@ -89,6 +89,27 @@ static void test_only_the_newest_snapshots_are_kept(void **state)
     cluster_free(w);
 }
 
+/* Only a drop deletes the set's directory and the empty pool, so one has to begin after the snapshots are gone. */
+static void test_the_set_is_dropped_after_its_last_snapshot(void **state)
+{
+    (void)state;
+    struct world *w = begin();
+    unsigned home = world_host_of(w, "db");
+    struct service_spec spec = cluster_spec(w, "db", "a", 0, /* manual= */ false);
+    const char *line = arena_printf(&w->kept, "pool drop@%s", w->nodes[home].name);
+
+    world_apply(w, 0, &spec, 1);
+    world_until(w, pool_disks_running(w, home) & POOL_TASK_BIT(POOL_TASK_DROP), KITH_MIN);
+    assert_true(pool_disks_running(w, home) & SAVING);
+    world_until(w, world_logged(w, line, 0), KITH_MIN);
+    size_t concurrent = world_logged(w, line, 0);
+
+    world_pass(w, KITH_MIN);
+    assert_true(world_logged(w, line, concurrent));
+    assert_int_equal(pool_disks_usage(w, home).snapshots, 0);
+    cluster_free(w);
+}
+
 /* A backup of the cluster state has no rows of hosts. */
 static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
 {
@@ -315,6 +336,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
+        cmocka_unit_test(test_the_set_is_dropped_after_its_last_snapshot),
         cmocka_unit_test(test_snapshots_are_listed_after_a_restore_of_the_state),
         cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
