@@ -149,16 +149,22 @@ def prune_removes_only_unused_images(cluster):
 
     def listed(name):
         return [i for i in cluster.peers[1].ask("images") if name in i["image"]]
+
+    def directories(image):
+        return glob.glob(os.path.join(cluster.folder, "h*", "images", image["digest"].replace(":", "-")))
     wait("the standby copies", lambda: [len(i["hosts"]) for i in listed("/once")] == [3], 120)
-    must(cluster, "images", "prune")
-    expect("a used image after a prune", [(i["kept"], i["services"]) for i in listed("/once")], [(True, ["once"])])
+    image, = listed("/once")
+    expect("a used image", (image["kept"], image["services"]), (True, ["once"]))
+    expect("its directories", len(directories(image)), 3)
     must(cluster, "rm", "once", "--wait")
     wait("an unused image", lambda: [i["kept"] for i in listed("/once")] == [False], 60)
     cluster.let_react(0)  # each host prunes by its own view
-    before = len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*")))
-    expect_in("the report", "removed 1 unused image", must(cluster, "images", "prune"))
+    before = listed("")
+    used = [path for i in before if i["kept"] for path in directories(i)]
+    expect_in("the report", "removed %d unused image" % sum(not i["kept"] for i in before), must(cluster, "images", "prune"))
     eventually("what is listed", cluster.peers, lambda peer: [i for i in peer.ask("images") if "/once" in i["image"]], [])
-    expect("removed directories", before - len(glob.glob(os.path.join(cluster.folder, "h*", "images", "sha256-*"))), 3)
+    expect("the directories of the unused image", directories(image), [])
+    expect("the directories of used images exist", {os.path.isdir(path) for path in used}, {True})
     expect("the other service", versions(cluster, "b-web"), ["1"] * 3)
 
 
