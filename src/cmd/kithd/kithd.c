@@ -36,6 +36,7 @@
 #include "lib/base/version.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
+#include "lib/os/outbound_proxy.h"
 #include "workload/runtime/storage_layout.h"
 #include <arpa/inet.h>
 #include <errno.h>
@@ -536,6 +537,21 @@ static void take_notify_socket(char ret[PATH_MAX])
     unsetenv("NOTIFY_SOCKET");
 }
 
+/* After a restart by exec(), the environment has the previous setting. */
+static void export_proxy(char *const *env, struct arena *mem)
+{
+    if (outbound_proxy_is_configured()) {
+        for (char **old = outbound_proxy_get_env(mem); *old; old++)
+            unsetenv(strsep(old, "="));
+    }
+    for (; env && *env; env++) {
+        char *value = arena_str(mem, bytes_str(*env));
+        const char *name = strsep(&value, "=");
+
+        setenv(name, value, /* overwrite= */ 1);
+    }
+}
+
 int main(int argc, char **argv)
 {
     struct daemon d = {.signal_fd = -1, .notify = {.fd = -1}};
@@ -558,6 +574,7 @@ int main(int argc, char **argv)
                      d.flags.repeated);
         notify_open(&d.notify);
         take_notify_socket(notify_socket);
+        export_proxy(d.flags.proxy_env, &d.mem);
         raise_limits(&d);
         tune_malloc();
         zsys_handler_set(NULL); /* the event loop handles signals */

@@ -10,6 +10,7 @@
 #include "lib/base/default_ports.h"
 #include "lib/base/nearest.h"
 #include "lib/os/log.h"
+#include "lib/os/outbound_proxy.h"
 #include <arpa/inet.h>
 #include <ctype.h>
 #include <stdio.h>
@@ -61,6 +62,8 @@ static const struct flag main_flags[] = {
     {"--network-port", "N",
      "UDP port for WireGuard between hosts (default " PORT_TEXT(PORT_WIREGUARD) ")"},
     {"--network-mtu", "N", "MTU of private networks (default: the uplink's MTU minus 80)"},
+    {"--proxy", "URL", "HTTP proxy for images, certificates, backups and alerts"},
+    {"--no-proxy", "LIST", "names and address ranges that are reached without the proxy"},
     {"--user", "NAME",
      "default user for services when kithd runs as root (default " USER_DEFAULT ")"},
     {"--lookup", "DIR", "directory of the service lookup file (default DATA/lookup)"},
@@ -296,6 +299,8 @@ static void merge_config_file(struct config *c, const struct config *file)
     set_if_empty(&c->token, file->token);
     set_if_empty(&c->ports, file->ports);
     set_if_empty(&c->network_range, file->network_range);
+    set_if_empty(&c->proxy, file->proxy);
+    set_if_empty(&c->no_proxy, file->no_proxy);
     set_if_empty(&c->user, file->user);
     set_if_empty(&c->devices, file->devices);
     set_if_empty(&c->reserve, file->reserve);
@@ -451,6 +456,28 @@ static int read_network(struct flags *f, const struct config *c, struct buf *why
     return 1;
 }
 
+/* The error omits the URL, which may have a password. */
+static int read_proxy(struct flags *f, const struct config *c, struct arena *mem, struct buf *why)
+{
+    struct network_range range = f->network_range.bits ? f->network_range : RANGE_DEFAULT;
+
+    if (!c->proxy.len && !c->no_proxy.len)
+        return 0;
+    if (!outbound_proxy_is_valid(c->proxy)) {
+        buf_str(
+            why,
+            c->proxy.len
+                ? "--proxy: expected http://[USER:PASSWORD@]HOST:PORT, with special characters in the password percent-encoded\n"
+                : "--no-proxy needs --proxy\n");
+        return 1;
+    }
+    const char *bypass = arena_printf(mem, "%s/%u,%s", ipv4_text(range.base).s, range.bits,
+                                      arena_str(mem, c->no_proxy));
+
+    f->proxy_env = outbound_proxy_make_env(c->proxy, bytes_str(bypass), mem);
+    return 0;
+}
+
 static int read_log_level(struct flags *f, struct bytes text, struct arena *mem, struct buf *why)
 {
     const char *s = text.len > 0 ? arena_str(mem, text) : "info";
@@ -537,7 +564,7 @@ static int resolve_settings(struct flags *f, const struct config *c, struct aren
     if (build_tags(f, c, mem, why) != 0 || read_addresses(f, c, mem, why) != 0 ||
         read_port_range(f, c->ports, mem, why) != 0 ||
         host_shares_read(&f->shares, c, mem, why) != 0 || read_network(f, c, why) != 0 ||
-        read_log_level(f, c->log_level, mem, why) != 0)
+        read_proxy(f, c, mem, why) != 0 || read_log_level(f, c->log_level, mem, why) != 0)
         return 1;
     if (f->http.ingress_cert != NULL) /* HAProxy has another working directory */
         f->http.ingress_cert = make_absolute(f->http.ingress_cert, mem);

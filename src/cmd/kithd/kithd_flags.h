@@ -55,6 +55,7 @@ struct flags { /* strings point into the arena of flags_read(), or into argv */
     struct network_range network_range; /* zero: the default, as for the next two */
     uint16_t network_port;
     uint32_t network_mtu;
+    char **proxy_env; /* lib/os/outbound_proxy.h; NULL: no proxy is configured */
     enum log_level log_level;
 };
 

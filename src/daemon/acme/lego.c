@@ -8,6 +8,7 @@
 #include "lib/base/own_user.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "lib/os/outbound_proxy.h"
 #include "workload/runtime/beneath.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
@@ -266,12 +267,12 @@ static bool spawn_lego(struct lego *l, const char *dir, const struct effect_acme
     int input = open_script(task);
     int output = open(arena_printf(mem, "%s/" OUTPUT_FILE, dir),
                       O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0600);
+    char **proxy = outbound_proxy_is_configured() ? outbound_proxy_get_env(mem) : NULL;
     make_command(&command, dir, task);
-    l->running =
-        input >= 0 && output >= 0 &&
-        launcher_start_with_stdio(&child, command.argv,
-                                  root_env_make(/* own= */ NULL, /* service= */ NULL, 0, mem),
-                                  (int[]){input, output, output}) == 0;
+    l->running = input >= 0 && output >= 0 &&
+                 launcher_start_with_stdio(&child, command.argv,
+                                           root_env_make(proxy, /* service= */ NULL, 0, mem),
+                                           (int[]){input, output, output}) == 0;
     int error = errno;
     if (l->running) {
         l->process = child.process;

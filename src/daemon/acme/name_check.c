@@ -8,6 +8,7 @@
 #include "lib/base/url.h"
 #include "lib/os/clock.h"
 #include "lib/os/listen.h"
+#include "lib/os/outbound_proxy.h"
 #include "workload/runtime/procenv.h"
 
 #include <errno.h>
@@ -49,6 +50,7 @@ void name_check_start(struct name_check *c, const struct effect_acme *task, stru
     *c = (struct name_check){.task = task,
                              .http = http,
                              .output_fd = -1,
+                             .may_try_proxy = outbound_proxy_is_configured(),
                              .deadline_us = clock_now_us() + NAME_CHECK_TIMEOUT};
     identity_random(random, sizeof random);
     base64_print(&c->token, bytes_of(random, sizeof random), BASE64_URL);
@@ -80,33 +82,62 @@ static bool has_route(const char *endpoint)
     return has;
 }
 
+/* `label` names the target in errors. */
+static void start_request(struct name_check *c, struct bytes authority, const char *label)
+{
+    struct name_target *target = &c->targets[c->targets_n++];
+    struct arena mem = {0};
+    const char *why = "";
+    const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
+    struct http_call call = {
+        .url = arena_printf(&mem, "http://" BYTES_FMT "/.well-known/acme-challenge/%s",
+                            BYTES_ARG(authority), buf_cstr(&c->token)),
+        .headers = &host,
+        .headers_n = 1,
+        .no_link_local = true,
+        .uses_proxy = c->uses_proxy};
+    target->check = c;
+    snprintf(target->address, sizeof target->address, "%.47s", label);
+    target->request = http_get_start(c->http, &call, target, &why);
+    if (target->request == NULL)
+        fail_unreachable(c, label, arena_printf(&mem, "cannot be queried: %s", why));
+    arena_deinit(&mem);
+}
+
 static void fetch_challenge(struct name_check *c, const char *address)
 {
-    struct name_target *target = &c->targets[c->targets_n];
     struct buf endpoint = {0};
-    struct arena mem = {0};
-    const char *why = "is link-local";
     hostport_print(&endpoint, bytes_str(address), PORT);
-    const char *host = arena_printf(&mem, "Host: " BYTES_FMT, BYTES_ARG(c->task->name));
-    struct http_call call = {.url = arena_printf(&mem, "http://%s/.well-known/acme-challenge/%s",
-                                                 buf_cstr(&endpoint), buf_cstr(&c->token)),
-                             .headers = &host,
-                             .headers_n = 1};
     if (ipaddr_scope(bytes_str(address)) == IPADDR_LINK_LOCAL) {
+        c->may_try_proxy = false;
         fail_no_address(c,
                         c->error.len > 0
                             ? ""
                             : "the name has a link-local address: point it at the ingress hosts");
     } else if (has_route(buf_cstr(&endpoint))) {
-        target->check = c;
-        snprintf(target->address, sizeof target->address, "%.47s", address);
-        target->request = http_get_start(c->http, &call, target, &why);
-        c->targets_n++;
-        if (target->request == NULL)
-            fail_unreachable(c, address, arena_printf(&mem, "cannot be queried: %s", why));
+        start_request(c, buf_bytes(&endpoint), address);
     }
     buf_deinit(&endpoint);
-    arena_deinit(&mem);
+}
+
+static void cancel_requests(struct name_check *c)
+{
+    for (uint32_t i = 0; i < c->targets_n; i++)
+        if (c->targets[i].request != NULL)
+            http_get_cancel(c->targets[i].request);
+    c->targets_n = 0;
+}
+
+/* A host behind a proxy may neither resolve public names nor reach public addresses. */
+static void retry_through_proxy(struct name_check *c)
+{
+    cancel_requests(c);
+    buf_reset(&c->error);
+    c->outcome = ACME_OUTCOME_DONE;
+    c->may_try_proxy = false;
+    c->uses_proxy = true;
+    c->deadline_us = clock_now_us() + NAME_CHECK_TIMEOUT;
+    start_request(c, c->task->name, "as the proxy resolves it");
 }
 
 static void stop_getent(struct name_check *c)
@@ -172,6 +203,10 @@ bool name_check_poll(struct name_check *c, struct acme_result *ret, struct arena
             fail_unreachable(c, c->targets[i].address, "does not answer in time");
         pending = pending || c->targets[i].request != NULL;
     }
+    if (c->outcome != ACME_OUTCOME_DONE && c->may_try_proxy) {
+        retry_through_proxy(c);
+        pending = true;
+    }
     if (c->outcome == ACME_OUTCOME_DONE)
         return !pending;
     pem_fail(ret, c->outcome, mem, "%s", buf_cstr(&c->error));
@@ -182,9 +217,7 @@ void name_check_deinit(struct name_check *c)
 {
     if (c->output_fd >= 0)
         stop_getent(c);
-    for (uint32_t i = 0; i < c->targets_n; i++)
-        if (c->targets[i].request != NULL)
-            http_get_cancel(c->targets[i].request);
+    cancel_requests(c);
     buf_deinit(&c->token);
     buf_deinit(&c->error);
 }

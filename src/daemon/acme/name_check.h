@@ -28,6 +28,7 @@ struct name_check { /* must not move after name_check_start() */
         void *request;
     } targets[NAME_CHECK_ADDRESSES];
     uint32_t targets_n;
+    bool may_try_proxy, uses_proxy; /* a check that fails is repeated through the host's proxy */
     enum acme_outcome outcome;
     struct buf error;
 };

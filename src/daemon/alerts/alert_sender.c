@@ -8,6 +8,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/http_get.h"
 #include "lib/os/log.h"
+#include "lib/os/outbound_proxy.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -96,7 +97,8 @@ static void post_alerts(struct operation *op, const struct effect_notify *e,
                                                        : alertmanager_url(e->alertmanager, &mem),
                              .headers = headers,
                              .headers_n = sizeof headers / sizeof *headers,
-                             .body = buf_bytes(&body)};
+                             .body = buf_bytes(&body),
+                             .uses_proxy = outbound_proxy_is_configured()};
     op->request = http_get_start(op->sender->http, &call, op, &why);
     if (op->request == NULL)
         finish_operation(op, why);

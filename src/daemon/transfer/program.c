@@ -1,6 +1,7 @@
 #include "daemon/transfer/program.h"
 
 #include "lib/base/own_user.h"
+#include "lib/os/outbound_proxy.h"
 #include "lib/os/spawn.h"
 #include "workload/runtime/procenv.h"
 
@@ -162,13 +163,15 @@ static void make_argv(const struct program_plan *plan, char *path, char *const s
     ret[n] = NULL;
 }
 
-static int spawn_child(pid_t *ret, char **argv, const int child_fds[4])
+static int spawn_child(pid_t *ret, char **argv, const int child_fds[4], bool keeps_user)
 {
     struct arena mem = {0};
+    /* A service's user must not see the password of the proxy. */
+    char **proxy = keeps_user ? outbound_proxy_get_env(&mem) : NULL;
     struct spawn_plan plan = {
         .argv = SPAWN_ARGV(argv),
         .no_search = true,
-        .env = root_env_make(/* own= */ NULL, /* service= */ NULL, 0, &mem),
+        .env = root_env_make(proxy, /* service= */ NULL, 0, &mem),
         .fds = {child_fds[0], child_fds[1], child_fds[2], child_fds[PROGRAM_FD]},
         .fds_n = PROGRAM_FD + (child_fds[PROGRAM_FD] > 0),
         .close_others = true,
@@ -213,7 +216,7 @@ static int spawn_with_stdio(struct program *p, struct program_plan *plan, char *
         const int child_fds[4] = {pairs[PAIR_STDIN][1], pairs[PAIR_STDOUT][1],
                                   pairs[PAIR_STDERR][1], plan->extra_fd};
 
-        r = spawn_child(&pid, argv, child_fds);
+        r = spawn_child(&pid, argv, child_fds, geteuid() != 0 || plan->uid == 0);
     }
     close_ends(pairs, /* child */ 1, plan->piped);
     if (r == 0 && process_open(&p->process, pid, /* start_time= */ 0) && p->process.pidfd >= 0) {

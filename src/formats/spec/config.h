@@ -31,6 +31,8 @@
  *     network-range: 10.72.0.0/14           of the private networks, the same on every host
  *     network-port: 5482                    UDP, for WireGuard
  *     network-mtu: 1420                     of the private networks
+ *     proxy: http://proxy.example.com:3128  for connections to the outside
+ *     no-proxy: example.com,10.0.0.0/8      reached without it
  *     user: nobody                          the default user of services
  *     lookup: /run/kith/lookup              where applications look services up
  *     lookup-group: apps                    who may look them up; default: all users of the host
@@ -108,6 +110,7 @@ struct config { /* unset keys are zero or empty */
     struct bytes ports;                 /* LOW-HIGH */
     struct bytes network_range;         /* not checked here */
     uint32_t network_port, network_mtu; /* 0: not given */
+    struct bytes proxy, no_proxy;       /* not checked here */
     struct bytes user;                  /* default user of services */
     struct bytes lookup;                /* path of a directory */
     struct bytes lookup_group;          /* a Unix group */

@@ -9,6 +9,7 @@ kith_os_sources = files(
     'listen.c',
     'log.c',
     'logfmt.c',
+    'outbound_proxy.c',
     'own_addr.c',
     'procfs.c',
     'resolve.c',

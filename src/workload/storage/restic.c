@@ -1,6 +1,7 @@
 #include "workload/storage/restic.h"
 
 #include "formats/view/rfc3339.h"
+#include "lib/os/outbound_proxy.h"
 #include "workload/runtime/procenv.h"
 
 #include <assert.h>
@@ -74,12 +75,16 @@ static void set_env(struct restic *r, const struct backup_credentials *keys)
     };
     size_t n = 0;
 
-    r->env = arena_array(&job->mem, ENV_MAX, sizeof(*r->env));
+    r->env = arena_array(&job->mem, ENV_MAX + OUTBOUND_PROXY_VARIABLES_MAX, sizeof(*r->env));
     for (size_t i = 0; i < sizeof(variables) / sizeof(*variables); i++) {
         assert(n + 1 < ENV_MAX);
         if (variables[i][1])
             r->env[n++] = arena_printf(&job->mem, "%s=%s", variables[i][0], variables[i][1]);
     }
+    if (!outbound_proxy_is_configured())
+        return;
+    for (char **proxy = outbound_proxy_get_env(&job->mem); *proxy; proxy++)
+        r->env[n++] = *proxy;
 }
 
 bool restic_open(struct restic *ret, struct backup_job *job)
