@@ -164,7 +164,7 @@ class Peer:
     def runners(self):
         """Pids of this peer's kith-run processes, HAProxy's included, found by the run folder in their command line."""
         found = []
-        marks = [os.path.join(self.data, folder).encode() for folder in ("run", "mesh/run")]
+        marks = [os.path.join(self.data, folder).encode() for folder in ("run", "mesh/run", "ports/run")]
         for pid in filter(str.isdigit, os.listdir("/proc")):
             try:
                 with open("/proc/%s/cmdline" % pid, "rb") as f:

@@ -63,6 +63,8 @@ kith_daemon_sources = files(
     'network/conntrack.c',
     'network/firewall.c',
     'network/held_ports.c',
+    'network/ipv6_ports.c',
+    'network/ipv6_routing.c',
     'network/listener_watch.c',
     'network/network_actor.c',
     'network/network_tool.c',

@@ -399,6 +399,8 @@ static void open_actors(struct daemon *d)
                                               .plain_pool = d->flags.plain_pool,
                                               .rate = d->flags.stream_rate};
     d->parts.streams = &d->streams;
+    d->network.actor.kith_run = d->kith_run;
+    d->network.actor.user = d->flags.user;
     d->remediator = (struct remediator_config){d->flags.data, d->kith_run, d->flags.hook};
     if (d->flags.hook != NULL && access(d->flags.hook, X_OK) != 0)
         log_line(LOG_WARN_, "--hook %s: %s; remediation workflows that use it will fail",

@@ -465,6 +465,7 @@ static void check_stalled_disks(struct control *c, struct turn *t)
 void control_on_sample(struct control *c, struct turn *t)
 {
     c->alerts.inputs.network_down = c->network.problem.len > 0;
+    c->alerts.inputs.ipv6_down = c->network.status.ipv6_problem.len > 0;
     c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
     c->alerts.inputs.disk_failed = disk_watch_tick(&c->storage.disk, &c->context, t,
                                                    inventory_has_data(&c->storage.inventory));

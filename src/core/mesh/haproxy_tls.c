@@ -89,8 +89,11 @@ void haproxy_tls_write_listener(struct buf *out, const struct mesh *m)
     buf_str(out, "  tcp-request content set-dst-port var(sess.id),map_str_int(" PORT_MAP ",0)\n"
                  "  default_backend .local\n" /* HAProxy 3.3 refuses the frontend's name */
                  "backend .local\n  mode tcp\n  server here ");
-    hostport_print(out, buf_bytes(&m->tls.local_addr), 0);
-    buf_byte(out, '\n');
+    struct bytes local = buf_bytes(&m->tls.local_addr);
+
+    /* HAProxy reads what follows the last colon as the port. Without one, it uses the destination port. */
+    buf_printf(out, BYTES_FMT "%s\n", BYTES_ARG(local),
+               local.len && memchr(local.data, ':', local.len) ? ":" : "");
 }
 
 /* Whether other hosts reach the server through this host's HAProxy. */

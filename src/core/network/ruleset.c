@@ -413,6 +413,17 @@ static void write_chains(struct buf *out)
     }
 }
 
+void ruleset_write_closed(struct buf *out, const char *table, const struct bytes *links, uint32_t n)
+{
+    for (uint32_t i = 0; i < n; i++) {
+        /* nft cannot quote these two characters. */
+        if (links[i].len && !memchr(links[i].data, '"', links[i].len) &&
+            !memchr(links[i].data, '*', links[i].len))
+            buf_printf(out, "add element %s closed { \"" BYTES_FMT "\" }\n", table,
+                       BYTES_ARG(links[i]));
+    }
+}
+
 void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *no_forward,
                    uint32_t no_forward_n, bool recreate)
 {
@@ -426,12 +437,6 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
         buf_printf(out, "flush %s " TABLE " %s\n", sets[set].value ? "map" : "set", sets[set].name);
     }
     write_chains(out);
-    for (uint32_t i = 0; i < no_forward_n; i++) {
-        /* nft cannot quote these two characters. */
-        if (no_forward[i].len && !memchr(no_forward[i].data, '"', no_forward[i].len) &&
-            !memchr(no_forward[i].data, '*', no_forward[i].len))
-            buf_printf(out, "add element " TABLE " closed { \"" BYTES_FMT "\" }\n",
-                       BYTES_ARG(no_forward[i]));
-    }
+    ruleset_write_closed(out, TABLE, no_forward, no_forward_n);
     write_missing(out, r, &(struct ruleset){0}, /* adds= */ true);
 }

@@ -40,6 +40,10 @@ void ruleset_deinit(struct ruleset *r);
 void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes *no_forward,
                    uint32_t no_forward_n, bool recreate);
 
+/* Writes the commands that add these interfaces to the set `closed` of a table, given as FAMILY NAME. */
+void ruleset_write_closed(struct buf *out, const char *table, const struct bytes *links,
+                          uint32_t n);
+
 /* Writes the transaction that turns `from` into `to`; nothing if they are equal. Range and block must be the same. */
 void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to);
 

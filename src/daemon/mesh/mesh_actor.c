@@ -598,8 +598,12 @@ static void run_actor(zsock_t *pipe, void *arg)
     pollset_init(&a->set);
     pollset_add_pipe(&a->set, &a->jobs, zsock_resolve(pipe));
     zsock_signal(pipe, 0);
-    struct proxy_config proxy = {
-        .set = &a->set, .data = c->data, .kith_run = c->kith_run, .open_files = c->open_files};
+    struct proxy_config proxy = {.name = "mesh",
+                                 .logs_requests = true,
+                                 .set = &a->set,
+                                 .data = c->data,
+                                 .kith_run = c->kith_run,
+                                 .open_files = c->open_files};
     a->proxy = proxy_new(&proxy);
     if (proxy_is_running(a->proxy))
         read_inherited_config(a);

@@ -46,7 +46,7 @@ struct program_file {
 struct proxy {
     struct program_file program; /* the binary at the last load */
     const struct proxy_config *config;
-    char *dir;      /* DATA/mesh */
+    char *dir;      /* DATA/NAME */
     char *work_dir; /* HAProxy's working directory */
     char *log;      /* path of the request log socket, or NULL */
     zactor_t *procs;
@@ -75,7 +75,7 @@ struct proxy {
 static void set_problem(struct proxy *p, const char *text)
 {
     if (text != NULL && (p->problem == NULL || strcmp(text, p->problem) != 0))
-        log_line(LOG_ERROR_, "mesh: %s", text);
+        log_line(LOG_ERROR_, "%s: %s", p->config->name, text);
     char *copy = text != NULL ? mem_str(text) : NULL;
     mem_free(p->problem);
     p->problem = copy;
@@ -123,7 +123,8 @@ bool proxy_make_dir(struct proxy *p)
     if (!p->has_dir && rundir_make(p->dir, 0711)) {
         p->has_dir = true;
         chmod(p->dir, 0711);
-        open_request_log(p);
+        if (p->config->logs_requests)
+            open_request_log(p);
     }
     return p->has_dir;
 }
@@ -138,10 +139,10 @@ struct proxy *proxy_new(const struct proxy_config *c)
     struct proxy *p = mem_alloc(sizeof *p);
     char path[RUNDIR_PATH_MAX];
     p->config = c;
-    p->dir = mem_str(rundir_path(path, c->data, "mesh", NULL) ? path : c->data);
+    p->dir = mem_str(rundir_path(path, c->data, c->name, NULL) ? path : c->data);
     p->requests_fd = -1;
     if (!proxy_make_dir(p))
-        log_line(LOG_ERROR_, "mesh: cannot create %s: %s", p->dir, strerror(errno));
+        log_line(LOG_ERROR_, "%s: cannot create %s: %s", c->name, p->dir, strerror(errno));
     struct procs_config config = {
         .data = p->dir, .kith_run = c->kith_run, .open_files = c->open_files};
     struct procs *procs = procs_new(&config);
@@ -569,7 +570,8 @@ void proxy_await_exit(struct proxy *p)
         (void)proxy_poll(p, clock_now_us());
     }
     if (p->stopping)
-        log_line(LOG_ERROR_, "mesh: HAProxy has not exited, and may still hold its ports");
+        log_line(LOG_ERROR_, "%s: HAProxy has not exited, and may still hold its ports",
+                 p->config->name);
 }
 
 bool proxy_may_load(const struct proxy *p, kith_time now_us)

@@ -1,14 +1,14 @@
 #ifndef KITH_SHELL_PROXY_H
 #define KITH_SHELL_PROXY_H
 /*
- * This host's HAProxy process. It runs under kith-run as instances do, so it keeps running without kithd, and the next
+ * An HAProxy of this host. It runs under kith-run as instances do, so it keeps running without kithd, and the next
  * kithd adopts it. On a reload its master reads the configuration again and runs the binary that is installed by then.
  * The previous worker runs until its last connection closes, so no connection is lost. If the configuration is invalid,
  * the previous worker stays.
  *
- * DATA/mesh holds haproxy.cfg, and run/ and data/ as for instances. The sockets are in HAProxy's working directory.
+ * DATA/NAME holds haproxy.cfg, and run/ and data/ as for instances. The sockets are in HAProxy's working directory.
  *
- * Only the thread of mesh_actor.h uses it. A query to HAProxy blocks for at most PROXY_TIMEOUT_MS.
+ * Only one thread may use it. A query to HAProxy blocks for at most PROXY_TIMEOUT_MS.
  */
 #include "core/mesh/exclusion.h"
 #include "daemon/mesh/proxy_files.h"
@@ -32,6 +32,8 @@ struct proxy;
 struct proxy_config { /* must outlive the proxy */
     struct pollset *set;
     const char *data, *kith_run;
+    const char *name; /* of its directory in DATA, and in log messages */
+    bool logs_requests;
     uint64_t open_files; /* HAProxy's open file limit; 0: the daemon's */
 };
 

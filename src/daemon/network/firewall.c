@@ -1,5 +1,6 @@
 #include "daemon/network/firewall.h"
 
+#include "core/network/ipv6_edge.h"
 #include "daemon/network/network_tool.h"
 #include "lib/os/log.h"
 #include "workload/runtime/netdev.h"
@@ -41,9 +42,9 @@ static void add_to_fingerprint(void *arg, uint16_t type, struct bytes payload)
         fingerprint->rules++;
 }
 
-static struct table_fingerprint read_fingerprint(struct firewall *f)
+static struct table_fingerprint read_fingerprint(struct firewall *f, uint8_t family)
 {
-    struct nfgenmsg header = {.nfgen_family = NFPROTO_IPV4};
+    struct nfgenmsg header = {.nfgen_family = family};
     struct table_fingerprint fingerprint = {0};
 
     netlink_begin(&f->requests, NFT(NFT_MSG_GETTABLE), 0, &header, sizeof header);
@@ -88,10 +89,32 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan,
                    "nft cannot load the table (" BYTES_FMT "); the kernel needs nf_tables with NAT",
                    BYTES_ARG(network_tool_first_line(&output)));
     if (text.len)
-        f->fingerprint = read_fingerprint(f);
+        f->fingerprint = read_fingerprint(f, NFPROTO_IPV4);
     f->intact = status == 0 && f->fingerprint.rules > 0;
     ruleset_deinit(&f->loaded);
     f->loaded = wanted;
+    buf_deinit(&text);
+    buf_deinit(&output);
+    return status != 0;
+}
+
+int firewall_apply_ipv6(struct firewall *f, const struct bytes *no_forward, uint32_t no_forward_n,
+                        struct buf *why)
+{
+    struct buf text = {0}, output = {0};
+
+    if (f->ipv6_intact)
+        return 0;
+    ipv6_edge_write_ruleset(&text, no_forward, no_forward_n);
+    int status = run_nft(&text, &output);
+
+    if (status != 0)
+        buf_printf(why, "nft cannot load the table (" BYTES_FMT "); the kernel needs NAT for IPv6",
+                   BYTES_ARG(network_tool_first_line(&output)));
+    f->ipv6_fingerprint = read_fingerprint(f, NFPROTO_IPV6);
+    f->ipv6_intact = status == 0 && f->ipv6_fingerprint.rules > 0;
+    f->iptables_changed |= !f->has_ipv6;
+    f->has_ipv6 = true;
     buf_deinit(&text);
     buf_deinit(&output);
     return status != 0;
@@ -108,17 +131,23 @@ static void handle_notification(void *arg, uint16_t type, struct bytes payload)
         f->iptables_changed = true;
 }
 
+static bool is_unchanged(struct firewall *f, uint8_t family, const struct table_fingerprint *was)
+{
+    struct table_fingerprint now = read_fingerprint(f, family);
+
+    if (now.handle == was->handle && now.rules == was->rules)
+        return true;
+    log_line(LOG_WARN_,
+             "another program changed the nftables table " RULESET_TABLE "; it is loaded again");
+    return false;
+}
+
 void firewall_handle_events(struct firewall *f)
 {
     if (netlink_read_events(&f->watch, handle_notification, f) == ENOBUFS)
         f->iptables_changed = true;
-    struct table_fingerprint now = read_fingerprint(f);
-
-    if (!f->intact || (now.handle == f->fingerprint.handle && now.rules == f->fingerprint.rules))
-        return;
-    log_line(LOG_WARN_,
-             "another program changed the nftables table " RULESET_TABLE "; it is loaded again");
-    f->intact = false;
+    f->intact = f->intact && is_unchanged(f, NFPROTO_IPV4, &f->fingerprint);
+    f->ipv6_intact = f->ipv6_intact && is_unchanged(f, NFPROTO_IPV6, &f->ipv6_fingerprint);
 }
 
 /* ---- iptables ---- */
@@ -129,11 +158,13 @@ static const char *const accept_rules[][8] = {
     {"INPUT", "-i", NETDEV_VETH "+", "-m", "conntrack", "--ctstate", "DNAT"}, /* DNS, API, mesh */
 };
 
-#define ACCEPT_RULES (sizeof accept_rules / sizeof *accept_rules)
+#define ACCEPT_RULES  (sizeof accept_rules / sizeof *accept_rules)
+#define FORWARD_RULES 2 /* the first ones, which are all that IPv6 needs */
 
-static int run_iptables(const char *command, const char *const *rule, struct buf *output)
+static int run_iptables(const char *program, const char *command, const char *const *rule,
+                        struct buf *output)
 {
-    const char *argv[16] = {"iptables", "-w", "5", command};
+    const char *argv[16] = {program, "-w", "5", command};
     size_t n = 4;
 
     while (*rule != NULL)
@@ -147,39 +178,57 @@ static int run_iptables(const char *command, const char *const *rule, struct buf
 }
 
 /* Whether the chain has a policy or rules that may drop packets. */
-static bool chain_may_drop(const char *chain, struct buf *output)
+static bool chain_may_drop(const char *program, const char *chain, struct buf *output)
 {
-    return run_iptables("-S", (const char *[]){chain, NULL}, output) == 0 &&
+    return run_iptables(program, "-S", (const char *[]){chain, NULL}, output) == 0 &&
            (strstr(buf_cstr(output), " DROP") != NULL || strstr(buf_cstr(output), "-A ") != NULL);
+}
+
+static void insert_rules(const char *program, size_t count)
+{
+    struct buf output = {0};
+
+    for (size_t i = 0; i < count; i++) {
+        if (!chain_may_drop(program, accept_rules[i][0], &output) ||
+            run_iptables(program, "-C", accept_rules[i], &output) == 0)
+            continue;
+        if (run_iptables(program, "-I", accept_rules[i], &output) != 0)
+            log_line(LOG_WARN_, "cannot allow the private networks in the %s chain %s: " BYTES_FMT,
+                     program, accept_rules[i][0], BYTES_ARG(network_tool_first_line(&output)));
+    }
+    buf_deinit(&output);
 }
 
 void firewall_allow_in_iptables(struct firewall *f)
 {
-    struct buf output = {0};
-
     f->iptables_changed = false;
-    for (size_t i = 0; i < ACCEPT_RULES; i++) {
-        if (!chain_may_drop(accept_rules[i][0], &output) ||
-            run_iptables("-C", accept_rules[i], &output) == 0)
-            continue;
-        if (run_iptables("-I", accept_rules[i], &output) != 0)
-            log_line(LOG_WARN_,
-                     "cannot allow the private networks in the iptables chain %s: " BYTES_FMT,
-                     accept_rules[i][0], BYTES_ARG(network_tool_first_line(&output)));
-    }
+    insert_rules("iptables", ACCEPT_RULES);
+    if (f->has_ipv6)
+        insert_rules("ip6tables", FORWARD_RULES);
+}
+
+static void remove_family(const char *family, const char *program, size_t rules)
+{
+    struct buf text = {0}, output = {0};
+
+    buf_printf(&text, "add table %s " RULESET_TABLE "\ndelete table %s " RULESET_TABLE "\n", family,
+               family);
+    (void)run_nft(&text, &output);
+    for (size_t i = 0; i < rules; i++)
+        (void)run_iptables(program, "-D", accept_rules[i], &output);
+    buf_deinit(&text);
     buf_deinit(&output);
 }
 
 void firewall_remove(struct firewall *f)
 {
-    struct buf text = {0}, output = {0};
-
-    buf_str(&text, "add table ip " RULESET_TABLE "\ndelete table ip " RULESET_TABLE "\n");
-    (void)run_nft(&text, &output);
-    for (size_t i = 0; i < ACCEPT_RULES; i++)
-        (void)run_iptables("-D", accept_rules[i], &output);
+    remove_family("ip", "iptables", ACCEPT_RULES);
     f->intact = false;
     f->iptables_changed = true;
-    buf_deinit(&text);
-    buf_deinit(&output);
+}
+
+void firewall_remove_ipv6(struct firewall *f)
+{
+    remove_family("ip6", "ip6tables", FORWARD_RULES);
+    f->has_ipv6 = f->ipv6_intact = false;
 }

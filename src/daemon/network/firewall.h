@@ -20,8 +20,10 @@ struct firewall {
     struct netlink requests, watch; /* the caller polls watch.fd */
     struct ruleset loaded;
     struct table_fingerprint fingerprint;
-    bool intact;           /* the kernel has `loaded` */
-    bool iptables_changed; /* firewall_allow_in_iptables() is due */
+    bool intact; /* the kernel has `loaded` */
+    struct table_fingerprint ipv6_fingerprint;
+    bool has_ipv6, ipv6_intact; /* the table `ip6 kith` is wanted; the kernel has it */
+    bool iptables_changed;      /* firewall_allow_in_iptables() is due */
 };
 
 void firewall_init(struct firewall *f);
@@ -31,11 +33,15 @@ void firewall_deinit(struct firewall *f); /* leaves the table */
  * Returns 0, or 1 with the cause and the remedy in *why. */
 int firewall_apply(struct firewall *f, const struct network_plan *plan,
                    const struct bytes *no_forward, uint32_t no_forward_n, struct buf *why);
+/* Likewise, loads the table of core/network/ipv6_edge.h unless it is intact. */
+int firewall_apply_ipv6(struct firewall *f, const struct bytes *no_forward, uint32_t no_forward_n,
+                        struct buf *why);
 /* Call when watch.fd is readable. Clears `intact` if another program changed the table. */
 void firewall_handle_events(struct firewall *f);
 /* Inserts the iptables rules, where they are needed and missing. */
 void firewall_allow_in_iptables(struct firewall *f);
 /* Removes the nftables table and the iptables rules. */
 void firewall_remove(struct firewall *f);
+void firewall_remove_ipv6(struct firewall *f);
 
 #endif

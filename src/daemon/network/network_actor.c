@@ -6,6 +6,8 @@
 #include "daemon/network/conntrack.h"
 #include "daemon/network/firewall.h"
 #include "daemon/network/held_ports.h"
+#include "daemon/network/ipv6_ports.h"
+#include "daemon/network/ipv6_routing.h"
 #include "daemon/network/routing.h"
 #include "daemon/network/tunnel.h"
 #include "daemon/pollset.h"
@@ -29,6 +31,9 @@ struct network_actor {
     struct firewall firewall;
     struct tunnel tunnel;
     struct held_ports ports;
+    struct ipv6_routing ipv6;
+    struct ipv6_ports ipv6_ports;
+    struct buf ipv6_problem;
     bool needs_recheck;   /* links and routes have to be checked */
     struct buf collision; /* describes a route that collided with the range at the last check */
     uint32_t mtu;
@@ -40,12 +45,15 @@ static void remove_all(struct network_actor *a, const struct network_plan *plan)
     struct buf ignored = {0};
 
     (void)a->config->serve_names(a->config->arg, plan, &ignored);
+    ipv6_ports_update(&a->ipv6_ports, /* ports= */ NULL, 0, &ignored);
+    buf_reset(&a->ipv6_problem);
     buf_deinit(&ignored);
     held_ports_deinit(&a->ports);
     a->applied = (struct network_plan){0};
     if (!a->routing.setup.block)
         return;
     routing_remove(&a->routing);
+    ipv6_routing_remove(&a->ipv6);
     tunnel_forget(&a->tunnel);
     firewall_remove(&a->firewall);
 }
@@ -80,6 +88,19 @@ static int apply_table(struct network_actor *a, const struct network_plan *plan,
     return 0;
 }
 
+/* A failure is reported, but does not keep containers from starting. */
+static void set_up_ipv6(struct network_actor *a, const struct network_plan *plan)
+{
+    struct buf why = {0};
+
+    ipv6_routing_apply(&a->ipv6, plan, a->needs_recheck, &why);
+    ipv6_ports_update(&a->ipv6_ports, plan->ports, a->ipv6.has_uplink ? plan->ports_n : 0, &why);
+    if (why.len && !bytes_equal(buf_bytes(&why), buf_bytes(&a->ipv6_problem)))
+        log_line(LOG_WARN_, "IPv6: %s", buf_cstr(&why));
+    buf_deinit(&a->ipv6_problem);
+    a->ipv6_problem = why;
+}
+
 static void set_up_network(struct network_actor *a, struct network_plan plan,
                            struct network_status *status, struct buf *why, struct arena *mem)
 {
@@ -99,6 +120,7 @@ static void set_up_network(struct network_actor *a, struct network_plan plan,
             (a->needs_recheck && routing_apply(&a->routing, why) != 0) ||
             a->config->serve_names(a->config->arg, &plan, why) != 0)
             return;
+        set_up_ipv6(a, &plan);
         if (a->firewall.iptables_changed)
             firewall_allow_in_iptables(&a->firewall);
         if (tunnel_apply(&a->tunnel, &a->routing.requests, &plan, a->mtu, why) != 0)
@@ -139,10 +161,14 @@ static void apply_plan(struct network_actor *a)
     else
         remove_all(a, plan);
     status.problem = wire_text_sanitize(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
+    status.ipv6 = a->ipv6.works;
+    status.ipv6_problem =
+        wire_text_sanitize(&mem, buf_bytes(&a->ipv6_problem), NETWORK_STATUS_IPV6_PROBLEM_MAX);
     report_status(a, &status);
-    a->apply_at_us = why.len || status.ports_in_use_n ? clock_now_us() + NETWORK_ACTOR_RETRY_US
-                     : plan->block                    ? a->recheck_us
-                                                      : KITH_NEVER;
+    a->apply_at_us = why.len || status.ports_in_use_n || status.ipv6_problem.len
+                         ? clock_now_us() + NETWORK_ACTOR_RETRY_US
+                     : plan->block ? a->recheck_us
+                                   : KITH_NEVER;
     buf_deinit(&why);
     arena_deinit(&mem);
 }
@@ -167,7 +193,7 @@ static void handle_netlink_events(struct network_actor *a, bool tables, bool rou
     }
     if (!a->applied.block)
         return;
-    if (tables && !a->firewall.intact)
+    if (tables && (!a->firewall.intact || (a->ipv6.works && !a->firewall.ipv6_intact)))
         a->apply_at_us = 0;
     else if (routes || (tables && a->firewall.iptables_changed))
         a->apply_at_us = kith_time_min(a->apply_at_us, clock_now_us() + NETWORK_ACTOR_DEBOUNCE_US);
@@ -180,13 +206,19 @@ static void run_event_loop(struct network_actor *a)
     bool end = false;
 
     pollset_init(&set);
+    ipv6_ports_init(&a->ipv6_ports,
+                    &(struct proxy_config){
+                        .set = &set, .data = a->config->data, .kith_run = a->config->kith_run},
+                    a->config->user);
     pollset_add_pipe(&set, &jobs, zsock_resolve(a->pipe));
     if (a->firewall.watch.fd >= 0)
         pollset_add_fd(&set, &tables, a->firewall.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     if (a->routing.watch.fd >= 0)
         pollset_add_fd(&set, &routes, a->routing.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     while (!end) {
-        pollset_wait(&set, a->apply_at_us);
+        pollset_wait(&set, kith_time_min(a->apply_at_us, ipv6_ports_deadline(&a->ipv6_ports)));
+        if (ipv6_ports_poll(&a->ipv6_ports))
+            a->apply_at_us = 0;
         handle_netlink_events(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
         receive_jobs(a, &end);
         if (a->job != NULL && clock_now_us() >= a->apply_at_us)
@@ -195,6 +227,7 @@ static void run_event_loop(struct network_actor *a)
     pollset_remove(&routes);
     pollset_remove(&tables);
     pollset_remove(&jobs);
+    ipv6_ports_deinit(&a->ipv6_ports);
     pollset_deinit(&set);
 }
 
@@ -207,11 +240,14 @@ static void run_actor(zsock_t *pipe, void *arg)
     zsock_signal(pipe, 0);
     routing_init(&a.routing, dir);
     firewall_init(&a.firewall);
+    ipv6_routing_init(&a.ipv6, &a.routing, &a.firewall);
     tunnel_init(&a.tunnel, dir, &a.config->node);
     run_event_loop(&a);
     (void)a.config->serve_names(a.config->arg, &(struct network_plan){0}, &ignored);
     held_ports_deinit(&a.ports);
     tunnel_deinit(&a.tunnel);
+    ipv6_routing_deinit(&a.ipv6);
+    buf_deinit(&a.ipv6_problem);
     firewall_deinit(&a.firewall);
     routing_deinit(&a.routing);
     if (a.job != NULL)

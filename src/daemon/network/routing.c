@@ -1,5 +1,6 @@
 #include "daemon/network/routing.h"
 
+#include <arpa/inet.h>
 #include <net/if.h>
 
 #include "core/network/network_range.h"
@@ -21,7 +22,7 @@
 #define RULE_OWN   90u /* the host's own packets are routed as usual */
 #define RULE_GUARD 91u /* other packets are routed only if the nftables table marked them */
 
-static bool is_kith_link(const char *link)
+bool routing_is_kith_link(const char *link)
 {
     return strncmp(link, NETDEV_PREFIX, strlen(NETDEV_PREFIX)) == 0;
 }
@@ -34,7 +35,7 @@ void routing_init(struct routing *r, const char *dir)
     *r = (struct routing){.dir = dir};
     (void)netlink_open(&r->requests, NETLINK_ROUTE, /* groups= */ 0);
     (void)netlink_open(&r->watch, NETLINK_ROUTE,
-                       RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE);
+                       RTMGRP_LINK | RTMGRP_IPV4_ROUTE | RTMGRP_IPV4_RULE | RTMGRP_IPV6_ROUTE);
     procfs_boot_id(boot);
     if (network_setup_decode(&r->setup, rundir_read(dir, SETUP_FILE, &r->mem), &r->mem, &err) !=
             0 ||
@@ -76,7 +77,7 @@ static void check_route(void *arg, uint16_t type, struct bytes payload)
                         (s->range.base & ipv4_mask(route.rtm_dst_len)) == to;
 
     if ((!within_range && !covers_range) || s->bits || route.rtm_type == RTN_UNREACHABLE ||
-        (link && (if_indextoname(link, name) == NULL || is_kith_link(name))))
+        (link && (if_indextoname(link, name) == NULL || routing_is_kith_link(name))))
         return;
     *s = (struct route_scan){s->range, to, route.rtm_dst_len, link, s->uplink};
 }
@@ -119,18 +120,18 @@ bool routing_has_collision(struct routing *r, struct network_range range, uint32
 
 /* ---- Kith's routes ---- */
 
-static int change_rule(struct routing *r, uint32_t priority, bool add)
+static int change_rule(struct netlink *n, struct bytes prefix, uint8_t bits, uint32_t priority,
+                       bool add)
 {
-    struct netlink *n = &r->requests;
-    struct fib_rule_hdr rule = {.family = AF_INET,
-                                .dst_len = r->setup.range.bits,
+    struct fib_rule_hdr rule = {.family = prefix.len == sizeof(uint32_t) ? AF_INET : AF_INET6,
+                                .dst_len = bits,
                                 .table = priority == RULE_OWN ? RT_TABLE_MAIN : RT_TABLE_UNSPEC,
                                 .action = priority == RULE_OWN ? FR_ACT_TO_TBL : FR_ACT_BLACKHOLE};
 
     netlink_begin(n, add ? RTM_NEWRULE : RTM_DELRULE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, &rule,
                   sizeof rule);
     netlink_put_u32(n, FRA_PRIORITY, priority);
-    netlink_put_ipv4(n, FRA_DST, r->setup.range.base);
+    netlink_put(n, FRA_DST, prefix.data, prefix.len);
     netlink_put(n, FRA_PROTOCOL, &(uint8_t){RTPROT_KERNEL}, 1); /* systemd-networkd keeps these */
     if (priority == RULE_OWN) {
         netlink_put_str(n, FRA_IIFNAME, "lo");
@@ -143,20 +144,25 @@ static int change_rule(struct routing *r, uint32_t priority, bool add)
     return error == EEXIST ? 0 : error;
 }
 
-static bool is_sysctl_on(const char *path)
+int routing_guard_prefix(struct netlink *n, struct bytes prefix, uint8_t bits, bool add)
 {
-    struct buf text = {0};
-    bool on = file_read(&text, path, 16) == 0 && text.len && text.data[0] != '0';
+    int error = change_rule(n, prefix, bits, add ? RULE_OWN : RULE_GUARD, add);
 
-    buf_deinit(&text);
-    return on;
+    return error && add ? error : change_rule(n, prefix, bits, add ? RULE_GUARD : RULE_OWN, add);
+}
+
+static int guard_range(struct routing *r, bool add)
+{
+    uint32_t base = htonl(r->setup.range.base);
+
+    return routing_guard_prefix(&r->requests, bytes_of(&base, sizeof base), r->setup.range.bits,
+                                add);
 }
 
 /* Lists the links with forwarding off in setup.non_forwarding. Does nothing if the host is already a router. */
 static void find_non_forwarding(struct routing *r)
 {
-    struct if_nameindex *links =
-        is_sysctl_on("/proc/sys/net/ipv4/ip_forward") ? NULL : if_nameindex();
+    struct if_nameindex *links = netdev_read_sysctl("ipv4/ip_forward") > 0 ? NULL : if_nameindex();
     uint32_t n = 0;
 
     if (links == NULL)
@@ -170,8 +176,8 @@ static void find_non_forwarding(struct routing *r)
     for (uint32_t i = 0; i < n; i++) {
         const char *name = links[i].if_name;
 
-        if (!is_kith_link(name) && wire_text_ok(bytes_str(name)) &&
-            !is_sysctl_on(arena_printf(&r->mem, "/proc/sys/net/ipv4/conf/%s/forwarding", name)))
+        if (!routing_is_kith_link(name) && wire_text_ok(bytes_str(name)) &&
+            netdev_read_sysctl("ipv4/conf/%s/forwarding", name) <= 0)
             closed[r->setup.non_forwarding_n++] = arena_bytes(&r->mem, bytes_str(name));
     }
     if_freenameindex(links);
@@ -191,7 +197,7 @@ static bool remove_block(struct routing *r)
     bool has_new_links = false;
 
     for (const struct if_nameindex *link = links; link != NULL && link->if_name != NULL; link++) {
-        bool known = is_kith_link(link->if_name);
+        bool known = routing_is_kith_link(link->if_name);
 
         if (known)
             (void)netdev_delete(&r->requests, link->if_name);
@@ -202,8 +208,7 @@ static bool remove_block(struct routing *r)
     if (links != NULL)
         if_freenameindex(links);
     (void)netdev_change_route(&r->requests, &block, /* add= */ false);
-    (void)change_rule(r, RULE_GUARD, /* add= */ false);
-    (void)change_rule(r, RULE_OWN, /* add= */ false);
+    (void)guard_range(r, /* add= */ false);
     return has_new_links;
 }
 
@@ -241,10 +246,8 @@ int routing_apply(struct routing *r, struct buf *why)
     /* Without a tunnel, packets to other blocks must neither leave by the default route nor reach the host. */
     struct netdev_route range = {r->setup.range.base, r->setup.range.bits, NETDEV_ANCHOR,
                                  .source = gateway, .metric = 2};
-    int error = change_rule(r, RULE_OWN, /* add= */ true);
+    int error = guard_range(r, /* add= */ true);
 
-    if (!error)
-        error = change_rule(r, RULE_GUARD, /* add= */ true);
     if (!error)
         error = netdev_add(n, NETDEV_ANCHOR, "bridge");
     if (!error)
@@ -257,7 +260,7 @@ int routing_apply(struct routing *r, struct buf *why)
         error = netdev_change_route(n, &range, /* add= */ true);
     if (!error)
         error = netdev_change_route(n, &block, /* add= */ true);
-    if (!error && !is_sysctl_on("/proc/sys/net/ipv4/ip_forward"))
+    if (!error && netdev_read_sysctl("ipv4/ip_forward") <= 0)
         error = netdev_sysctl("1", "ipv4/ip_forward");
     if (error)
         buf_printf(why,

@@ -34,4 +34,9 @@ int routing_apply(struct routing *r, struct buf *why);
 /* Removes the setup, including any remaining veth pairs, so that nothing depends on the table any more. */
 void routing_remove(struct routing *r);
 
+bool routing_is_kith_link(const char *link);
+/* Adds or deletes the rules that discard forwarded packets to an IPv4 or IPv6 prefix unless they have RULESET_MARK.
+ * Returns 0 or an errno. */
+int routing_guard_prefix(struct netlink *n, struct bytes prefix, uint8_t bits, bool add);
+
 #endif

@@ -371,7 +371,7 @@ static const struct compose_key network[] = {
     {KEY("driver", TEXT), .note = "`bridge` and `overlay`, which both span all hosts"},
     {KEY("driver_opts", LABELS), REFUSED("Kith has one network driver")},
     {KEY("enable_ipv4", BOOL), .keep_zero = true, .note = "`true`"},
-    {KEY("enable_ipv6", BOOL), .keep_zero = true, .note = "`false`"},
+    {KEY("enable_ipv6", BOOL), .keep_zero = true, .note = "for published TCP ports and outgoing connections"},
     {KEY("external", BOOL), .syntax = SYNTAX_EXTERNAL},
     {KEY("internal", BOOL)},
     {SUB("ipam", OBJECT, ipam)},

@@ -21,12 +21,22 @@ static void check_network(struct translation *t, const struct tree *network)
                            "use bridge or overlay, or network_mode: host");
     if (ipam && strcmp(ipam->text, "default") != 0)
         translation_refuse(t, ipam, "networks.ipam.driver", "Kith assigns the addresses");
-    if (tree_is_true(network, "enable_ipv6"))
-        translation_refuse(t, tree_get(network, "enable_ipv6"), "networks.enable_ipv6",
-                           "private networks have IPv4 only");
     if (tree_is(network, "enable_ipv4", "false"))
         translation_refuse(t, tree_get(network, "enable_ipv4"), "networks.enable_ipv4",
                            "private networks have IPv4 only");
+}
+
+/* Among several networks, `true` wins over `false`, and that over the default. */
+static void translate_ipv6(struct translation *t, const struct tree *network)
+{
+    struct network_spec *spec = &t->spec->network;
+
+    if (tree_is_true(network, "enable_ipv6") && !spec->ipv6)
+        translation_note(
+            t,
+            "enable_ipv6 applies to published TCP ports and outgoing connections; containers reach each other over IPv4");
+    spec->ipv6 |= tree_is_true(network, "enable_ipv6");
+    spec->no_ipv6 = !spec->ipv6 && (spec->no_ipv6 || tree_is(network, "enable_ipv6", "false"));
 }
 
 static struct network_use translate_attachment(struct translation *t, const struct tree *attachment)
@@ -40,6 +50,7 @@ static struct network_use translate_attachment(struct translation *t, const stru
                               .external = tree_is_true(network, "external")};
 
     check_network(t, network);
+    translate_ipv6(t, network);
     TREE_EACH (item, given)
         aliases[use.aliases_n++] = bytes_str(item->text);
     if (tree_get(t->service, "container_name"))
@@ -165,12 +176,12 @@ static bool read_port(struct translation *t, const struct tree *item, struct pub
     }
     if (first != last)
         translation_note(t, "of the ports %s the first is published, for all replicas", published);
-    *ret = (struct published_port){
-        .container_port = (uint16_t)target,
-        .port = (uint16_t)port,
-        .protocol = tree_is(item, "protocol", "udp") ? PORT_PROTOCOL_UDP : PORT_PROTOCOL_TCP,
-        .address = bytes_str(strcmp(address, "0.0.0.0") == 0 ? "" : address),
-        .local = tree_is(item, "mode", "host")};
+    *ret = (struct published_port){.container_port = (uint16_t)target,
+                                   .port = (uint16_t)port,
+                                   .protocol = tree_is(item, "protocol", "udp") ? PORT_PROTOCOL_UDP
+                                                                                : PORT_PROTOCOL_TCP,
+                                   .address = bytes_str(address),
+                                   .local = tree_is(item, "mode", "host")};
     return port != UNPUBLISHED;
 }
 

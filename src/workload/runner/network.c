@@ -9,6 +9,7 @@
 #include "workload/runtime/portmap.h"
 #include "workload/runtime/resolv_conf.h"
 #include "workload/runtime/rundir.h"
+#include "workload/runtime/veth_ipv6.h"
 
 #include <errno.h>
 #include <fcntl.h>
@@ -19,8 +20,6 @@
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
-
-#define CONTAINER_LINK "eth0"
 
 static int open_namespace(void)
 {
@@ -40,7 +39,7 @@ static int add_veth_pair(struct netlink *n, const char *name, const struct netwo
     size_t data = netlink_nest(n, IFLA_INFO_DATA), peer = netlink_nest(n, VETH_INFO_PEER);
 
     buf_append(&n->request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
-    netlink_put_str(n, IFLA_IFNAME, CONTAINER_LINK);
+    netlink_put_str(n, IFLA_IFNAME, NETDEV_CONTAINER);
     netlink_put_u32(n, IFLA_MTU, net->mtu);
     netlink_put_u32(n, IFLA_NET_NS_FD, (uint32_t)netns);
     netlink_nest_end(n, peer);
@@ -73,22 +72,22 @@ static int set_up_host_end(const struct network_start *net, int netns)
 
 static int set_up_container_end(const struct network_start *net)
 {
-    struct netdev_route out = {.link = CONTAINER_LINK, .gateway = block_gateway(net->address)};
+    struct netdev_route out = {.link = NETDEV_CONTAINER, .gateway = block_gateway(net->address)};
     struct netlink n;
     int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
 
     if (!error)
         error = netdev_up(&n, "lo", /* mtu= */ 0);
     if (!error && net->address) {
-        (void)netdev_sysctl("1", "ipv6/conf/" CONTAINER_LINK "/disable_ipv6");
-        error = netdev_up(&n, CONTAINER_LINK, /* mtu= */ 0);
+        (void)netdev_sysctl("1", "ipv6/conf/" NETDEV_CONTAINER "/disable_ipv6");
+        error = netdev_up(&n, NETDEV_CONTAINER, /* mtu= */ 0);
     }
     if (!error && net->address)
-        error = netdev_add_address(&n, CONTAINER_LINK, net->address, net->address);
+        error = netdev_add_address(&n, NETDEV_CONTAINER, net->address, net->address);
     if (!error && net->address)
         error = netdev_change_route(&n, &out, /* add= */ true);
     if (!error && net->resolver)
-        error = dns_redirect_install(net, CONTAINER_LINK);
+        error = dns_redirect_install(net, NETDEV_CONTAINER);
     netlink_close(&n);
     return error;
 }
@@ -109,6 +108,8 @@ static int create_namespace(const struct network_start *net, int *ret_fd)
         error = errno;
     if (host >= 0)
         close(host);
+    if (!error && net->ipv6) /* after a failure, kithd retries and reports the cause */
+        (void)veth_ipv6_enable(net->address, *ret_fd);
     return error;
 }
 

@@ -11,6 +11,7 @@ kith_runtime_sources = files(
     'file_copy.c',
     'images.c',
     'netdev.c',
+    'veth_ipv6.c',
     'netlink.c',
     'numa.c',
     'outlog.c',

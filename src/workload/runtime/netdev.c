@@ -85,22 +85,51 @@ int netdev_change_route(struct netlink *n, const struct netdev_route *route, boo
     return call_ignoring(n, add ? EEXIST : ESRCH);
 }
 
-int netdev_sysctl(const char *value, const char *format, ...)
+/* Returns a descriptor, or a negative errno. */
+__attribute__((format(printf, 2, 0))) static int open_sysctl(int flags, const char *format,
+                                                             va_list args)
 {
     struct buf path = {0};
-    va_list args;
 
     buf_str(&path, "/proc/sys/net/");
-    va_start(args, format);
     buf_vprintf(&path, format, args);
-    va_end(args);
-    int fd = open(buf_cstr(&path), O_WRONLY | O_CLOEXEC);
-    int error = fd < 0 || write(fd, value, strlen(value)) < 0 ? errno : 0;
+    int fd = open(buf_cstr(&path), flags | O_CLOEXEC), error = errno;
 
-    if (fd >= 0)
-        close(fd);
     buf_deinit(&path);
+    return fd < 0 ? -error : fd;
+}
+
+int netdev_sysctl(const char *value, const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    int fd = open_sysctl(O_WRONLY, format, args);
+
+    va_end(args);
+    if (fd < 0)
+        return -fd;
+    int error = write(fd, value, strlen(value)) < 0 ? errno : 0;
+
+    close(fd);
     return error;
+}
+
+int netdev_read_sysctl(const char *format, ...)
+{
+    char text[16];
+    va_list args;
+
+    va_start(args, format);
+    int fd = open_sysctl(O_RDONLY, format, args);
+
+    va_end(args);
+    if (fd < 0)
+        return -1;
+    int value = read(fd, text, sizeof text) > 0 ? text[0] - '0' : -1;
+
+    close(fd);
+    return value;
 }
 
 int netdev_prepare(const char *name)

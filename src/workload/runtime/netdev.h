@@ -12,6 +12,8 @@
 #define NETDEV_VETH   "kithv" /* followed by the container's address in hexadecimal */
 #define NETDEV_TUNNEL "kithw" /* followed by the end of the node id */
 
+#define NETDEV_CONTAINER "eth0" /* the container's end of its veth pair */
+
 struct netdev_route {
     uint32_t to, bits;
     const char *link; /* NULL: the destination is unreachable */
@@ -30,6 +32,8 @@ int netdev_change_route(struct netlink *n, const struct netdev_route *route, boo
 
 /* Writes a file below /proc/sys/net/. */
 int netdev_sysctl(const char *value, const char *format, ...) __attribute__((format(printf, 2, 3)));
+/* Reads a setting of one digit below /proc/sys/net/. Returns -1 if there is none. */
+int netdev_read_sysctl(const char *format, ...) __attribute__((format(printf, 1, 2)));
 /* Sets the sysctls of a link that carries traffic of the private range. */
 int netdev_prepare(const char *name);
 

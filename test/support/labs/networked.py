@@ -39,9 +39,9 @@ def inside(place: str) -> Iterator[None]:
             LIBC.setns(back.fileno(), 0)
 
 
-def socket_in(place: str, udp: bool = False, seconds: float | None = 5) -> socket.socket:
+def socket_in(place: str, udp: bool = False, seconds: float | None = 5, family: int = socket.AF_INET) -> socket.socket:
     with inside(place):
-        made = socket.socket(type=socket.SOCK_DGRAM if udp else socket.SOCK_STREAM)
+        made = socket.socket(family, socket.SOCK_DGRAM if udp else socket.SOCK_STREAM)
     made.settimeout(seconds)
     return made
 
@@ -150,7 +150,7 @@ class NetworkedCluster(Cluster):
     @staticmethod
     def get(place: str, address: str, port: int = 80, path: str = "/cgi-bin/who", seconds: float = 5) -> str:
         """The body of the response; else "timeout", or the error such as "Connection refused"."""
-        with socket_in(place, seconds=seconds) as s:
+        with socket_in(place, seconds=seconds, family=socket.AF_INET6 if ":" in address else socket.AF_INET) as s:
             try:
                 s.connect((address, port))
                 s.sendall(b"GET %s HTTP/1.0\r\nHost: %s\r\n\r\n" % (path.encode(), address.encode()))

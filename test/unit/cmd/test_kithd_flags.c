@@ -443,6 +443,46 @@ static void http_listens_on_the_default_or_configured_address(void **state)
     done(&l);
 }
 
+static void expect_variable(char *const *env, const char *variable)
+{
+    while (*env && strcmp(*env, variable) != 0)
+        env++;
+    if (!*env)
+        fail_msg("%s is missing", variable);
+}
+
+static void the_proxy_becomes_variables_that_curl_and_go_read_alike(void **state)
+{
+    (void)state;
+    static const char *const invalid[] = {"p:3128",
+                                          "socks5://p:1080",
+                                          "http://p",
+                                          "http://u:secret@p",
+                                          "http://:80",
+                                          "http://p:0",
+                                          "http://p:65536",
+                                          "http://p:80/x:1",
+                                          "http://u:secret#@p:80",
+                                          "http://p :80",
+                                          "http://[::1]"};
+    struct line l;
+    READ(&l, "--proxy=http://u:a%40b@[::1]:3128/", "--no-proxy", "*.corp.example, 10.0.0.0/8 nas,");
+    expect_variable(l.flags.proxy_env, "http_proxy=http://u:a%40b@[::1]:3128/");
+    expect_variable(l.flags.proxy_env,
+                    "NO_PROXY=localhost,127.0.0.0/8,::1,10.72.0.0/14,.corp.example,10.0.0.0/8,nas");
+    done(&l);
+    READ(&l, "--proxy=https://p:443", "--no-proxy=a,*");
+    expect_variable(l.flags.proxy_env, "no_proxy=*");
+    done(&l);
+    for (size_t i = 0; i < sizeof invalid / sizeof *invalid; i++) {
+        READ(&l, "--proxy", invalid[i]);
+        assert_null(strstr(buf_cstr(&l.why), "secret"));
+        refused(&l, "HOST:PORT");
+    }
+    READ(&l, "--no-proxy=nas");
+    refused(&l, "needs --proxy");
+}
+
 static void http_allows_the_hostname_and_configured_names(void **state)
 {
     (void)state;
@@ -508,6 +548,7 @@ int main(void)
         cmocka_unit_test(reserve_and_overcommit_set_the_capacity),
         cmocka_unit_test(omitted_flags_get_defaults),
         cmocka_unit_test(http_listens_on_the_default_or_configured_address),
+        cmocka_unit_test(the_proxy_becomes_variables_that_curl_and_go_read_alike),
         cmocka_unit_test(http_allows_the_hostname_and_configured_names),
         cmocka_unit_test(dns_listens_on_the_default_or_configured_address),
         cmocka_unit_test(duplicate_flags_are_reported),

@@ -37,6 +37,7 @@
 #define SERIES_CLOCK_SKEW     "kith/clock_off"
 #define SERIES_MESH           "kith/mesh_out"
 #define SERIES_NETWORK        "kith/network_out"
+#define SERIES_IPV6           "kith/ipv6_out"
 #define SERIES_PORT_CONFLICTS "kith/ports_taken"
 #define SERIES_PAUSED         "kith/backup_pause"
 #define SERIES_MAJORITY       "kith/no_majority"
@@ -490,6 +491,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     add_metric(&out, SERIES_NETWORK, f->network_down ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_PORT_CONFLICTS, (uint64_t)FIXED_ONE * f->port_conflicts,
                METRIC_UNIT_COUNT);
+    add_metric(&out, SERIES_IPV6, f->ipv6_down ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_INGRESS, f->ingress_cert_bad ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_AUDIT, c->audit->flush_failed ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     add_metric(&out, SERIES_MAJORITY, lacks_majority(&c->catalog) ? FIXED_ONE : 0,
@@ -550,6 +552,6 @@ bool alert_inputs_can_evaluate(const struct alert_inputs *f, const struct contex
            bytes_equal_str(series, SERIES_CLOCK_SKEW) || bytes_equal_str(series, SERIES_MESH) ||
            bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||
            bytes_equal_str(series, SERIES_NETWORK) ||
-           bytes_equal_str(series, SERIES_PORT_CONFLICTS) ||
+           bytes_equal_str(series, SERIES_PORT_CONFLICTS) || bytes_equal_str(series, SERIES_IPV6) ||
            bytes_equal_str(series, SERIES_PAUSED) || bytes_equal_str(series, SERIES_MAJORITY);
 }

@@ -22,6 +22,7 @@ struct alert_inputs { /* zero-initialize before use */
     bool mesh_down;       /* this host has services in the mesh, but the mesh does not work */
     bool disk_failed, data_hidden; /* storage/disk_watch.h */
     bool network_down;             /* private networks do not work on this host */
+    bool ipv6_down;          /* its containers or published ports lack IPv6 because of a fault */
     uint32_t port_conflicts; /* number of published ports that other programs occupy on this host */
     bool ingress_cert_bad;   /* the ingress certificates cannot be used */
 };

@@ -9,6 +9,7 @@
 #include "core/control/commands/validate_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
+#include "core/control/network/attachment.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/pki/sealed.h"
@@ -152,9 +153,22 @@ static bool fits_in_row(const struct wire_struct *type, const void *value)
     return fits;
 }
 
+/* Without IPv6, the address 0.0.0.0 means the same as none, which is how version 0.3.0 stored it. */
+static void drop_ipv4_wildcards(struct network_spec *network, struct arena *mem)
+{
+    struct published_port *ports = arena_array(mem, network->publish_n, sizeof(*ports));
+
+    for (uint32_t k = 0; k < network->publish_n; k++) {
+        ports[k] = network->publish[k];
+        if (bytes_equal_str(ports[k].address, "0.0.0.0"))
+            ports[k].address = (struct bytes){0};
+    }
+    network->publish = ports;
+}
+
 /* A service keeps the defaults that it was created with, so that an upgrade changes nothing for it. */
 static void choose_defaults(const struct catalog *c, struct service_spec *spec,
-                            const struct service_spec *current)
+                            const struct service_spec *current, struct arena *mem)
 {
     spec->stack.docker_defaults =
         current ? current->stack.docker_defaults
@@ -162,6 +176,9 @@ static void choose_defaults(const struct catalog *c, struct service_spec *spec,
     if (spec->stack.singleton && spec->stack.docker_defaults)
         spec->order = UPDATE_ORDER_STOP_FIRST;
     spec->stack.singleton = false;
+    spec->network.no_ipv6 &= spec->stack.docker_defaults;
+    if (!spec_uses_ipv6(spec))
+        drop_ipv4_wildcards(&spec->network, mem);
 }
 
 static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
@@ -177,7 +194,7 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
 
     spec->stack.id = current ? current->stack.id : stack->id;
     spec->dir_name = stack_data_name(spec->name, &spec->stack.id, p->mem);
-    choose_defaults(&p->c->catalog, spec, current);
+    choose_defaults(&p->c->catalog, spec, current, p->mem);
     if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
     if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */

@@ -58,6 +58,8 @@ static bool validate_mode(const struct service_spec *spec, struct buf *why)
         return append_error(why,
                             "networks, publish and links need a private network; remove them, or "
                             "use mode private");
+    if (!spec_is_private(spec) && (n->ipv6 || n->no_ipv6))
+        return append_error(why, "ipv6 needs a private network; remove it, or use mode private");
     if (n->mode == NETWORK_MODE_NONE &&
         (spec->ports_n || needs_address(&spec->check) || needs_address(spec->startup) ||
          needs_address(spec->liveness)))

@@ -1,6 +1,7 @@
 #include "core/control/network/attachment.h"
 
 #include "lib/base/ascii.h"
+#include "lib/base/capabilities.h"
 
 #define HOSTNAME_LEN 12u /* placement/slot_identity.h preserves this part of an id */
 
@@ -63,6 +64,33 @@ bool attachment_is_internal(const struct network_attachment *a)
             return false;
     }
     return true;
+}
+
+bool spec_uses_ipv6(const struct service_spec *spec)
+{
+    return spec->network.ipv6 || (spec->stack.docker_defaults && !spec->network.no_ipv6);
+}
+
+bool port_uses_ipv6(const struct published_port *port, const struct service_spec *spec)
+{
+    return port->protocol == PORT_PROTOCOL_TCP && !port->address.len && spec_uses_ipv6(spec);
+}
+
+static bool manages_its_network(const struct container_spec *container)
+{
+    uint64_t net_admin = capabilities_parse(bytes_str("NET_ADMIN"));
+    bool manages = container->privileged;
+
+    for (uint32_t k = 0; k < container->cap_add_n; k++)
+        manages |= (capabilities_parse(container->cap_add[k]) & net_admin) != 0;
+    return manages;
+}
+
+/* A VPN client that expects Docker's IPv4-only network would let IPv6 bypass its tunnel, so it has to ask. */
+bool attachment_has_ipv6(const struct network_attachment *a, const struct service_spec *spec)
+{
+    return a->group && !attachment_is_internal(a) && spec_uses_ipv6(spec) &&
+           (spec->network.ipv6 || !manages_its_network(&spec->container));
 }
 
 struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem)

@@ -26,6 +26,12 @@ bool attachments_share_network(const struct network_attachment *a,
 bool attachments_match(const struct network_attachment *a, const struct network_attachment *b);
 bool attachment_is_internal(const struct network_attachment *a);
 
+/* Whether the service has IPv6 at the edges of its private networks, on hosts that have IPv6. */
+bool spec_uses_ipv6(const struct service_spec *spec);
+bool port_uses_ipv6(const struct published_port *port, const struct service_spec *spec);
+/* Whether a container of the service may connect to the outside over IPv6. */
+bool attachment_has_ipv6(const struct network_attachment *a, const struct service_spec *spec);
+
 /* The default host name of a container, 12 characters as with Docker. Allocated in `mem`. */
 struct bytes attachment_hostname(const struct ulid *instance, struct arena *mem);
 

@@ -207,6 +207,7 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
     struct network_row row = {.range = n->range,
                               .key = n->key.public_key,
                               .port = n->port,
+                              .ipv6_problem = n->status.ipv6_problem,
                               .ports_in_use = n->status.ports_in_use,
                               .ports_in_use_n = n->status.ports_in_use_n};
     struct buf problem = {0};

@@ -192,7 +192,8 @@ static void add_published_ports(struct builder *b, const struct private_service 
                 {.host_port = {address, want->protocol, (uint16_t)(first + j)},
                  .container_port = (uint16_t)(want->container_port + j),
                  .backends = to.addresses,
-                 .backends_n = to.n},
+                 .backends_n = to.n,
+                 .ipv6 = port_uses_ipv6(want, s->spec)},
                 want->claimed_ms,
                 (uint32_t)(b->ports.len / sizeof(one))};
 
@@ -528,6 +529,7 @@ static struct plan_container fill_container(struct builder *b, const struct cont
     redirect_mesh_services(b, c);
     if (!spec)
         return ret;
+    ret.ipv6 = attachment_has_ipv6(a, spec);
     ret.dns = spec->network.dns;
     ret.dns_n = spec->network.dns_n;
     add_links(b, a, &spec->network);

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
+#include "core/control/network/attachment.h"
 #include "core/control/network/host_subnets.h"
 #include "core/control/network/network.h"
 #include "core/control/network/service_addresses.h"
@@ -24,7 +25,7 @@ static struct bytes find_listening_program(const struct network_row *host,
 
 /* Appends why the host cannot publish the ports from p->port to p->port + p->extra_ports, if it cannot. */
 static void print_host_problem(struct buf *out, struct bytes name, const struct network_row *host,
-                               const struct published_port *p)
+                               const struct published_port *p, bool uses_ipv6)
 {
     const char *separator = out->len ? "; " : "";
 
@@ -42,6 +43,9 @@ static void print_host_problem(struct buf *out, struct bytes name, const struct 
     if (host->problem.len && !p->local)
         buf_printf(out, "%s" BYTES_FMT ": " BYTES_FMT, separator, BYTES_ARG(name),
                    BYTES_ARG(host->problem));
+    else if (host->ipv6_problem.len && uses_ipv6)
+        buf_printf(out, "%s" BYTES_FMT ": IPv6: " BYTES_FMT, separator, BYTES_ARG(name),
+                   BYTES_ARG(host->ipv6_problem));
 }
 
 static struct port_info describe_port(const struct catalog *c, const struct host_subnets *hosts,
@@ -62,7 +66,7 @@ static struct port_info describe_port(const struct catalog *c, const struct host
     for (uint32_t k = 0; k < hosts->count; k++) {
         if (node_is_alive(c, &hosts->items[k].node))
             print_host_problem(&problem, node_name(c, &hosts->items[k].node), &hosts->items[k].row,
-                               &info.published);
+                               &info.published, port_uses_ipv6(&info.published, s->spec));
     }
     info.problem = wire_text_sanitize(mem, buf_bytes(&problem), PORT_INFO_PROBLEM_MAX);
     buf_deinit(&problem);

@@ -101,6 +101,7 @@ static const struct schema_key network_keys[] = {
      .max_items = NETWORK_SPEC_NETWORKS_MAX_ITEMS, .sub = &use_schema, .named = true},
     {"publish", "publish: [\"8080:80\", \"127.0.0.1:53:53/udp\"]", SCHEMA_CUSTOM,
      .read = read_publish, .max_items = NETWORK_SPEC_PUBLISH_MAX_ITEMS, .sub = &port_schema},
+    {"ipv6", "ipv6: true", SCHEMA_BOOL, FIELD(network_spec, ipv6)},
     {"links", "links: {database: db}", SCHEMA_PAIRS, LIST(network_spec, links),
      .max_items = NETWORK_SPEC_LINKS_MAX_ITEMS},
     {"dns", "dns: [9.9.9.9]", SCHEMA_TEXTS, LIST(network_spec, dns), .min = 1,
@@ -128,6 +129,7 @@ void network_keys_read(struct schema_context *c, const struct schema_key *key,
     }
     spec->mode = yaml_get(node, "service") ? NETWORK_MODE_SERVICE : NETWORK_MODE_PRIVATE;
     schema_read(c, &network_schema, node, spec);
+    spec->no_ipv6 = yaml_get(node, "ipv6") && !spec->ipv6;
     if (yaml_get(node, "service") && yaml_get(node, "mode"))
         schema_refuse(c, key, node->at, "has both mode and service: remove one");
 }
@@ -185,6 +187,8 @@ static void write_settings(struct buf *out, const struct network_spec *spec)
     buf_str(out, spec->publish_n ? "  publish:\n" : "");
     for (uint32_t i = 0; i < spec->publish_n; i++)
         write_port(out, &spec->publish[i]);
+    if (spec->ipv6 || spec->no_ipv6)
+        buf_printf(out, "  ipv6: %s\n", spec->ipv6 ? "true" : "false");
     buf_str(out, spec->links_n ? "  links:\n" : "");
     for (uint32_t i = 0; i < spec->links_n; i++) {
         buf_str(out, "    ");

@@ -34,7 +34,7 @@ static void every_form_is_read_and_written_back(void **state)
         {"{networks: {front: {external: true}, back: {aliases: [db], internal: true}},\n"
          "  publish: [80, '127.0.0.1:53:53/udp', {ports: '443-444:443-444', local: true}],\n"
          "  links: {database: shop-db}, dns: [192.0.2.1], dns_search: [example.com],\n"
-         "  dns_options: ['ndots:2']}",
+         "  ipv6: false, dns_options: ['ndots:2']}",
          NETWORK_MODE_PRIVATE},
     };
     struct arena mem = {0};
