@@ -95,6 +95,17 @@ static int end(void **state)
     return 0;
 }
 
+static void an_ipv6_address_ends_with_a_colon(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+
+    trust(peers, 2);
+    buf_reset(&mesh.tls.local_addr);
+    buf_str(&mesh.tls.local_addr, "2001:db8::1");
+    assert_non_null(strstr(config(), "  server here 2001:db8::1:\n"));
+}
+
 static void tls_is_used_only_with_trusted_hosts(void **state)
 {
     (void)state;
@@ -428,6 +439,7 @@ int main(void)
 {
     keys_init();
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test_teardown(an_ipv6_address_ends_with_a_colon, end),
         cmocka_unit_test_teardown(tls_is_used_only_with_trusted_hosts, end),
         cmocka_unit_test_teardown(host_with_a_closed_mesh_port_is_reached_directly, end),
         cmocka_unit_test_teardown(a_host_without_servers_opens_without_a_reload, end),

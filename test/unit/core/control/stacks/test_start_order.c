@@ -1,5 +1,6 @@
 #include "core/control/stacks/start_order.h"
 
+#include "core/control/network/attachment.h"
 #include "core/wire/gen/graph.h"
 #include "lib/base/name_syntax.h"
 #include "world.h"
@@ -147,6 +148,31 @@ static void only_a_new_singleton_stops_first(void **state)
     world_free(w);
 }
 
+static void an_old_service_stays_as_it_is_without_ipv6(void **state)
+{
+    struct world *w = world_new(1);
+    struct service_spec spec = in_shop(w, "old", "one");
+    struct published_port port = {.container_port = 80, .port = 8080};
+
+    (void)state;
+    world_apply(w, 0, &spec, 1);
+    spec.container.image = bytes_str("web");
+    spec.network =
+        (struct network_spec){.mode = NETWORK_MODE_PRIVATE, .publish = &port, .publish_n = 1};
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_done(w));
+    const struct service *s = world_service(w, 0, "shop-old");
+    struct ulid version = s->row.spec;
+
+    assert_false(spec_uses_ipv6(service_spec(&w->nodes[0].control->context.catalog, s)));
+    port.address = bytes_str("0.0.0.0");
+    spec.network.no_ipv6 = true;
+    world_apply(w, 0, &spec, 1);
+    assert_true(world_done(w));
+    assert_true(ulid_equal(&world_service(w, 0, "shop-old")->row.spec, &version));
+    world_free(w);
+}
+
 static void graph_impact_and_score_know_the_dependency(void **state)
 {
     struct world *w = running_shop(1);
@@ -195,6 +221,7 @@ int main(void)
         cmocka_unit_test(a_cold_start_waits_for_a_host_that_boots_late),
         cmocka_unit_test(graph_impact_and_score_know_the_dependency),
         cmocka_unit_test(only_a_new_singleton_stops_first),
+        cmocka_unit_test(an_old_service_stays_as_it_is_without_ipv6),
         cmocka_unit_test(an_update_waits_while_the_old_version_runs),
         cmocka_unit_test(an_optional_dependency_may_be_stopped),
         cmocka_unit_test(a_failover_does_not_wait),
