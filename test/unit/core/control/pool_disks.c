@@ -871,7 +871,9 @@ static void take_step(struct node *n, uint64_t serial)
     {
         if (task->serial != serial || !is_running(n, task))
             continue;
-        if (n->world->pools->settings.faults[n->index] == DISK_HANGS) {
+        if (n->world->pools->settings.faults[n->index] == DISK_HANGS ||
+            (task->step == 2 &&
+             (n->world->pools->settings.late[n->index] & POOL_TASK_BIT(task->order.task)))) {
             world_timer(n, KITH_SEC, take_step, serial);
             return;
         }

@@ -21,6 +21,7 @@ struct pool_settings { /* a test may change these at any time */
     /* Each a set of POOL_TASK_BIT(), by host. */
     unsigned failing[WORLD_NODES_MAX];  /* they change nothing */
     unsigned killed[WORLD_NODES_MAX];   /* they do their work, and are killed before they answer */
+    unsigned late[WORLD_NODES_MAX];     /* their answer is withheld */
     unsigned damaged[WORLD_NODES_MAX];  /* its copy is damaged until so many full transfers */
     uint32_t pause_ms[WORLD_NODES_MAX]; /* not 0: its pool is plain, and a pause takes so long */
     /* They affect only tasks. A writer goes on, which is the worst case. */

@@ -96,16 +96,19 @@ static void test_the_set_is_dropped_after_its_last_snapshot(void **state)
     struct world *w = begin();
     unsigned home = world_host_of(w, "db");
     struct service_spec spec = cluster_spec(w, "db", "a", 0, /* manual= */ false);
-    const char *line = arena_printf(&w->kept, "pool drop@%s", w->nodes[home].name);
 
     world_apply(w, 0, &spec, 1);
     world_until(w, pool_disks_running(w, home) & POOL_TASK_BIT(POOL_TASK_DROP), KITH_MIN);
-    assert_true(pool_disks_running(w, home) & SAVING);
-    world_until(w, world_logged(w, line, 0), KITH_MIN);
-    size_t concurrent = world_logged(w, line, 0);
-
+    pool_disks_settings(w)->late[home] = POOL_TASK_BIT(POOL_TASK_DROP) | SAVING;
     world_pass(w, KITH_MIN);
-    assert_true(world_logged(w, line, concurrent));
+    assert_int_equal(pool_disks_running(w, home), POOL_TASK_BIT(POOL_TASK_DROP) | SAVING);
+    uint32_t tasks = pool_disks_counts(w).tasks;
+
+    pool_disks_settings(w)->late[home] = POOL_TASK_BIT(POOL_TASK_DROP);
+    world_pass(w, 5 * KITH_SEC);
+    pool_disks_settings(w)->late[home] = 0;
+    world_pass(w, KITH_MIN);
+    assert_int_equal(pool_disks_counts(w).tasks, tasks + 1);
     assert_int_equal(pool_disks_usage(w, home).snapshots, 0);
     cluster_free(w);
 }
