@@ -37,6 +37,7 @@ class Project:
     uploads: str = "none"  # a key of UPLOADS_MOUNTS
     port: int = 8080
     ingress: bool = False
+    ipv6: bool | None = None  # `enable_ipv6` of the default network
     cache: bool = False
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
     db: str = "db"
@@ -126,8 +127,9 @@ class Checkout:
             if project.backups:
                 roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
         volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]
+        networks = {} if project.ipv6 is None else {"networks": {"default": {"enable_ipv6": project.ipv6}}}
         return {"name": self.stack, "services": {project.service(role): service for role, service in roles.items()},
-                "volumes": {name: {} for name in volumes}}
+                "volumes": {name: {} for name in volumes}, **networks}
 
 
 def link_blob(source: str, target: str) -> None:

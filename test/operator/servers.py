@@ -47,6 +47,7 @@ class Server:
         self.disks = {directory / f"{self.name}.{n}.img": path for n, path in enumerate([self.data, self.data / "data"][:disks])}
         self.init = 0  # the pid of its process 1; 0 while it is off
         self.hung = ""
+        self.flags: list[str] = []  # for kithd
         self.faults: set[str] = set()
         self.daemon: subprocess.Popen[bytes] | None = None  # None unless it should be running
         self.data.mkdir()
@@ -78,7 +79,8 @@ class Server:
     def start_daemon(self) -> None:
         with open(f"{self.data}.log", "ab") as log:
             self.daemon = subprocess.Popen(self.command(f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind",
-                                                        self.address, "--token", str(self.token), *["--plain-pool"] * self.plain_pool),
+                                                        self.address, "--token", str(self.token), *["--plain-pool"] * self.plain_pool,
+                                                        *self.flags),
                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 
     def stop_daemon(self, number: int = signal.SIGTERM) -> bool:
