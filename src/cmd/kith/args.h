@@ -111,22 +111,15 @@ enum flag_id {
     FLAG_DRY_RUN,
     FLAG_IGNORE,
     FLAG_PUBLISH,
-    FLAG_ADOPT,
-    FLAG_REMOVE_ORPHANS,
     FLAG_PULL,
-    FLAG_BUILD,
-    FLAG_NO_BUILD,
     FLAG_BUILDER,
     FLAG_SERVICE,
     FLAG_UNTAG,
     FLAG_DETACH,
-    FLAG_IMPORT_VOLUMES,
     FLAG_WITH_DATA,
     FLAG_KEEP,
     FLAG_DOWNGRADE,
-    FLAG_CLONE_FROM,
     FLAG_RESTORE,
-    FLAG_SYNC,
     FLAG_TIMESTAMPS,
     FLAG_VOLUMES,
     FLAG_TOPICS,
@@ -146,14 +139,25 @@ enum flag_id {
     FLAG_USER,
     FLAG_WORKDIR,
     FLAG_NO_DEPS,
+    FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
+    FLAG_ADOPT = FLAG_DEPLOY_ONLY,
+    FLAG_REMOVE_ORPHANS,
+    FLAG_BUILD,
+    FLAG_NO_BUILD,
+    FLAG_IMPORT_VOLUMES,
+    FLAG_CLONE_FROM,
+    FLAG_SYNC,
     FLAG_COUNT,
 };
 
 __extension__ typedef unsigned __int128 flag_set;
-_Static_assert(FLAG_COUNT - FLAG_GLOBAL_COUNT < 128, "each flag needs a bit of a flag_set");
+_Static_assert(FLAG_DEPLOY_ONLY - FLAG_GLOBAL_COUNT < 127, "each flag needs a bit of a flag_set");
 
-/* The global flags share one bit, because a set has all of them or none. */
-#define FLAG_BIT(id) ((flag_set)1 << ((id) < FLAG_GLOBAL_COUNT ? 0 : (id) + 1 - FLAG_GLOBAL_COUNT))
+/* The global flags share one bit, because a set has all of them or none. So do those of `kith deploy`. */
+#define FLAG_BIT(id)                                                                               \
+    ((flag_set)1 << ((id) < FLAG_GLOBAL_COUNT   ? 0                                                \
+                     : (id) >= FLAG_DEPLOY_ONLY ? 127                                              \
+                                                : (id) + 1 - FLAG_GLOBAL_COUNT))
 #define FLAGS_GLOBAL FLAG_BIT(FLAG_ADDR)
 
 /* A FLAG_CHOICE without a value selects its first choice. */

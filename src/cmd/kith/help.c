@@ -324,7 +324,7 @@ int help_check_usage(const struct verb *verb, const struct args *args, int words
         return KITH_USAGE;
     }
     for (int i = 0; i < FLAG_COUNT; i++)
-        if (unsupported & FLAG_BIT(i)) {
+        if (args->given[i] && (unsupported & FLAG_BIT(i))) {
             buf_printf(why, "kith %s takes no --%s", aliases_preferred_name(verb),
                        args_flags[i].name);
             return KITH_USAGE;

@@ -124,9 +124,8 @@ static int kith_compose_keys(struct kith *k)
 
 static const struct verb verbs[] = {
     {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
-     COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(ADOPT) | F(REMOVE_ORPHANS) | F(PULL) |
-         F(BUILD) | F(NO_BUILD) | F(BUILDER) | F(DETACH) | F(IMPORT_VOLUMES) | F(CLONE_FROM) |
-         F(RESTORE) | F(EMPTY) | F(SYNC) | F(ACK) | F(WAIT),
+     COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(DEPLOY_ONLY) | F(PULL) | F(BUILDER) |
+         F(DETACH) | F(RESTORE) | F(EMPTY) | F(ACK) | F(WAIT),
      "deploy a Compose project as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one\n"
      "fails, it prints the reason and the last log lines, and exits with 1. The default of --timeout is\n"
