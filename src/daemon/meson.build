@@ -68,6 +68,7 @@ kith_daemon_sources = files(
     'network/listener_watch.c',
     'network/network_actor.c',
     'network/network_tool.c',
+    'network/path_prober.c',
     'network/routing.c',
     'network/tunnel.c',
     'network/wireguard.c',

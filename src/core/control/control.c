@@ -24,6 +24,7 @@
 #include "core/control/host/mesh_use.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/rebind.h"
+#include "core/control/network/path_report.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/requests/audit_requests.h"
@@ -145,9 +146,15 @@ static void load_rows(struct control *c, struct turn *t)
         quarantines_on_row(&c->context.quarantines, t->state, row.key);
 }
 
+static void update_ingress(struct control *c, struct turn *t)
+{
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem,
+                 path_report_is_cut_off(&c->context, t));
+}
+
 static void update_mesh(struct control *c, struct turn *t)
 {
-    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem);
+    update_ingress(c, t);
     https_set_listening(&c->https, &c->context, t, c->endpoints.discovery.ingress_listening);
     mesh_use_update(&c->endpoints, &c->context, &c->local_instances, t->now_us);
     mesh_trust_tick(&c->mesh_trust, &c->context, t, c->endpoints.discovery.mesh_used,
@@ -268,6 +275,8 @@ static void apply_member_row(struct control *c, struct turn *t, const struct row
     }
     if (m && m->state != MEMBER_STATE_ALIVE && before->state == MEMBER_STATE_ALIVE)
         cmd_tracker_take_over(&c->cmd_tracker, &c->context, t, &id);
+    if (m)
+        network_on_member(&c->network, t, before, m);
     lost_hosts_on_member(&c->scheduler.lost_hosts, c->context.catalog.members, &id, t->now_us);
     c->endpoints.orphan_probe_us = t->now_us;
     propagate_member_change(c, t, &id);
@@ -383,6 +392,8 @@ void control_on_check_result(struct control *c, struct turn *t, const struct eve
     struct context *ctx = &c->context;
     struct ulid changed_node;
 
+    if (network_on_check_result(&c->network, ctx, t, e))
+        return;
     if (bridges_on_check_result(&c->bridges, e) ||
         reachability_on_check_result(&c->remediation.reachability, &c->local_instances, ctx, t,
                                      e)) {
@@ -470,6 +481,7 @@ void control_on_sample(struct control *c, struct turn *t)
     c->alerts.inputs.disk_failed = disk_watch_tick(&c->storage.disk, &c->context, t,
                                                    inventory_has_data(&c->storage.inventory));
     c->alerts.inputs.data_hidden = c->storage.disk.hides_data;
+    network_tick(&c->network, &c->context, t, c->endpoints.discovery.mesh_used);
     alerts_tick(&c->alerts, &c->context, t);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh_report.status);
@@ -543,7 +555,7 @@ void control_leave(struct control *c, struct turn *t)
     if (!c->context.leaving)
         c->context.leaving_since_us = t->now_us;
     c->context.leaving = true;
-    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem);
+    update_ingress(c, t);
     c->context.dirty = true;
 }
 

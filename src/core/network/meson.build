@@ -1,7 +1,14 @@
 # Layer 3: addresses, nftables rules and names of the private networks, as pure functions.
 kith_network = static_library(
     'kith_network',
-    files('ipv6_edge.c', 'network_names.c', 'network_range.c', 'published_text.c', 'ruleset.c'),
+    files(
+        'ipv6_edge.c',
+        'network_names.c',
+        'network_range.c',
+        'path_check.c',
+        'published_text.c',
+        'ruleset.c',
+    ),
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: pure_args,

@@ -4,8 +4,8 @@
  * How the private range is divided. Addresses are IPv4 addresses as numbers in host byte order.
  *
  * The first three quarters are blocks (/24), one per host. Address 1 of a block is the host, and 2 to 254 are its
- * containers. The last quarter holds the service addresses, which exist only in nftables. Two of them are reserved for
- * the DNS server and for the mesh.
+ * containers. 255 sends and answers the probes of path_check.h. The last quarter holds the service addresses, which
+ * exist only in nftables. Two of them are reserved for the DNS server and for the mesh.
  */
 #include "core/wire/gen/network.h"
 
@@ -97,6 +97,11 @@ static inline uint32_t block_of(uint32_t address)
 static inline uint32_t block_gateway(uint32_t address)
 {
     return block_of(address) + 1;
+}
+
+static inline uint32_t block_probe_address(uint32_t address)
+{
+    return block_of(address) + 255;
 }
 
 static inline bool range_is_container(struct network_range r, uint32_t address)

@@ -26,6 +26,10 @@ enum set {
     SET_CONFINED,
     /* Further addresses that confined services reach only with an entry in SET_CONFINED. */
     SET_GUARDED,
+    /* From the address of a host that accepts no direct connection to its address in the tunnel. */
+    MAP_TUNNELED,
+    /* The reverse, on that host. */
+    MAP_INBOUND,
     MAP_REDIRECTS,
     MAP_SERVICES,
     MAP_SERVICE_BACKENDS,
@@ -51,6 +55,14 @@ static const struct {
     [SET_SELF] = {.name = "self", .type = "type ipv4_addr . ipv4_addr", .key = "aa"},
     [SET_CONFINED] = {.name = "confined", .type = "type mark . ipv4_addr", .key = "na"},
     [SET_GUARDED] = {.name = "guarded", .type = "type ipv4_addr", .key = "a"},
+    [MAP_TUNNELED] = {.name = "tunneled",
+                      .type = "type ipv4_addr : ipv4_addr",
+                      .key = "a",
+                      .value = "a"},
+    [MAP_INBOUND] = {.name = "inbound",
+                     .type = "type ipv4_addr : ipv4_addr",
+                     .key = "a",
+                     .value = "a"},
     [MAP_REDIRECTS] = {.name = "redirects",
                        .type =
                            "type ipv4_addr . ipv4_addr . inet_service : ipv4_addr . inet_service",
@@ -122,17 +134,22 @@ static const struct {
      "iifname \"kithv*\" fib saddr . iif oif missing drop\n"},
     /* The sender's host checks the destination here; the receiver's host checks the source in `forward`. */
     {"arriving", "nat hook prerouting priority -101",
+     "ip saddr $probe accept\n"
      "iifname \"kithv*\" ip daddr $range ip daddr != { $resolver, $mesh } "
      "iifgroup . ip daddr != @members drop\n"
      "iifname \"kithv*\" iifgroup @internal ip daddr != $range drop\n"
      "ip daddr $gateway tcp dport $private_api_port drop\n"
      "iifname \"kithv*\" iifgroup != @internal ip daddr $resolver tcp dport $api_port "
      "dnat to $gateway:$private_api_port\n"
-     "jump translate\n"},
-    /* Connections that processes of this host open. */
+     "jump translate\n"
+     "iifname \"kithw*\" ip saddr & 0.0.0.255 == 0.0.0.1 tcp dport >= 1024 "
+     "dnat to ip daddr map @inbound\n"},
+    /* Connections that processes of this host open. Only these reach a host through the tunnel, and never at a system
+     * port such as ssh's. */
     {"own", "nat hook output priority -101",
      "meta mark $confined ip daddr $range meta mark . ip daddr != @confined drop\n"
      "meta mark $confined ip daddr @guarded meta mark . ip daddr != @confined drop\n"
+     "meta mark != $direct tcp dport >= 1024 dnat to ip daddr map @tunneled\n"
      "jump translate\n"},
     /* Sets RULESET_MARK ($seen). */
     {"vouch", "filter hook prerouting priority filter",
@@ -149,7 +166,11 @@ static const struct {
      "oifname != \"kithv*\" drop\n"
      "oifgroup . ip saddr @members accept\n"
      "iifname \"kithw*\" ip saddr & 0.0.0.255 == 0.0.0.1 accept\n"
+     "iifname \"kithw*\" ip daddr $probe udp dport $probe_port accept\n"
      "drop\n"},
+    /* Replies to PATH_PROBE_TUNNEL before another firewall can drop it. */
+    {"probed", "filter hook input priority -10",
+     "ip daddr $gateway udp dport $probe_port reject\n"},
     /* glibc and Go give up at a closed port. Without the ICMP error they retry, which bridges a restart of kithd. */
     {"output", "filter hook output priority filter",
      "ct state new ip daddr $services goto refuse\n"
@@ -234,6 +255,20 @@ static int compare_elements(const void *a, const void *b)
     return order ? order : compare_numbers(x->value, y->value, COUNT(x->value));
 }
 
+static void add_tunneled_hosts(struct buf *all, const struct network_plan *p)
+{
+    uint32_t address;
+
+    for (uint32_t i = 0; i < p->peers_n; i++) {
+        if (p->peers[i].tunneled && ipv4_parse(&address, p->peers[i].host))
+            add_element(all, (struct ruleset_element){
+                                 MAP_TUNNELED, {address}, {block_gateway(p->peers[i].block)}});
+    }
+    if (p->inbound_address)
+        add_element(all, (struct ruleset_element){
+                             MAP_INBOUND, {block_gateway(p->block)}, {p->inbound_address}});
+}
+
 void ruleset_make(struct ruleset *r, const struct network_plan *p)
 {
     struct buf all = {0};
@@ -263,6 +298,7 @@ void ruleset_make(struct ruleset *r, const struct network_plan *p)
         add_service(&all, &p->services[i]);
     for (uint32_t i = 0; i < p->ports_n; i++)
         add_port(&all, &p->ports[i]);
+    add_tunneled_hosts(&all, p);
     ruleset_deinit(r);
     *r = (struct ruleset){.range = p->range, .block = p->block, .elements = (void *)all.data};
     size_t n = all.len / sizeof(*r->elements);
@@ -387,6 +423,9 @@ static void write_variables(struct buf *out, const struct ruleset *r)
     buf_printf(out, "define resolver = %s\n", ipv4_text(range_resolver(r->range)).s);
     buf_printf(out, "define mesh = %s\n", ipv4_text(range_mesh(r->range)).s);
     buf_printf(out, "define gateway = %s\n", ipv4_text(block_gateway(r->block)).s);
+    buf_printf(out, "define probe = %s\n", ipv4_text(block_probe_address(r->block)).s);
+    buf_printf(out, "define probe_port = %d\ndefine direct = %u\n", RULESET_PROBE_PORT,
+               RULESET_DIRECT);
     buf_printf(out, "define confined = %u-%u\n", RULESET_CONFINED, RULESET_CONFINED_LAST);
     buf_printf(out, "define resolver_port = %d\ndefine seen = %u\n", PORT_RESOLVER, RULESET_MARK);
     buf_printf(out, "define api_port = %d\ndefine private_api_port = %d\n", PORT_HTTP_API,

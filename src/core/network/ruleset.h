@@ -20,6 +20,10 @@
  * them. */
 #define RULESET_CONFINED      0x4b0000u
 #define RULESET_CONFINED_LAST 0x4b3fffu
+/* The socket mark of a connection that is never redirected into the tunnel. */
+#define RULESET_DIRECT 0x4a0000u
+/* The UDP port to which path probes go. Nothing listens there. */
+#define RULESET_PROBE_PORT 5480
 
 struct ruleset_element;
 

@@ -79,6 +79,7 @@ struct members;
 #define FEATURE_CASTS         4 /* several broadcasts in one frame */
 #define FEATURE_DOCKER        5 /* stack_member.docker_defaults, pre_stop */
 #define FEATURE_DURABILITY    5 /* stamps, verification, retained data, short write leases */
+#define FEATURE_PATH_CHECKS   5 /* connections through the tunnel, checks of the mesh port */
 #define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

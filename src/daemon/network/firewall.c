@@ -155,7 +155,8 @@ void firewall_handle_events(struct firewall *f)
 static const char *const accept_rules[][8] = {
     {"FORWARD", "-i", NETDEV_PREFIX "+"},
     {"FORWARD", "-o", NETDEV_PREFIX "+"},
-    {"INPUT", "-i", NETDEV_VETH "+", "-m", "conntrack", "--ctstate", "DNAT"}, /* DNS, API, mesh */
+    {"INPUT", "-i", NETDEV_VETH "+", "-m", "conntrack", "--ctstate", "DNAT"},   /* DNS, API, mesh */
+    {"INPUT", "-i", NETDEV_TUNNEL "+", "-m", "conntrack", "--ctstate", "DNAT"}, /* other hosts */
 };
 
 #define ACCEPT_RULES  (sizeof accept_rules / sizeof *accept_rules)

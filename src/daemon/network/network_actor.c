@@ -8,15 +8,18 @@
 #include "daemon/network/held_ports.h"
 #include "daemon/network/ipv6_ports.h"
 #include "daemon/network/ipv6_routing.h"
+#include "daemon/network/path_prober.h"
 #include "daemon/network/routing.h"
 #include "daemon/network/tunnel.h"
 #include "daemon/pollset.h"
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
 
+#include <string.h>
 #include <unistd.h>
 
 #define ETHERNET_MTU 1500u /* caps the uplink MTU, since other hosts may not support more */
+#define IPV6_MTU_MIN 1280u /* a link with less loses its IPv6 addresses */
 
 struct network_actor {
     const struct network_actor_config *config;
@@ -36,9 +39,18 @@ struct network_actor {
     struct buf ipv6_problem;
     bool needs_recheck;   /* links and routes have to be checked */
     struct buf collision; /* describes a route that collided with the range at the last check */
-    uint32_t mtu;
-    kith_time apply_at_us, recheck_us;
+    uint32_t mtu;         /* of the tunnel's link */
+    struct path_check paths;
+    struct path_prober prober;
+    int prober_error;
+    kith_time apply_at_us, recheck_us, probe_at_us;
 };
+
+static void stop_probing(struct network_actor *a)
+{
+    path_prober_close(&a->prober, &a->routing.requests);
+    a->probe_at_us = KITH_NEVER;
+}
 
 static void remove_all(struct network_actor *a, const struct network_plan *plan)
 {
@@ -49,6 +61,8 @@ static void remove_all(struct network_actor *a, const struct network_plan *plan)
     buf_reset(&a->ipv6_problem);
     buf_deinit(&ignored);
     held_ports_deinit(&a->ports);
+    stop_probing(a);
+    path_check_deinit(&a->paths);
     a->applied = (struct network_plan){0};
     if (!a->routing.setup.block)
         return;
@@ -66,6 +80,13 @@ static void check_host_routes(struct network_actor *a, const struct network_plan
     (void)routing_has_collision(&a->routing, plan->range, &uplink, &a->collision);
     if (uplink <= 2 * TUNNEL_OVERHEAD || uplink > ETHERNET_MTU)
         uplink = ETHERNET_MTU;
+    /* Peers may be behind a VPN. In a large cluster, the probes find what this sample misses. */
+    for (uint32_t i = 0; i < plan->peers_n && i < PATH_CHECK_PEERS; i++) {
+        uint32_t mtu = routing_find_mtu(plan->peers[i].host);
+
+        if (mtu >= PATH_MTU_MIN + TUNNEL_OVERHEAD && mtu < uplink)
+            uplink = mtu;
+    }
     a->mtu = a->config->mtu ? a->config->mtu : uplink - TUNNEL_OVERHEAD;
 }
 
@@ -101,6 +122,33 @@ static void set_up_ipv6(struct network_actor *a, const struct network_plan *plan
     a->ipv6_problem = why;
 }
 
+static struct tunnel_mtu update_paths(struct network_actor *a, const struct network_plan *plan)
+{
+    struct path_limits limits = {.max_mtu = a->mtu, .fixed = a->config->mtu != 0};
+
+    if (!a->paths.peers_n && plan->peers_n) /* the route has what the previous daemon found */
+        limits.initial_mtu =
+            routing_find_mtu(bytes_str(ipv4_text(block_gateway(plan->peers[0].block)).s));
+    path_check_update(&a->paths, plan->peers, plan->peers_n, limits);
+    return (struct tunnel_mtu){.link = a->mtu, .route = path_check_mtu(&a->paths)};
+}
+
+/* A failure does not keep containers from starting. It is retried only at the next full check, because each attempt
+ * causes link events. */
+static void set_up_prober(struct network_actor *a, const struct network_plan *plan)
+{
+    if (plan->peers_n && a->needs_recheck && !a->prober_error) {
+        a->prober_error = path_prober_open(&a->prober, &a->routing.requests, plan->block);
+        if (a->prober_error)
+            log_line(LOG_WARN_, "cannot check the paths to other hosts' containers: %s",
+                     strerror(a->prober_error));
+    }
+    if (!plan->peers_n || a->prober_error)
+        stop_probing(a);
+    else if (a->prober.block && a->probe_at_us == KITH_NEVER)
+        a->probe_at_us = clock_now_us() + PATH_CHECK_INTERVAL;
+}
+
 static void set_up_network(struct network_actor *a, struct network_plan plan,
                            struct network_status *status, struct buf *why, struct arena *mem)
 {
@@ -110,10 +158,12 @@ static void set_up_network(struct network_actor *a, struct network_plan plan,
         buf_str(why, "kithd does not run as root; start it as root");
         return;
     }
-    a->needs_recheck = a->needs_recheck || !same_block;
+    a->needs_recheck = a->needs_recheck || !same_block || plan.peers_n != a->paths.peers_n;
     if (a->needs_recheck)
         check_host_routes(a, &plan);
-    status->mtu = a->mtu;
+    struct tunnel_mtu mtu = update_paths(a, &plan);
+
+    status->mtu = a->config->mtu || mtu.route > IPV6_MTU_MIN ? mtu.route : IPV6_MTU_MIN;
     if (same_block || !a->collision.len) { /* a collision does not stop an existing setup */
         held_ports_update(&a->ports, &plan, status, mem);
         if (apply_table(a, &plan, why) != 0 ||
@@ -123,8 +173,13 @@ static void set_up_network(struct network_actor *a, struct network_plan plan,
         set_up_ipv6(a, &plan);
         if (a->firewall.iptables_changed)
             firewall_allow_in_iptables(&a->firewall);
-        if (tunnel_apply(&a->tunnel, &a->routing.requests, &plan, a->mtu, why) != 0)
+        if (tunnel_apply(&a->tunnel, &a->routing.requests, &plan, mtu, why) != 0)
             return;
+        status->address_lost = routing_keep_address(&a->routing, plan.inbound_address);
+        set_up_prober(a, &plan);
+        status->answers_probes = a->prober.block != 0;
+        if (status->answers_probes)
+            path_check_fill_status(&a->paths, status, mem);
     }
     buf_append(why, a->collision.data, a->collision.len);
     a->needs_recheck = false;
@@ -154,6 +209,7 @@ static void apply_plan(struct network_actor *a)
 
     if (clock_now_us() >= a->recheck_us) {
         a->needs_recheck = a->firewall.iptables_changed = true;
+        a->prober_error = 0;
         a->recheck_us = clock_now_us() + NETWORK_ACTOR_RECHECK_US;
     }
     if (plan->block)
@@ -171,6 +227,23 @@ static void apply_plan(struct network_actor *a)
                                    : KITH_NEVER;
     buf_deinit(&why);
     arena_deinit(&mem);
+}
+
+/* Replies wait in their sockets until the next round, so the thread wakes once per round. */
+static void run_probe_round(struct network_actor *a)
+{
+    uint32_t mtu = path_check_mtu(&a->paths);
+
+    path_prober_read_replies(&a->prober, &a->paths);
+    if (path_check_end_round(&a->paths))
+        apply_plan(a);
+    if (!a->prober.block)
+        return;
+    if (path_check_mtu(&a->paths) != mtu)
+        log_line(LOG_INFO_, "the MTU towards other hosts' containers is now %u",
+                 path_check_mtu(&a->paths));
+    path_prober_send_round(&a->prober, &a->paths);
+    a->probe_at_us = clock_now_us() + PATH_CHECK_INTERVAL;
 }
 
 static void receive_jobs(struct network_actor *a, bool *ret_end)
@@ -216,13 +289,16 @@ static void run_event_loop(struct network_actor *a)
     if (a->routing.watch.fd >= 0)
         pollset_add_fd(&set, &routes, a->routing.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     while (!end) {
-        pollset_wait(&set, kith_time_min(a->apply_at_us, ipv6_ports_deadline(&a->ipv6_ports)));
+        pollset_wait(&set, kith_time_min(kith_time_min(a->apply_at_us, a->probe_at_us),
+                                         ipv6_ports_deadline(&a->ipv6_ports)));
         if (ipv6_ports_poll(&a->ipv6_ports))
             a->apply_at_us = 0;
         handle_netlink_events(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
         receive_jobs(a, &end);
         if (a->job != NULL && clock_now_us() >= a->apply_at_us)
             apply_plan(a);
+        if (a->job != NULL && clock_now_us() >= a->probe_at_us)
+            run_probe_round(a);
     }
     pollset_remove(&routes);
     pollset_remove(&tables);
@@ -233,7 +309,8 @@ static void run_event_loop(struct network_actor *a)
 
 static void run_actor(zsock_t *pipe, void *arg)
 {
-    struct network_actor a = {.config = arg, .pipe = pipe, .apply_at_us = KITH_NEVER};
+    struct network_actor a = {
+        .config = arg, .pipe = pipe, .apply_at_us = KITH_NEVER, .probe_at_us = KITH_NEVER};
     const char *dir = arena_printf(&a.mem, "%s/network", a.config->data);
     struct buf ignored = {0};
 
@@ -245,6 +322,8 @@ static void run_actor(zsock_t *pipe, void *arg)
     run_event_loop(&a);
     (void)a.config->serve_names(a.config->arg, &(struct network_plan){0}, &ignored);
     held_ports_deinit(&a.ports);
+    stop_probing(&a);
+    path_check_deinit(&a.paths);
     tunnel_deinit(&a.tunnel);
     ipv6_routing_deinit(&a.ipv6);
     buf_deinit(&a.ipv6_problem);

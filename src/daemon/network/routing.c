@@ -13,8 +13,11 @@
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
 #include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
+#include <netdb.h>
+#include <stdio.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -212,10 +215,24 @@ static bool remove_block(struct routing *r)
     return has_new_links;
 }
 
+static int save_setup(const struct routing *r)
+{
+    struct buf encoded = {0};
+
+    network_setup_encode(&encoded, &r->setup);
+    int error =
+        file_make_directory(r->dir, 0700) != 0 ||
+                rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false) != 0
+            ? errno
+            : 0;
+
+    buf_deinit(&encoded);
+    return error;
+}
+
 int routing_record(struct routing *r, const struct network_plan *plan, struct buf *why)
 {
     char boot[PROCFS_BOOT_ID_LEN + 1];
-    struct buf encoded = {0};
 
     if (r->setup.block == plan->block && range_equal(r->setup.range, plan->range))
         return 0;
@@ -226,16 +243,13 @@ int routing_record(struct routing *r, const struct network_plan *plan, struct bu
     r->setup.range = plan->range;
     r->setup.block = plan->block;
     find_non_forwarding(r);
-    network_setup_encode(&encoded, &r->setup);
-    int rc = file_make_directory(r->dir, 0700) != 0 ||
-             rundir_write(r->dir, SETUP_FILE, buf_bytes(&encoded), /* sync= */ false) != 0;
+    int error = save_setup(r);
 
-    if (rc != 0) {
-        buf_printf(why, "cannot write %s/" SETUP_FILE ": %s", r->dir, strerror(errno));
+    if (error) {
+        buf_printf(why, "cannot write %s/" SETUP_FILE ": %s", r->dir, strerror(error));
         r->setup.block = 0;
     }
-    buf_deinit(&encoded);
-    return rc;
+    return error != 0;
 }
 
 int routing_apply(struct routing *r, struct buf *why)
@@ -268,6 +282,58 @@ int routing_apply(struct routing *r, struct buf *why)
                    "CAP_NET_ADMIN, a writable /proc/sys/net, and a kernel with bridges",
                    strerror(error));
     return error != 0;
+}
+
+static bool is_address_missing(uint32_t address)
+{
+    struct ifaddrs *all;
+    bool found = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *a = all; a != NULL && !found; a = a->ifa_next)
+        found = a->ifa_addr != NULL && a->ifa_addr->sa_family == AF_INET &&
+                ((const struct sockaddr_in *)(const void *)a->ifa_addr)->sin_addr.s_addr ==
+                    htonl(address);
+    freeifaddrs(all);
+    return !found;
+}
+
+bool routing_keep_address(struct routing *r, uint32_t address)
+{
+    uint32_t lost = address && is_address_missing(address) ? address : 0;
+    struct netdev_route route = {r->setup.kept_address, 32, NETDEV_ANCHOR, .local = true};
+
+    if (route.to != lost) {
+        if (route.to)
+            (void)netdev_change_route(&r->requests, &route, /* add= */ false);
+        r->setup.kept_address = route.to = lost;
+        (void)save_setup(r);
+    }
+    if (lost)
+        (void)netdev_change_route(&r->requests, &route, /* add= */ true);
+    return lost != 0;
+}
+
+uint32_t routing_find_mtu(struct bytes address)
+{
+    struct addrinfo hints = {.ai_flags = AI_NUMERICHOST, .ai_socktype = SOCK_DGRAM}, *to;
+    char text[TUNNEL_PEER_HOST_MAX + 1];
+    uint32_t mtu = 0;
+
+    snprintf(text, sizeof text, BYTES_FMT, BYTES_ARG(address));
+    if (getaddrinfo(text, /* service= */ NULL, &hints, &to) != 0)
+        return 0;
+    int fd = socket(to->ai_family, SOCK_DGRAM | SOCK_CLOEXEC, 0);
+    bool ipv6 = to->ai_family == AF_INET6;
+
+    if (fd >= 0 && connect(fd, to->ai_addr, to->ai_addrlen) == 0) /* sends nothing */
+        (void)getsockopt(fd, ipv6 ? IPPROTO_IPV6 : IPPROTO_IP, ipv6 ? IPV6_MTU : IP_MTU, &mtu,
+                         &(socklen_t){sizeof mtu});
+    if (fd >= 0)
+        close(fd);
+    freeaddrinfo(to);
+    return mtu;
 }
 
 void routing_remove(struct routing *r)

@@ -31,6 +31,11 @@ int routing_record(struct routing *r, const struct network_plan *plan, struct bu
 /* Call after the table is loaded. Adds any missing rules, link, address and routes. Returns 0, or 1 with the cause
  * in *why. */
 int routing_apply(struct routing *r, struct buf *why);
+/* If no interface has the address any more, adds a local route for it and returns true. The sockets that are bound to
+ * it then still accept connections from the tunnel. Removes the route of any other address; `address` may be 0. */
+bool routing_keep_address(struct routing *r, uint32_t address);
+/* The MTU of the route to an IP address; 0: unknown. */
+uint32_t routing_find_mtu(struct bytes address);
 /* Removes the setup, including any remaining veth pairs, so that nothing depends on the table any more. */
 void routing_remove(struct routing *r);
 

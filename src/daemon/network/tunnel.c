@@ -121,17 +121,17 @@ static int create_link(struct tunnel *t, struct netlink *routes, struct buf *why
 }
 
 static int bring_up(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
-                    uint32_t mtu)
+                    struct tunnel_mtu mtu)
 {
     uint32_t gateway = block_gateway(plan->block);
-    struct netdev_route range = {plan->range.base, plan->range.bits, t->name, .source = gateway,
-                                 .metric = 1};
+    struct netdev_route range = {plan->range.base,  plan->range.bits, t->name,
+                                 .source = gateway, .metric = 1,      .mtu = mtu.route};
     int error = netdev_prepare(t->name);
 
     if (!error)
         error = netdev_add_address(routes, t->name, gateway, gateway);
     if (!error)
-        error = netdev_up(routes, t->name, mtu);
+        error = netdev_up(routes, t->name, mtu.link);
     return error ? error : netdev_change_route(routes, &range, /* add= */ true);
 }
 
@@ -192,7 +192,7 @@ static int add_peers(struct tunnel *t, const struct network_plan *plan, bool *ch
 }
 
 int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
-                 uint32_t mtu, struct buf *why)
+                 struct tunnel_mtu mtu, struct buf *why)
 {
     if (!if_nametoindex(t->name) && (!plan->peers_n || create_link(t, routes, why) != 0))
         return plan->peers_n > 0;

@@ -15,6 +15,12 @@
 
 #define TUNNEL_OVERHEAD 80u /* bytes per packet, with IPv6 outside */
 
+/* The route's MTU also applies to running containers: the host clamps the TCP segment size to it, and fragments or
+ * refuses larger packets. Probes for a larger MTU are limited only by the link's. */
+struct tunnel_mtu {
+    uint32_t link, route;
+};
+
 struct tunnel {
     const char *dir; /* borrowed */
     char name[16];
@@ -31,7 +37,7 @@ void tunnel_prune(struct tunnel *t, const struct network_plan *plan);
 /* Call after the table has changed. Creates and configures the link, and adds peers. Returns 0, or 1 with the cause
  * and the remedy in *why. */
 int tunnel_apply(struct tunnel *t, struct netlink *routes, const struct network_plan *plan,
-                 uint32_t mtu, struct buf *why);
+                 struct tunnel_mtu mtu, struct buf *why);
 /* Discards the recorded configuration. Call after the link was deleted. */
 void tunnel_forget(struct tunnel *t);
 

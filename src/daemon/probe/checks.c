@@ -128,7 +128,7 @@ static void fail_tcp(struct checks *s, struct check *c, int why)
 static void start_tcp(struct checks *s, struct check *c)
 {
     int why;
-    c->fd = tcp_connect(c->effect->addr, c->effect->port, &why);
+    c->fd = tcp_connect_marked(c->effect->addr, c->effect->port, c->effect->mark, &why);
     if (c->fd >= 0)
         watch_fd(s, c->fd, TAG_TCP, EPOLLOUT);
     else

@@ -57,6 +57,11 @@ int tcp_try_port(struct bytes addr, uint16_t port)
 
 int tcp_connect(struct bytes addr, uint16_t port, int *ret_why)
 {
+    return tcp_connect_marked(addr, port, /* mark= */ 0, ret_why);
+}
+
+int tcp_connect_marked(struct bytes addr, uint16_t port, uint32_t mark, int *ret_why)
+{
     struct sockaddr_storage to;
     socklen_t len = make_address(&to, addr, port);
     int fd = len == 0 ? -1 : socket(to.ss_family, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -64,6 +69,8 @@ int tcp_connect(struct bytes addr, uint16_t port, int *ret_why)
         *ret_why = len == 0 ? EINVAL : errno;
         return -1;
     }
+    if (mark)
+        (void)setsockopt(fd, SOL_SOCKET, SO_MARK, &mark, sizeof mark);
     if (connect(fd, (struct sockaddr *)&to, len) == 0 || errno == EINPROGRESS)
         return fd;
     *ret_why = errno;

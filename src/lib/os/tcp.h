@@ -12,6 +12,8 @@ int tcp_try_port(struct bytes addr, uint16_t port);
 /* Starts a connection. Returns a non-blocking socket that becomes writable once tcp_connect_result() has the
  * outcome. On immediate failure, returns -1 with an errno in *ret_why. */
 int tcp_connect(struct bytes addr, uint16_t port, int *ret_why);
+/* The same with SO_MARK, unless `mark` is 0 or the process may not set it. */
+int tcp_connect_marked(struct bytes addr, uint16_t port, uint32_t mark, int *ret_why);
 int tcp_connect_result(int fd); /* 0: connected; else an errno */
 
 #endif

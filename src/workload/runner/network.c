@@ -13,8 +13,6 @@
 
 #include <errno.h>
 #include <fcntl.h>
-#include <linux/rtnetlink.h>
-#include <linux/veth.h>
 #include <sched.h>
 #include <stdio.h>
 #include <string.h>
@@ -26,28 +24,6 @@ static int open_namespace(void)
     return open("/proc/self/ns/net", O_RDONLY | O_CLOEXEC);
 }
 
-/* The inner end is created directly in the namespace, because moving a link is slow. */
-static int add_veth_pair(struct netlink *n, const char *name, const struct network_start *net,
-                         int netns)
-{
-    netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
-    netlink_put_u32(n, IFLA_GROUP, net->group);
-    netlink_put_u32(n, IFLA_MTU, net->mtu);
-    size_t info = netlink_nest(n, IFLA_LINKINFO);
-
-    netlink_put_str(n, IFLA_INFO_KIND, "veth");
-    size_t data = netlink_nest(n, IFLA_INFO_DATA), peer = netlink_nest(n, VETH_INFO_PEER);
-
-    buf_append(&n->request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
-    netlink_put_str(n, IFLA_IFNAME, NETDEV_CONTAINER);
-    netlink_put_u32(n, IFLA_MTU, net->mtu);
-    netlink_put_u32(n, IFLA_NET_NS_FD, (uint32_t)netns);
-    netlink_nest_end(n, peer);
-    netlink_nest_end(n, data);
-    netlink_nest_end(n, info);
-    return netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
-}
-
 static int set_up_host_end(const struct network_start *net, int netns)
 {
     char name[sizeof NETDEV_VETH "01234567"];
@@ -56,40 +32,18 @@ static int set_up_host_end(const struct network_start *net, int netns)
 
     snprintf(name, sizeof name, NETDEV_VETH "%08x", net->address);
     if (!error)
-        error = add_veth_pair(&n, name, net, netns);
-    /* Unsent data can keep alive the namespace and veth pair of the previous container with this address. */
-    if (error == EEXIST && !(error = netdev_delete(&n, name)))
-        error = add_veth_pair(&n, name, net, netns);
+        error = netdev_add_veth(&n, name, net->group, net->mtu, netns);
     if (!error)
-        error = netdev_prepare(name);
-    if (!error)
-        error = netdev_up(&n, name, /* mtu= */ 0);
-    if (!error)
-        error = netdev_add_address(&n, name, block_gateway(net->address), net->address);
+        error = netdev_set_up_veth(&n, name, net->address, block_gateway(net->address));
     netlink_close(&n);
     return error;
 }
 
 static int set_up_container_end(const struct network_start *net)
 {
-    struct netdev_route out = {.link = NETDEV_CONTAINER, .gateway = block_gateway(net->address)};
-    struct netlink n;
-    int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
+    int error = netdev_set_up_namespace(net->address, block_gateway(net->address));
 
-    if (!error)
-        error = netdev_up(&n, "lo", /* mtu= */ 0);
-    if (!error && net->address) {
-        (void)netdev_sysctl("1", "ipv6/conf/" NETDEV_CONTAINER "/disable_ipv6");
-        error = netdev_up(&n, NETDEV_CONTAINER, /* mtu= */ 0);
-    }
-    if (!error && net->address)
-        error = netdev_add_address(&n, NETDEV_CONTAINER, net->address, net->address);
-    if (!error && net->address)
-        error = netdev_change_route(&n, &out, /* add= */ true);
-    if (!error && net->resolver)
-        error = dns_redirect_install(net, NETDEV_CONTAINER);
-    netlink_close(&n);
-    return error;
+    return !error && net->resolver ? dns_redirect_install(net, NETDEV_CONTAINER) : error;
 }
 
 /* This process enters the new namespace twice, and is back in the host's when it returns 0. */

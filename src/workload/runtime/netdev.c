@@ -5,6 +5,7 @@
 #include <errno.h>
 #include <fcntl.h>
 #include <linux/rtnetlink.h>
+#include <linux/veth.h>
 #include <string.h>
 #include <unistd.h>
 
@@ -70,9 +71,14 @@ int netdev_change_route(struct netlink *n, const struct netdev_route *route, boo
         .rtm_scope = route->link != NULL && !route->gateway ? RT_SCOPE_LINK : RT_SCOPE_UNIVERSE,
         .rtm_type = route->link != NULL ? RTN_UNICAST : RTN_UNREACHABLE,
         .rtm_flags = route->gateway ? RTNH_F_ONLINK : 0};
+    uint16_t create = NLM_F_CREATE | (route->mtu ? NLM_F_REPLACE : NLM_F_EXCL);
 
-    netlink_begin(n, add ? RTM_NEWROUTE : RTM_DELROUTE, add ? NLM_F_CREATE | NLM_F_EXCL : 0, &r,
-                  sizeof r);
+    if (route->local) {
+        r.rtm_table = RT_TABLE_LOCAL;
+        r.rtm_scope = RT_SCOPE_HOST;
+        r.rtm_type = RTN_LOCAL;
+    }
+    netlink_begin(n, add ? RTM_NEWROUTE : RTM_DELROUTE, add ? create : 0, &r, sizeof r);
     netlink_put_ipv4(n, RTA_DST, route->to);
     if (route->link != NULL)
         netlink_put_u32(n, RTA_OIF, if_nametoindex(route->link));
@@ -82,6 +88,12 @@ int netdev_change_route(struct netlink *n, const struct netdev_route *route, boo
         netlink_put_ipv4(n, RTA_PREFSRC, route->source);
     if (route->metric)
         netlink_put_u32(n, RTA_PRIORITY, route->metric);
+    if (route->mtu) {
+        size_t metrics = netlink_nest(n, RTA_METRICS);
+
+        netlink_put_u32(n, RTAX_MTU, route->mtu);
+        netlink_nest_end(n, metrics);
+    }
     return call_ignoring(n, add ? EEXIST : ESRCH);
 }
 
@@ -144,4 +156,67 @@ int netdev_prepare(const char *name)
     if (!error) /* so that rp_filter takes the mark's routing rule into account */
         error = netdev_sysctl("1", "ipv4/conf/%s/src_valid_mark", name);
     return error ? error : netdev_sysctl("1", "ipv4/conf/%s/forwarding", name);
+}
+
+/* ---- veth pairs ---- */
+
+/* The inner end is created directly in the namespace, because moving a link is slow. */
+static int add_veth_pair(struct netlink *n, const char *name, uint32_t group, uint32_t mtu,
+                         int netns)
+{
+    netdev_begin(n, RTM_NEWLINK, NLM_F_CREATE | NLM_F_EXCL, name);
+    netlink_put_u32(n, IFLA_GROUP, group);
+    netlink_put_u32(n, IFLA_MTU, mtu);
+    size_t info = netlink_nest(n, IFLA_LINKINFO);
+
+    netlink_put_str(n, IFLA_INFO_KIND, "veth");
+    size_t data = netlink_nest(n, IFLA_INFO_DATA), peer = netlink_nest(n, VETH_INFO_PEER);
+
+    buf_append(&n->request, &(struct ifinfomsg){0}, sizeof(struct ifinfomsg));
+    netlink_put_str(n, IFLA_IFNAME, NETDEV_CONTAINER);
+    netlink_put_u32(n, IFLA_MTU, mtu);
+    netlink_put_u32(n, IFLA_NET_NS_FD, (uint32_t)netns);
+    netlink_nest_end(n, peer);
+    netlink_nest_end(n, data);
+    netlink_nest_end(n, info);
+    return netlink_call(n, /* visit= */ NULL, /* arg= */ NULL);
+}
+
+int netdev_add_veth(struct netlink *n, const char *name, uint32_t group, uint32_t mtu, int netns)
+{
+    int error = add_veth_pair(n, name, group, mtu, netns);
+
+    /* Unsent data can keep alive the namespace and veth pair of the previous container with this address. */
+    if (error == EEXIST && !(error = netdev_delete(n, name)))
+        error = add_veth_pair(n, name, group, mtu, netns);
+    return error;
+}
+
+int netdev_set_up_veth(struct netlink *n, const char *name, uint32_t address, uint32_t gateway)
+{
+    int error = netdev_prepare(name);
+
+    if (!error)
+        error = netdev_up(n, name, /* mtu= */ 0);
+    return error ? error : netdev_add_address(n, name, gateway, address);
+}
+
+int netdev_set_up_namespace(uint32_t address, uint32_t gateway)
+{
+    struct netdev_route out = {.link = NETDEV_CONTAINER, .gateway = gateway};
+    struct netlink n;
+    int error = netlink_open(&n, NETLINK_ROUTE, /* groups= */ 0);
+
+    if (!error)
+        error = netdev_up(&n, "lo", /* mtu= */ 0);
+    if (!error && address) {
+        (void)netdev_sysctl("1", "ipv6/conf/" NETDEV_CONTAINER "/disable_ipv6");
+        error = netdev_up(&n, NETDEV_CONTAINER, /* mtu= */ 0);
+    }
+    if (!error && address)
+        error = netdev_add_address(&n, NETDEV_CONTAINER, address, address);
+    if (!error && address)
+        error = netdev_change_route(&n, &out, /* add= */ true);
+    netlink_close(&n);
+    return error;
 }

@@ -18,12 +18,20 @@ struct netdev_route {
     uint32_t to, bits;
     const char *link; /* NULL: the destination is unreachable */
     uint32_t gateway, source, metric;
+    uint32_t mtu; /* 0: that of the link. Otherwise the route replaces an existing one */
+    bool local;   /* the destination is this host */
 };
 
 /* Starts a request about a link, to which the caller adds attributes. */
 void netdev_begin(struct netlink *n, uint16_t type, uint16_t flags, const char *name);
 /* Adds a link with default settings, of a kind such as "bridge". */
 int netdev_add(struct netlink *n, const char *name, const char *kind);
+/* Adds a veth pair whose other end is NETDEV_CONTAINER in the namespace `netns`. It replaces a link of that name. */
+int netdev_add_veth(struct netlink *n, const char *name, uint32_t group, uint32_t mtu, int netns);
+/* Configures the host's end of a veth pair that leads to `address`. */
+int netdev_set_up_veth(struct netlink *n, const char *name, uint32_t address, uint32_t gateway);
+/* Configures the calling thread's namespace: loopback, and NETDEV_CONTAINER unless `address` is 0. */
+int netdev_set_up_namespace(uint32_t address, uint32_t gateway);
 int netdev_delete(struct netlink *n, const char *name);
 int netdev_up(struct netlink *n, const char *name, uint32_t mtu); /* mtu 0: unchanged */
 /* Adds a /32. If `peer` differs from `own`, the kernel adds a route to it. */

@@ -11,6 +11,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/endpoints/mesh_canaries.h"
+#include "core/control/network/path_report.h"
 #include "core/control/placement/data_risks.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
@@ -394,6 +395,22 @@ static void collect_members(struct metric_batch *out, const struct catalog *c, b
     }
 }
 
+static void collect_flapping(struct metric_batch *out, const struct context *c,
+                             const struct turn *t)
+{
+    const struct flapping *f = &c->network->flapping;
+
+    for (uint32_t k = 0; k < f->count; k++) {
+        if (!flapping_is_active(&f->items[k], t->now_us) ||
+            !coordinator_is_self(&c->catalog, &cluster_scope))
+            continue;
+        add_metric(out,
+                   arena_printf(out->mem, "member/" BYTES_FMT "/false_deaths",
+                                BYTES_ARG(node_name(&c->catalog, &f->items[k].node))),
+                   (uint64_t)FIXED_ONE * f->items[k].deaths, METRIC_UNIT_COUNT);
+    }
+}
+
 /* Reports the hosts whose audit log was recently found to have lost lines. */
 static void collect_audit_breaks(struct metric_batch *out, const struct context *c,
                                  const struct turn *t)
@@ -473,7 +490,8 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
                       REALMS_MAX + RECEIVERS_MAX + c->audit->broken_logs.count +
                       METRICS_PER_SERVICE * (size_t)c->catalog.with_row_n +
                       METRICS_PER_VOLUME * (size_t)c->catalog.volumes.count +
-                      members_dead_count(c->catalog.members) + c->catalog.stalled_nodes.n;
+                      members_dead_count(c->catalog.members) + c->catalog.stalled_nodes.n +
+                      PATH_REPORT_SERIES + c->network->flapping.count;
     struct metric_batch out = {.metrics = arena_array(mem, capacity, sizeof(*out.metrics)),
                                .mem = mem};
     kith_time skew_us = state_clock_skew(t->state);
@@ -497,6 +515,8 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     add_metric(&out, SERIES_MAJORITY, lacks_majority(&c->catalog) ? FIXED_ONE : 0,
                METRIC_UNIT_COUNT);
     add_metric(&out, "kith/data_hidden", f->data_hidden ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
+    out.count += path_report_collect(out.metrics + out.count, c, t, mem);
+    collect_flapping(&out, c, t);
     collect_data_fault(&out, c, t);
     collect_backup_pause(&out, c);
     collect_audit_breaks(&out, c, t);
@@ -553,5 +573,6 @@ bool alert_inputs_can_evaluate(const struct alert_inputs *f, const struct contex
            bytes_equal_str(series, SERIES_INGRESS) || bytes_equal_str(series, SERIES_AUDIT) ||
            bytes_equal_str(series, SERIES_NETWORK) ||
            bytes_equal_str(series, SERIES_PORT_CONFLICTS) || bytes_equal_str(series, SERIES_IPV6) ||
-           bytes_equal_str(series, SERIES_PAUSED) || bytes_equal_str(series, SERIES_MAJORITY);
+           bytes_equal_str(series, SERIES_PAUSED) || bytes_equal_str(series, SERIES_MAJORITY) ||
+           path_report_has_series(series);
 }

@@ -145,6 +145,59 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("private networks do not work on {subject}"),
      .advice = TEXT("The log of its kithd has the cause and the remedy.")},
+    {.name = TEXT("tunnel-blocked"),
+     .series = TEXT("kith/tunnel_blocked"),
+     .condition = TEXT("kith/tunnel_blocked > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the tunnel from {subject} carries no packets to"),
+     .advice = TEXT("Allow that UDP port between the hosts, in their firewalls and in the "
+                    "provider's. `kith setup --open-firewall` does it for ufw and firewalld.")},
+    {.name = TEXT("forwarding-blocked"),
+     .series = TEXT("kith/forwarding_blocked"),
+     .condition = TEXT("kith/forwarding_blocked > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("a firewall blocks forwarded packets between the containers of {subject} and "
+                     "those of"),
+     .advice = TEXT("Let both hosts forward the private range. With firewalld and the default "
+                    "range: `firewall-cmd --permanent --zone=trusted --add-source=10.72.0.0/14 &&"
+                    " firewall-cmd --reload`.")},
+    {.name = TEXT("mtu-too-large"),
+     .series = TEXT("kith/mtu_too_large"),
+     .condition = TEXT("kith/mtu_too_large > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("large packets from the containers of {subject} do not reach"),
+     .advice = TEXT("Remove or lower `network-mtu` on {subject}, and restart its kithd. If it is "
+                    "not set, check the MTU of the network between the hosts.")},
+    {.name = TEXT("no-path"),
+     .series = TEXT("kith/no_path"),
+     .condition = TEXT("kith/no_path > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("{subject} has no path, directly or through the tunnel, to"),
+     .advice = TEXT("One host of each pair must be reachable. Open or forward that UDP port and "
+                    "set `advertise` to the public address, or connect the hosts with a VPN.")},
+    {.name = TEXT("mesh-blocked"),
+     .series = TEXT("kith/mesh_blocked"),
+     .condition = TEXT("kith/mesh_blocked > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the mesh of {subject} cannot connect to TCP port 5481 of"),
+     .advice = TEXT("Allow that port between the hosts, in their firewalls and in the provider's."
+                    " `kith setup --open-firewall` does it for ufw and firewalld.")},
+    {.name = TEXT("address-lost"),
+     .series = TEXT("kith/address_lost"),
+     .condition = TEXT("kith/address_lost > 0"),
+     .severity = ALERT_SEVERITY_WARNING,
+     .summary = TEXT("{subject} is reachable only through the tunnel, because it no longer has its"
+                     " address"),
+     .advice =
+         TEXT("Run `kith setup` again, or change `bind` on {subject} and restart its kithd.")},
+    {.name = TEXT("host-flapping"),
+     .series = TEXT("member/*/false_deaths"),
+     .condition = TEXT("member/*/false_deaths > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("host {subject} is repeatedly declared dead while it runs"),
+     .advice = TEXT("Other hosts probably cannot connect to it. If its address has changed, run "
+                    "`kith setup` again. If it is behind NAT, allow its UDP packets to port 5482 "
+                    "of the others. Otherwise check its firewall and its load.")},
     {.name = TEXT("disk-failed"),
      .series = TEXT("member/*/disk_failed"),
      .condition = TEXT("member/*/disk_failed > 0"),

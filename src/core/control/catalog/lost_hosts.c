@@ -165,8 +165,7 @@ static struct port_probe *add_probe(struct lost_hosts *l, const struct ulid *nod
     return probe;
 }
 
-/* Parses the host and port of a URI such as tcp://10.0.0.1:5488 or ws://[::1]:80/x. Returns false if it has none. */
-static bool parse_uri_address(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port)
+bool lost_hosts_parse_uri(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port)
 {
     const char *text = (const char *)uri.data, *end = text + uri.len;
     const char *addr = uri.len > 6 ? memchr(text, ':', uri.len) : NULL;
@@ -218,7 +217,7 @@ enum port_reach lost_hosts_probe_port(struct lost_hosts *l, struct turn *t,
 
     if (entry && entry->address_reused)
         return REACH_REFUSED;
-    if (port == 0 && !parse_uri_address(member_uri(host, ADDR_ROLE_BULK), &addr, &target_port))
+    if (port == 0 && !lost_hosts_parse_uri(member_uri(host, ADDR_ROLE_BULK), &addr, &target_port))
         return REACH_NO_RESPONSE;
     if (!probe && l->probes_n == LOST_PROBES_MAX)
         return REACH_PENDING;

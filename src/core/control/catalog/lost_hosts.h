@@ -114,6 +114,8 @@ bool lost_hosts_is_port_open(const struct lost_hosts *l, const struct ulid *host
 enum port_reach lost_hosts_probe_port(struct lost_hosts *l, struct turn *t,
                                       const struct member *host, struct bytes addr, uint16_t port,
                                       kith_time *at_us);
+/* Parses the host and port of a URI such as tcp://10.0.0.1:5488 or ws://[::1]:80/x. Returns false if it has none. */
+bool lost_hosts_parse_uri(struct bytes uri, struct bytes *ret_addr, uint16_t *ret_port);
 /* Applies a probe result. Returns false if the event belongs to a health check. Sets *ret_changed to the host whose
  * result changed, or to zero. */
 bool lost_hosts_on_probe_result(struct lost_hosts *l, const struct event_checked *e,

@@ -158,7 +158,7 @@ static void send_effect(struct ingress *in, struct turn *t, const struct effect_
 }
 
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct bytes problem)
+                  struct bytes problem, bool cut_off)
 {
     const struct members *members = c->catalog.members;
     bool has_mesh = mesh_addresses_next(c->mesh_addrs, (struct bytes){0}).len > 0;
@@ -187,7 +187,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
         .https_port = s.https_port,
         .trusted_proxies = s.trusted_proxies,
         .trusted_proxies_n = s.trusted_proxies_n,
-        .healthy = is_healthy(ep, c),
+        .healthy = !cut_off && is_healthy(ep, c),
     };
 
     ep->discovery.ingress_listening = e.listens;

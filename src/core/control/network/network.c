@@ -25,8 +25,11 @@ void network_start(struct network *n, struct context *c, const struct turn *t,
     n->dirty = true;
     n->active =
         row && network_row_decode(&own, row->value, &n->listeners_mem, &err) == 0 && own.range.bits;
+    n->needs_tunnel = true; /* until the stored rows have been read */
     if (!n->active)
         return;
+    for (uint32_t k = 0; k < own.tunneled_n; k++)
+        tunnel_fallback_restore(&n->fallback, &own.tunneled[k]);
     /* Containers of an earlier version of a service may still have addresses. */
     SERVICES_FOREACH(s, &c->catalog)
     s->uses_network = true;
@@ -41,17 +44,32 @@ void network_deinit(struct network *n)
     arena_deinit(&n->status_mem);
     arena_deinit(&n->listeners_mem);
     buf_deinit(&n->problem);
+    tunnel_fallback_deinit(&n->fallback);
+    flapping_deinit(&n->flapping);
 }
 
 void network_mark_dirty(struct network *n, struct context *c)
 {
     n->dirty = true;
-    if (n->active || c->catalog.uses_networks)
+    if (n->active || n->needs_tunnel || c->catalog.uses_networks)
         c->deadline_us = kith_time_min(c->deadline_us, n->not_before_us);
+}
+
+static bool lists_tunneled_hosts(const struct row *row)
+{
+    struct network_row decoded;
+    struct arena mem = {0};
+    struct wire_error err;
+    bool lists = network_row_decode(&decoded, row->value, &mem, &err) == 0 && decoded.tunneled_n;
+
+    arena_deinit(&mem);
+    return lists;
 }
 
 void network_on_row(struct network *n, struct context *c, const struct row *row)
 {
+    if (row->table == TABLE_ID_NETWORK && !n->needs_tunnel)
+        n->needs_tunnel = lists_tunneled_hosts(row);
     if (table_feeds(row->table, FEEDS_NETWORK))
         network_mark_dirty(n, c);
 }
@@ -62,6 +80,67 @@ void network_on_applied(struct network *n, struct context *c, const struct netwo
     network_status_copy(&n->status_mem, &n->status, status);
     network_mark_dirty(n, c);
     c->dirty = true; /* containers may wait for this plan */
+}
+
+/* ---- paths to other hosts ---- */
+
+void network_on_member(struct network *n, const struct turn *t, const struct member *before,
+                       const struct member *now)
+{
+    if (!flapping_is_false_death(before, now))
+        return;
+    flapping_record(&n->flapping, &now->id, t->now_us);
+    tunnel_fallback_on_false_death(&n->fallback, &now->id);
+}
+
+void network_tick(struct network *n, struct context *c, struct turn *t, bool mesh_used)
+{
+    if (tunnel_fallback_tick(&n->fallback, c, t))
+        network_mark_dirty(n, c);
+    mesh_port_check_tick(&n->mesh_port, c, t, mesh_used);
+}
+
+bool network_on_check_result(struct network *n, struct context *c, struct turn *t,
+                             const struct event_checked *e)
+{
+    bool changed = false;
+
+    if (!ulid_is_zero(&e->instance))
+        return false;
+    if (!tunnel_fallback_on_check_result(&n->fallback, c, t, e, &changed))
+        return mesh_port_check_on_result(&n->mesh_port, e);
+    if (changed) {
+        n->needs_tunnel = true;
+        network_mark_dirty(n, c);
+    }
+    return true;
+}
+
+/* Updates `needs_tunnel`. Returns whether another host connects to this one through the tunnel. */
+static bool review_tunneled_hosts(struct network *n, const struct context *c, const struct turn *t,
+                                  struct arena *mem)
+{
+    struct host_subnets hosts = host_subnets_read(&c->catalog, t->state, n->range, mem);
+    bool is_tunneled = false;
+    uint32_t own_n;
+
+    (void)tunnel_fallback_list(&n->fallback, mem, &own_n);
+    n->needs_tunnel = own_n > 0;
+    for (uint32_t k = 0; k < hosts.count; k++) {
+        const struct host_subnet *h = &hosts.items[k];
+
+        if (ulid_equal(&h->node, &c->self) ||
+            members_get(c->catalog.members, &h->node)->state == MEMBER_STATE_LEFT)
+            continue;
+        for (uint32_t j = 0; j < h->row.tunneled_n; j++) {
+            n->needs_tunnel = true;
+            if (ulid_equal(&h->row.tunneled[j], &c->self))
+                is_tunneled = true;
+            else
+                tunnel_fallback_on_hint(&n->fallback, &h->row.tunneled[j]);
+        }
+    }
+    return is_tunneled;
 }
 
 /* ---- whether the cluster has private networks ---- */
@@ -207,11 +286,14 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
     struct network_row row = {.range = n->range,
                               .key = n->key.public_key,
                               .port = n->port,
+                              .answers_probes = n->status.answers_probes,
+                              .reaches_peers = n->status.reaches_peers,
                               .ipv6_problem = n->status.ipv6_problem,
                               .ports_in_use = n->status.ports_in_use,
                               .ports_in_use_n = n->status.ports_in_use_n};
     struct buf problem = {0};
 
+    row.tunneled = tunnel_fallback_list(&n->fallback, mem, &row.tunneled_n);
     if (own && own->valid && !conflict) {
         row.block = own->row.block;
         row.claimed_ms = own->row.claimed_ms;
@@ -281,15 +363,17 @@ static void derive_key(struct network *n)
     keys_wipe(&secret, sizeof(secret));
 }
 
-static void update_plan(struct network *n, struct network_planner *p)
+static void update_plan(struct network *n, struct network_planner *p, bool is_tunneled)
 {
     struct context *c = p->context;
     struct network_plan plan = {
         .range = n->range,
         .port = n->port,
-        .behind_nat = !hostaddr_has(&c->host, bytes_str(c->host.advertised)),
+        .behind_nat = is_tunneled || !hostaddr_has(&c->host, bytes_str(c->host.advertised)),
     };
 
+    if (is_tunneled && !ipv4_parse(&plan.inbound_address, bytes_str(c->host.bind)))
+        plan.inbound_address = 0;
     if (key32_is_zero(&n->key.public_key))
         derive_key(n);
     n->active = true;
@@ -326,7 +410,7 @@ static void tear_down_network(struct network *n, struct context *c, struct turn 
 kith_time network_reconcile(struct network *n, struct lost_hosts *lost_hosts,
                             const struct endpoint_set *endpoints, struct context *c, struct turn *t)
 {
-    if (!n->active && !c->catalog.uses_networks)
+    if (!n->active && !n->needs_tunnel && !c->catalog.uses_networks)
         return KITH_NEVER;
     if (!n->dirty && t->now_us < n->replan_at_us)
         return n->replan_at_us;
@@ -336,13 +420,17 @@ kith_time network_reconcile(struct network *n, struct lost_hosts *lost_hosts,
 
     n->dirty = false;
     n->replan_at_us = KITH_NEVER;
-    if (refresh_networked_flags(&c->catalog))
-        update_plan(n, &(struct network_planner){.context = c,
-                                                 .turn = t,
-                                                 .lost_hosts = lost_hosts,
-                                                 .endpoints = endpoints,
-                                                 .mem = &mem,
-                                                 .replan_at_us = KITH_NEVER});
+    bool is_tunneled = n->needs_tunnel && review_tunneled_hosts(n, c, t, &mem);
+
+    if (refresh_networked_flags(&c->catalog) || n->needs_tunnel)
+        update_plan(n,
+                    &(struct network_planner){.context = c,
+                                              .turn = t,
+                                              .lost_hosts = lost_hosts,
+                                              .endpoints = endpoints,
+                                              .mem = &mem,
+                                              .replan_at_us = KITH_NEVER},
+                    is_tunneled);
     else if (n->active)
         tear_down_network(n, c, t);
     arena_deinit(&mem);

@@ -6,10 +6,15 @@
  * plan is sent to the daemon whole, as EFFECT_NETWORK, and EVENT_NETWORK reports the result. When the last private
  * container is gone, an empty plan removes everything.
  *
- * Without private services, the cost is one flag test per step.
+ * The same is set up while a host is reachable only through the tunnel (tunnel_fallback.h).
+ *
+ * Otherwise the cost is one flag test per step.
  */
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/common/context.h"
+#include "core/control/network/flapping.h"
+#include "core/control/network/mesh_port_check.h"
+#include "core/control/network/tunnel_fallback.h"
 
 /* Minimum interval between plans, plus 1 ms per 100 containers. */
 #define NETWORK_DEBOUNCE_US (5 * KITH_MS)
@@ -36,6 +41,10 @@ struct network {
     struct arena listeners_mem;
     struct buf problem;    /* why containers cannot be attached here; empty if they can */
     uint32_t last_address; /* the latest address assigned to a container; see net_attach.h */
+    bool needs_tunnel;     /* some host may be reachable only through the tunnel */
+    struct tunnel_fallback fallback;
+    struct flapping flapping;
+    struct mesh_port_check mesh_port;
 };
 
 /* Call after the rows are loaded. */
@@ -47,6 +56,14 @@ void network_deinit(struct network *n);
 void network_on_row(struct network *n, struct context *c, const struct row *row);
 /* Marks the plan as stale after a change other than a row: a member, a probe of a lost host, or the mesh. */
 void network_mark_dirty(struct network *n, struct context *c);
+/* Call when a member has changed. */
+void network_on_member(struct network *n, const struct turn *t, const struct member *before,
+                       const struct member *now);
+/* Call about once a second. `mesh_used`: this host runs the mesh. */
+void network_tick(struct network *n, struct context *c, struct turn *t, bool mesh_used);
+/* Returns false if the result belongs to another module. */
+bool network_on_check_result(struct network *n, struct context *c, struct turn *t,
+                             const struct event_checked *e);
 /* Handles EVENT_NETWORK. */
 void network_on_applied(struct network *n, struct context *c, const struct network_status *status);
 

@@ -12,6 +12,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/endpoints/maintenance.h"
 #include "core/control/network/attachment.h"
+#include "core/control/network/network.h"
 #include "core/network/network_names.h"
 #include "core/network/network_range.h"
 #include "core/network/ruleset.h"
@@ -647,6 +648,22 @@ static int compare_peers(const void *a, const void *b)
     return (x->block > y->block) - (x->block < y->block);
 }
 
+static struct tunnel_peer make_peer(const struct builder *b, const struct host_subnet *h)
+{
+    const struct member *m = members_get(b->catalog->members, &h->node);
+    const struct lost_host *lost = lost_hosts_find(b->planner->lost_hosts, &h->node);
+
+    return (struct tunnel_peer){
+        .key = h->row.key,
+        .block = h->row.block,
+        .host = m->row->host,
+        .port = h->row.port,
+        .probed = h->row.answers_probes && m->state == MEMBER_STATE_ALIVE,
+        .tunneled = tunnel_fallback_is_used(&b->planner->context->network->fallback, &h->node) &&
+                    !(lost && lost->address_reused),
+    };
+}
+
 static void fill_peers(struct builder *b)
 {
     const struct host_subnets *hosts = b->planner->hosts;
@@ -657,9 +674,7 @@ static void fill_peers(struct builder *b)
         const struct host_subnet *h = &hosts->items[k];
 
         if (h->valid && h->row.block != b->plan->block)
-            peers[n++] = (struct tunnel_peer){h->row.key, h->row.block,
-                                              members_get(b->catalog->members, &h->node)->row->host,
-                                              h->row.port};
+            peers[n++] = make_peer(b, h);
     }
     if (n > 1)
         qsort(peers, n, sizeof(*peers), compare_peers);

@@ -66,6 +66,7 @@ unit_modules = [
     'kv/paxos/voter_reconfig',
     'kv/sessions',
     'network/network_seeds',
+    'network/paths',
     'placement/rebalancer',
     'placement/colocation',
     'placement/devices',

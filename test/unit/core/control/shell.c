@@ -1,4 +1,5 @@
 #include "lease_timers.h"
+#include "lib/base/default_ports.h"
 #include "lib/base/volume_names.h"
 #include "pool_disks.h"
 #include "volume_disks.h"
@@ -245,7 +246,8 @@ static void knock(struct node *n, const struct effect_check *e)
                   n->cut_from[to->index] || (n->mute_to && strcmp(n->mute_to, to->host) == 0);
 
     answer.event.checked.number = e->number;
-    answer.event.checked.ok = !silent && listens(to, e->addr, e->port);
+    answer.event.checked.ok =
+        !silent && (e->port == PORT_MESH_TLS || listens(to, e->addr, e->port));
     answer.event.checked.refused = !silent && !answer.event.checked.ok;
     world_later(w, n->index, silent ? e->timeout_ms * KITH_MS : LATENCY, answer);
 }
