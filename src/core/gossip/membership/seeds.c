@@ -1,6 +1,7 @@
 #include "core/gossip/membership/seeds.h"
 
 #include "lib/base/default_ports.h"
+#include "lib/base/ipaddr.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
@@ -126,10 +127,12 @@ int seeds_add_address(struct seeds *s, kith_time now_us, struct bytes addr)
     }
     bool v6 = addr.data[0] == '[';
     bool port = v6 ? addr.data[addr.len - 1] != ']' : colons == 1;
-    if ((!v6 && colons > 1) || addr.data[addr.len - 1] == ':' || addr.data[0] == ':')
+    bool bare_v6 = !v6 && colons > 1;
+    if (bare_v6 ? ipaddr_scope(addr) <= IPADDR_UNSPECIFIED
+                : addr.data[addr.len - 1] == ':' || addr.data[0] == ':')
         return SEEDS_BAD_ADDRESS;
     struct buf uri = {0};
-    buf_printf(&uri, "%s" BYTES_FMT "%s", scheme, BYTES_ARG(addr),
+    buf_printf(&uri, bare_v6 ? "%s[" BYTES_FMT "]%s" : "%s" BYTES_FMT "%s", scheme, BYTES_ARG(addr),
                port ? "" : ":" PORT_TEXT(PORT_BASE));
     int r = seeds_add(s, now_us, buf_bytes(&uri));
     buf_deinit(&uri);

@@ -110,7 +110,8 @@ static void join_tries_an_address_until_it_answers(void **unused)
     assert_int_equal(ask_join(c, 1, "tcp://127.0.0.1:5484"), WIRE_DONE);
     assert_int_equal(ask_join(c, 1, "[::1]"), WIRE_DONE);
     assert_int_equal(ask_join(c, 1, "[::1]:99"), WIRE_DONE);
-    static const char *const bad[] = {"a b", "::1", ":5", "x:", "tcp://", "http://x/"};
+    assert_int_equal(ask_join(c, 1, "::1"), WIRE_DONE);
+    static const char *const bad[] = {"a b", "::", "x:y:z", ":5", "x:", "tcp://", "http://x/"};
     for (size_t i = 0; i < sizeof(bad) / sizeof(bad[0]); i++)
         assert_int_equal(ask_join(c, 1, bad[i]), WIRE_FAILED);
     char addr[32];
