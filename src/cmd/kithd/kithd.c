@@ -465,6 +465,8 @@ static int run_daemon(struct daemon *d)
     warn_of_loopback(&d->flags);
     if (open_data_dir(d) != 0)
         return 1;
+    if (!listen_addresses_wait(&d->flags.binds, d->signal_fd))
+        return 0;
     kithd_start_fill(&start, d);
     if (kithd_start_load(&start, d) != 0 || open_token(d, &start) != 0)
         return 1;

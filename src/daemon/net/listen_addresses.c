@@ -2,13 +2,16 @@
 #include "daemon/net/server_sockets.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/ipaddr.h"
+#include "lib/os/log.h"
 #include "lib/os/own_addr.h"
 #include <arpa/inet.h>
+#include <poll.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 
 #define IPC_PATH_MAX 100 /* the kernel's limit is 107, including the suffix */
+#define RETRY_MS     250
 
 struct base_address {
     const char *scheme; /* "tcp", "ws", "ipc" */
@@ -157,6 +160,7 @@ static void add_base_uri(struct listen_list *list, const struct base_address *ba
                          struct arena *mem)
 {
     bool ipv6 = strchr(base->host, ':') != NULL;
+    list->hosts[list->n] = base->host;
     list->bases[list->n++] =
         !has_ip_address(base) ? arena_printf(mem, "ipc://%s", base->host)
         : ipv6 ? arena_printf(mem, "%s://[%s]:%u", base->scheme, base->host, base->port)
@@ -176,6 +180,22 @@ static int check_wildcards(const struct listen_addresses *addrs,
         return 1;
     }
     return 0;
+}
+
+bool listen_addresses_wait(const struct listen_list *binds, int cancel_fd)
+{
+    for (size_t i = 0; i < binds->n; i++) {
+        if (own_addr_is_missing(binds->hosts[i]))
+            log_line(
+                LOG_WARN_,
+                "waiting for the address %s, which this host does not have; if it has changed, run `kith setup` again or correct --bind",
+                binds->hosts[i]);
+        while (own_addr_is_missing(binds->hosts[i])) {
+            if (poll(&(struct pollfd){.fd = cancel_fd, .events = POLLIN}, 1, RETRY_MS) > 0)
+                return false;
+        }
+    }
+    return true;
 }
 
 int listen_addresses_parse(struct listen_addresses *ret, const struct listen_options *options,

@@ -20,6 +20,7 @@
 
 struct listen_list { /* base URIs for server_sockets_endpoint() */
     const char *bases[LISTEN_ADDRESSES_MAX];
+    const char *hosts[LISTEN_ADDRESSES_MAX]; /* the IP address or path of each */
     size_t n;
 };
 
@@ -41,5 +42,9 @@ struct listen_addresses {
 /* Returns 0, or 1 with the error in *why. Strings are allocated in `mem`. */
 int listen_addresses_parse(struct listen_addresses *ret, const struct listen_options *options,
                            struct arena *mem, struct buf *why);
+
+/* Waits until this host has all the addresses: that of a VPN can appear long after boot. Returns false as soon as
+ * `cancel_fd` is readable. */
+bool listen_addresses_wait(const struct listen_list *binds, int cancel_fd);
 
 #endif

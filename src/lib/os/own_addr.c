@@ -1,8 +1,10 @@
 #include "lib/os/own_addr.h"
 
 #include "lib/base/default_ports.h"
+#include "lib/os/tcp.h"
 
 #include <arpa/inet.h>
+#include <errno.h>
 #include <ifaddrs.h>
 #include <net/if.h>
 #include <netdb.h>
@@ -34,6 +36,11 @@ static char *extract_host(struct arena *mem, struct bytes seed)
         *colon = '\0';
     }
     return host;
+}
+
+bool own_addr_is_missing(const char *address)
+{
+    return tcp_try_port(bytes_str(address), /* port= */ 0) != 0 && errno == EADDRNOTAVAIL;
 }
 
 char *own_addr_towards(struct arena *mem, struct bytes seed)

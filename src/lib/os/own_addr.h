@@ -10,4 +10,7 @@ char *own_addr_towards(struct arena *mem, struct bytes seed);
  * IPv4 address. Returns NULL if there are none or several; *ret_all lists them. */
 char *own_addr_find_single(struct arena *mem, char **ret_all);
 
+/* True for an IP address that cannot be bound, because no interface has it yet. */
+bool own_addr_is_missing(const char *address);
+
 #endif
