@@ -49,7 +49,8 @@ static void store_check_response(struct exchange *x, enum wire_kind kind, struct
 /* The dashboard polls this route. Requests that are certain to be denied would fill the audit log. */
 static bool is_denied(struct exchange *x, const struct cluster_check *check)
 {
-    return (check->request_kind == WIRE_GET_ALERTS || check->request_kind == WIRE_GET_TELEMETRY) &&
+    return (check->request_kind == WIRE_GET_ALERTS || check->request_kind == WIRE_GET_TELEMETRY ||
+            check->request_kind == WIRE_GET_INGRESS) &&
            !http_auth_is_visible(x, ACCESS_PERMISSION_SEE, OBJECT_KIND_CLUSTER, (struct bytes){0});
 }
 

@@ -3,6 +3,7 @@
 #include "core/wire/gen/alert.h"
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/https.h"
+#include "core/wire/gen/ingress.h"
 #include "core/wire/gen/telemetry.h"
 #include "core/wire/gen/volume.h"
 
@@ -244,6 +245,17 @@ static void check_backups(struct findings *f, const void *response, int64_t now_
         findings_add(f, FINDING_OK, "backups", NULL, "%u up to date", current);
 }
 
+static void check_ingress(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct ingress_info *ingress = response;
+
+    for (uint32_t i = 0; i < ingress->problems_n; i++)
+        findings_add(f, FINDING_FAILED, "ingress",
+                     "Run `kith doctor` there, and see `kith ingress`.", BYTES_FMT,
+                     BYTES_ARG(ingress->problems[i]));
+}
+
 static void check_certificates(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -314,6 +326,7 @@ static const struct get_members members_request = {.all = true};
 static const struct get_services services_request = {.failing_registered = true};
 static const struct get_volumes volumes_request;
 static const struct get_backups backups_request;
+static const struct get_ingress ingress_request;
 static const struct get_certificates certificates_request;
 static const struct get_telemetry telemetry_request;
 static const struct get_alerts alerts_request;
@@ -323,6 +336,7 @@ const struct cluster_check cluster_checks[] = {
     {"services", WIRE_GET_SERVICES, WIRE_SERVICES, &services_request, check_services, NULL},
     {"volumes", WIRE_GET_VOLUMES, WIRE_VOLUME_LIST, &volumes_request, check_volumes, NULL},
     {"backups", WIRE_GET_BACKUPS, WIRE_BACKUP_LIST, &backups_request, check_backups, NULL},
+    {"ingress", WIRE_GET_INGRESS, WIRE_INGRESS_INFO, &ingress_request, check_ingress, NULL},
     {"certificates", WIRE_GET_CERTIFICATES, WIRE_CERTIFICATE_LIST, &certificates_request,
      check_certificates, NULL},
     {"telemetry", WIRE_GET_TELEMETRY, WIRE_TELEMETRY_INFO, &telemetry_request, check_telemetry,

@@ -9,6 +9,9 @@
 #include <string.h>
 #include <unistd.h>
 
+#define RESERVED_MAX_US (60 * KITH_SEC)
+#define RESERVED_FACTOR 5 /* times the duration of the conflict */
+
 void ingress_ports_deinit(struct ingress_ports *p)
 {
     arena_deinit(&p->mem);
@@ -84,18 +87,38 @@ static int try_bind(const char *address, bool v6only)
     return error;
 }
 
+/* Like try_bind(), but returns EAGAIN while a free port is left to its previous user. */
+static int try_claim(struct port_conflict *c, const char *address, bool v6only, kith_time now_us)
+{
+    int error = try_bind(address, v6only);
+
+    if (error == EADDRINUSE)
+        *c = (struct port_conflict){c->first_us ? c->first_us : now_us, now_us};
+    if (error != 0)
+        return error;
+    if (now_us <
+        c->last_us + kith_time_min(RESERVED_MAX_US, RESERVED_FACTOR * (c->last_us - c->first_us)))
+        return EAGAIN;
+    *c = (struct port_conflict){0};
+    return 0;
+}
+
 static void describe_bind_error(struct buf *out, const char *address, int error)
 {
     buf_printf(out, "cannot listen on %s: ", address);
     if (error == EADDRINUSE)
         buf_str(out, "another program uses the port; stop it, or choose other hosts or ports");
+    else if (error == EAGAIN)
+        buf_str(
+            out,
+            "another program has just released the port, and may be restarting; wait a minute, or restart kithd");
     else if (error == EACCES)
         buf_str(out, "the port needs privileges; run kithd as root, or choose a port above 1023");
     else
         buf_str(out, strerror(error));
 }
 
-bool ingress_ports_probe(struct ingress_ports *p, bool running, bool https)
+bool ingress_ports_probe(struct ingress_ports *p, bool running, bool https, kith_time now_us)
 {
     struct buf problem = {0};
     uint32_t n = 0;
@@ -104,9 +127,10 @@ bool ingress_ports_probe(struct ingress_ports *p, bool running, bool https)
         if (!https && haproxy_ingress_is_https(p->wanted[i]))
             continue;
         const char *address = haproxy_ingress_socket(p->wanted[i]);
-        int error = running && haproxy_ingress_has_bind(buf_bytes(&p->active_binds), address)
-                        ? 0
-                        : try_bind(address, p->v6only);
+        bool was_ours = haproxy_ingress_has_bind(buf_bytes(&p->active_binds), address);
+        int error = !was_ours ? try_claim(&p->conflicts[i], address, p->v6only, now_us)
+                    : running ? 0
+                              : try_bind(address, p->v6only);
         bool no_ipv6 =
             p->v6only && *address == '[' && (error == EAFNOSUPPORT || error == EADDRNOTAVAIL);
         if (error != 0 && !no_ipv6 && problem.len == 0)

@@ -231,7 +231,7 @@ static bool try_ports(struct mesh_actor *a)
 {
     bool https =
         a->config->listeners.certificates != NULL || haproxy_https_has_cert(&a->mesh.https);
-    return ingress_ports_probe(&a->ports, proxy_is_running(a->proxy), https);
+    return ingress_ports_probe(&a->ports, proxy_is_running(a->proxy), https, clock_now_us());
 }
 
 static void load_config(struct mesh_actor *a, kith_time now_us)

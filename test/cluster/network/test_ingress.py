@@ -113,10 +113,11 @@ def a_port_in_use_is_reported(lab):
     peer = lab.peers[1]
     with lab.other_program:
         wait("the reason", lambda: "host h2 cannot listen on 0.0.0.0:80: another program" in lab.peers[0].kith("why", "shop"), 60)
+        expect("in the status", "host h2 cannot listen" in lab.peers[0].kith("status", check=False).stdout, True)
         with lab.inside(peer):
             wait("its mesh", lambda: request(peer.ask("service", "shop")["mesh"]["address"])[0] == 200, 60)
+    wait("no problem", lambda: not lab.peers[0].ask("ingress")["problems"], 150)  # the port is left alone for up to a minute
     await_statuses(lab, [200] * 3)
-    wait("no problem", lambda: not lab.peers[0].ask("ingress")["problems"], 60)
 
 
 def names_paths_and_sizes(lab):

@@ -13,6 +13,7 @@ unit_modules = [
     'logs/log_retention',
     'logs/log_search',
     'mesh/ingress_certs',
+    'mesh/ingress_ports',
     'mesh/proxy_socket',
     'metrics/bus_sample',
     'metrics/demand_watch',

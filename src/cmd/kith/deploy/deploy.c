@@ -14,6 +14,7 @@
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "core/control/catalog/volumes.h"
+#include "core/wire/gen/ingress.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
@@ -185,8 +186,17 @@ static int handle_docker_volumes(struct kith *k, struct deploy_state *d)
     return status;
 }
 
+static void print_ingress_problems(struct connection *conn)
+{
+    const struct ingress_info *ingress = connection_query(
+        conn, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, CONN_TIMEOUT_MS);
+
+    for (uint32_t i = 0; ingress && i < ingress->problems_n; i++)
+        kith_progress("warning: " BYTES_FMT, BYTES_ARG(ingress->problems[i]));
+}
+
 /* The scheme is http, because that works both before and after a name has its certificate. */
-static void print_urls(const struct service_spec *specs, uint32_t n)
+static void print_urls(struct connection *conn, const struct service_spec *specs, uint32_t n)
 {
     bool printed = false;
 
@@ -201,6 +211,8 @@ static void print_urls(const struct service_spec *specs, uint32_t n)
                           BYTES_ARG(specs[i].mesh.path));
         }
     }
+    if (printed)
+        print_ingress_problems(conn);
 }
 
 static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
@@ -321,7 +333,7 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
                                                            .services = awaited,
                                                            .count = request.specs_n});
     if (status == KITH_DONE)
-        print_urls(request.specs, request.specs_n);
+        print_urls(&k->conn, request.specs, request.specs_n);
     return status;
 }
 

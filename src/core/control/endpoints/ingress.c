@@ -118,6 +118,11 @@ static bool has_ingress_names(const struct context *c)
     return false;
 }
 
+bool ingress_wants_configured_ports(const struct context *c, const struct state *state)
+{
+    return has_ingress_names(c) && !is_manual(state);
+}
+
 void ingress_start(struct ingress *in, const struct context *c, bool has_flag)
 {
     in->has_flag = has_flag;

@@ -41,6 +41,8 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
 struct ingress_settings ingress_stored_settings(const struct state *state, struct arena *mem);
 struct ingress_settings ingress_effective_settings(const struct state *state, struct arena *mem);
 bool ingress_selects_host(const struct ingress_settings *s, const struct member *host);
+/* Whether all selected hosts want the ports of the settings: a service has an ingress name, and none has --ingress. */
+bool ingress_wants_configured_ports(const struct context *c, const struct state *state);
 /* Returns the problem that keeps a live host from listening, in mem; empty if it reports none. */
 struct bytes ingress_read_problem(const struct state *state, const struct member *host,
                                   struct arena *mem);

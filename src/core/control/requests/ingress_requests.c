@@ -2,9 +2,30 @@
 
 #include "core/control/common/reply.h"
 #include "core/control/endpoints/ingress.h"
+#include "core/control/network/host_subnets.h"
+#include "core/network/network_range.h"
 #include "lib/base/ipaddr.h"
 
 #include <string.h>
+
+/* A host reports a conflict seconds after a first deploy has ended, but its listening sockets are known before. */
+static struct bytes predict_conflict(const struct host_subnets *hosts, const struct member *m,
+                                     uint16_t port, struct arena *mem)
+{
+    const struct host_subnet *host = host_subnets_find(hosts, &m->id);
+
+    for (uint32_t i = 0; host && i < host->row.listeners.items_n; i++) {
+        const struct port_listener *l = &host->row.listeners.items[i];
+        bool may_be_ours = !l->program.len || bytes_starts(l->program, bytes_str("haproxy")) ||
+                           bytes_starts(l->program, bytes_str("kith"));
+
+        if (l->host_port.port == port && l->host_port.protocol == PORT_PROTOCOL_TCP && !may_be_ours)
+            return bytes_str(arena_printf(
+                mem, "cannot listen on 0.0.0.0:%u: another program, " BYTES_FMT ", uses the port",
+                port, BYTES_ARG(l->program)));
+    }
+    return (struct bytes){0};
+}
 
 static struct ingress_info describe_ingress(const struct context *c, const struct state *state,
                                             struct arena *mem)
@@ -21,12 +42,17 @@ static struct ingress_info describe_ingress(const struct context *c, const struc
                                 .trusted_proxies_n = s.trusted_proxies_n,
                                 .selected = selected,
                                 .problems = problems};
+    struct host_subnets hosts = ingress_wants_configured_ports(c, state)
+                                    ? host_subnets_read(&c->catalog, state, RANGE_DEFAULT, mem)
+                                    : (struct host_subnets){0};
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE || !m->row)
             continue;
         struct bytes problem = ingress_read_problem(state, m, mem);
 
+        if (!problem.len && ingress_selects_host(&s, m))
+            problem = predict_conflict(&hosts, m, s.http_port, mem);
         if (ingress_selects_host(&s, m) && info.selected_n < INGRESS_INFO_SELECTED_MAX_ITEMS)
             selected[info.selected_n++] = m->row->name;
         if (problem.len && info.problems_n < INGRESS_INFO_PROBLEMS_MAX_ITEMS)
