@@ -29,7 +29,6 @@ EXCEPTIONS = {
     ("src/cmd/kith/access/login.c", "child processes"): "it opens the user's browser",
     ("src/cmd/kith/data/copy.c", "child processes"): "`kith cp` pipes the local tar into an exec session",
     ("src/cmd/kith/data/volumes.c", "child processes"): "it asks the local Docker for the directory of a volume",
-    ("src/cmd/kith/observe/status.c", "child processes"): "it gives src/client/diagnose the output of nft",
 }
 
 

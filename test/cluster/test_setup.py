@@ -95,6 +95,20 @@ def where_the_manual_says(hosts):
     for host in hosts:
         expect("pages", host.run("/usr/bin/python3", "-c", ask).stdout, "200\n")
         expect("a name", host.run("dig", "@127.0.0.1", "-p", "5487", "+short", "host1.node.kith").stdout.count("\n"), 1)
+    connected = [hosts[1].run("bash", "-c", ": </dev/tcp/10.88.1.1/%d" % port).returncode == 0 for port in (5486, 5487, 5488)]
+    expect("from another host", connected, [False, False, True])
+
+
+def a_late_address(hosts):
+    """kithd waits for its address, and setup does not replace a private one with a public one"""
+    host = hosts[2]
+    host.kill_daemon()
+    host.run("sh", "-c", "ip addr flush dev e3; ip addr add 203.0.113.3/32 dev e3")
+    expect_in("the refusal", "no longer has 10.88.1.3", host.run("kith", "setup").stderr)
+    host.run("sh", "-c", "kithd --config /etc/kith/kithd.yaml </dev/null >/var/log/kithd.log 2>&1 &")
+    wait("it to wait", lambda: "waiting for the address 10.88.1.3" in host.run("cat", "/var/log/kithd.log").stdout, 60)
+    host.run("sh", "-c", "ip addr flush dev e3; ip addr add 10.88.1.3/24 dev e3")
+    wait("it to return", lambda: all(alive(h) == ["host1", "host2", "host3"] for h in hosts), 90)
 
 
 def typed_again(hosts):
@@ -143,8 +157,8 @@ def main():
         hosts = [Host(spaces, number) for number in range(1, HOSTS + 1)]
         try:
             return story(functools.partial(three_commands, hosts), functools.partial(where_the_manual_says, hosts),
-                         functools.partial(typed_again, hosts), functools.partial(one_is_killed, hosts),
-                         functools.partial(first_host_loses_its_data, hosts))
+                         functools.partial(a_late_address, hosts), functools.partial(typed_again, hosts),
+                         functools.partial(one_is_killed, hosts), functools.partial(first_host_loses_its_data, hosts))
         finally:
             for host in hosts:
                 host.end()

@@ -130,6 +130,21 @@ def the_doctor_checks_a_new_host(cluster):
     expect_in(said, "Not a directory", said)
 
 
+def the_doctor_checks_versions(cluster):
+    """Old programs and lego 5 are named. Versions compare as numbers."""
+    programs = pathlib.Path(cluster.folder, "programs")
+    programs.mkdir()
+    for name, text in {"haproxy": "HA-Proxy version 2.2.9-2+deb11u6 2023/12/23", "nft": "nftables v0.9.8 (E.D.S.)",
+                       "lego": "lego version 5.0.1 linux/amd64", "skopeo": "skopeo version 1.13.3"}.items():
+        (programs / name).write_text("#!/bin/sh\necho '%s'\n" % text)
+        (programs / name).chmod(0o755)
+    said = subprocess.run([cluster.program("kith"), "-a", cluster.peers[0].socket, "doctor"], capture_output=True, text=True, timeout=120,
+                          env={**os.environ, "PATH": "%s:%s" % (programs, os.environ["PATH"])}, check=False).stdout
+    for finding in ("haproxy 2.2.9 is too old", "nft 0.9.8 is too old", "lego 5.0.1 is too new"):
+        expect_in("the findings", finding, said)
+    expect(said, "skopeo" in said, False)
+
+
 def a_restarting_host_is_not_called_dead(cluster):
     peer = cluster.peers[2]
     peer.process.terminate()
@@ -161,7 +176,8 @@ def main():
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_healthy_cluster_has_no_problems, a_crashing_service_is_named, keys_are_those_of_the_http_api,
                          the_http_route_reports_the_same,
-                         errors_have_codes, the_doctor_checks_a_new_host, a_restarting_host_is_not_called_dead, lost_hosts_are_found))
+                         errors_have_codes, the_doctor_checks_a_new_host,
+                         the_doctor_checks_versions, a_restarting_host_is_not_called_dead, lost_hosts_are_found))
 
 
 if __name__ == "__main__":

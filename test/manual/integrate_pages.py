@@ -39,7 +39,8 @@ def libkith(page, lab):
 
 
 @scenario("docs/guides/integrate/prometheus.md")
-def prometheus(page, _lab):
+def prometheus(page, lab):
+    lab.host("b").do("""sed -i 's/^http: ./&"10.0.0.2:5486", /' /etc/kith/kithd.yaml && systemctl restart kithd""")
     page.run("kith token create")
     page.await_output('curl -H "Authorization: Bearer $(cat kith.token)" http://10.0.0.2:5486/metrics', "kith_")
 

@@ -59,9 +59,9 @@ def versions(lab):
 def errors_change_nothing(lab):
     """An unreachable host, no sudo, another system, no package, a wrong clock and a failing apt name the cause"""
     a, b, c, _ = lab.hosts
-    c.do("mv /etc/os-release /etc/kept; echo ID=fedora >/etc/os-release")
+    c.do("mv /etc/os-release /etc/kept; echo ID=fedora >/etc/os-release; mv /usr/bin/apt-get /")
     refused(lab, ["root@a:2", "guest@b", "root@c"], "root@a:2: cannot log in.*refused", "guest@b.*sudo.*NOPASSWD", "root@c runs fedora")
-    c.do("mv /etc/kept /etc/os-release")
+    c.do("mv /etc/kept /etc/os-release; mv /apt-get /usr/bin")
     other = variant(lab, "other", "Architecture: .*", "Architecture: s390x")
     refused(lab, ["root@a"], "needs a package for .*scripts/package --arch", package=other)
     shutil.copy(os.path.join(lab.build, "test/false-clock.so"), b.path("/false-clock.so"))

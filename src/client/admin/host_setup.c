@@ -1,8 +1,8 @@
 #include "client/admin/host_setup.h"
 
 #include "client/admin/credentials.h"
+#include "client/admin/host_report.h"
 #include "client/admin/state_restore.h"
-#include "lib/base/default_ports.h"
 #include "lib/base/ipaddr.h"
 #include "lib/os/file.h"
 #include "lib/os/own_addr.h"
@@ -18,10 +18,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define TOKEN_FILE "/etc/kith/token"
-#define DATA_DIR   "/var/lib/kith"
-#define LOG_FILE   "/var/log/kithd.log"
-#define SYSTEMD    "/run/systemd/system" /* sd_booted(3) */
+#define DATA_DIR "/var/lib/kith"
+#define LOG_FILE "/var/log/kithd.log"
+#define SYSTEMD  "/run/systemd/system" /* sd_booted(3) */
 /* The package creates this user, so that services do not share `nobody` with other programs. */
 #define SERVICE_USER "kith"
 
@@ -78,51 +77,29 @@ static int write_token(const struct host_setup *s, struct bytes encoded)
     int r = file_make_directory("/etc/kith", 0755);
 
     if (r == 0)
-        r = file_write(TOKEN_FILE, buf_bytes(&text), 0600);
+        r = file_write(HOST_CONFIG_TOKEN, buf_bytes(&text), 0600);
     keys_wipe(text.data, text.len);
     buf_deinit(&text);
-    return r ? kith_failed("cannot write %s: %s", TOKEN_FILE, strerror(-r)) : KITH_DONE;
+    return r ? kith_failed("cannot write %s: %s", HOST_CONFIG_TOKEN, strerror(-r)) : KITH_DONE;
 }
 
-/* Loopback is included because the manual's examples use it. */
-static void print_listeners(struct buf *text, const char *key, const char *addr, int port)
+/* The URL of a proxy may contain a password. */
+static mode_t config_mode(const struct host_settings *settings, mode_t usual)
 {
-    bool is_v6 = strchr(addr, ':') && addr[0] != '[';
-
-    buf_printf(text, "%s: [\"%s%s%s:%d\"", key, is_v6 ? "[" : "", addr, is_v6 ? "]" : "", port);
-    if (strcmp(addr, "127.0.0.1") != 0)
-        buf_printf(text, ", \"127.0.0.1:%d\"", port);
-    buf_str(text, "]\n");
+    return settings->proxy && strchr(settings->proxy, '@') ? 0600 : usual;
 }
 
-void host_setup_print_config(struct buf *out, const char *addr, const char *api_addr,
-                             const char *name, const char *user)
+static int write_config(const struct host_setup *s, const char *addr)
 {
-    buf_printf(out,
-               "# Configuration of kithd, written by `kith setup`. Every flag of kithd is a key "
-               "here:\n"
-               "# kithd --sample shows them all.\n"
-               "bind: \"%s\"\n"
-               "token: " TOKEN_FILE "\n",
-               addr);
-    print_listeners(out, "http", api_addr, PORT_HTTP_API);
-    print_listeners(out, "dns", api_addr, PORT_DNS);
-    if (name)
-        buf_printf(out, "name: \"%s\"\n", name);
-    if (user)
-        buf_printf(out, "user: %s\n", user);
-}
-
-static int write_config(const struct host_setup *s, const char *addr, const char *api_addr)
-{
+    struct host_settings settings = s->settings;
     struct buf text = {0};
 
-    host_setup_print_config(&text, addr, api_addr, s->name,
-                            getpwnam(SERVICE_USER) ? SERVICE_USER : NULL);
-    int r = file_create(HOST_SETUP_CONFIG, buf_bytes(&text), 0644);
+    settings.bind = addr;
+    host_config_print(&text, &settings, s->name, getpwnam(SERVICE_USER) ? SERVICE_USER : NULL);
+    int r = file_create(HOST_CONFIG_FILE, buf_bytes(&text), config_mode(&settings, 0644));
 
     buf_deinit(&text);
-    return r ? kith_failed("cannot write %s: %s", HOST_SETUP_CONFIG, strerror(-r)) : KITH_DONE;
+    return r ? kith_failed("cannot write %s: %s", HOST_CONFIG_FILE, strerror(-r)) : KITH_DONE;
 }
 
 /* ---- the daemon ---- */
@@ -164,7 +141,7 @@ static void start_detached(const char *program)
         int file = open(LOG_FILE, O_WRONLY | O_CREAT | O_APPEND | O_CLOEXEC, 0640),
             log = file >= 0 ? file : SPAWN_INHERIT;
         struct spawn_plan plan = {
-            .argv = (const char *const[]){"kithd", "--config", HOST_SETUP_CONFIG, NULL},
+            .argv = (const char *const[]){"kithd", "--config", HOST_CONFIG_FILE, NULL},
             .program = program,
             .fds = {SPAWN_NULL, log, log},
             .fds_n = 3,
@@ -223,8 +200,8 @@ static int start_daemon(const struct host_setup *s, bool joins)
             "the daemon is running, but has not joined a cluster: see %s.\n"
             "If this host has lost its data, give it a token that names a running host, and "
             "restart kithd:\n"
-            "  kith token new --seed ADDR --out " TOKEN_FILE
-            " --force\nIf no other host is left, stop kithd, remove " HOST_SETUP_CONFIG
+            "  kith token new --seed ADDR --out " HOST_CONFIG_TOKEN
+            " --force\nIf no other host is left, stop kithd, remove " HOST_CONFIG_FILE
             " and run `kith setup`",
             log);
     buf_printf(s->out, BYTES_FMT " is a member of cluster %s, with %u alive\n",
@@ -257,7 +234,7 @@ int host_setup_restore_remotely(bool founder)
     struct buf bundle = {0};
 
     if (host_setup_is_done())
-        return kith_failed(HOST_SETUP_CONFIG " exists: this host is already set up");
+        return kith_failed(HOST_CONFIG_FILE " exists: this host is already set up");
     int status = file_read_all(STDIN_FILENO, &bundle, INT32_MAX)
                      ? kith_failed("cannot read the backup")
                      : state_restore_install(DATA_DIR, buf_bytes(&bundle), founder);
@@ -266,10 +243,20 @@ int host_setup_restore_remotely(bool founder)
     return status;
 }
 
+static const char *advertised_address(const struct host_setup *s, const char *bind)
+{
+    return s->settings.advertise ? s->settings.advertise : bind;
+}
+
+static struct bytes own_seed(const struct host_setup *s, const char *bind)
+{
+    return bytes_str(host_settings_format_seed(advertised_address(s, bind), s->conn->mem));
+}
+
 static void print_invitation(const struct host_setup *s, const struct cluster_keys *keys,
                              const char *addr)
 {
-    struct bytes seed = bytes_str(addr);
+    struct bytes seed = own_seed(s, addr);
     struct buf encoded = {0};
 
     credentials_issue_host_token(&encoded, keys, &seed, 1, /* founder= */ false,
@@ -288,7 +275,7 @@ static void print_invitation(const struct host_setup *s, const struct cluster_ke
 static int write_own_token(const struct host_setup *s, const struct cluster_keys *keys,
                            const char *addr, bool founder)
 {
-    struct bytes seed = bytes_str(addr);
+    struct bytes seed = own_seed(s, addr);
     struct buf encoded = {0};
 
     credentials_issue_host_token(&encoded, keys, &seed, 1, founder, /* allows_older= */ false);
@@ -306,7 +293,7 @@ static int bootstrap_cluster(const struct host_setup *s, const struct cluster_ke
     int status = write_own_token(s, keys, addr, /* founder= */ true);
 
     if (status == KITH_DONE)
-        status = write_config(s, addr, addr);
+        status = write_config(s, addr);
     if (status == KITH_DONE)
         status = start_daemon(s, /* joins= */ false);
     return status == KITH_DONE ? write_own_token(s, keys, addr, /* founder= */ false) : status;
@@ -317,8 +304,8 @@ static const char *choose_address(const struct host_setup *s)
 {
     char *all;
 
-    if (s->bind)
-        return s->bind;
+    if (s->settings.bind)
+        return s->settings.bind;
     const char *addr = own_addr_find_single(s->conn->mem, &all);
 
     if (!addr)
@@ -330,9 +317,20 @@ static const char *choose_address(const struct host_setup *s)
     return addr;
 }
 
+static int prepare_host(const struct host_setup *s, const char *addr)
+{
+    if (own_addr_is_missing(addr))
+        return kith_failed(
+            "this host does not have the address %s. Behind NAT, pass the outer address with --advertise",
+            addr);
+    if (ipaddr_scope(bytes_str(advertised_address(s, addr))) == IPADDR_PUBLIC)
+        kith_progress("%s " HOST_SETTINGS_PUBLIC_NOTE, advertised_address(s, addr));
+    return host_report_show_inspection(s->open_firewall, s->conn->mem);
+}
+
 bool host_setup_is_done(void)
 {
-    return access(HOST_SETUP_CONFIG, F_OK) == 0;
+    return access(HOST_CONFIG_FILE, F_OK) == 0;
 }
 
 static bool daemon_responds(const struct host_setup *s)
@@ -344,10 +342,90 @@ static bool daemon_responds(const struct host_setup *s)
     return res.result == KITH_CLIENT_OK;
 }
 
-/* A host without the cluster keys cannot invite others, but its daemon may need to be started. */
-static int resume_member(const struct host_setup *s, const char *keys)
+static int restart_daemon(const struct host_setup *s)
 {
-    if (daemon_responds(s))
+    if (access(SYSTEMD, F_OK) != 0)
+        return kith_failed(
+            HOST_CONFIG_FILE
+            " is updated, but there is no systemd to restart kithd: stop it, and run `kith setup`");
+    if (run_program((const char *const[]){"systemctl", "restart", "kithd", NULL}) != 0 ||
+        !wait_for_daemon(s, /* members= */ 1))
+        return kith_failed("the daemon did not restart: see `journalctl -u kithd`");
+    return KITH_DONE;
+}
+
+int host_setup_reconfigure(const struct host_setup *s, bool *ret_changed)
+{
+    struct buf text = {0};
+    struct stat st = {0};
+    bool ok =
+        stat(HOST_CONFIG_FILE, &st) == 0 && file_read(&text, HOST_CONFIG_FILE, INT32_MAX) == 0;
+    struct bytes before = arena_bytes(s->conn->mem, buf_bytes(&text));
+
+    ok = ok && host_config_update(&text, &s->settings);
+    *ret_changed = ok && !bytes_equal(before, buf_bytes(&text));
+    int r = *ret_changed ? file_write(HOST_CONFIG_FILE, buf_bytes(&text),
+                                      config_mode(&s->settings, st.st_mode & 0777))
+                         : 0;
+
+    buf_deinit(&text);
+    if (!ok)
+        return kith_failed("cannot update " HOST_CONFIG_FILE
+                           ": it must be valid, with each key at the start of a line");
+    if (r)
+        return kith_failed("cannot write %s: %s", HOST_CONFIG_FILE, strerror(-r));
+    return *ret_changed ? restart_daemon(s) : KITH_DONE;
+}
+
+/* Completes the settings of a host that is set up. A VPN that is down must not make the host public. */
+static int keep_or_replace_address(struct host_setup *s, const struct host_settings *now)
+{
+    struct host_settings *next = &s->settings;
+
+    if (!next->advertise && strcmp(now->bind, now->advertise) != 0 &&
+        (!next->bind || strcmp(next->bind, now->bind) == 0))
+        next->advertise = now->advertise;
+    if (next->bind)
+        return KITH_DONE;
+    next->bind = own_addr_is_missing(now->bind) ? choose_address(s) : now->bind;
+    if (next->bind && ipaddr_scope(bytes_str(next->bind)) > ipaddr_scope(bytes_str(now->bind)))
+        return kith_failed(
+            "this host no longer has %s. To use %s, which more machines can reach, pass it with --bind",
+            now->bind, next->bind);
+    return next->bind ? KITH_DONE : KITH_FAILED;
+}
+
+/* Chooses s->settings.bind, and brings an existing configuration up to date. */
+static int apply_settings(struct host_setup *s, bool *ret_changed)
+{
+    struct config config = host_config_load(s->conn->mem);
+    struct host_settings now = host_config_get_address(&config, s->conn->mem);
+
+    if (now.bind && keep_or_replace_address(s, &now) != KITH_DONE)
+        return KITH_FAILED;
+    struct host_setup update = *s;
+
+    s->settings.bind = choose_address(s);
+    int status = s->settings.bind ? prepare_host(s, s->settings.bind) : KITH_FAILED;
+
+    if (status != KITH_DONE || !host_setup_is_done())
+        return status;
+    if (!now.bind && (update.settings.bind || update.settings.advertise)) {
+        kith_progress("warning: the addresses in " HOST_CONFIG_FILE
+                      " stay as they are: setup changes only a single plain address");
+        update.settings.bind = NULL;
+    }
+    return host_setup_reconfigure(&update, ret_changed);
+}
+
+/* A host without the cluster keys cannot invite others, but its daemon may need to be started. */
+static int resume_member(const struct host_setup *s, const char *keys, bool changed)
+{
+    bool responds = daemon_responds(s);
+
+    if (responds && (changed || s->open_firewall))
+        return KITH_DONE;
+    if (responds)
         return kith_failed(
             "this host is set up and its daemon is running; %s, which is needed to invite hosts, "
             "is not here: run `kith setup` where the cluster was created",
@@ -355,20 +433,20 @@ static int resume_member(const struct host_setup *s, const char *keys)
     return start_daemon(s, /* joins= */ false);
 }
 
-int host_setup_create(const struct host_setup *s)
+static int create_or_resume(const struct host_setup *s, bool changed)
 {
     struct cluster_keys keys = {0};
     struct buf path = {0};
-    const char *addr = choose_address(s);
+    const char *addr = s->settings.bind;
     bool known = operator_dir_path(s->conn, &path, OPERATOR_DIR_CLUSTER_FILE) &&
                  access(buf_cstr(&path), F_OK) == 0;
-    int status = addr ? KITH_DONE : KITH_FAILED;
+    int status = KITH_DONE;
 
-    if (status == KITH_DONE && s->backup && !known)
+    if (s->backup && !known)
         status =
             kith_failed("--restore needs the cluster's keys: copy them to %s", buf_cstr(&path));
     if (status == KITH_DONE && host_setup_is_done() && !known) {
-        status = resume_member(s, buf_cstr(&path));
+        status = resume_member(s, buf_cstr(&path), changed);
         buf_deinit(&path);
         return status;
     }
@@ -390,6 +468,15 @@ int host_setup_create(const struct host_setup *s)
     return status;
 }
 
+int host_setup_create(const struct host_setup *s)
+{
+    struct host_setup chosen = *s;
+    bool changed = false;
+    int status = apply_settings(&chosen, &changed);
+
+    return status == KITH_DONE ? create_or_resume(&chosen, changed) : status;
+}
+
 int host_setup_join(const struct host_setup *s, const char *word)
 {
     struct buf encoded = {0};
@@ -405,7 +492,7 @@ int host_setup_join(const struct host_setup *s, const char *word)
     int problem = status ? 0
                          : token_open(&token, &grant, buf_bytes(&encoded),
                                       clock_wall_us() / KITH_MS, s->conn->mem);
-    const char *addr = s->bind;
+    const char *addr = s->settings.bind;
 
     if (status == KITH_DONE && problem)
         status = kith_failed("%s", token_problem_text(problem));
@@ -418,13 +505,15 @@ int host_setup_join(const struct host_setup *s, const char *word)
         addr = own_addr_towards(s->conn->mem, token.seeds[0]);
     if (status == KITH_DONE && !addr && !(addr = choose_address(s)))
         status = KITH_FAILED;
+    if (status == KITH_DONE)
+        status = prepare_host(s, addr);
     if (status == KITH_DONE && s->backup)
         status = restore_backup(s, &(struct cluster_keys){.cluster = grant.cluster},
                                 /* founder= */ false);
     if (status == KITH_DONE)
         status = write_token(s, buf_bytes(&encoded));
     if (status == KITH_DONE)
-        status = write_config(s, addr, addr);
+        status = write_config(s, addr);
     wipe_secret(&encoded);
     if (status == KITH_DONE)
         status = start_daemon(s, /* joins= */ true);
@@ -445,16 +534,12 @@ static int write_token_text(const struct host_setup *s, const char *text)
 int host_setup_join_remotely(const struct host_setup *s, const char *token,
                              const char *founder_token)
 {
-    const char *addr = s->bind;
-    /* HTTP and DNS serve reads without a token, so they must not listen on a public address. */
-    bool is_public = ipaddr_scope(bytes_str(addr)) == IPADDR_PUBLIC;
-
     if (host_setup_is_done())
-        return kith_failed(HOST_SETUP_CONFIG " exists: this host is already set up");
+        return kith_failed(HOST_CONFIG_FILE " exists: this host is already set up");
     int status = write_token_text(s, founder_token ? founder_token : token);
 
     if (status == KITH_DONE)
-        status = write_config(s, addr, is_public ? "127.0.0.1" : addr);
+        status = write_config(s, s->settings.bind);
     if (status == KITH_DONE)
         status = start_daemon(s, /* joins= */ !founder_token);
     return status == KITH_DONE && founder_token ? write_token_text(s, token) : status;

@@ -1,5 +1,5 @@
 # Layer 9: the procedures of `kith` that take several requests or steps.
-kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis_dep, kith_runtime_dep, jansson]
+kith_admin_deps = [kith_connection_dep, kith_diagnose_dep, kith_metrics_analysis_dep, kith_remote_dep, kith_runtime_dep, jansson]
 kith_admin = static_library(
     'kith_admin',
     files(
@@ -11,6 +11,8 @@ kith_admin = static_library(
         'credentials.c',
         'drill_runner.c',
         'history_query.c',
+        'host_config.c',
+        'host_report.c',
         'host_setup.c',
         'key_rotation.c',
         'log_feed.c',

@@ -1,13 +1,14 @@
 #include "client/diagnose/host_checks.h"
 
+#include "client/diagnose/host_firewall.h"
+#include "client/diagnose/host_programs.h"
+#include "core/mesh/haproxy_config.h"
 #include "lib/base/default_ports.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
-#include "lib/os/spawn.h"
 #include "lib/os/tcp.h"
 
 #include <errno.h>
-#include <limits.h>
 #include <linux/magic.h>
 #include <poll.h>
 #include <stdlib.h>
@@ -24,43 +25,14 @@
 #define DISK_FREE_MIN  (UINT64_C(512) << 20)
 #define DISK_WARNING   10 /* percent free */
 
+#define INGRESS_ADVICE                                                                             \
+    "`ss -ltnp` shows what has a port. `kith ingress set` chooses other hosts or ports."
+
 /* Offsets from the port base. */
 static const unsigned peer_ports[] = {0, 1, PORT_OFFSET(PORT_CLIENT)};
 #define PEER_PORTS (sizeof(peer_ports) / sizeof(*peer_ports))
 
 /* ---- the system ---- */
-
-const char *host_checks_find_program(const char *name, struct arena *mem)
-{
-    char path[PATH_MAX];
-
-    return spawn_find_program(path, sizeof(path), name) ? arena_str(mem, bytes_str(path)) : NULL;
-}
-
-void host_check_programs(struct findings *f)
-{
-    static const struct {
-        const char *program, *package, *feature;
-    } all[] = {{"runc", "runc", "containers"},
-               {"skopeo", "skopeo", "pulling images"},
-               {"umoci", "umoci", "unpacking images"},
-               {"nft", "nftables", "private networks and published ports"},
-               {"haproxy", "haproxy", "the ingress and the service mesh"},
-               {"lego", "lego", "automatic certificates"},
-               {"rsync", "rsync", "moving data, standby copies and backups"},
-               {"restic", "restic", "backups"},
-               {"mkfs.btrfs", "btrfs-progs", "fast standby copies and snapshots"}};
-    uint32_t before = f->warnings;
-
-    for (size_t i = 0; i < sizeof(all) / sizeof(*all); i++) {
-        if (!host_checks_find_program(all[i].program, &f->mem))
-            findings_add(f, FINDING_WARNING, "programs",
-                         FINDINGS_ADVICE(f, "Run `apt install %s`.", all[i].package),
-                         "%s is missing, which is needed for %s", all[i].program, all[i].feature);
-    }
-    if (f->warnings == before)
-        findings_add(f, FINDING_OK, "programs", NULL, "all are installed");
-}
 
 static bool has_module(struct findings *f, const char *name)
 {
@@ -87,7 +59,7 @@ void host_check_kernel(struct findings *f)
     else if (access("/sys/fs/cgroup/cgroup.controllers", F_OK) != 0)
         findings_add(f, FINDING_WARNING, "kernel", "Boot with systemd.unified_cgroup_hierarchy=1.",
                      "cgroups v2 are missing, which are needed to isolate the services of teams");
-    if (!has_module(f, "wireguard") && !host_checks_find_program("wireguard-go", &f->mem))
+    if (!has_module(f, "wireguard") && !host_programs_find("wireguard-go", &f->mem))
         findings_add(f, FINDING_WARNING, "kernel", "Run `apt install wireguard-go`.",
                      "WireGuard is missing, which is needed for private networks across hosts");
     if ((access("/sys/fs/btrfs", F_OK) != 0 && !has_module(f, "btrfs")) ||
@@ -256,7 +228,7 @@ void host_check_peers(struct findings *f, const struct member_list *members,
                      n / PEER_PORTS, members->members_n - (members->members_n > 0));
 }
 
-void host_check_firewall(struct findings *f, const struct config *config, const char *chains)
+void host_check_chains(struct findings *f, const struct config *config, const char *chains)
 {
     unsigned port_base = port_base_of(config);
     bool drops = false;
@@ -268,16 +240,89 @@ void host_check_firewall(struct findings *f, const struct config *config, const 
     for (const char *at = chains; (at = strstr(at, "hook input")) != NULL; at++)
         drops |= memmem(at, strcspn(at, "\n"), "policy drop", strlen("policy drop")) != NULL;
     if (drops)
-        findings_add(f, FINDING_WARNING, "firewall",
-                     FINDINGS_ADVICE(
-                         f,
-                         "Allow TCP %u, %u and %u and UDP %u from the other hosts. `kith doctor` "
-                         "on one of them tests the TCP ports.",
-                         port_base, port_base + 1, port_base + PORT_OFFSET(PORT_CLIENT),
-                         config->network_port ? config->network_port : PORT_WIREGUARD),
-                     "it drops incoming packets by default");
+        findings_add(
+            f, FINDING_WARNING, "firewall",
+            FINDINGS_ADVICE(
+                f,
+                "Allow TCP %u, %u and %u, TCP %u and UDP %u from the other hosts, TCP %u and %u from everywhere, "
+                "and all traffic of the interfaces kith*.",
+                port_base, port_base + 1, port_base + PORT_OFFSET(PORT_CLIENT), PORT_MESH_TLS,
+                config->network_port ? config->network_port : PORT_WIREGUARD, PORT_INGRESS,
+                PORT_INGRESS_TLS),
+            "it drops incoming packets by default");
     else
-        findings_add(f, FINDING_OK, "firewall", NULL, "it accepts incoming packets by default");
+        findings_add(f, FINDING_OK, "firewall", NULL,
+                     "neither ufw nor firewalld is active, and no input chain has the policy drop");
+}
+
+static void report_missing_rules(struct findings *f, const struct host_firewall *firewall)
+{
+    char *rest = arena_str(&f->mem, buf_bytes(&firewall->commands));
+    const char *commands = strsep(&rest, "\n");
+
+    while (rest && *rest)
+        commands = arena_printf(&f->mem, "%s; %s", commands, strsep(&rest, "\n"));
+    findings_add(f, FINDING_WARNING, "firewall",
+                 FINDINGS_ADVICE(
+                     f,
+                     "Unless narrower rules cover this, run `kith setup --open-firewall`, or: %s",
+                     commands),
+                 "%s lacks rules for Kith%s", firewall->name,
+                 firewall->blocks_containers ? ", also for the traffic of containers" : "");
+}
+
+void host_check_firewall(struct findings *f, const struct config *config)
+{
+    struct host_firewall firewall = {0};
+    struct buf why = {0};
+
+    if (geteuid() != 0)
+        host_check_chains(f, config, /* chains= */ NULL);
+    else if (!host_firewall_inspect(&firewall, config, &why))
+        findings_add(f, FINDING_SKIPPED, "firewall", NULL, "%s", buf_cstr(&why));
+    else if (firewall.commands.len)
+        report_missing_rules(f, &firewall);
+    else if (firewall.name)
+        findings_add(f, FINDING_OK, "firewall", NULL, "%s has the rules for Kith", firewall.name);
+    else
+        host_check_chains(f, config,
+                          host_programs_run("nft list chains", &f->mem, /* why= */ NULL));
+    host_firewall_deinit(&firewall);
+    buf_deinit(&why);
+}
+
+static void try_ingress_port(struct findings *f, uint16_t port)
+{
+    if (tcp_try_port(bytes_str("0.0.0.0"), port) != 0 && errno == EADDRINUSE)
+        findings_add(f, FINDING_WARNING, "ingress", INGRESS_ADVICE,
+                     "another program uses port %u, which the ingress needs", port);
+}
+
+/* Once Kith runs an HAProxy, only the daemon can tell that from another program. */
+void host_check_ingress(struct findings *f, const struct config *config, const struct info *daemon,
+                        const struct ingress_info *ingress)
+{
+    const char *haproxy =
+        arena_printf(&f->mem, "%s/mesh/" HAPROXY_FILE, host_checks_data_directory(config, &f->mem));
+    bool is_selected = !ingress;
+    uint32_t before = f->count;
+
+    for (uint32_t i = 0; ingress && i < ingress->selected_n; i++)
+        is_selected |= bytes_equal(ingress->selected[i], daemon->name);
+    for (uint32_t i = 0; ingress && i < ingress->problems_n; i++) {
+        if (bytes_starts(
+                ingress->problems[i],
+                bytes_str(arena_printf(&f->mem, "host " BYTES_FMT " ", BYTES_ARG(daemon->name)))))
+            findings_add(f, FINDING_FAILED, "ingress", INGRESS_ADVICE, BYTES_FMT,
+                         BYTES_ARG(ingress->problems[i]));
+    }
+    if (f->count == before && is_selected && !config->ingress.len && access(haproxy, F_OK) != 0 &&
+        errno == ENOENT) {
+        try_ingress_port(f, ingress ? ingress->http_port : PORT_INGRESS);
+        try_ingress_port(f, ingress ? ingress->https_port : PORT_INGRESS_TLS);
+    }
+    if (f->count == before)
+        findings_add(f, FINDING_OK, "ingress", NULL, "no conflict over its ports was found");
 }
 
 /* ---- the daemon ---- */

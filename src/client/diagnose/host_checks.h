@@ -6,14 +6,13 @@
  */
 #include "client/diagnose/findings.h"
 #include "core/wire/gen/client.h"
+#include "core/wire/gen/ingress.h"
 #include "formats/spec/config.h"
 
 /* The data directory of a configuration, or the default. */
 const char *host_checks_data_directory(const struct config *config, struct arena *mem);
 /* The socket of a daemon with that data directory. */
 const char *host_checks_socket(const char *data_directory, struct arena *mem);
-/* Searches $PATH and the sbin directories. Returns NULL if the program is not installed. */
-const char *host_checks_find_program(const char *name, struct arena *mem);
 
 /* `daemon` is the get_info response from `socket`, or NULL. */
 void host_check_daemon(struct findings *f, const struct info *daemon, const char *socket);
@@ -22,13 +21,16 @@ void host_check_ports(struct findings *f, const struct config *config);
 /* Connects to the ports of up to 32 other hosts concurrently, for 2 s at most. `members` may be NULL. */
 void host_check_peers(struct findings *f, const struct member_list *members,
                       const struct ulid *self);
-/* `chains` is the output of `nft list chains`, or NULL. Only another host can tell whether a rule lets its packets
- * through, so a restrictive policy is just a warning. */
-void host_check_firewall(struct findings *f, const struct config *config, const char *chains);
+/* Only another host can tell whether a rule lets its packets through, so a restrictive firewall is just a warning. */
+void host_check_firewall(struct findings *f, const struct config *config);
+/* The part of it for a host without ufw and firewalld. `chains` is the output of `nft list chains`, or NULL. */
+void host_check_chains(struct findings *f, const struct config *config, const char *chains);
+/* Looks for other programs on the ingress ports. `daemon` and `ingress` are responses of kithd, or NULL. */
+void host_check_ingress(struct findings *f, const struct config *config, const struct info *daemon,
+                        const struct ingress_info *ingress);
 /* `daemon` may be NULL. */
 void host_check_clock(struct findings *f, const struct info *daemon);
 void host_check_disk(struct findings *f, const char *data_directory);
 void host_check_kernel(struct findings *f);
-void host_check_programs(struct findings *f);
 
 #endif

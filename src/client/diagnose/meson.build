@@ -6,6 +6,8 @@ kith_diagnose = static_library(
         'cluster_checks.c',
         'findings.c',
         'host_checks.c',
+        'host_firewall.c',
+        'host_programs.c',
         'peer_probe.c',
         'probe_output.c',
         'tcp_probe.c',

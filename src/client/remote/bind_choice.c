@@ -63,88 +63,164 @@ bool bind_choice_ranges_ok(const char *ranges)
     return true;
 }
 
-static const char *find_in_ranges(const struct bind_host *h, const char *ranges)
+static bool is_in_ranges(const char *ranges, const char *address)
 {
-    for (; ranges; ranges = next_range(ranges)) {
-        for (uint32_t i = 0; i < h->addresses_n; i++) {
-            if (range_contains(ranges, h->addresses[i]))
-                return h->addresses[i];
-        }
+    for (const char *range = ranges; range; range = next_range(range)) {
+        if (range_contains(range, address))
+            return true;
     }
-    return NULL;
+    return !ranges;
 }
 
-static const char *find_in_subnet_of(const struct bind_host *h, const char *member)
+static bool has_address_in(const struct bind_host *h, const char *range)
 {
     for (uint32_t i = 0; i < h->addresses_n; i++) {
-        if (range_contains(h->addresses[i], member))
-            return h->addresses[i];
+        if (range_contains(range, h->addresses[i]))
+            return true;
     }
-    return NULL;
+    return false;
 }
 
-/* True if the subnet is private and each host has a distinct address in it. An address that two hosts have belongs
- * to host-internal networks. */
-static bool is_shared(const struct bind_host *hosts, uint32_t n, const char *subnet)
+bool bind_choice_host_has(const struct bind_host *h, const char *address)
 {
-    for (uint32_t i = 0; i < n; i++) {
-        const char *own = find_in_ranges(&hosts[i], subnet);
-
-        if (!own)
-            return false;
-        for (uint32_t j = 0; j < i; j++) {
-            if (bytes_equal(address_part(own), address_part(find_in_ranges(&hosts[j], subnet))))
-                return false;
-        }
-    }
-    return ipaddr_scope(address_part(subnet)) == IPADDR_PRIVATE;
+    return has_address_in(h, address);
 }
 
-static const char *find_shared_subnet(const struct bind_host *hosts, uint32_t n)
+static bool is_public(const char *address)
 {
-    const char *reached = find_in_ranges(&hosts[0], hosts[0].ssh_address);
-
-    if (reached && is_shared(hosts, n, reached))
-        return reached;
-    for (uint32_t i = 0; i < hosts[0].addresses_n; i++) {
-        if (is_shared(hosts, n, hosts[0].addresses[i]))
-            return hosts[0].addresses[i];
-    }
-    return NULL;
+    return ipaddr_scope(bytes_str(address)) == IPADDR_PUBLIC;
 }
 
-static const char *choose_default_address(const struct bind_host *h, const char *const *members,
-                                          uint32_t members_n)
+/* ---- candidates ---- */
+
+enum drawback { /* each outweighs all before it */
+                NOT_OF_SSH = 1,
+                NO_NEIGHBOUR = 2,
+                TRANSLATED = 4,
+                IS_IPV6 = 8,
+                IS_PUBLIC = 16,
+                DUPLICATE = 32,
+};
+
+struct ranking {
+    const struct bind_host *host, *hosts;
+    const char *outer; /* of a NAT, or NULL */
+    uint32_t hosts_n, n;
+    struct {
+        struct bind_candidate candidate;
+        unsigned drawbacks;
+    } best[BIND_CHOICE_MAX + 1]; /* the last one is dropped */
+};
+
+static unsigned find_drawbacks(const struct ranking *r, struct bind_candidate c, const char *subnet)
 {
-    const char *found = NULL;
+    bool has_neighbour = false, is_duplicate = false;
 
-    for (uint32_t i = 0; i < members_n && !found; i++)
-        found = find_in_subnet_of(h, members[i]);
-    if (!found)
-        found = find_in_ranges(h, h->ssh_address);
-    return !found && h->addresses_n == 1 ? h->addresses[0] : found;
-}
-
-void bind_choice_assign(struct bind_host *hosts, uint32_t n, const char *ranges, struct arena *mem)
-{
-    const char **members = arena_array(mem, n + 1, sizeof(*members));
-    uint32_t members_n = 0;
-
-    for (uint32_t i = 0; i < n; i++) {
-        if (hosts[i].chosen)
-            members[members_n++] = hosts[i].chosen;
-    }
-    if (!ranges && !members_n && n > 1)
-        ranges = find_shared_subnet(hosts, n);
-    for (struct bind_host *h = hosts; h < hosts + n; h++) {
-        if (h->chosen)
+    for (const struct bind_host *o = r->hosts; o < r->hosts + r->hosts_n; o++) {
+        if (o == r->host)
             continue;
-        const char *found =
-            ranges ? find_in_ranges(h, ranges) : choose_default_address(h, members, members_n);
-
-        h->chosen = found ? arena_str(mem, address_part(found)) : NULL;
+        has_neighbour |= o->current.bind && !o->lost_address
+                             ? range_contains(subnet, o->current.bind)
+                             : has_address_in(o, subnet);
+        is_duplicate |= has_address_in(o, c.advertise);
     }
+    return (strcmp(c.bind, r->host->ssh_address) != 0 ? NOT_OF_SSH : 0u) |
+           (has_neighbour ? 0u : NO_NEIGHBOUR) |
+           (strcmp(c.bind, c.advertise) != 0 ? TRANSLATED : 0u) |
+           (strchr(c.advertise, ':') ? IS_IPV6 : 0u) | (is_public(c.advertise) ? IS_PUBLIC : 0u) |
+           (is_duplicate ? DUPLICATE : 0u);
 }
+
+static void add_candidate(struct ranking *r, struct bind_candidate c, const char *subnet)
+{
+    unsigned drawbacks = find_drawbacks(r, c, subnet);
+    uint32_t at = r->n;
+
+    for (; at > 0 && r->best[at - 1].drawbacks > drawbacks; at--)
+        r->best[at] = r->best[at - 1];
+    r->best[at].candidate = c;
+    r->best[at].drawbacks = drawbacks;
+    r->n += r->n < BIND_CHOICE_MAX;
+}
+
+static const char *find_outer_address(const struct bind_host *h)
+{
+    const char *address = h->advertise ? h->advertise : h->dialled;
+
+    return address && !has_address_in(h, address) ? address : NULL;
+}
+
+/* Whether a NAT might forward to `own`. The ssh connection shows the mapping of the address that it used. */
+static bool may_translate(const struct ranking *r, const char *own)
+{
+    const struct bind_host *h = r->host;
+    size_t family = parse_subnet(own).size;
+    bool is_known = !h->advertise && parse_subnet(h->ssh_address).size == family;
+
+    return r->outer && parse_subnet(r->outer).size == family &&
+           (!is_known || strcmp(own, h->ssh_address) == 0);
+}
+
+static bool may_advertise(const struct bind_host *h, const char *address, const char *ranges)
+{
+    return ranges ? is_in_ranges(ranges, address)
+                  : !h->current.bind || is_public(h->current.advertise) || !is_public(address);
+}
+
+static void add_address(struct ranking *r, const char *subnet, const char *ranges,
+                        struct arena *mem)
+{
+    const struct bind_host *h = r->host;
+    const char *own = arena_str(mem, address_part(subnet));
+
+    if (h->advertise) {
+        if (is_in_ranges(ranges, own) &&
+            (range_contains(h->advertise, own) || may_translate(r, own)))
+            add_candidate(r, (struct bind_candidate){own, h->advertise}, own);
+        return;
+    }
+    if (may_advertise(h, own, ranges))
+        add_candidate(r, (struct bind_candidate){own, own}, subnet);
+    if (may_translate(r, own) && may_advertise(h, h->dialled, ranges))
+        add_candidate(r, (struct bind_candidate){own, h->dialled}, own);
+}
+
+static bool keeps_address(const struct bind_host *h, const char *ranges)
+{
+    return h->current.bind && !h->lost_address &&
+           (is_in_ranges(ranges, h->current.bind) || is_in_ranges(ranges, h->current.advertise)) &&
+           (!h->advertise || range_contains(h->advertise, h->current.advertise));
+}
+
+/* A host cannot see that the outer address of its NAT has changed. */
+static bool may_have_new_outer_address(const struct ranking *r)
+{
+    struct bind_candidate now = r->host->current;
+
+    return may_translate(r, now.bind) && strcmp(now.bind, now.advertise) != 0 &&
+           strcmp(r->outer, now.advertise) != 0 &&
+           may_advertise(r->host, r->outer, /* ranges= */ NULL);
+}
+
+uint32_t bind_choice_rank(struct bind_candidate ret[BIND_CHOICE_MAX], const struct bind_host *h,
+                          const struct bind_host *hosts, uint32_t n, const char *ranges,
+                          struct arena *mem)
+{
+    struct ranking r = {.host = h, .hosts = hosts, .outer = find_outer_address(h), .hosts_n = n};
+
+    if (keeps_address(h, ranges)) {
+        ret[0] = h->current;
+        ret[1] = (struct bind_candidate){h->current.bind, r.outer};
+        return may_have_new_outer_address(&r) ? 2 : 1;
+    }
+    for (uint32_t i = 0; i < h->addresses_n; i++)
+        add_address(&r, h->addresses[i], ranges, mem);
+    for (uint32_t i = 0; i < r.n; i++)
+        ret[i] = r.best[i].candidate;
+    return r.n;
+}
+
+/* ---- this machine ---- */
 
 static bool is_for_containers(const char *interface)
 {

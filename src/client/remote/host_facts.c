@@ -33,6 +33,31 @@ static const char *get_fact(struct bytes text, const char *key, struct arena *me
     return arena_str(mem, found);
 }
 
+const char **host_facts_list(struct bytes text, const char *key, uint32_t *ret_n, struct arena *mem)
+{
+    struct bytes value;
+    size_t count = 1;
+
+    for (struct bytes rest = text; next_value(&rest, key, &value);)
+        count++;
+    const char **values = arena_array(mem, count, sizeof(*values));
+
+    for (*ret_n = 0; next_value(&text, key, &value);)
+        values[(*ret_n)++] = arena_str(mem, value);
+    return values;
+}
+
+struct host_inspection host_facts_parse_inspection(struct bytes text, struct arena *mem)
+{
+    struct host_inspection found = {.firewall = get_fact(text, "firewall", mem),
+                                    .blocks_containers =
+                                        *get_fact(text, "blocks_containers", mem) != '\0'};
+
+    found.commands = host_facts_list(text, "command", &found.commands_n, mem);
+    found.notes = host_facts_list(text, "note", &found.notes_n, mem);
+    return found;
+}
+
 struct host_system host_facts_parse_system(struct bytes text, struct arena *mem)
 {
     return (struct host_system){.os = get_fact(text, "os", mem),
@@ -42,6 +67,7 @@ struct host_system host_facts_parse_system(struct bytes text, struct arena *mem)
                                 .boot_id = get_fact(text, "boot_id", mem),
                                 .ssh_address = get_fact(text, "ssh_address", mem),
                                 .access = get_fact(text, "access", mem),
+                                .has_apt = *get_fact(text, "apt", mem) != '\0',
                                 .has_systemd = *get_fact(text, "systemd", mem) != '\0'};
 }
 
@@ -110,17 +136,14 @@ struct host_state host_facts_parse_state(struct bytes text, struct arena *mem)
     bool removed = strcmp(status, "config-files") == 0;
     struct host_state s = {.version = removed ? "" : get_fact(text, "version", mem),
                            .build = strcmp(status, "installed") ? "" : get_fact(text, "build", mem),
+                           .bind = get_fact(text, "bind", mem),
+                           .advertise = get_fact(text, "advertise", mem),
+                           .lost_address = *get_fact(text, "lost_address", mem) != '\0',
                            .is_configured = *get_fact(text, "configured", mem) != '\0',
                            .was_restored = *get_fact(text, "restored", mem) != '\0',
                            .has_identity = *get_fact(text, "identity", mem) != '\0'};
-    struct bytes address;
-    size_t count = 1;
 
-    for (struct bytes rest = text; next_value(&rest, "address", &address);)
-        count++;
-    s.addresses = arena_array(mem, count, sizeof(*s.addresses));
-    for (struct bytes rest = text; next_value(&rest, "address", &address);)
-        s.addresses[s.addresses_n++] = arena_str(mem, address);
+    s.addresses = host_facts_list(text, "address", &s.addresses_n, mem);
     read_daemon(&s, text, mem);
     return s;
 }

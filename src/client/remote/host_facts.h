@@ -11,7 +11,7 @@ struct host_system {
     const char *os, *os_version, *architecture, *hostname, *boot_id;
     const char *ssh_address; /* the host's end of the ssh connection */
     const char *access;      /* root, sudo, denied or none */
-    bool has_systemd;
+    bool has_systemd, has_apt;
 };
 
 struct host_member {
@@ -32,6 +32,8 @@ struct host_state {
     const char *cluster;    /* the id from the daemon, else from the join token */
     const char **addresses; /* ADDRESS/BITS */
     uint32_t addresses_n;
+    const char *bind, *advertise; /* of its configuration, if each is a single plain address */
+    bool lost_address;            /* it no longer has `bind` */
 
     /* From the daemon. */
     const struct host_member *self; /* NULL: the daemon does not respond, or has not joined */
@@ -42,6 +44,19 @@ struct host_state {
     uint32_t services_n;
 };
 
+struct host_inspection {
+    const char *firewall;  /* ufw or firewalld */
+    const char **commands; /* that add the rules which it lacks */
+    const char **notes;    /* for the user */
+    uint32_t commands_n, notes_n;
+    bool blocks_containers;
+};
+
+/* Returns the values of all lines with this key, followed by NULL. */
+const char **host_facts_list(struct bytes text, const char *key, uint32_t *ret_n,
+                             struct arena *mem);
+
+struct host_inspection host_facts_parse_inspection(struct bytes text, struct arena *mem);
 struct host_system host_facts_parse_system(struct bytes text, struct arena *mem);
 struct host_state host_facts_parse_state(struct bytes text, struct arena *mem);
 

@@ -10,12 +10,15 @@ kith_remote_deps = [kith_os_dep, kith_base_dep, jansson]
 kith_remote = static_library(
     'kith_remote',
     files(
+        'address_plan.c',
         'bind_choice.c',
         'contexts.c',
         'debs.c',
         'host_facts.c',
+        'host_settings.c',
         'port_check.c',
         'provision.c',
+        'remote_firewall.c',
         'remote_preflight.c',
         'remote_steps.c',
         'ssh.c',

@@ -20,7 +20,8 @@
 #define RESPONSE_US  (60 * KITH_SEC)
 #define INTERVAL_MS  50
 #define DATAGRAM_MAX 64
-#define TCP_PORTS    3 /* between hosts */
+#define PEER_PORTS   3 /* of the daemon, between hosts */
+#define TCP_PORTS    4 /* with that of the mesh */
 #define OWN_PORTS    5 /* with HTTP and DNS */
 
 /* Offsets of the daemon's ports below its client port. */
@@ -40,7 +41,9 @@ struct check {
     struct check_target hosts[PORT_CHECK_HOSTS_MAX];
     int n, self;
     json_int_t nonce;
-    int listeners[OWN_PORTS], raw, udp;
+    const char *bind;
+    int is_member, checks_mesh;
+    int listeners[OWN_PORTS], raw, udp4, udp6;
 };
 
 static bool socket_address(struct sockaddr_storage *ret, socklen_t *ret_len, const char *address)
@@ -59,9 +62,10 @@ static bool listen_tcp(struct check *c, struct buf *why)
     struct buf text = {0};
     bool ok = true;
 
-    for (int i = 0; ok && i < OWN_PORTS; i++) {
+    for (int i = 0; ok && i < (c->is_member ? PEER_PORTS : OWN_PORTS); i++) {
         buf_reset(&text);
-        hostport_print(&text, bytes_str(c->hosts[c->self].address), PORT_CLIENT - below_client[i]);
+        hostport_print(&text, bytes_str(i < PEER_PORTS ? c->bind : "127.0.0.1"),
+                       PORT_CLIENT - below_client[i]);
         c->listeners[i] = listen_open(buf_cstr(&text), SOCK_STREAM, why);
         ok = c->listeners[i] >= 0;
     }
@@ -74,8 +78,9 @@ static bool prepare_check(struct check *c, json_t *request, struct buf *why)
     struct sockaddr_storage own;
     socklen_t len;
     json_t *hosts = NULL;
-    bool ok = json_unpack(request, "{s:i, s:I, s:o}", "self", &c->self, "nonce", &c->nonce, "hosts",
-                          &hosts) == 0 &&
+    bool ok = json_unpack(request, "{s:i, s:I, s:o, s?s, s?b, s?b}", "self", &c->self, "nonce",
+                          &c->nonce, "hosts", &hosts, "bind", &c->bind, "member", &c->is_member,
+                          "mesh", &c->checks_mesh) == 0 &&
               json_array_size(hosts) <= PORT_CHECK_HOSTS_MAX;
 
     for (; ok && c->n < (int)json_array_size(hosts); c->n++) {
@@ -90,9 +95,11 @@ static bool prepare_check(struct check *c, json_t *request, struct buf *why)
         buf_str(why, "the request is not valid: `kith setup USER@HOST` runs this command");
         return false;
     }
-    c->udp = socket(own.ss_family, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+    c->bind = c->bind ? c->bind : c->hosts[c->self].address;
+    c->udp4 = socket(AF_INET, SOCK_DGRAM | SOCK_NONBLOCK, 0);
+    c->udp6 = socket(AF_INET6, SOCK_DGRAM | SOCK_NONBLOCK, 0); /* fails where IPv6 is disabled */
     c->raw = socket(own.ss_family, SOCK_RAW | SOCK_NONBLOCK, IPPROTO_UDP);
-    if (c->udp < 0 || c->raw < 0) {
+    if (c->udp4 < 0 || c->raw < 0) {
         buf_printf(why, "cannot open a raw socket to check UDP: %s", strerror(errno));
         return false;
     }
@@ -101,6 +108,8 @@ static bool prepare_check(struct check *c, json_t *request, struct buf *why)
 
 static uint16_t tcp_port(const struct check_target *peer, int index)
 {
+    if (index == PEER_PORTS)
+        return PORT_MESH_TLS;
     return (uint16_t)((peer->client_port ? peer->client_port : PORT_CLIENT) - below_client[index]);
 }
 
@@ -111,9 +120,10 @@ static void connect_all(struct check *c)
 
         peer->udp_received = i == c->self;
         for (int p = 0; p < TCP_PORTS; p++) {
-            peer->fds[p] = peer->udp_received ? -1
-                                              : tcp_connect(bytes_str(peer->address),
-                                                            tcp_port(peer, p), &peer->errors[p]);
+            peer->fds[p] =
+                i == c->self || (p == PEER_PORTS && !c->checks_mesh)
+                    ? -1
+                    : tcp_connect(bytes_str(peer->address), tcp_port(peer, p), &peer->errors[p]);
             peer->errors[p] = peer->fds[p] >= 0 ? ETIMEDOUT : peer->errors[p];
         }
     }
@@ -133,8 +143,8 @@ static void exchange_datagrams(struct check *c)
 
     for (int i = 0; i < c->n; i++) {
         if (i != c->self && socket_address(&to, &to_len, c->hosts[i].address))
-            sendto(c->udp, text, format_datagram(text, c, c->self, i), 0, (struct sockaddr *)&to,
-                   to_len);
+            sendto(to.ss_family == AF_INET ? c->udp4 : c->udp6, text,
+                   format_datagram(text, c, c->self, i), 0, (struct sockaddr *)&to, to_len);
     }
     size_t len = format_datagram(text, c, 0, c->self);
     ssize_t n;
@@ -176,7 +186,8 @@ static void print_result(const struct check *c)
         const struct check_target *peer = &c->hosts[i];
 
         for (int p = 0; p < TCP_PORTS; p++) {
-            if (peer->errors[p])
+            /* Nothing listens on the mesh's port until a service uses it. */
+            if (peer->errors[p] && !(p == PEER_PORTS && peer->errors[p] == ECONNREFUSED))
                 json_array_append_new(failed,
                                       json_pack("[iisis]", c->self, i, "TCP", tcp_port(peer, p),
                                                 strerror(peer->errors[p])));
@@ -233,7 +244,9 @@ static void send_requests(const struct port_check_host *hosts, uint32_t n)
     for (uint32_t i = 0; i < n; i++)
         json_array_append_new(list, json_pack("[si]", hosts[i].address, hosts[i].client_port));
     for (uint32_t i = 0; i < n; i++) {
-        json_t *request = json_pack("{s:i, s:I, s:O}", "self", i, "nonce", nonce, "hosts", list);
+        json_t *request =
+            json_pack("{s:i, s:I, s:O, s:s, s:b, s:b}", "self", i, "nonce", nonce, "hosts", list,
+                      "bind", hosts[i].bind, "member", hosts[i].is_member, "mesh", true);
         char *text = json_dumps(request, JSON_COMPACT);
 
         ssh_send(&hosts[i].session, bytes_str(text));
@@ -245,7 +258,7 @@ static void send_requests(const struct port_check_host *hosts, uint32_t n)
 }
 
 static void read_result(const struct port_check_host *hosts, uint32_t n, uint32_t index,
-                        struct buf *problems)
+                        struct arena *mem, struct buf *why)
 {
     struct buf line = {0};
 
@@ -253,39 +266,51 @@ static void read_result(const struct port_check_host *hosts, uint32_t n, uint32_
     json_t *failed = json_loads(buf_cstr(&line), 0, NULL);
 
     if (!json_is_array(failed))
-        buf_printf(problems, "%s did not finish the port check\n", hosts[index].name);
+        buf_printf(why, "%s did not finish the port check\n", hosts[index].name);
     for (size_t i = 0; i < json_array_size(failed); i++) {
         const char *protocol, *reason;
         int from, to, port;
 
         if (json_unpack(json_array_get(failed, i), "[iisis]", &from, &to, &protocol, &port,
-                        &reason) == 0 &&
-            (uint32_t)from < n && (uint32_t)to < n)
-            buf_printf(problems, "%s cannot reach %s at %s, %s port %d: %s\n", hosts[from].name,
-                       hosts[to].name, hosts[to].address, protocol, port, reason);
+                        &reason) != 0 ||
+            (uint32_t)from >= n || (uint32_t)to >= n)
+            continue;
+        struct port_path *path = &hosts[to].paths[from];
+
+        if (port == PORT_MESH_TLS) {
+            path->mesh_closed = true;
+        } else if (path->closed < PORT_CHECK_PORTS) {
+            path->closed++;
+            path->problems =
+                arena_printf(mem, "%s%s cannot reach %s at %s, %s port %d: %s\n",
+                             path->problems ? path->problems : "", hosts[from].name, hosts[to].name,
+                             hosts[to].address, protocol, port, reason);
+        }
     }
     json_decref(failed);
     buf_deinit(&line);
 }
 
-void port_check_run(struct port_check_host *hosts, uint32_t n, struct buf *problems)
+bool port_check_run(struct port_check_host *hosts, uint32_t n, struct arena *mem, struct buf *why)
 {
-    size_t before = problems->len;
+    size_t before = why->len;
 
     send_requests(hosts, n);
     for (uint32_t i = 0; i < n; i++) {
+        hosts[i].paths = arena_array(mem, n, sizeof(*hosts[i].paths));
         if (ssh_read_until(&hosts[i].session, READY, RESPONSE_US))
             continue;
-        buf_printf(problems, "%s: ", hosts[i].name);
-        ssh_abort(&hosts[i].session, problems);
-        buf_byte(problems, '\n');
+        buf_printf(why, "%s: ", hosts[i].name);
+        ssh_abort(&hosts[i].session, why);
+        buf_byte(why, '\n');
     }
-    bool ready = problems->len == before;
+    bool ready = why->len == before;
 
     for (uint32_t i = 0; ready && i < n; i++)
         ssh_send(&hosts[i].session, bytes_str("\n"));
     for (uint32_t i = 0; ready && i < n; i++)
-        read_result(hosts, n, i, problems);
+        read_result(hosts, n, i, mem, why);
     for (uint32_t i = 0; i < n; i++)
         ssh_finish(&hosts[i].session, NULL, NULL);
+    return why->len == before;
 }

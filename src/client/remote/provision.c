@@ -1,9 +1,10 @@
 #include "client/remote/provision.h"
 
-#include "client/remote/bind_choice.h"
-#include "client/remote/port_check.h"
+#include "client/remote/address_plan.h"
+#include "client/remote/remote_firewall.h"
 #include "client/remote/remote_preflight.h"
 #include "client/remote/remote_steps.h"
+#include "lib/base/ipaddr.h"
 #include "lib/os/clock.h"
 
 #include <errno.h>
@@ -18,8 +19,6 @@
 #define SEEDS_MAX 5
 #define POLL_MS   200
 #define STABLE_MS 2000 /* minimum uptime of a restarted daemon */
-
-_Static_assert(CONTEXTS_HOSTS_MAX <= PORT_CHECK_HOSTS_MAX, "all hosts take part in the port check");
 
 /* ---- the hosts ---- */
 
@@ -56,6 +55,27 @@ bool provision_add(struct provision *p, const char *text)
     return h != NULL;
 }
 
+bool provision_set_advertise(struct provision *p, const char *text)
+{
+    const char *equals = strchr(text, '='), *address = equals ? equals + 1 : text;
+    struct bytes name = bytes_of(text, strcspn(text, "="));
+
+    if (ipaddr_scope(bytes_str(address)) < IPADDR_PRIVATE)
+        return steps_fail(p, "--advertise %s: expected an IP address that other hosts can reach",
+                          text);
+    FOR_HOSTS (h, p) {
+        bool matches = equals ? bytes_equal_str(name, h->ssh.host) || bytes_equal_str(name, h->name)
+                              : p->hosts_n == 1;
+
+        if (matches && !h->advertise) {
+            h->advertise = address;
+            return true;
+        }
+    }
+    return steps_fail(
+        p, "--advertise %s: write HOST=ADDRESS, at most once for each host of this command", text);
+}
+
 static bool add_context(struct provision *p)
 {
     for (uint32_t i = 0; i < p->context->hosts_n; i++) {
@@ -79,11 +99,6 @@ static bool save_in_context(struct provision *p, struct provision_host *h)
     h->in_context = true;
     return !r || steps_fail(p, "cannot add %s to %s/hosts: %s", h->name, p->context->directory,
                             strerror(-r));
-}
-
-static bool is_new(const struct provision_host *h)
-{
-    return h->is_named && !steps_is_member(h);
 }
 
 /* ---- the package ---- */
@@ -134,7 +149,7 @@ static bool install_new(struct provision *p)
     bool any = false;
 
     FOR_HOSTS (h, p) {
-        h->is_selected = is_new(h) && h->package;
+        h->is_selected = steps_is_new(h) && h->package;
         any |= h->is_selected;
     }
     return !any || (install_selected(p) && steps_refresh(p));
@@ -180,16 +195,15 @@ static bool wait_healthy(struct provision *p, const struct provision_host *h,
 }
 
 /* A restart while another member is down could cost the cluster its majority. */
-static bool may_restart(struct provision *p, const struct provision_host *h)
+static bool may_restart(struct provision *p, const struct provision_host *h, const char *change)
 {
     for (uint32_t i = 0; h->state.self && i < h->state.members_n; i++) {
         const struct host_member *m = &h->state.members[i];
 
         if (strcmp(m->state, "alive") != 0 && strcmp(m->state, "left") != 0)
             return steps_refuse(
-                p,
-                "%s is not upgraded while member %s is %s. Bring that back, or run `kith forget %s`",
-                h->name, m->name, m->state, m->name);
+                p, "%s is not %s while member %s is %s. Bring that back, or run `kith forget %s`",
+                h->name, change, m->name, m->state, m->name);
     }
     return true;
 }
@@ -200,7 +214,7 @@ static bool update_member(struct provision *p, struct provision_host *h)
 
     FOR_HOSTS (o, p)
         o->is_selected = o == h;
-    if (h->package && !(may_restart(p, h) && install_selected(p)))
+    if (h->package && !(may_restart(p, h, "upgraded") && install_selected(p)))
         return false;
     if (!before.self) {
         steps_progress(p, "%s: starting the daemon", h->name);
@@ -233,79 +247,114 @@ static bool update_members(struct provision *p)
     return ok;
 }
 
-/* ---- the network ---- */
+/* ---- settings ---- */
 
-static bool choose_addresses(struct provision *p)
+/* The hosts that `h` reaches, members first. With --force it may reach none yet, and then gets the others. */
+static uint32_t list_seeds(struct provision *p, const struct provision_host *h,
+                           const char *ret[SEEDS_MAX])
 {
-    struct bind_host hosts[CONTEXTS_HOSTS_MAX];
     uint32_t n = 0;
 
-    FOR_HOSTS (h, p) {
-        h->is_selected = h->state.self || is_new(h);
-        if (h->is_selected)
-            hosts[n++] =
-                (struct bind_host){h->state.addresses, h->state.addresses_n, h->system.ssh_address,
-                                   h->state.self ? h->state.self->address : NULL};
+    for (int any = 0; any < (p->force ? 2 : 1) && !n; any++) {
+        for (int members = 1; members >= 0; members--) {
+            FOR_HOSTS (o, p) {
+                if (o != h && o->address.advertise && steps_is_member(o) == members &&
+                    n < SEEDS_MAX && (any || address_plan_reaches(p, h, o)))
+                    ret[n++] = host_settings_format_seed(o->address.advertise, &p->mem);
+            }
+        }
     }
-    bind_choice_assign(hosts, n, p->bind, &p->mem);
-    n = 0;
-    FOR_HOSTS (h, p) {
-        h->address = h->is_selected ? hosts[n++].chosen : NULL;
-        if (!h->is_selected || h->address)
-            continue;
-        buf_printf(&p->errors, "%s: %s. Pass one with --bind. It has:", h->name,
-                   p->bind ? "no address matches --bind"
-                           : "cannot tell which address the other hosts reach");
-        for (uint32_t i = 0; i < h->state.addresses_n; i++)
-            buf_printf(&p->errors, " %s", h->state.addresses[i]);
-        buf_byte(&p->errors, '\n');
-    }
-    return !p->errors.len;
+    return n;
 }
 
-static bool check_ports(struct provision *p)
+/* A member that moves gets seeds, because the addresses that it remembers may have changed too. */
+static void send_settings(struct provision *p, const struct provision_host *h)
 {
-    struct port_check_host hosts[CONTEXTS_HOSTS_MAX];
-    struct buf problems = {0};
-    uint32_t n = 0;
+    const char *seeds[SEEDS_MAX];
+    bool moves = address_plan_moves(h);
+    struct host_settings s = {.bind = moves || steps_is_new(h) ? h->address.bind : NULL,
+                              .advertise = h->address.advertise,
+                              .proxy = p->proxy,
+                              .no_proxy = p->no_proxy,
+                              .seeds = seeds,
+                              .seeds_n = moves ? list_seeds(p, h, seeds) : 0};
+    struct buf text = {0};
 
+    host_settings_print(&text, &s);
+    buf_byte(&text, '\0');
+    ssh_send(&h->session, buf_bytes(&text));
+    buf_deinit(&text);
+}
+
+static bool reconfigure_member(struct provision *p, struct provision_host *h)
+{
+    struct buf output = {0}, errors = {0};
+    uint32_t changed;
+
+    if (address_plan_moves(h))
+        steps_progress(p, "%s: moving from %s to %s", h->name, h->state.advertise,
+                       h->address.advertise);
+    steps_start(p, h, "kith remote configure", -1);
+    send_settings(p, h);
+    bool ok = ssh_finish(&h->session, &output, &errors) == 0 ||
+              steps_fail(p, "%s: cannot change its configuration:\n%s", h->name, buf_cstr(&errors));
+
+    (void)host_facts_list(buf_bytes(&output), "changed", &changed, &p->mem);
+    if (changed && h->action == PROVISION_UNCHANGED)
+        h->action = PROVISION_RECONFIGURED;
+    buf_deinit(&output);
+    buf_deinit(&errors);
+    return ok && steps_refresh(p);
+}
+
+/* Whether the member moves because its address has stopped working, and not at the user's request. */
+static bool needs_repair(struct provision *p, const struct provision_host *h)
+{
+    return address_plan_moves(h) &&
+           (h->state.lost_address || (!p->bind && !h->advertise) || unhealthy_reason(p, h, NULL));
+}
+
+/* Repairs come first and together, because no member looks healthy to one that is cut off. */
+static bool reconfigure_members(struct provision *p)
+{
+    bool ok = true;
+
+    FOR_HOSTS (h, p)
+        h->is_selected = needs_repair(p, h);
+    FOR_HOSTS (h, p)
+        ok = ok && (!h->is_selected || reconfigure_member(p, h));
+    FOR_HOSTS (h, p)
+        ok = ok && (!h->is_selected || wait_healthy(p, h, NULL));
     FOR_HOSTS (h, p) {
-        if (!h->address || !h->state.addresses_n) { /* a release without `kith remote` lists none */
-            steps_progress(
-                p, "warning: the ports of %s are not checked: its Kith is stopped or too old",
-                h->name);
-            continue;
-        }
-        steps_start(p, h, PORT_CHECK_COMMAND, -1);
-        hosts[n++] = (struct port_check_host){h->name, h->address,
-                                              h->state.self ? h->state.self->port : 0, h->session};
-    }
-    port_check_run(hosts, n, &problems);
-    bool ok = !problems.len ||
-              steps_refuse(
-                  p, "%sOpen these ports between the hosts, or choose other addresses with --bind",
-                  buf_cstr(&problems));
+        struct host_state before = h->state;
 
-    buf_deinit(&problems);
+        if (ok && h->is_named && steps_is_member(h) && !h->is_selected &&
+            (address_plan_moves(h) || p->proxy))
+            ok = may_restart(p, h, "reconfigured") && reconfigure_member(p, h) &&
+                 wait_healthy(p, h, &before);
+    }
     return ok;
+}
+
+static bool configure_network(struct provision *p)
+{
+    return remote_firewall_inspect(p) && address_plan_choose(p) && remote_firewall_review(p) &&
+           address_plan_review(p) && reconfigure_members(p);
 }
 
 /* ---- joining ---- */
 
 static void send_token(struct provision *p, const struct provision_host *h, bool founder)
 {
+    const char *addresses[SEEDS_MAX];
     struct bytes seeds[SEEDS_MAX];
     struct buf text = {0};
-    uint32_t n = 0;
+    uint32_t n = founder ? 0 : list_seeds(p, h, addresses);
 
-    for (int members = 1; members >= 0 && !founder; members--) {
-        FOR_HOSTS (o, p) {
-            if (o != h && o->address && steps_is_member(o) == members && n < SEEDS_MAX)
-                seeds[n++] = bytes_str(o->address);
-        }
-    }
     if (!n)
-        seeds[n++] = bytes_str(h->address);
+        addresses[n++] = host_settings_format_seed(h->address.advertise, &p->mem);
+    for (uint32_t i = 0; i < n; i++)
+        seeds[i] = bytes_str(addresses[i]);
     p->hooks.issue_token(p->hooks.user, &text, seeds, n, founder);
     buf_byte(&text, '\0');
     ssh_send(&h->session, buf_bytes(&text));
@@ -337,7 +386,7 @@ static void clear_context(struct provision *p)
         h->in_context = false;
 }
 
-/* The input of `kith remote join` is the address, the token and, for a founder, the founder's token. NUL ends each. */
+/* `kith remote join` reads the settings, the token and, for a founder, the founder's token. NUL ends each. */
 static bool join_selected(struct provision *p, bool founder)
 {
     FOR_HOSTS (h, p) {
@@ -350,9 +399,9 @@ static bool join_selected(struct provision *p, bool founder)
         if (!h->is_selected)
             continue;
         steps_progress(p, "%s: %s the cluster at %s", h->name, founder ? "creating" : "joining",
-                       h->address);
+                       h->address.advertise);
         steps_start(p, h, "kith remote join", -1);
-        ssh_send(&h->session, bytes_of(h->address, strlen(h->address) + 1));
+        send_settings(p, h);
         send_token(p, h, /* founder= */ false);
         if (founder)
             send_token(p, h, /* founder= */ true);
@@ -370,13 +419,14 @@ static bool join_selected(struct provision *p, bool founder)
 
 static bool join_new(struct provision *p)
 {
+    const struct provision_host *founder = address_plan_find_founder(p);
     bool has_member = false, has_running = false, has_new = false;
 
     FOR_HOSTS (h, p) {
         has_member |= steps_is_member(h);
         has_running |= h->state.self != NULL;
-        has_new |= is_new(h);
-        h->is_selected = h == p->hosts; /* named hosts come first */
+        has_new |= steps_is_new(h);
+        h->is_selected = h == founder;
     }
     if (!has_new)
         return true;
@@ -388,7 +438,7 @@ static bool join_new(struct provision *p)
     if (!p->cluster || (!has_member && !join_selected(p, /* founder= */ true)))
         return false;
     FOR_HOSTS (h, p)
-        h->is_selected = is_new(h);
+        h->is_selected = steps_is_new(h);
     return join_selected(p, /* founder= */ false) && steps_refresh(p);
 }
 
@@ -401,10 +451,20 @@ static bool make_scratch(struct provision *p)
     return p->scratch || steps_fail(p, "cannot create a directory in /tmp: %s", strerror(errno));
 }
 
+/* Upgrades normally come first, so that the network steps run the new version. But they need healthy members. */
+static bool update_members_and_network(struct provision *p)
+{
+    FOR_HOSTS (h, p) {
+        if (h->is_named && h->state.lost_address)
+            return configure_network(p) && update_members(p);
+    }
+    return update_members(p) && configure_network(p);
+}
+
 bool provision_run(struct provision *p)
 {
     bool ok = add_context(p) && make_scratch(p) && remote_preflight(p) && install_new(p) &&
-              update_members(p) && choose_addresses(p) && check_ports(p) && join_new(p);
+              update_members_and_network(p) && join_new(p);
 
     FOR_HOSTS (h, p)
         ok = ok && (!h->is_named || wait_healthy(p, h, NULL));

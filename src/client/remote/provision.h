@@ -5,23 +5,28 @@
  *
  *  1. remote_preflight.c inspects the hosts and changes nothing.
  *  2. New hosts install the package, all at once.
- *  3. Members are started or upgraded, one at a time.
- *  4. The ports between all hosts are checked.
- *  5. New hosts join. In a new cluster the first one starts alone. With --restore, each gets the backup first.
+ *  3. Members are started or upgraded, one at a time. If one has lost its address, this follows step 5.
+ *  4. remote_firewall.c checks the firewalls, and address_plan.c finds addresses that work.
+ *  5. Members whose address or proxy changes are restarted, one at a time.
+ *  6. New hosts join. In a new cluster one starts alone. With --restore, each gets the backup first.
  *
  * Each step depends only on what the hosts report, so a run that failed can be repeated. The hosts of the context take
  * part in the checks, but only those that the user named are changed.
  */
+#include "client/remote/bind_choice.h"
 #include "client/remote/contexts.h"
 #include "client/remote/debs.h"
 #include "client/remote/host_facts.h"
+#include "client/remote/host_settings.h"
+#include "client/remote/port_check.h"
 #include "client/remote/ssh.h"
 
 enum provision_action {
     PROVISION_UNCHANGED,
     PROVISION_JOINED,
     PROVISION_UPGRADED,
-    PROVISION_STARTED
+    PROVISION_STARTED,
+    PROVISION_RECONFIGURED
 };
 
 struct provision_host {
@@ -33,7 +38,11 @@ struct provision_host {
     struct host_state state;
     int64_t clock_ahead_us, clock_error_us; /* relative to this machine */
     struct deb *package;                    /* to install; NULL: none */
-    const char *address;                    /* where the other hosts reach it */
+    struct host_inspection inspection;
+    const char *advertise;         /* given by the user, or NULL */
+    struct bind_candidate address; /* NULLs: the host takes no part */
+    const struct port_path *paths; /* to that address, from each host; NULL: not tested */
+    const char *tested;            /* all addresses that were tried, for messages */
     enum provision_action action;
     bool is_selected; /* for the next step */
     struct ssh_session session;
@@ -56,7 +65,9 @@ struct provision {
     bool has_keys;
     struct buf backup; /* a bundle of client/admin/state_restore.h, or empty; owned */
     struct debs packages;
-    const char *bind;            /* ranges of bind_choice.h, or NULL */
+    const char *bind;             /* ranges of bind_choice.h, or NULL */
+    const char *proxy, *no_proxy; /* as in host_settings.h */
+    bool open_firewall;
     bool force;                  /* a failed check is only a warning */
     kith_time health_timeout_us; /* how long a member may take to become healthy */
     struct provision_hooks hooks;
@@ -71,6 +82,8 @@ struct provision {
 
 /* Adds a host that the user named. On failure, returns false and appends to `errors`. */
 bool provision_add(struct provision *p, const char *text);
+/* Takes HOST=ADDRESS for a host that was added, or ADDRESS if there is only one. Fails in the same way. */
+bool provision_set_advertise(struct provision *p, const char *text);
 /* On failure, returns false and appends to `errors`. */
 bool provision_run(struct provision *p);
 void provision_deinit(struct provision *p);

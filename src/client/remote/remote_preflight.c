@@ -7,7 +7,6 @@
 
 #define CLOCK_LIMIT_US     (3 * KITH_SEC)
 #define OWN_CLOCK_LIMIT_US (3600 * KITH_SEC) /* the local clock only timestamps tokens */
-#define OLDEST_DEBIAN      12
 
 static bool str_equal(const char *a, const char *b)
 {
@@ -30,17 +29,13 @@ static bool check_root_access(struct provision *p, const struct provision_host *
 static bool check_supported(struct provision *p, const struct provision_host *h)
 {
     const struct host_system *s = &h->system;
-    bool is_debian = str_equal(s->os, "debian") &&
-                     (!*s->os_version || strtol(s->os_version, NULL, 10) >= OLDEST_DEBIAN);
-    const char *message = arena_printf(
-        &p->mem,
-        "%s runs %s %s, but the package is for Debian 12 and 13. Use one of those, or run Kith's container image",
-        h->name, s->os, s->os_version);
 
-    if (!*s->architecture)
-        return steps_fail(p, "%s", message);
-    if (!is_debian && !steps_refuse(p, "%s", message))
-        return false;
+    /* apt decides later whether the package fits, before it installs anything. */
+    if (!*s->architecture || !s->has_apt)
+        return steps_fail(
+            p,
+            "%s runs %s %s, which has no apt. Use Debian or Ubuntu, or run Kith's container image",
+            h->name, s->os, s->os_version);
     return s->has_systemd ||
            steps_fail(
                p,
@@ -152,6 +147,19 @@ static void check_membership(struct provision *p, const struct provision_host *h
             h->name, s->cluster, p->context->name, h->ssh.address);
 }
 
+/* A clone looks like a member whose address has changed. Repairing it would start a second daemon with its keys. */
+static void check_clone(struct provision *p, const struct provision_host *h)
+{
+    FOR_HOSTS (o, p) {
+        if (h->is_named && h->state.lost_address && !o->state.lost_address &&
+            str_equal(o->state.advertise, h->state.advertise))
+            steps_refuse(
+                p,
+                "%s looks like a clone of %s, whose address it is set up for. To add it as a new host, run there first: `apt purge kith`",
+                h->name, o->name);
+    }
+}
+
 /* Members are accepted only if the command continues a restore. The hosts of a rehearsal must not join the original. */
 static void check_restore(struct provision *p)
 {
@@ -183,8 +191,9 @@ static void check_cluster(struct provision *p)
     }
     FOR_HOSTS (h, p) {
         check_membership(p, h);
+        check_clone(p, h);
         has_member |= steps_is_member(h);
-        has_new |= h->is_named && !steps_is_member(h);
+        has_new |= steps_is_new(h);
         for (const struct provision_host *o = p->hosts; o < h; o++) {
             if (str_equal(o->system.hostname, h->system.hostname) &&
                 !(steps_is_member(o) && steps_is_member(h)))

@@ -56,6 +56,11 @@ bool steps_is_member(const struct provision_host *h)
     return h->state.is_configured || h->state.self;
 }
 
+bool steps_is_new(const struct provision_host *h)
+{
+    return h->is_named && !steps_is_member(h);
+}
+
 void steps_start(struct provision *p, struct provision_host *h, const char *command, int input)
 {
     bool is_root = strcmp(h->system.access, "root") == 0;
@@ -67,6 +72,11 @@ void steps_start(struct provision *p, struct provision_host *h, const char *comm
 void steps_start_function(struct provision *p, struct provision_host *h, const char *function)
 {
     steps_start(p, h, "sh -s", -1);
+    if (p->proxy && *p->proxy) /* host_settings_check() has excluded quotes */
+        ssh_send(&h->session,
+                 bytes_str(arena_printf(&p->mem,
+                                        "export http_proxy='%s' https_proxy='%s' no_proxy='%s'\n",
+                                        p->proxy, p->proxy, p->no_proxy ? p->no_proxy : "")));
     ssh_send(&h->session, bytes_str(remote_steps_script));
     ssh_send(&h->session,
              bytes_str(arena_printf(&p->mem, "echo; %s </dev/null; exit\n", function)));

@@ -16,7 +16,7 @@ void steps_progress(struct provision *p, const char *format, ...)
 
 /* Starts a constant command as root, in h->session. */
 void steps_start(struct provision *p, struct provision_host *h, const char *command, int input);
-/* Starts a function of steps.sh as root. */
+/* Starts a function of steps.sh as root, with the proxy in its environment. */
 void steps_start_function(struct provision *p, struct provision_host *h, const char *function);
 /* Waits for the session. A failure is reported as "HOST: WHAT: its errors", then the remedy. */
 bool steps_finish(struct provision *p, struct provision_host *h, const char *what,
@@ -29,5 +29,7 @@ bool steps_refresh(struct provision *p);
 
 /* Whether the host has been set up before. Its daemon may be stopped. */
 bool steps_is_member(const struct provision_host *h);
+/* Whether this run is to make it a member. */
+bool steps_is_new(const struct provision_host *h);
 
 #endif

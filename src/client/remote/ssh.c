@@ -3,10 +3,12 @@
 #include "lib/base/ipaddr.h"
 #include "lib/base/url.h"
 #include "lib/os/clock.h"
+#include "lib/os/listen.h"
 #include "lib/os/spawn.h"
 
 #include <errno.h>
 #include <fcntl.h>
+#include <netdb.h>
 #include <poll.h>
 #include <signal.h>
 #include <stdio.h>
@@ -148,7 +150,23 @@ static void read_config(struct ssh_target *t)
     t->has_config = true;
     t->has_timeout = !strstr(buf_cstr(&config), "\nconnecttimeout none\n");
     t->has_keepalive = !strstr(buf_cstr(&config), "\nserveraliveinterval 0\n");
+    const char *line = strstr(buf_cstr(&config), "\nhostname ");
+
+    if (line)
+        (void)sscanf(line, " hostname %255s", t->hostname);
     buf_deinit(&config);
+}
+
+const char *ssh_resolve_ipv4(const struct ssh_target *t, struct arena *mem)
+{
+    struct addrinfo hints = {.ai_family = AF_INET, .ai_socktype = SOCK_STREAM}, *found;
+    char text[INET6_ADDRSTRLEN] = "";
+
+    if (getaddrinfo(t->hostname, /* service= */ NULL, &hints, &found) != 0)
+        return NULL;
+    listen_format_address(text, sizeof(text), found->ai_addr);
+    freeaddrinfo(found);
+    return ipaddr_scope(bytes_str(text)) >= IPADDR_PRIVATE ? arena_str(mem, bytes_str(text)) : NULL;
 }
 
 static struct command_line session_options(struct ssh_target *t)

@@ -23,6 +23,7 @@ struct ssh_target {
     /* sessions share one connection through this socket; NULL: they do not */
     const char *control_path;
     bool has_config, has_timeout, has_keepalive; /* filled in by the first session */
+    char hostname[256]; /* likewise: `host`, after the aliases of the configuration */
 };
 
 bool ssh_is_address(const char *text);
@@ -30,6 +31,9 @@ bool ssh_is_address(const char *text);
 /* Parses [ssh://][USER@]HOST[:PORT], with an IPv6 address in brackets. Returns false for another form, or for a
  * character that could become an option of ssh or shell text in a ProxyCommand. */
 bool ssh_parse(struct ssh_target *ret, const char *text, struct arena *mem);
+
+/* After a session: the target's IPv4 address as this machine resolves it. NULL if it has none, or only a local one. */
+const char *ssh_resolve_ipv4(const struct ssh_target *t, struct arena *mem);
 
 struct ssh_session {
     pid_t pid;

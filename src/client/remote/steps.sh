@@ -13,6 +13,7 @@ survey() {
     echo "hostname=$(uname -n)"
     echo "boot_id=$(cat /proc/sys/kernel/random/boot_id 2>/dev/null)"
     echo "ssh_address=$(echo "${SSH_CONNECTION-}" | cut -d' ' -f3)"
+    ! command -v apt-get >/dev/null || echo apt=yes
     [ ! -d /run/systemd/system ] || echo systemd=yes
     if [ "$(id -u)" = 0 ]; then
         echo access=root
@@ -57,6 +58,13 @@ apt_get() {
         -o Dpkg::Options::=--force-confold "$@" >>"$log" 2>&1
 }
 
+# A simulation needs neither the network nor the lock, so it fails only if apt finds no solution.
+explain_failure() {
+    tail -n 12 "$log"
+    apt-get --simulate -y "$@" >/dev/null 2>&1 ||
+        echo "The packages that apt offers there do not fit. Kith needs those of Debian 12, of Ubuntu 24.04 with universe, or later ones."
+}
+
 install_package() {
     deb=/var/cache/kith/kith.deb log=/var/log/kith-setup.log
     missing=$(missing_recommends $deb)
@@ -71,8 +79,8 @@ install_package() {
     [ -z "$missing" ] || apt-mark auto $missing >/dev/null 2>&1
     # Kith runs an HAProxy of its own. Debian's service is left alone if it was there before.
     [ -n "$had_haproxy" ] || systemctl disable --now haproxy.service >/dev/null 2>&1
+    [ $status = 0 ] || explain_failure "$@" >&2
     rm -rf /var/cache/kith
-    [ $status = 0 ] || tail -n 12 $log >&2
     return $status
 }
 

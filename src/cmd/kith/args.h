@@ -22,7 +22,14 @@ enum flag_id {
     FLAG_CONTEXT,
     FLAG_TIMEOUT,
     FLAG_GLOBAL_COUNT, /* every command accepts the flags above */
-    FLAG_ALL = FLAG_GLOBAL_COUNT,
+    FLAG_BIND = FLAG_GLOBAL_COUNT,
+    FLAG_ADVERTISE,
+    FLAG_OPEN_FIREWALL,
+    FLAG_PROXY,
+    FLAG_NO_PROXY,
+    FLAG_PACKAGE,
+    FLAG_SETUP_END, /* only `kith setup` accepts those from FLAG_BIND to here */
+    FLAG_ALL = FLAG_SETUP_END,
     FLAG_FOLLOW,
     FLAG_TAIL,
     FLAG_DOT,
@@ -59,8 +66,6 @@ enum flag_id {
     FLAG_PORT_NAME,
     FLAG_ACK,
     FLAG_REMOVE,
-    FLAG_BIND,
-    FLAG_PACKAGE,
     FLAG_EMPTY,
     FLAG_HOST,
     FLAG_FROM_DOCKER,
@@ -151,14 +156,16 @@ enum flag_id {
 };
 
 __extension__ typedef unsigned __int128 flag_set;
-_Static_assert(FLAG_DEPLOY_ONLY - FLAG_GLOBAL_COUNT < 127, "each flag needs a bit of a flag_set");
+_Static_assert(FLAG_DEPLOY_ONLY - FLAG_SETUP_END < 126, "each flag needs a bit of a flag_set");
 
-/* The global flags share one bit, because a set has all of them or none. So do those of `kith deploy`. */
+/* The global flags share one bit, because a set has all of them or none. So do those of setup, and those of deploy. */
 #define FLAG_BIT(id)                                                                               \
     ((flag_set)1 << ((id) < FLAG_GLOBAL_COUNT   ? 0                                                \
-                     : (id) >= FLAG_DEPLOY_ONLY ? 127                                              \
-                                                : (id) + 1 - FLAG_GLOBAL_COUNT))
+                     : (id) < FLAG_SETUP_END    ? 1                                                \
+                     : (id) >= FLAG_DEPLOY_ONLY ? 2                                                \
+                                                : (id) + 3 - FLAG_SETUP_END))
 #define FLAGS_GLOBAL FLAG_BIT(FLAG_ADDR)
+#define FLAGS_SETUP  FLAG_BIT(FLAG_BIND)
 
 /* A FLAG_CHOICE without a value selects its first choice. */
 enum flag_type {

@@ -483,19 +483,18 @@ static const struct verb verbs[] = {
      "its keys can admit anyone to the cluster.\n",
      "kith cluster init --name ada", kith_cluster_init},
     {"setup", "[USER@HOST... | TOKEN]", 0, CONTEXTS_HOSTS_MAX,
-     F(BIND) | F(NAME) | F(PACKAGE) | F(FORCE) | F(RESTORE),
-     "install Kith on hosts over ssh, and join them",
-     "With USER@HOST it installs the package on Debian hosts, checks their clocks and ports, and joins\n"
-     "them to the cluster of the current context, or to a new one. The user is root, or may run sudo\n"
-     "without a password. Repeat it to add hosts, or to upgrade them one at a time. --timeout is how long\n"
-     "each may take to become healthy (default: 60s).\n"
+     FLAGS_SETUP | F(NAME) | F(FORCE) | F(RESTORE), "install Kith on hosts over ssh, and join them",
+     "With USER@HOST it installs the package with apt, checks clocks and firewalls, finds addresses that\n"
+     "work, and joins the hosts to the cluster of the current context, or to a new one. The user is root,\n"
+     "or may run sudo without a password. Repeat it to add hosts, to repair a changed address, or to\n"
+     "upgrade hosts one at a time. --timeout is how long each may take to become healthy (default: 60s).\n"
      "Without USER@HOST, run it as root on a host with Kith installed. Without a token it creates a\n"
-     "cluster, and prints the command for further hosts. It writes /etc/kith/kithd.yaml, unless that\n"
-     "exists.\n"
+     "cluster, and prints the command for further hosts. It writes /etc/kith/kithd.yaml. In an existing\n"
+     "one it changes only the addresses and the proxy.\n"
      "--restore FILE starts a lost cluster again from a `kith backup` file and its cluster.keys. Hosts\n"
      "take over the data of former hosts that they find in /var/lib/kith.\n",
      "kith setup root@web1 root@web2 root@web3", kith_setup},
-    {"remote", "dial|join|restore|reclaim|ports|addresses", 1, 1, 0,
+    {"remote", "dial|join|configure|restore|reclaim|ports|addresses|inspect|open", 1, 1, 0,
      "run a step that another machine's kith requests over ssh", NULL, NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0, "print a shell completion script", NULL,
      "kith completion bash > /etc/bash_completion.d/kith", kith_completion},

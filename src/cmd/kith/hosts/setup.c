@@ -1,6 +1,7 @@
 #include "cmd/kith/hosts/setup.h"
 
 #include "client/admin/credentials.h"
+#include "client/admin/host_report.h"
 #include "client/admin/host_setup.h"
 #include "client/admin/state_restore.h"
 #include "client/libkith/address.h"
@@ -11,7 +12,6 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
 #include "formats/view/term_escape.h"
-#include "lib/base/ipaddr.h"
 
 #include <errno.h>
 #include <stdio.h>
@@ -23,7 +23,8 @@
 static const char *const actions[] = {[PROVISION_UNCHANGED] = "unchanged",
                                       [PROVISION_JOINED] = "joined",
                                       [PROVISION_UPGRADED] = "upgraded",
-                                      [PROVISION_STARTED] = "started"};
+                                      [PROVISION_STARTED] = "started",
+                                      [PROVISION_RECONFIGURED] = "reconfigured"};
 
 struct setup {
     struct kith *k;
@@ -132,6 +133,8 @@ static int run_provisioning(struct setup *s)
 
     for (int i = 0; ok && i < k->args.words_n; i++)
         ok = provision_add(p, kith_word(k, i));
+    for (uint32_t i = 0; ok && i < k->args.list_n[FLAG_ADVERTISE]; i++)
+        ok = provision_set_advertise(p, k->args.list[FLAG_ADVERTISE][i]);
     ok = ok && provision_run(p);
     /* Select the new context even after a failure, so that the next command finds the hosts that have joined. */
     if (is_new && k->context.hosts_n && operator_dir_use_context(&k->conn, k->context.name))
@@ -158,6 +161,9 @@ static int setup_hosts(struct kith *k)
     s.provision =
         (struct provision){.context = &k->context,
                            .bind = k->args.text[FLAG_BIND],
+                           .proxy = k->args.text[FLAG_PROXY],
+                           .no_proxy = k->args.text[FLAG_NO_PROXY],
+                           .open_firewall = args_has(&k->args, FLAG_OPEN_FIREWALL),
                            .force = args_has(&k->args, FLAG_FORCE),
                            .health_timeout_us = cli_timeout_ms(k, HEALTH_TIMEOUT_MS) * KITH_MS,
                            .hooks = {print_progress, create_keys, issue_host_token, &s}};
@@ -191,16 +197,28 @@ static bool has_host_arguments(const struct kith *k)
 int kith_setup(struct kith *k)
 {
     const char *word = kith_word(k, 0);
-    struct host_setup s = {.conn = &k->conn,
-                           .bind = k->args.text[FLAG_BIND],
-                           .name = k->args.text[FLAG_NAME],
-                           .backup = k->args.text[FLAG_RESTORE],
-                           .out = &k->out};
+    struct host_setup s = {
+        .conn = &k->conn,
+        .settings = {.proxy = k->args.text[FLAG_PROXY], .no_proxy = k->args.text[FLAG_NO_PROXY]},
+        .open_firewall = args_has(&k->args, FLAG_OPEN_FIREWALL),
+        .name = k->args.text[FLAG_NAME],
+        .backup = k->args.text[FLAG_RESTORE],
+        .out = &k->out};
 
     if (args_has(&k->args, FLAG_RESTORE) && !s.backup)
         return kith_usage(k, "write --restore FILE after `setup`");
+    if (!has_host_arguments(k)) {
+        s.settings.bind = k->args.text[FLAG_BIND];
+        s.settings.advertise = k->args.list[FLAG_ADVERTISE][0];
+    }
+    const char *problem = host_settings_check(&s.settings);
+
+    if (problem)
+        return kith_usage(k, "%s", problem);
     if (has_host_arguments(k))
         return setup_hosts(k);
+    if (k->args.list_n[FLAG_ADVERTISE] > 1)
+        return kith_usage(k, "without USER@HOST, --advertise takes one address");
     if (args_has(&k->args, FLAG_PACKAGE) || args_has(&k->args, FLAG_FORCE) ||
         args_has(&k->args, FLAG_CONTEXT))
         return kith_usage(k, "--package, --force and --context need USER@HOST");
@@ -209,13 +227,13 @@ int kith_setup(struct kith *k)
             "this command writes to /etc and starts the daemon: run it as root, or with sudo");
     if (s.backup && host_setup_is_done())
         return kith_failed(
-            "this host is set up. To replace its state, stop its daemon and remove " HOST_SETUP_CONFIG
+            "this host is set up. To replace its state, stop its daemon and remove " HOST_CONFIG_FILE
             " first");
     if (word && host_setup_is_done())
         return kith_failed(
             "%s already exists: this host is set up. To join another cluster, stop its daemon "
             "and remove that file and its data directory first",
-            HOST_SETUP_CONFIG);
+            HOST_CONFIG_FILE);
     int status = word ? host_setup_join(&s, word) : host_setup_create(&s);
 
     return status == KITH_DONE ? kith_print(k) : status;
@@ -239,8 +257,17 @@ static int run_dial_step(struct kith *k)
     return error ? kith_failed("kithd is not running (%s: %s)", path, strerror(error)) : KITH_DONE;
 }
 
-/* Reads two or three NUL-separated fields from stdin. They are described in client/remote/provision.c. */
-static int run_join_step(struct kith *k)
+static int reconfigure_host(struct kith *k, const struct host_setup *setup)
+{
+    bool changed;
+    int status = host_setup_reconfigure(setup, &changed);
+
+    buf_str(&k->out, changed ? "\nchanged=yes\n" : "");
+    return status == KITH_DONE ? kith_print(k) : status;
+}
+
+/* Reads up to three NUL-separated fields from stdin. They are described in client/remote/provision.c. */
+static int run_settings_step(struct kith *k, bool joins)
 {
     struct buf input = {0};
     const char *fields[3] = {0};
@@ -252,11 +279,13 @@ static int run_join_step(struct kith *k)
 
     for (size_t at = 0; at < input.len && n < 3; at += strlen(text + at) + 1)
         fields[n++] = text + at;
-    struct host_setup setup = {.conn = &k->conn, .bind = fields[0], .out = &k->out};
+    struct host_setup setup = {.conn = &k->conn, .out = &k->out};
+    bool valid = feof(stdin) && n > 0 && host_settings_parse(&setup.settings, fields[0], &k->mem) &&
+                 (!joins || (n > 1 && setup.settings.bind));
     int status =
-        !feof(stdin) || n < 2 || ipaddr_scope(bytes_str(fields[0])) == IPADDR_INVALID
-            ? kith_failed("the request is not valid: `kith setup USER@HOST` runs this command")
-            : host_setup_join_remotely(&setup, fields[1], fields[2]);
+        !valid  ? kith_failed("the request is not valid: `kith setup USER@HOST` runs this command")
+        : joins ? host_setup_join_remotely(&setup, fields[1], fields[2])
+                : reconfigure_host(k, &setup);
 
     keys_wipe(input.data, input.len);
     buf_deinit(&input);
@@ -272,20 +301,30 @@ static int run_ports_step(void)
     return status;
 }
 
+static int run_inspect_step(struct kith *k, bool open_firewall)
+{
+    buf_byte(&k->out, '\n'); /* ends the output of a login script */
+    int status = host_report_inspection(&k->out, open_firewall, &k->mem);
+
+    return status == KITH_DONE ? kith_print(k) : status;
+}
+
 int kith_remote(struct kith *k)
 {
     const char *step = kith_word(k, 0);
 
     if (strcmp(step, "dial") == 0)
         return run_dial_step(k);
-    if (strcmp(step, "join") == 0)
-        return run_join_step(k);
+    if (strcmp(step, "join") == 0 || strcmp(step, "configure") == 0)
+        return run_settings_step(k, /* joins= */ strcmp(step, "join") == 0);
+    if (strcmp(step, "inspect") == 0 || strcmp(step, "open") == 0)
+        return run_inspect_step(k, /* open_firewall= */ strcmp(step, "open") == 0);
     if (strcmp(step, "restore") == 0 || strcmp(step, "reclaim") == 0)
         return host_setup_restore_remotely(/* founder= */ strcmp(step, "restore") == 0);
     if (strcmp(step, "ports") == 0)
         return run_ports_step();
     if (strcmp(step, "addresses") != 0)
         return kith_usage(k, "there is no step '%s'", step);
-    bind_choice_list(&k->out);
+    host_report_addresses(&k->out, &k->mem);
     return kith_print(k);
 }

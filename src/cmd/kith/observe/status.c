@@ -1,7 +1,7 @@
 /* `kith status`, which checks the cluster, and `kith doctor`, which checks the host that it runs on. */
-#include "client/deploy/local_program.h"
 #include "client/diagnose/cluster_checks.h"
 #include "client/diagnose/host_checks.h"
+#include "client/diagnose/host_programs.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
 #include "cmd/kith/object.h"
@@ -72,18 +72,6 @@ static const char *explicit_socket_path(const struct kith *k)
     return address && address[0] == '/' ? address : NULL;
 }
 
-static void check_firewall(struct findings *f, const struct config *config)
-{
-    const char *nft = host_checks_find_program("nft", &f->mem);
-    struct buf chains = {0};
-    bool listed =
-        nft && geteuid() == 0 &&
-        local_program_capture(&chains, (const char *[]){nft, "list", "chains", NULL}) == KITH_DONE;
-
-    host_check_firewall(f, config, listed ? buf_cstr(&chains) : NULL);
-    buf_deinit(&chains);
-}
-
 static void check_host(struct kith *k, struct findings *f, const struct config *config)
 {
     const char *data = host_checks_data_directory(config, &k->mem);
@@ -103,11 +91,16 @@ static void check_host(struct kith *k, struct findings *f, const struct config *
                          &daemon->id);
     else
         host_check_ports(f, config);
-    check_firewall(f, config);
+    host_check_firewall(f, config);
+    host_check_ingress(f, config, daemon,
+                       daemon
+                           ? connection_query(&k->conn, WIRE_GET_INGRESS, &(struct get_ingress){0},
+                                              WIRE_INGRESS_INFO, DOCTOR_TIMEOUT_MS)
+                           : NULL);
     host_check_clock(f, daemon);
     host_check_disk(f, data);
     host_check_kernel(f);
-    host_check_programs(f);
+    host_programs_check(f);
 }
 
 int kith_doctor(struct kith *k)

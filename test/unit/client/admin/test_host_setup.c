@@ -1,6 +1,5 @@
 #include "client/admin/credentials.h"
 #include "client/admin/host_setup.h"
-#include "formats/spec/config.h"
 
 #include <string.h>
 
@@ -34,31 +33,10 @@ static void a_token_survives_the_command_line(void **state)
     arena_deinit(&mem);
 }
 
-static void the_daemon_accepts_the_configuration(void **state)
-{
-    (void)state;
-    struct buf text = {0};
-    struct config config = {0};
-    struct spec_errors errors = {0};
-    struct arena mem = {0};
-
-    host_setup_print_config(&text, "2001:db8::1", "2001:db8::1", "h1", "kith");
-    assert_int_equal(config_read(&config, buf_bytes(&text), &mem, &errors), 0);
-    assert_true(bytes_equal_str(config.binds[0], "2001:db8::1"));
-    assert_non_null(
-        strstr(buf_cstr(&text), "http: [\"[2001:db8::1]:5486\", \"127.0.0.1:5486\"]\n"));
-    buf_reset(&text);
-    host_setup_print_config(&text, "192.0.2.1", "127.0.0.1", NULL, NULL);
-    assert_non_null(strstr(buf_cstr(&text), "http: [\"127.0.0.1:5486\"]\n"));
-    buf_deinit(&text);
-    arena_deinit(&mem);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_token_survives_the_command_line),
-        cmocka_unit_test(the_daemon_accepts_the_configuration),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);

@@ -8,7 +8,7 @@ static enum finding_level firewall_level(const char *chains)
 {
     struct findings f = {0};
 
-    host_check_firewall(&f, &(struct config){.port_base = 7000}, chains);
+    host_check_chains(&f, &(struct config){.port_base = 7000}, chains);
     enum finding_level level = f.items[0].level;
 
     if (level == FINDING_WARNING)
