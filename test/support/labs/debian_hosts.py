@@ -138,7 +138,7 @@ class Host:
         for path, text in files.items():
             (upper / path).parent.mkdir(parents=True, exist_ok=True)
             (upper / path).write_text(text, encoding="utf-8")
-        for unit in MASKED:
+        for unit in MASKED + self.lab.masked:
             (upper / "etc/systemd/system" / unit).symlink_to("/dev/null")
 
     def boot(self) -> None:
@@ -206,6 +206,8 @@ class DebianHosts:
 
     `mounts` maps paths in every host to directories of this machine. `preinstalled` has more packages, separated by commas."""
 
+    masked: list[str] = []  # further units that do not start
+
     def __init__(self, package: str, suites: list[str], net: str = "10.89.1", mounts: Optional[dict[str, str]] = None,
                  preinstalled: str = "") -> None:
         self.mounts, self.preinstalled = mounts or {}, preinstalled
@@ -240,8 +242,8 @@ class DebianHosts:
         config = "".join("Host %s\n  HostName %s\n" % (host.name, host.address) for host in self.hosts)
         config += "Host *\n  IdentityFile {0}/key\n  UserKnownHostsFile {0}/known_hosts\n  BatchMode yes\n".format(self.directory)
         known = "".join("%s %s\n" % (host.address, host.do("cat /etc/ssh/ssh_host_ed25519_key.pub")) for host in self.hosts)
-        (self.directory / "bin").mkdir()
-        (self.directory / "home").mkdir()
+        (self.directory / "bin").mkdir(exist_ok=True)
+        (self.directory / "home").mkdir(exist_ok=True)
         wrapper = '#!/bin/sh\nexec %s -F %s/ssh_config "$@"\n' % (shutil.which("ssh"), self.directory)
         for name, text in {"ssh_config": config, "known_hosts": known, "bin/ssh": wrapper}.items():
             (self.directory / name).write_text(text, encoding="utf-8")

@@ -38,13 +38,13 @@ def open_tun(place: str, name: str) -> int:
     return fd
 
 
-def delay_packets(other_end: dict[int, int], parent: int) -> None:
+def delay_packets(other_end: dict[int, int], parent: int, delay_s: float = UPLINK_DELAY_S) -> None:
     with contextlib.suppress(PermissionError):
         os.nice(-20)  # a network does not slow down with the load of its hosts
     queue: collections.deque[tuple[float, int, bytes]] = collections.deque()
     while os.getppid() == parent:
         for fd in select.select(list(other_end), [], [], max(queue[0][0] - time.monotonic(), 0) if queue else 1)[0]:
-            queue.append((time.monotonic() + UPLINK_DELAY_S, other_end[fd], os.read(fd, 65536)))
+            queue.append((time.monotonic() + delay_s, other_end[fd], os.read(fd, 65536)))
         while queue and queue[0][0] <= time.monotonic():
             os.write(*queue.popleft()[1:])
 
