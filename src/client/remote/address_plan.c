@@ -137,6 +137,9 @@ static void record_result(struct provision *p, struct search *s, const struct se
     for (uint32_t i = 0; i < n; i++) {
         struct port_path path = tested->paths[i];
 
+        /* Running daemons redirect TCP into their tunnel, which hides that the direct path is closed. */
+        if (path.closed && !path.tcp_closed && h->state.self && all[i].host->state.self)
+            path.closed = PORT_CHECK_PORTS;
         /* Such a host has connected to itself. */
         if (&all[i] != s && bind_choice_host_has(all[i].facts, tested->address))
             path.closed = PORT_CHECK_PORTS;
@@ -206,6 +209,15 @@ bool address_plan_choose(struct provision *p)
 
 /* ---- review ---- */
 
+static bool tunnel_can_reach(const struct provision_host *from, const struct provision_host *to)
+{
+    struct bind_host sender = {.addresses = from->state.addresses,
+                               .addresses_n = from->state.addresses_n};
+
+    return !strchr(to->address.advertise, ':') &&
+           !bind_choice_host_has(&sender, to->address.advertise);
+}
+
 static void review_path(struct provision *p, const struct provision_host *from,
                         const struct provision_host *to, struct buf *problems)
 {
@@ -216,6 +228,11 @@ static void review_path(struct provision *p, const struct provision_host *from,
     else if (path.closed && from < to && path_between(p, to, from).closed == PORT_CHECK_PORTS)
         buf_printf(problems, "there is no path in either direction between %s (%s) and %s (%s)\n",
                    from->name, from->tested, to->name, to->tested);
+    else if (path.closed && !path_between(p, to, from).closed && !tunnel_can_reach(from, to))
+        buf_printf(
+            problems,
+            "%s cannot reach %s (%s), which needs a unique IPv4 address to be reached through the tunnel\n",
+            from->name, to->name, to->tested);
     else if (!path.closed && path.mesh_closed)
         steps_progress(
             p, "warning: TCP port %d of %s is closed to %s. Open it for the ingress and the mesh",

@@ -281,6 +281,7 @@ static void read_result(const struct port_check_host *hosts, uint32_t n, uint32_
             path->mesh_closed = true;
         } else if (path->closed < PORT_CHECK_PORTS) {
             path->closed++;
+            path->tcp_closed |= strcmp(protocol, "TCP") == 0;
             path->problems =
                 arena_printf(mem, "%s%s cannot reach %s at %s, %s port %d: %s\n",
                              path->problems ? path->problems : "", hosts[from].name, hosts[to].name,

@@ -18,6 +18,7 @@
 struct port_path {        /* from one host to another */
     uint32_t closed;      /* how many of the PORT_CHECK_PORTS */
     const char *problems; /* a line for each */
+    bool tcp_closed;      /* any of those is a TCP port */
     bool mesh_closed;     /* the mesh's port neither accepts nor refuses connections */
 };
 
