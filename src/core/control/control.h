@@ -42,6 +42,8 @@ void control_forward_topics(struct control *c, struct turn *t, const struct topi
                             uint32_t n);
 bool control_take_topic(struct control *c, const struct topic_message **ret,
                         struct bytes *ret_cluster);
+/* A member that does not respond to this peer has sent it a probe. */
+void control_on_one_way_contact(struct control *c, const struct turn *t, const struct ulid *node);
 /* A connection of this peer came up or went down. */
 void control_on_link(struct control *c, const struct event_link *link);
 /* Responds to a command that another part executed in this step, once its writes are replicated as `ack` requires. */

@@ -113,6 +113,11 @@ bool control_take_topic(struct control *c, const struct topic_message **ret,
     return topic_inbox_pop(&c->bridges.topic_inbox, ret, ret_cluster);
 }
 
+void control_on_one_way_contact(struct control *c, const struct turn *t, const struct ulid *node)
+{
+    tunnel_fallback_on_sign_of_life(&c->network.fallback, node, t->now_us);
+}
+
 void control_on_link(struct control *c, const struct event_link *link)
 {
     bridges_on_link(&c->bridges, link);

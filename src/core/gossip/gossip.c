@@ -337,6 +337,17 @@ bool gossip_is_behind(const struct gossip *g)
     return broadcast_is_behind(overlay_get_broadcaster(g->overlay));
 }
 
+bool gossip_is_sender_unresponsive(const struct gossip *g, const struct incoming *in)
+{
+    if (detect_is_suspected(g->detect, &in->who.id))
+        return true;
+    const struct members *members = g->core.members;
+    const struct member *m = members_dead_count(members) ? members_get(members, &in->who.id) : NULL;
+
+    return m && m->state == MEMBER_STATE_DEAD && !m->restarting && m->row &&
+           ulid_equal(&m->row->boot, &in->envelope->boot);
+}
+
 kith_time gossip_overload_us(const struct gossip *g)
 {
     return detect_overload_us(g->detect);

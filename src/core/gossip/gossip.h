@@ -62,6 +62,8 @@ void gossip_begin_surge(struct gossip *g, kith_time until_us);
 bool gossip_is_behind(const struct gossip *g);
 /* How long this host's threads wait for a CPU if it is overloaded, else 0. */
 kith_time gossip_overload_us(const struct gossip *g);
+/* Whether the daemon that sent this frame is suspected here, or was declared dead. */
+bool gossip_is_sender_unresponsive(const struct gossip *g, const struct incoming *in);
 /* Flushes the batched broadcasts, because an urgent row has arrived. */
 void gossip_forward_now(struct gossip *g, kith_time now_us);
 /* Feed a host sample, or the check result of a local instance, to the load reports. Samples also go to the failure

@@ -272,6 +272,8 @@ static bool receive_gossip(struct peer *p, struct turn *t, const struct incoming
     struct bytes changed;
     if (!gossip_receive(p->gossip, t, in))
         return false;
+    if (in->envelope->kind == WIRE_PROBE && gossip_is_sender_unresponsive(p->gossip, in))
+        control_on_one_way_contact(p->control, t, &in->who.id);
     if (gossip_pending_response(p->gossip, &ack, &changed))
         control_respond_after_ack(p->control, t, in, &ack, WIRE_CHANGED, changed);
     return true;

@@ -90,7 +90,7 @@ void network_on_member(struct network *n, const struct turn *t, const struct mem
     if (!flapping_is_false_death(before, now))
         return;
     flapping_record(&n->flapping, &now->id, t->now_us);
-    tunnel_fallback_on_false_death(&n->fallback, &now->id);
+    tunnel_fallback_on_sign_of_life(&n->fallback, &now->id, t->now_us);
 }
 
 void network_tick(struct network *n, struct context *c, struct turn *t, bool mesh_used)
@@ -363,6 +363,20 @@ static void derive_key(struct network *n)
     keys_wipe(&secret, sizeof(secret));
 }
 
+/* A live host with a broken tunnel may accept no direct connection either, which needs another remedy. */
+static void recheck_broken_tunnels(struct network *n, const struct host_subnets *hosts,
+                                   kith_time now_us)
+{
+    for (uint32_t k = 0; k < n->status.broken_paths_n; k++) {
+        const struct broken_path *path = &n->status.broken_paths[k];
+
+        for (uint32_t j = 0; path->fault == PATH_FAULT_TUNNEL && j < hosts->count; j++) {
+            if (hosts->items[j].valid && hosts->items[j].row.block == path->block)
+                tunnel_fallback_on_sign_of_life(&n->fallback, &hosts->items[j].node, now_us);
+        }
+    }
+}
+
 static void update_plan(struct network *n, struct network_planner *p, bool is_tunneled)
 {
     struct context *c = p->context;
@@ -382,6 +396,7 @@ static void update_plan(struct network *n, struct network_planner *p, bool is_tu
     struct private_services services =
         private_services_read(&c->catalog, p->turn, n->range, p->mem);
 
+    recheck_broken_tunnels(n, &hosts, p->turn->now_us);
     private_services_record(&services, c, p->turn);
     p->hosts = &hosts;
     p->services = &services;

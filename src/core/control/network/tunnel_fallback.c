@@ -40,13 +40,14 @@ void tunnel_fallback_restore(struct tunnel_fallback *f, const struct ulid *node)
     ensure_host(f, node)->state = FALLBACK_TUNNELED;
 }
 
-void tunnel_fallback_on_false_death(struct tunnel_fallback *f, const struct ulid *node)
+void tunnel_fallback_on_sign_of_life(struct tunnel_fallback *f, const struct ulid *node,
+                                     kith_time now_us)
 {
     struct fallback_host *h = ensure_host(f, node);
 
     if (h->state == FALLBACK_DIRECT)
         h->state = FALLBACK_CANDIDATE;
-    h->returned = h->failing_since_us != 0;
+    h->seen_us = now_us;
 }
 
 void tunnel_fallback_on_hint(struct tunnel_fallback *f, const struct ulid *node)
@@ -75,8 +76,8 @@ static void start_check(struct tunnel_fallback *f, struct fallback_host *h, stru
 {
     h->check_number = CHECK_NUMBER_BASE + ++f->checks;
     h->next_us = t->now_us + FALLBACK_RECHECK;
-    h->decisive = h->returned ||
-                  (h->failing_since_us && t->now_us - h->failing_since_us >= FALLBACK_ALIVE_PROOF);
+    h->decisive = h->failures && (h->seen_us > h->failing_since_us ||
+                                  t->now_us - h->failing_since_us >= FALLBACK_ALIVE_PROOF);
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.number = h->check_number,
                                                    .kind = CHECK_KIND_TCP,
@@ -91,7 +92,7 @@ static bool use_direct_path(struct fallback_host *h)
 {
     bool was_tunneled = h->state == FALLBACK_TUNNELED;
 
-    *h = (struct fallback_host){.node = h->node, .state = FALLBACK_DIRECT};
+    *h = (struct fallback_host){.node = h->node, .state = FALLBACK_DIRECT, .next_us = h->next_us};
     return was_tunneled;
 }
 
@@ -109,9 +110,11 @@ bool tunnel_fallback_tick(struct tunnel_fallback *f, const struct context *c, st
 
         if (!port) {
             changed = use_direct_path(h) || changed;
-        } else if (m->state == MEMBER_STATE_ALIVE) {
+        } else if (m->state == MEMBER_STATE_ALIVE || t->now_us - h->seen_us < FALLBACK_RECHECK) {
             start_check(f, h, t, m, port);
             started++;
+        } else {
+            h->failures = 0;
         }
     }
     return changed;
@@ -131,18 +134,19 @@ bool tunnel_fallback_on_check_result(struct tunnel_fallback *f, const struct con
     struct bytes name = node_name(&c->catalog, &h->node);
 
     h->check_number = 0;
+    if (!e->ok && !h->failures++)
+        h->failing_since_us = t->now_us;
     if (e->ok && use_direct_path(h)) {
         *changed = true;
         effect_log(t->out, LOG_INFO_, BYTES_FMT " accepts direct connections again",
                    BYTES_ARG(name));
-    } else if (h->state == FALLBACK_CANDIDATE && h->decisive) {
+    } else if (h->state == FALLBACK_CANDIDATE && h->decisive && h->failures >= FALLBACK_FAILURES) {
         *changed = true;
         h->state = FALLBACK_TUNNELED;
         effect_log(t->out, LOG_INFO_,
                    BYTES_FMT " accepts no direct connection, so connections to it use the tunnel",
                    BYTES_ARG(name));
     } else if (h->state == FALLBACK_CANDIDATE) {
-        h->failing_since_us = h->failing_since_us ? h->failing_since_us : t->now_us;
         h->next_us = t->now_us;
     }
     return true;

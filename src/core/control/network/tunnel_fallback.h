@@ -5,9 +5,9 @@
  * to reach the other, so this host then redirects its connections to such a host into the tunnel
  * (core/network/ruleset.h). The host keeps its address for the daemon, the mesh, the message bus and services alike.
  *
- * A host becomes a candidate when it was falsely declared dead, or when another host needs the tunnel for it. Its
- * daemon's port is then tried directly, until a connection succeeds. The kernel accepts connections even for an
- * overloaded daemon. Without candidates, nothing is sent.
+ * A host becomes a candidate when it shows a sign of life while it is suspected or dead, or when another host needs the
+ * tunnel for it. Its daemon's port is then tried directly, until a connection succeeds. The kernel accepts connections
+ * even for an overloaded daemon. Without candidates, nothing is sent.
  */
 #include "core/control/common/context.h"
 
@@ -15,6 +15,7 @@
 #define FALLBACK_RECHECK (5 * KITH_SEC)   /* between attempts, while the tunnel is used */
 /* A host that stays alive for this long is running: the failure detector is faster. */
 #define FALLBACK_ALIVE_PROOF     (12 * KITH_SEC)
+#define FALLBACK_FAILURES        3u /* consecutive ones, so that packet loss is not taken for NAT */
 #define FALLBACK_CHECKS_PER_TICK 4u
 
 enum fallback_state { FALLBACK_DIRECT, FALLBACK_CANDIDATE, FALLBACK_TUNNELED };
@@ -24,8 +25,9 @@ struct fallback_host {
     enum fallback_state state;
     uint64_t check_number; /* of the outstanding check; 0: none */
     kith_time next_us;
-    kith_time failing_since_us; /* 0: no check has failed */
-    bool returned;              /* it refuted a death since then */
+    uint32_t failures;
+    kith_time failing_since_us; /* valid with `failures` */
+    kith_time seen_us;          /* its last sign of life */
     bool decisive;              /* it was known to be running when the outstanding check began */
 };
 
@@ -39,7 +41,9 @@ void tunnel_fallback_deinit(struct tunnel_fallback *f);
 
 /* Restores a decision of the previous daemon. */
 void tunnel_fallback_restore(struct tunnel_fallback *f, const struct ulid *node);
-void tunnel_fallback_on_false_death(struct tunnel_fallback *f, const struct ulid *node);
+/* Call when a host that seemed unreachable proves to be running. */
+void tunnel_fallback_on_sign_of_life(struct tunnel_fallback *f, const struct ulid *node,
+                                     kith_time now_us);
 /* Call when another host reaches `node` through the tunnel. */
 void tunnel_fallback_on_hint(struct tunnel_fallback *f, const struct ulid *node);
 

@@ -134,6 +134,24 @@ static void other_hosts_check_a_tunneled_host_too(void **state)
     world_free(w);
 }
 
+static void a_dead_host_that_sends_probes_gets_the_tunnel(void **state)
+{
+    (void)state;
+    struct world *w = routed_world(3);
+
+    w->nodes[0].mute_to = w->nodes[2].host;
+    world_dead(w, 2, 0);
+    for (int k = 0; k < 8; k++) {
+        struct turn t = world_begin(&w->nodes[0]);
+
+        control_on_one_way_contact(w->nodes[0].control, &t, &w->nodes[2].id);
+        world_finish(&w->nodes[0], &t);
+        pass(w, 1);
+    }
+    assert_true(tunnels(w, 0, 2));
+    world_free(w);
+}
+
 static void lost_and_older_hosts_get_no_tunnel(void **state)
 {
     (void)state;
@@ -192,6 +210,10 @@ static void alerts_name_the_pair_and_the_cause(void **state)
     report_status(w, 0, status);
     assert_true(fires(w, "tunnel-blocked", "from a carries no packets to: b (UDP port 5482),"));
     assert_true(fires(w, "no-path", "to: c (UDP port 5482),"));
+    w->nodes[1].dark = true;
+    report_status(w, 0, status);
+    pass(w, 20);
+    assert_true(tunnels(w, 0, 1));
     broken[0].fault = PATH_FAULT_FORWARDING;
     broken[1].fault = PATH_FAULT_MTU;
     report_status(w, 0, status);
@@ -232,6 +254,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(the_tunnel_is_used_only_while_it_is_needed),
         cmocka_unit_test(other_hosts_check_a_tunneled_host_too),
+        cmocka_unit_test(a_dead_host_that_sends_probes_gets_the_tunnel),
         cmocka_unit_test(lost_and_older_hosts_get_no_tunnel),
         cmocka_unit_test(a_flapping_host_is_reported_until_it_settles),
         cmocka_unit_test(restarts_are_no_flapping),
