@@ -22,6 +22,11 @@ TUNNEL_PORT = 5482
 DISK_SIZE = "8G"
 LIFETIME_S = 7200
 STOP_TIMEOUT_S = 120  # as in the systemd unit
+# What the switch drops for a server with each fault.
+DROPPED = {"partition": ["iifname {0}", "oifname {0}"],
+           "block-tunnel": [f"{side} {{0}} udp dport {TUNNEL_PORT}" for side in ("iifname", "oifname")],
+           "narrow-path": [f"{side} {{0}} ip protocol udp ip length > 1300" for side in ("iifname", "oifname")],
+           "block-inbound": ["oifname {0} tcp flags syn / syn,ack"]}
 
 
 def make_network(directory: Path) -> None:
@@ -74,7 +79,7 @@ class Server:
         self.mounted = list(self.disks.values())[:2 if data_disk else 1]
         for image, path in zip(self.disks, self.mounted):
             self.shell(f"mkdir -p {path}; mount -o loop,noinit_itable {image} {path}")
-        self.faults &= {"partition", "block-tunnel", "fill-disk"}  # a reboot does not end these
+        self.faults &= {*DROPPED, "fill-disk"}  # a reboot does not end these
 
     def start_daemon(self) -> None:
         with open(f"{self.data}.log", "ab") as log:
@@ -172,8 +177,7 @@ class Server:
 
 def apply_network_faults(servers: list[Server]) -> None:
     """The switch drops packets between servers. Visitors still reach all of them."""
-    matches = {"partition": "", "block-tunnel": f"udp dport {TUNNEL_PORT}"}
-    rules = "".join(f"{side} {server.name} {matches[fault]} drop; " for server in servers for fault in server.faults & set(matches)
-                    for side in ("iifname", "oifname"))
+    rules = "".join(f"{match.format(server.name)} drop; " for server in servers for fault in server.faults
+                    for match in DROPPED.get(fault, []))
     sh("nft", "add table bridge faults; delete table bridge faults; "
               f"table bridge faults {{ chain forward {{ type filter hook forward priority 0; {rules}}}; }}")

@@ -68,6 +68,8 @@ def repair(world: World) -> None:
             server.power_on()
         if "break-proxy" in server.faults:
             server.shell(f"umount --lazy {world.directory}/haproxy")
+        if "block-forwarding" in server.faults:
+            server.shell("nft delete table inet firewall")
         if "fill-disk" in server.faults:
             server.free_disks()
         if server.daemon and server.daemon.poll() is not None:
@@ -133,6 +135,28 @@ def partition(world: World, where: str) -> None:
 def block_tunnel(world: World, where: str) -> None:
     break_server(world, where, "block-tunnel")
     apply_network_faults(world.servers)
+
+
+@step("network", SERVERS, lasts=True)
+def narrow_path(world: World, where: str) -> None:
+    """Large packets of the tunnel are lost without an ICMP error."""
+    break_server(world, where, "narrow-path")
+    apply_network_faults(world.servers)
+
+
+@step("network", SERVERS, lasts=True)
+def block_inbound(world: World, where: str) -> None:
+    """The server connects to the others, but they cannot connect to it, as behind NAT."""
+    break_server(world, where, "block-inbound")
+    apply_network_faults(world.servers)
+
+
+@step("network", SERVERS, lasts=True)
+def block_forwarding(world: World, where: str) -> None:
+    """Someone starts a firewall with the forward rules of firewalld."""
+    break_server(world, where, "block-forwarding").shell("""nft 'table inet firewall { chain forward {
+        type filter hook forward priority 10; ct state established,related accept; ct status dnat accept
+        reject with icmpx admin-prohibited; }; }'""")
 
 
 @step("network", ("db", "web", "other"), lasts=True)
