@@ -82,7 +82,6 @@ void haproxy_tls_write_listener(struct buf *out, const struct mesh *m)
             " ssl crt-list " CERT_LIST " ca-file " PEER_CAS
             " verify required strict-sni ssl-min-ver TLSv1.3 curves " CURVES "\n"
             "  option dontlog-normal\n"
-            "  option dontlognull\n" /* other hosts check that the port is open */
             "  log-format \"" REFUSAL_MARK " %ci %ts %[ssl_c_i_dn(CN)] %[ssl_fc_sni]\"\n"
             "  error-log-format \"" REFUSAL_MARK " %ci -- - %[ssl_fc_sni] %[ssl_fc_err_str]\"\n"
             "  tcp-request content set-var(sess.id) ssl_fc_sni,lower,field(2,.)\n");
