@@ -147,7 +147,7 @@ def systems(lab):
 
 
 def changes(lab):
-    """Public /32 addresses; then one changes, one comes late, and all change"""
+    """Public /32 addresses; then one changes, one comes late, all change, and one is repaired on the host itself"""
     a, b, c = lab.hosts
     expect("notes", setup(lab, *ALL).count("is a public address"), 3)
     expect("public ports", open_ports(lab, a), [5484, 5485, 5488])
@@ -166,6 +166,10 @@ def changes(lab):
         lab.dial(host, public(40 + host.number))
     b.do("systemctl restart --no-block kithd")
     expect("repairs", setup(lab, *ALL).count("reconfigured"), 3)
+    await_stack(lab)
+    lab.put_behind_nat(c, "10.0.0.3", public(53))
+    c.do("kith setup --advertise " + c.address)
+    expect_addresses(lab, [host.address for host in lab.hosts])
     await_stack(lab)
 
 

@@ -67,6 +67,8 @@ char *own_addr_towards(struct arena *mem, struct bytes seed)
 /* Returns whether the interface is up and its address is neither loopback nor IPv6 link-local. */
 static bool is_external(const struct ifaddrs *i)
 {
+    if (bytes_starts(bytes_str(i->ifa_name), bytes_str("kith"))) /* of the private networks */
+        return false;
     if (!i->ifa_addr || !(i->ifa_flags & IFF_UP) || (i->ifa_flags & IFF_LOOPBACK))
         return false;
     if (i->ifa_addr->sa_family == AF_INET)
