@@ -48,7 +48,7 @@ static struct node_list list_mesh_hosts(const struct catalog *c, struct buf *sto
     return list;
 }
 
-/* Whether the host has announced that it listens. An earlier version would log each check as a refused call. */
+/* Whether the host takes part in path checks, and has announced that it listens. */
 static bool can_check(const struct member *host, const struct state *state)
 {
     if (!host || !host->row || host->state != MEMBER_STATE_ALIVE ||
