@@ -1,5 +1,6 @@
 /* Any bytes as a Compose project: the result is a model or an error, never a crash or unbounded growth.
  * A form feed separates the files: compose.yaml, then the one text that every other path contains. */
+#include "formats/compose/dockerignore.h"
 #include "formats/compose/flat.h"
 #include "formats/compose/model_json.h"
 #include "formats/compose/origin.h"
@@ -69,6 +70,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     assert(loaded == (c.errors.len == 0));
     if (loaded)
         use(&c, &project);
+    (void)dockerignore_excludes(dockerignore_parse(texts[1], &mem), "src/a/b.c");
     compose_context_deinit(&c);
     arena_deinit(&mem);
     return 0;

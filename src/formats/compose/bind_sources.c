@@ -56,11 +56,11 @@ static const char *relative_to(const char *directory, const char *path)
 static const char *directory_volume_name(const struct translation *t, const char *path,
                                          enum tree_base base)
 {
-    const char *home = interpolate_lookup(&t->project->scope, "HOME"), *rest;
-    const char *from = t->project->directory;
+    const char *home = base == TREE_HOME ? interpolate_lookup(&t->project->scope, "HOME") : NULL;
+    const char *from = t->project->directory, *rest;
     unsigned up = 0;
 
-    if (base == TREE_HOME && home && (rest = relative_to(home, path)) != NULL)
+    if (home && (rest = relative_to(home, path)) != NULL)
         return arena_printf(t->mem, "%s_home.%s", t->project->name,
                             bind_sources_name(t->mem, rest));
     for (; (rest = relative_to(from, path)) == NULL; up++)

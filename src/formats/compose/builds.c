@@ -171,7 +171,7 @@ static void add_ssh(struct build_planner *b, const struct tree *node, const char
     struct translation *t = b->t;
     int id_len = (int)strcspn(text, "=");
     const char *path = text[id_len] ? text + id_len + 1 : "";
-    const char *home = interpolate_lookup(&t->project->scope, "HOME");
+    const char *home = *path == '~' ? interpolate_lookup(&t->project->scope, "HOME") : NULL;
 
     if (!tree_is_scalar(node) && node->kind != TREE_NULL)
         compose_error(t->c, node->at, "build.ssh must be a list of ID or ID=PATH, or a mapping");

@@ -17,11 +17,11 @@ struct walk {
 
 static const char *absolute_path(const struct walk *w, const char *path)
 {
-    const char *home = interpolate_lookup(w->scope, "HOME");
+    const char *home = *path == '~' ? interpolate_lookup(w->scope, "HOME") : NULL;
 
     if (strstr(path, "://") || strncmp(path, "git@", 4) == 0)
         return path;
-    if (*path == '~' && home)
+    if (home)
         return scalars_join_path(w->c->mem, home, path + 1 + strspn(path + 1, "/"));
     return scalars_join_path(w->c->mem, w->directory, path);
 }

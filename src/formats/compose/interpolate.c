@@ -20,7 +20,11 @@ const char *interpolate_lookup(const struct compose_scope *scope, const char *na
 {
     for (; scope; scope = scope->next) {
         const struct tree *value = tree_get(scope->values, name);
+        const char *override =
+            scope->overrides ? scope->overrides->get(scope->overrides->arg, name) : NULL;
 
+        if (override)
+            return override;
         if (tree_is_scalar(value))
             return value->text;
     }

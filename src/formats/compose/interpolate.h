@@ -6,11 +6,18 @@
  */
 #include "formats/compose/document.h"
 
-/* Where names are looked up: in `values`, then in `next`. A null value does not count. */
+/* Variables that cannot be listed in advance. get() returns NULL for one that is not set. */
+struct compose_variables {
+    const char *(*get)(void *arg, const char *name);
+    void *arg;
+};
+
+/* Where names are looked up: in `overrides`, in `values`, then in `next`. A null value does not count. */
 struct compose_scope {
     const struct tree *values;
     const struct compose_scope *next;
     struct tree *unset; /* names already warned about; used only in the first scope */
+    const struct compose_variables *overrides; /* may be NULL */
 };
 
 /* NULL: the variable is not set. */

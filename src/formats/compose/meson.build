@@ -30,6 +30,7 @@ kith_compose = static_library(
         'translate_process.c',
         'translate_scheduling.c',
         'unseal.c',
+        'dockerignore.c',
         'document.c',
     ),
     include_directories: kith_inc,

@@ -95,7 +95,7 @@ static void read_variable_files(struct compose_context *c, const struct compose_
                                 struct tree *service, const struct tree *files, const char *key)
 {
     struct compose_scope own = {.values = tree_get(service, key)};
-    struct compose_scope scope = {p->scope.values, &own, p->scope.unset};
+    struct compose_scope scope = {p->scope.values, &own, p->scope.unset, p->scope.overrides};
     struct tree *values = tree_new(c, TREE_MAP, service->at), *item;
     struct bytes text;
 

@@ -156,7 +156,8 @@ static struct compose_scope *read_variables(struct loader *l, const struct compo
     }
     TREE_EACH (item, outer->values)
         tree_put(l->c, values, item->key, TREE_TEXT, item->text);
-    *scope = (struct compose_scope){.values = values, .unset = outer->unset};
+    *scope = (struct compose_scope){
+        .values = values, .unset = outer->unset, .overrides = outer->overrides};
     return scope;
 }
 
@@ -171,7 +172,9 @@ static struct compose_scope scope_from_environment(const struct loader *l)
             tree_put(l->c, values, arena_str(l->c->mem, bytes_of(*entry, len)), TREE_TEXT,
                      *entry + len + 1);
     }
-    return (struct compose_scope){.values = values, .unset = tree_new(l->c, TREE_MAP, no_position)};
+    return (struct compose_scope){.values = values,
+                                  .unset = tree_new(l->c, TREE_MAP, no_position),
+                                  .overrides = l->options->variables};
 }
 
 /* ---- extends and include ---- */

@@ -43,8 +43,9 @@ struct compose_list {
 
 struct compose_options {
     struct compose_files files;
-    const char *working_directory;  /* absolute */
-    const char *const *environment; /* NAME=VALUE, ended by NULL */
+    const char *working_directory;             /* absolute */
+    const char *const *environment;            /* NAME=VALUE, ended by NULL */
+    const struct compose_variables *variables; /* they override the environment; may be NULL */
     /* -f; default: COMPOSE_FILE, or the standard names in the working directory or a parent. */
     struct compose_list paths;
     struct compose_list env_files; /* --env-file; default: .env in the project directory */
