@@ -31,6 +31,7 @@ configure_file(
     install_dir: 'lib/systemd/system',
 )
 install_data('systemd/kith.sysusers', rename: 'kith.conf', install_dir: 'lib/sysusers.d')
+install_data('kith-ssh', install_dir: get_option('bindir'))
 install_data('debian/get-nats-server', install_dir: datadir / 'kith')
 install_data('../docs/openapi.yaml', install_dir: datadir / 'doc/kith')
 install_subdir('examples', install_dir: datadir / 'doc/kith')

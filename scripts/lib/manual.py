@@ -8,7 +8,8 @@ ROOT = pathlib.Path(__file__).resolve().parents[2]
 BLOCK = re.compile(r"(?<=\n\n)(?: {4}.*\n(?:\n(?= {4}))?)+")
 PROMPT = re.compile(r"(\w*)\$ (.*)", re.S)
 # A block that starts with one of these has commands. Any other is a file, or a part of one.
-PROGRAM = re.compile(r"(\w*\$|kithd?|sudo|apt|cat|cd|curl|dig|export|ls|pwgen|restic|rm|rsync|ssh|\{ \w+|(scripts|deploy)/\S+)(\s|$)")
+PROGRAM = re.compile(r"(\w*\$|kithd?|kith-ssh|sudo|apt|cat|cd|curl|dig|export|ls|pwgen|restic|rm|rsync|ssh|tar|"
+                     r"\{ \w+|(scripts|deploy)/\S+)(\s|$)")
 
 
 @dataclasses.dataclass

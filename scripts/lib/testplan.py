@@ -37,8 +37,8 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
-                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds", "test/test-control-volumes",
-                      "test/test-control-release_seeds", "test/release-seeds-planted"],
+                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds",
+                      "test/test-control-volumes", "test/test-control-release_seeds", "test/release-seeds-planted"],
     "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
@@ -51,6 +51,7 @@ BUILDS = {
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages"}  # the packages reuse the release's objects
 FURTHER_BUILDS = {
     "cluster/long_cost.py": ("build/replays",),
+    "cluster/long_ssh_client.py": ("build/packages",),
     "cluster/long_installation.py": ("build/packages", "build/hosts"),
     "cluster/long_operator.py": ("build/images",),
     "cluster/long_packages.py": ("build/packages",),

@@ -35,8 +35,8 @@ TOGETHER = {"core/control/control_internal.h": {"commands", "requests", "access"
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}
 # What layers that touch the world may take from libc beyond that (with sys/, linux/, net/, netinet/, arpa/).
-POSIX = {"dirent", "dlfcn", "endian", "fcntl", "fnmatch", "ftw", "getopt", "glob", "grp", "ifaddrs", "libgen", "locale", "malloc", "math",
-         "netdb",
+POSIX = {"dirent", "dlfcn", "endian", "fcntl", "fnmatch", "fts", "ftw", "getopt", "glob", "grp", "ifaddrs", "libgen", "locale",
+         "malloc", "math", "netdb",
          "poll", "pthread", "pty", "pwd", "regex", "resolv", "sched", "setjmp", "signal", "spawn", "stdatomic", "strings", "syslog",
          "termios", "threads", "time", "unistd", "utmp", "utmpx", "wchar", "wordexp"}
 SYSTEM_FOLDERS = {"sys", "linux", "net", "netinet", "arpa", "asm"}

@@ -51,6 +51,7 @@ kith_files = files(
     'kith/data/volume_snapshots.c',
     'kith/data/volumes.c',
     'kith/deploy/apply.c',
+    'kith/deploy/archive.c',
     'kith/deploy/batch.c',
     'kith/deploy/change.c',
     'kith/deploy/deploy.c',

@@ -4,7 +4,6 @@ import re
 from cluster import expect
 from lab import PACKAGES, ManualLab
 from page import Page, scenario
-from projects import STACK, enter
 
 IMAGE_TEST, KUBERNETES_TEST = "test/container/test_image.py", "test/container/test_kubernetes.py"
 
@@ -65,6 +64,30 @@ def first_service(page, _lab):
     expect("endpoints", len(page.query("endpoints hello")), 3)
 
 
+def prepare_host_build(page, lab):
+    lab.provide_images("example/web:1")
+    page.terminal.write("shop/Dockerfile", "FROM example/web:1\n")
+    if "memory" not in lab.servers[0].do("cat /sys/fs/cgroup/cgroup.controllers"):
+        page.replacements["deploy"] = "deploy --build-memory 0"
+
+
+@scenario("docs/getting-started/macos-and-windows.md", setup=False)
+def macos_and_windows(page, lab):
+    prepare_host_build(page, lab)
+    page.terminal.write("shop/compose.yaml", "services: {web: {build: .}}\n")
+    page.do("cp %s/kith_*.deb kith.deb && dpkg-deb -x kith.deb unpacked && export PATH=$PATH:$PWD/unpacked/usr/bin" % PACKAGES)
+    page.run("kith-ssh logs", shows="listening", retry_s=60)
+
+
+@scenario("docs/guides/deploy/host-builds.md")
+def host_builds(page, lab):
+    prepare_host_build(page, lab)
+    page.save("shop/compose.yaml", "# compose.yaml")
+    page.do("cd shop")
+    page.run("tar")
+    page.await_output("kith exec -p shop web -- sh -c 'echo $GREETING.'", "hi.")
+
+
 @scenario("docs/getting-started/from-compose.md")
 def from_compose(page, lab):
     lab.provide_images("example/web:1")
@@ -112,11 +135,6 @@ def installation(page: Page, lab: ManualLab) -> None:
 
 
 @scenario("docs/getting-started/remote-access.md")
-def remote_access(page, lab):
-    lab.provide_images("example/web:1")
+def remote_access(page, _lab):
     page.run("kith --context production members", shows="alive")
     page.inline("kith context ls", shows="production")
-    page.do("kith context use default")
-    page.replacements.update({"./kith_*_arm64.deb": "~/kith_*.deb", "./kith_*_amd64.deb": "~/kith_*.deb", "podman": "buildah"})
-    enter(page, "shop", STACK)
-    page.run("ssh root@a", shows="web")

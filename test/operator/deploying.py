@@ -2,6 +2,7 @@
 from __future__ import annotations
 
 import re
+import tarfile
 
 from lab import wait
 from project import Checkout, Project
@@ -33,6 +34,9 @@ def push_and_deploy(world: World, checkout: Checkout, project: Project, *flags: 
     for name, source in checkout.write(project).items():
         if not (pushed := world.kith("push", source, "--as", name, "-p", checkout.stack)).ok:
             return pushed
+    if "--archive" in flags:
+        with tarfile.open(flags[flags.index("--archive") + 1], "w") as archive:
+            archive.add(checkout.directory, ".", filter=lambda member: None if member.name == f"./{checkout.layout.name}" else member)
     return world.kith("deploy", "-f", str(checkout.file), "--remove-orphans", *flags, kill_after_s=kill_after_s, may_fail=may_fail)
 
 

@@ -58,7 +58,8 @@ class World:
         self.directory, self.build, self.checkout = directory, build, checkout
         self.started = now()
         self.numbers = itertools.count(2)
-        self.environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "KITH_DIR": str(directory / "keys")}
+        self.environment = {"PATH": os.environ["PATH"], "HOME": str(directory), "KITH_DIR": str(directory / "keys"),
+                            "KITH_BUILD_DIR": str(directory / "builds")}
         self.servers: list[Server] = []
         self.deployed_replicas: list[int] = []  # of each successful deploy: `kith scale` is not part of a release
         self.outdated_daemons: list[object] = []  # a fault has kept them from an upgrade, until the repair

@@ -55,12 +55,15 @@ static bool describe_file(void *arg, const char *path, struct compose_file_info 
     return true;
 }
 
+const struct compose_files local_project_files = {
+    .read = read_local, .type = get_file_type, .describe = describe_file};
+
 struct compose_options local_project_options(struct arena *mem)
 {
     char here[PATH_MAX];
 
     return (struct compose_options){
-        .files = {.read = read_local, .type = get_file_type, .describe = describe_file},
+        .files = local_project_files,
         .working_directory = arena_printf(mem, "%s", getcwd(here, sizeof(here)) ? here : "/"),
         .environment = (const char *const *)environ,
     };

@@ -4,6 +4,8 @@
  * process. */
 #include "formats/compose/translate.h"
 
+extern const struct compose_files local_project_files;
+
 /* Options with this process's files, environment and working directory. The caller adds the user's choices. */
 struct compose_options local_project_options(struct arena *mem);
 

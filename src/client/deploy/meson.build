@@ -1,8 +1,17 @@
 # Layer 9: the client's side of a deploy: local files, images, uploads, and its progress.
-kith_deploy_deps = [kith_compose_dep, kith_connection_dep, kith_image_dep, sodium]
+kith_ssh_script = custom_target(
+    'kith-ssh-script',
+    input: '../../../deploy/kith-ssh',
+    output: 'kith_ssh_script.c',
+    command: [find_program('/usr/bin/python3'), files('../../../scripts/embed.py'), 'kith_ssh_script', '@INPUT@'],
+    capture: true,
+)
+kith_deploy_deps = [kith_compose_dep, kith_connection_dep, kith_diagnose_dep, kith_image_dep, sodium]
 kith_deploy = static_library(
     'kith_deploy',
     files(
+        'archive_input.c',
+        'build_sandbox.c',
         'deploy_images.c',
         'deploy_progress.c',
         'deploy_wait.c',
@@ -16,10 +25,13 @@ kith_deploy = static_library(
         'path_placement.c',
         'preview.c',
         'progress_bar.c',
+        'project_client.c',
         'pushing.c',
+        'sent_project.c',
         'service_files.c',
         'upload.c',
     ),
+    kith_ssh_script,
     include_directories: kith_inc,
     implicit_include_directories: false,
     c_args: system_args,

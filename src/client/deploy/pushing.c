@@ -34,7 +34,10 @@ struct pushing {
 
 int pushing_parse_builder(const char *name, enum builder_kind *ret)
 {
-    name = name ? name : getenv("KITH_BUILDER");
+    const char *variable = getenv("KITH_BUILDER");
+
+    if (!name && variable && strcmp(variable, PUSHING_HOST_BUILDER) != 0)
+        name = variable;
     if (image_builder_parse(ret, name))
         return KITH_DONE;
     return kith_usage_error("there is no builder %s: choose docker, podman or buildah", name);

@@ -10,7 +10,9 @@
 #include "core/wire/gen/push.h"
 #include "workload/image/image_local.h"
 
-/* Parses the name of a builder. NULL stands for $KITH_BUILDER. */
+#define PUSHING_HOST_BUILDER "host" /* no local builder: `kith deploy` runs on a host */
+
+/* Parses the name of a local builder. NULL stands for $KITH_BUILDER. */
 int pushing_parse_builder(const char *name, enum builder_kind *ret);
 
 /* Looks up pushed images. The response is copied into mem, and has an image for each name. */

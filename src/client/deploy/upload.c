@@ -40,6 +40,13 @@ struct upload {
     struct arena mem;
 };
 
+static const char *display_path(const struct upload_set *set, const char *path)
+{
+    struct bytes prefix = bytes_str(set->hidden_prefix ? set->hidden_prefix : "");
+
+    return bytes_starts(bytes_str(path), prefix) ? path + prefix.len : path;
+}
+
 /* ---- reading archives ---- */
 
 static int start_tar(struct local_program *ret, struct upload *u)
@@ -383,7 +390,7 @@ static int exclude_written(const struct upload_set *set, struct upload *u)
         if (!find_packed(u))
             kith_progress(
                 "note: %s has a mount of its own, so it is synced only if --sync names it",
-                other->written);
+                display_path(set, other->written));
     }
     return u->excludes_n ? compute_digest(u) : KITH_DONE;
 }
@@ -413,7 +420,7 @@ static int keep_seed(const struct upload_set *set, struct connection *conn, stru
         kith_progress(
             "note: --sync copies the local changes of %s into the volume " BYTES_FMT
             ", and restarts no service. %s",
-            u->path, BYTES_ARG(u->sync_volume),
+            display_path(set, u->path), BYTES_ARG(u->sync_volume),
             set->has_old_hosts
                 ? "Until all hosts are upgraded, it may also overwrite what services have written"
                 : arena_printf(&u->mem,
@@ -427,7 +434,7 @@ static int keep_seed(const struct upload_set *set, struct connection *conn, stru
         kith_progress(
             "warning: changes in %s are NOT deployed, because it only fills the volume " BYTES_FMT
             " once. %s, or mount it read-only to ship it with each version",
-            u->path, BYTES_ARG(u->seed_mount->volume),
+            display_path(set, u->path), BYTES_ARG(u->seed_mount->volume),
             set->can_sync ? "Copy them with --sync PATH" : "Copy them with `kith cp`");
     return KITH_DONE;
 }
@@ -438,7 +445,7 @@ int upload_mark_sync(struct upload_set *set, const char *path)
     char real[PATH_MAX];
 
     if (!realpath(path, real))
-        return kith_failed("--sync %s: %s", path, strerror(errno));
+        return kith_failed("--sync %s: %s", display_path(set, path), strerror(errno));
     for (struct upload *u = set->first; u; u = u->next) {
         if (u->written && strcmp(u->written, real) == 0) {
             u->written = NULL;
@@ -454,16 +461,17 @@ int upload_mark_sync(struct upload_set *set, const char *path)
     if (root)
         return KITH_DONE;
     if (parent)
-        return kith_failed("--sync %s: a volume is synced as a whole: name %s", path, parent);
+        return kith_failed("--sync %s: a volume is synced as a whole: name %s",
+                           display_path(set, path), display_path(set, parent));
     return kith_failed("--sync %s: no service mounts this path writable, so it has no volume",
-                       path);
+                       display_path(set, path));
 }
 
 const char *upload_unsynced_file(const struct upload_set *set, const struct mount_spec *mount)
 {
     for (const struct upload *u = set->first; u; u = u->next) {
         if (u->file_mount == mount && !u->sync_requested)
-            return u->path;
+            return display_path(set, u->path);
     }
     return NULL;
 }
@@ -479,7 +487,8 @@ int upload_sync(struct upload_set *set,
         if (status != KITH_DONE)
             return status;
         u->synced = true;
-        kith_progress("synced %s into the volume " BYTES_FMT, u->path, BYTES_ARG(u->sync_volume));
+        kith_progress("synced %s into the volume " BYTES_FMT, display_path(set, u->path),
+                      BYTES_ARG(u->sync_volume));
     }
     return KITH_DONE;
 }
@@ -497,7 +506,7 @@ void upload_report_synced(const struct upload_set *set)
                           : arena_printf(&u->mem,
                                          "; those that it replaced are in %s/{previous,replaced}",
                                          u->sync_location),
-                      u->path);
+                      display_path(set, u->path));
     }
 }
 

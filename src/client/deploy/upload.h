@@ -18,8 +18,9 @@ struct upload;
 /* The files that a command is going to send. A zeroed set is empty. */
 struct upload_set {
     struct upload *first;
-    bool can_sync;      /* the command has --sync, so warnings may suggest it */
-    bool has_old_hosts; /* some hosts sync without an index */
+    const char *hidden_prefix; /* messages omit it from paths; may be NULL */
+    bool can_sync;             /* the command has --sync, so warnings may suggest it */
+    bool has_old_hosts;        /* some hosts sync without an index */
 };
 
 void upload_set_deinit(struct upload_set *set);

@@ -215,6 +215,19 @@ const struct flag args_flags[FLAG_COUNT] = {
                        "build nothing, and use the images that were pushed last"},
     [FLAG_BUILDER] = {"builder", 0, FLAG_TEXT, "NAME",
                       "docker, podman or buildah; default: $KITH_BUILDER, or the first that works"},
+    [FLAG_ARCHIVE] = {"archive", 0, FLAG_TEXT, "FILE",
+                      "as root on a host: read the project from a tar archive, or - for stdin"},
+    [FLAG_ORIGIN] = {"origin", 0, FLAG_TEXT, "TEXT",
+                     "identifies the project; default: its git repository, or its directory"},
+    [FLAG_COMMIT] = {"commit", 0, FLAG_TEXT, "ID",
+                     "the commit of the release; default: that of the git checkout"},
+    [FLAG_BUILD_MEMORY] =
+        {"build-memory", 0, FLAG_TEXT, "BYTES",
+         "limit of a build on a host, or 0 for none; default: 75 % of what is available"},
+    [FLAG_BUILD_CACHE] = {"build-cache", 0, FLAG_TEXT, "BYTES",
+                          "empty the host's build cache if it is larger; default: 10GiB"},
+    [FLAG_DEEP] = {"deep", 0, FLAG_SWITCH, NULL,
+                   "test the whole cluster with a temporary stack instead"},
     [FLAG_SERVICE] = {"service", 0, FLAG_TEXT, "SERVICE",
                       "only this service, which is in no stack, gets the image"},
     [FLAG_UNTAG] = {"untag", 0, FLAG_SWITCH, NULL, "remove the pushed tag instead"},
@@ -291,6 +304,25 @@ bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t
         }
     }
     return true;
+}
+
+bool args_selects_cluster(enum flag_id id)
+{
+    return id == FLAG_ADDR || id == FLAG_CONTEXT || id == FLAG_DIR || id == FLAG_KEY ||
+           id == FLAG_INSECURE;
+}
+
+const char **args_format_flag(const char **ret, const struct args *a, enum flag_id id,
+                              struct arena *mem)
+{
+    const char *name = args_flags[id].name;
+
+    for (uint32_t i = 0; i < a->list_n[id]; i++)
+        *ret++ = arena_printf(mem, "--%s=%s", name, a->list[id][i]);
+    if (a->given[id] && !a->list_n[id])
+        *ret++ = a->written[id] ? arena_printf(mem, "--%s=%s", name, a->written[id])
+                                : arena_printf(mem, "--%s", name);
+    return ret;
 }
 
 void args_print_flag(struct buf *out, enum flag_id id)
@@ -434,6 +466,7 @@ static int append_list_value(struct args *a, enum flag_id id, const char *value,
 static int parse_value(struct args *a, enum flag_id id, const char *value, struct buf *why)
 {
     a->given[id] = true;
+    a->written[id] = value;
     switch (args_flags[id].type) {
     case FLAG_SWITCH: /* see value_name() */
     case FLAG_TEXT:

@@ -144,6 +144,7 @@ enum flag_id {
     FLAG_USER,
     FLAG_WORKDIR,
     FLAG_NO_DEPS,
+    FLAG_DEEP,
     FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
     FLAG_ADOPT = FLAG_DEPLOY_ONLY,
     FLAG_REMOVE_ORPHANS,
@@ -152,6 +153,11 @@ enum flag_id {
     FLAG_IMPORT_VOLUMES,
     FLAG_CLONE_FROM,
     FLAG_SYNC,
+    FLAG_ARCHIVE,
+    FLAG_ORIGIN,
+    FLAG_COMMIT,
+    FLAG_BUILD_MEMORY,
+    FLAG_BUILD_CACHE,
     FLAG_COUNT,
 };
 
@@ -191,7 +197,8 @@ extern const struct flag args_flags[FLAG_COUNT];
 struct args {
     bool given[FLAG_COUNT];
     const char *text[FLAG_COUNT];
-    int64_t number[FLAG_COUNT]; /* FLAG_NUMBER; FLAG_DURATION in ms */
+    const char *written[FLAG_COUNT]; /* the value as it was given, whatever its type */
+    int64_t number[FLAG_COUNT];      /* FLAG_NUMBER; FLAG_DURATION in ms */
     const char *list[FLAG_COUNT][ARGS_LIST_MAX];
     uint32_t list_n[FLAG_COUNT];
     enum view_format format;
@@ -213,6 +220,12 @@ int64_t args_time_ms(const struct args *a, enum flag_id id);
  * `max`, or there are more than `max_count`. */
 bool args_split_list(const struct args *a, enum flag_id id, size_t max, uint32_t max_count,
                      const struct bytes **ret, uint32_t *ret_n, struct arena *mem);
+
+/* Whether the flag chooses the daemon or the credentials. */
+bool args_selects_cluster(enum flag_id id);
+/* Stores one argument for each use of the flag, to pass it to another `kith`. Returns the end of those. */
+const char **args_format_flag(const char **ret, const struct args *a, enum flag_id id,
+                              struct arena *mem);
 
 /* Splits KEY=VALUE. Returns false if either part is empty. */
 bool args_split_pair(struct bytes text, struct pair *ret);

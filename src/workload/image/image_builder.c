@@ -89,7 +89,7 @@ bool image_builder_find(struct image_builder *ret, struct image_work *w, enum bu
     }
     return image_work_fail(
         w,
-        "`build` needs a builder that works on this machine:%s\nInstall one, such as with `apt install buildah`, or deploy with --no-build",
+        "`build` needs a builder that works on this machine:%s\nInstall one, such as with `apt install buildah`, build on a host with --builder host, or deploy with --no-build",
         reasons);
 }
 

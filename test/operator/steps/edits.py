@@ -25,6 +25,15 @@ def variable(world: World) -> None:
 
 
 @step("code", changes_stack=True)
+def archive(world: World) -> None:
+    """Deploys an edit as an archive. The stack must keep its origin, and the volumes of its bind mounts."""
+    require(has_releases(world))
+    directory = world.checkout.directory
+    deploy(world, replace(world.project, settings=f"theme = {next(world.numbers)}"), "--archive", f"{directory}.tar",
+           "--origin", str(directory))
+
+
+@step("code", changes_stack=True)
 def settings(world: World) -> None:
     edit(world, settings=f"theme = {next(world.numbers)}")
 

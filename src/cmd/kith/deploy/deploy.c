@@ -11,6 +11,7 @@
 #include "client/deploy/upload.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
+#include "cmd/kith/deploy/archive.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "core/control/catalog/volumes.h"
@@ -32,6 +33,7 @@ struct deploy_state {
     struct translated services;
     struct deploy_images images;
     struct get_plan request;
+    struct archive_deploy *archive; /* NULL without --archive */
 };
 
 /* Everything that needs neither a registry nor a cluster comes first, so that errors in the files are reported
@@ -48,6 +50,8 @@ static int load_project(struct kith *k, struct deploy_state *d)
         (args_has(&k->args, FLAG_CLONE_FROM) || args_has(&k->args, FLAG_IMPORT_VOLUMES) ||
          args_has(&k->args, FLAG_EMPTY)))
         return kith_usage(k, "--restore excludes --clone-from, --import-volumes and --empty");
+    if (d->archive)
+        sent_project_set_options(&d->archive->project, &options);
     options.services = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
     d->options = compose_translate_options_of(k);
     d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
@@ -58,20 +62,57 @@ static int load_project(struct kith *k, struct deploy_state *d)
     return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
+static int prepare_host_builds(struct deploy_state *d)
+{
+    struct archive_deploy *a = d->archive;
+
+    d->images.builder = image_builder_name(BUILDER_BUILDAH);
+    sent_project_report_unset(&a->project, &d->project);
+    if (d->images.dry_run)
+        return KITH_DONE;
+    if (build_sandbox_lock_stack(&a->sandbox, d->project.name) ||
+        sent_project_fetch_builds(&a->project, d->services.builds))
+        return KITH_FAILED;
+    return d->services.builds ? build_sandbox_acquire_builder(&a->sandbox) : KITH_DONE;
+}
+
 static int pack_local_files(struct kith *k, struct deploy_state *d)
 {
+    if (d->archive)
+        sent_project_fetch_mounts(&d->archive->project, d->services.local);
     for (const struct local_mount *m = d->services.local; m; m = m->next) {
         if (upload_mount(&k->uploads, m->mount, m->path, m->owner))
             return KITH_FAILED;
     }
     for (uint32_t i = 0; i < k->args.list_n[FLAG_SYNC]; i++) {
-        if (upload_mark_sync(&k->uploads, k->args.list[FLAG_SYNC][i]))
+        const char *path = k->args.list[FLAG_SYNC][i];
+
+        if (upload_mark_sync(&k->uploads,
+                             d->archive ? sent_project_locate(&d->archive->project, path) : path))
             return KITH_FAILED;
     }
     k->uploads.has_old_hosts = d->options.mounts.has_old_hosts;
     if (upload_keep_seeds(&k->uploads, &k->conn))
         return KITH_FAILED;
     return mount_survey_run(&k->conn, &d->options.mounts, &k->uploads, &d->services, &d->mem);
+}
+
+static void describe_source(const struct kith *k, struct deploy_state *d)
+{
+    struct deployment *deployment = &d->request.deployment;
+    const char *origin = k->args.text[FLAG_ORIGIN], *commit = k->args.text[FLAG_COMMIT];
+    const char *user = k->args.text[FLAG_BY];
+
+    if (!user && d->archive)
+        user = d->archive->project.user;
+    deployment->origin = wire_text_sanitize(
+        &d->mem, bytes_str(origin ? origin : compose_origin(&d->project, &d->mem)),
+        DEPLOYMENT_ORIGIN_MAX);
+    deployment->commit = wire_text_sanitize(
+        &d->mem, bytes_str(commit ? commit : compose_commit(&d->project, &d->mem)),
+        DEPLOYMENT_COMMIT_MAX);
+    deployment->user = user ? wire_text_sanitize(&d->mem, bytes_str(user), DEPLOYMENT_USER_MAX)
+                            : kith_login_name(&d->mem, DEPLOYMENT_USER_MAX);
 }
 
 static int prepare_deployment(struct kith *k, struct deploy_state *d)
@@ -99,10 +140,7 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
         return KITH_FAILED;
     (void)compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options);
-    deployment->origin = wire_text_sanitize(
-        &d->mem, bytes_str(compose_origin(&d->project, &d->mem)), DEPLOYMENT_ORIGIN_MAX);
-    deployment->commit = bytes_str(compose_commit(&d->project, &d->mem));
-    deployment->user = kith_login_name(&d->mem, DEPLOYMENT_USER_MAX);
+    describe_source(k, d);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
     return local_project_report(&d->c, NOT_DEPLOYED);
@@ -301,6 +339,8 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
 
     if (status == KITH_DONE)
         status = deploy_images_push(&k->conn, &d->images);
+    if (d->archive)
+        build_sandbox_release_builder(&d->archive->sandbox);
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
@@ -337,31 +377,44 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
     return status;
 }
 
+static int run_deploy(struct kith *k, struct deploy_state *d)
+{
+    int status = load_project(k, d);
+
+    k->uploads.can_sync = true;
+    if (status == KITH_DONE && d->archive)
+        status = prepare_host_builds(d);
+    if (status == KITH_DONE)
+        status =
+            deploy_images_build(&k->conn, &d->images, bytes_str(d->project.name), &d->services);
+    if (status == KITH_DONE)
+        status = prepare_deployment(k, d);
+    if (status == KITH_DONE)
+        status = show_plan(k, d);
+    if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
+        status =
+            stack_clone(&k->conn, d->project.name, k->args.text[FLAG_CLONE_FROM],
+                        args_has(&k->args, FLAG_DRY_RUN), d->services.specs, d->services.count);
+    else if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
+        status = check_restorable(k, d);
+    else if (status == KITH_DONE && !args_has(&k->args, FLAG_EMPTY))
+        status = handle_docker_volumes(k, d);
+    if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
+        status = commit_deployment(k, d);
+    if (status != KITH_DONE && !object_is_requested(k))
+        upload_report_synced(&k->uploads);
+    return status;
+}
+
 int kith_deploy(struct kith *k)
 {
     struct deploy_state d = {.c.mem = &d.mem,
                              .images = {.builder = k->args.text[FLAG_BUILDER],
                                         .dry_run = args_has(&k->args, FLAG_DRY_RUN)}};
-    int status = load_project(k, &d);
+    int status;
 
-    k->uploads.can_sync = true;
-    if (status == KITH_DONE)
-        status = deploy_images_build(&k->conn, &d.images, bytes_str(d.project.name), &d.services);
-    if (status == KITH_DONE)
-        status = prepare_deployment(k, &d);
-    if (status == KITH_DONE)
-        status = show_plan(k, &d);
-    if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
-        status = stack_clone(&k->conn, d.project.name, k->args.text[FLAG_CLONE_FROM],
-                             args_has(&k->args, FLAG_DRY_RUN), d.services.specs, d.services.count);
-    else if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
-        status = check_restorable(k, &d);
-    else if (status == KITH_DONE && !args_has(&k->args, FLAG_EMPTY))
-        status = handle_docker_volumes(k, &d);
-    if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
-        status = commit_deployment(k, &d);
-    if (status != KITH_DONE && !object_is_requested(k))
-        upload_report_synced(&k->uploads);
+    if (archive_begin_deploy(k, &d.c, &d.archive, &status))
+        status = run_deploy(k, &d);
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;
