@@ -37,7 +37,7 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
 
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
-                      "kith-init", "kith-image", "kith-backup", "test/test-control-copy_seeds",
+                      "kith-init", "kith-selftest", "kith-image", "kith-backup", "test/test-control-copy_seeds",
                       "test/test-control-volumes", "test/test-control-release_seeds", "test/release-seeds-planted"],
     "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],

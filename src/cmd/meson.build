@@ -29,6 +29,14 @@ programs += {'kith-init': {
     'install': get_option('libexecdir') / 'kith',
 }}
 
+# `kith doctor --deep` makes an image of it.
+programs += {'kith-selftest': {
+    'sources': files('kith-selftest/main.c'),
+    'deps': [kith_selftest_dep, declare_dependency(link_args: '-static-pie')],
+    'options': kith_init_options,
+    'install': get_option('libexecdir') / 'kith',
+}}
+
 # kithd runs it for `kith profile`, and finds it beside kith-run.
 programs += {'kith-profile': {
     'sources': files('kith-profile/main.c'),

@@ -27,6 +27,8 @@ kith_deploy = static_library(
         'progress_bar.c',
         'project_client.c',
         'pushing.c',
+        'selftest_image.c',
+        'selftest_stack.c',
         'sent_project.c',
         'service_files.c',
         'upload.c',

@@ -12,11 +12,13 @@ static const struct verb verbs[] = {
      "It checks the hosts, quorum, services, volumes, backups, certificates and alerts, as far as your\n"
      "permissions allow. The exit status is 1 if there is a problem.\n",
      "kith status", kith_status},
-    {"doctor", "[CONFIG]", 0, 1, 0,
+    {"doctor", "[CONFIG]", 0, 1, F(DEEP),
      "check this host's prerequisites, ports, firewall, clock and disk",
      "Run it as root on the host, before or after it has joined a cluster. It changes nothing. CONFIG is\n"
      "the daemon's configuration, by default /etc/kith/kithd.yaml. A warning names a feature that is not\n"
-     "available, or a risk. The exit status is 1 if a check has failed.\n",
+     "available, or a risk. The exit status is 1 if a check has failed.\n"
+     "With --deep it runs from any machine. It starts a container on each host, tests volumes, names and\n"
+     "transfers between them, and removes them. The default of --timeout is 2m for the start, and 30s for a test.\n",
      "sudo kith doctor", kith_doctor},
     {"schema", "[x-kith|markdown]", 0, 1, 0, "print the JSON Schema of service files",
      "Editors use it for completion and validation. `kith validate` checks more. With x-kith it prints a\n"

@@ -57,3 +57,14 @@ kith_init = static_library(
     override_options: kith_init_options,
 )
 kith_init_dep = declare_dependency(link_with: kith_init, include_directories: kith_inc)
+
+# So does kith-selftest.
+kith_selftest = static_library(
+    'kith_selftest',
+    files('selftest/selftest.c'),
+    include_directories: kith_inc,
+    implicit_include_directories: false,
+    c_args: system_args,
+    override_options: kith_init_options,
+)
+kith_selftest_dep = declare_dependency(link_with: kith_selftest, include_directories: kith_inc, link_args: '-lresolv')

@@ -85,6 +85,14 @@ def inspect(world: World) -> None:
     world.kith("conflicts")
 
 
+@step("lifecycle", may_overlap=False)
+def doctor_deep(world: World) -> None:
+    """An undisturbed cluster must pass, and the test's own stack must be gone afterwards."""
+    require(world.in_effect and has_releases(world) and not world.recovering)
+    outcome = world.kith("doctor", "--deep")
+    world.expect_effect("doctor", outcome, lambda: "its stack remains" * ("kith-doctor" in str(world.query("stacks"))))
+
+
 @step("lifecycle", ("keep", "keep", "volumes", "killed"), changes_stack=True)
 def down(world: World, how: str) -> None:
     """Removes the stack, and deploys it again."""

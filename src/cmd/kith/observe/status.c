@@ -1,4 +1,5 @@
 /* `kith status`, which checks the cluster, and `kith doctor`, which checks the host that it runs on. */
+#include "client/deploy/selftest_stack.h"
 #include "client/diagnose/cluster_checks.h"
 #include "client/diagnose/host_checks.h"
 #include "client/diagnose/host_programs.h"
@@ -103,12 +104,31 @@ static void check_host(struct kith *k, struct findings *f, const struct config *
     host_programs_check(f);
 }
 
+static int test_cluster(struct kith *k)
+{
+    const char *flags[FLAG_GLOBAL_COUNT] = {0}, **next = flags;
+    struct findings f = {0};
+
+    if (kith_word(k, 0))
+        return kith_usage(k, "--deep tests a running cluster, and takes no CONFIG");
+    for (int id = 0; id < FLAG_GLOBAL_COUNT; id++) {
+        if (args_selects_cluster((enum flag_id)id))
+            next = args_format_flag(next, &k->args, (enum flag_id)id, &f.mem);
+    }
+    if (selftest_stack_run(&k->conn, flags, &f) == KITH_DONE)
+        return print_findings(k, &f);
+    findings_deinit(&f);
+    return KITH_FAILED;
+}
+
 int kith_doctor(struct kith *k)
 {
     struct findings f = {0};
     struct config config = {0};
     const char *path = kith_word(k, 0) ? kith_word(k, 0) : CONFIG_FILE;
 
+    if (args_has(&k->args, FLAG_DEEP))
+        return test_cluster(k);
     if ((args_has(&k->args, FLAG_ADDR) && !explicit_socket_path(k)) ||
         args_has(&k->args, FLAG_CONTEXT))
         return kith_usage(k,
