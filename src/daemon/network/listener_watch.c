@@ -165,6 +165,8 @@ static uint64_t normalize_sockets(struct socket_found *all, size_t *n)
         if (kept && compare_sockets(&all[kept - 1], &all[i]) == 0)
             continue;
         host_port_encode(&text, &all[i].listener.host_port);
+        /* Another program may have taken over the port between two polls. */
+        buf_append(&text, &all[i].inode, sizeof all[i].inode);
         all[kept++] = all[i];
     }
     uint64_t hash = hash64(buf_bytes(&text));
