@@ -98,6 +98,14 @@ def nothing_stays(cluster, *target):
     wait("both to be gone", lambda: not any(re.search(rb"^sleep\0007654", one) for one in command_lines()), 30)
 
 
+def a_daemon_stays(cluster, name):
+    """As in Docker, a daemon outlives the command. RabbitMQ needs the one that its health check may have started."""
+    script = "busybox setsid sh -c 'touch /data/up; exec sleep 76555' >/dev/null 2>&1 & sleep 76556 & until [ -e /data/up ]; do :; done"
+    expect("the command", run(cluster, name, "--", "sh", "-c", script)[0], 0)
+    wait("the end of the background job", lambda: not any(b"sleep" in one and b"76556" in one for one in command_lines()), 30)
+    wait("the daemon", lambda: b"sleep\x0076555\0" in command_lines(), 10)
+
+
 def it_is_a_terminal(cluster, *target):
     """On a terminal it is one there, with its size and Ctrl-C."""
     pid, master = pty.fork()
@@ -198,7 +206,7 @@ def in_a_container(cluster):
     files = images.layer({"etc/passwd": "root:x:0:0::/:/bin/sh\ndaemon:x:1:1::/:/bin/sh\n", "data": None}, owners={"data": 1000})
     images.write_image(layout, "web", [files], {"Env": ["PATH=/bin"]})
     place(cluster, BOXED % layout, "boxed")
-    for step in (it_is_a_program, nothing_stays, it_is_a_terminal, with_other_settings):
+    for step in (it_is_a_program, nothing_stays, a_daemon_stays, it_is_a_terminal, with_other_settings):
         step(cluster, "boxed")
     expect("its files", run(cluster, "boxed", "--", "ls", "/etc")[1], b"hosts\npasswd\nresolv.conf\n")
 

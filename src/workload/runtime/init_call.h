@@ -18,7 +18,7 @@
  * the calls. It then answers INIT_CALL_GO with INIT_CALL_UP before the exec. INIT_CALL_FAILED follows if that fails;
  * otherwise the connection closes.
  *
- * Closing a connection kills the program that was started over it, and all its descendants.
+ * Closing a connection kills the program that was started over it, and its descendants except daemons.
  */
 #include <stdint.h>
 

@@ -15,6 +15,7 @@
 #include <sys/ioctl.h>
 #include <sys/prctl.h>
 #include <sys/socket.h>
+#include <sys/stat.h>
 #include <sys/wait.h>
 #include <time.h>
 #include <unistd.h>
@@ -69,17 +70,38 @@ pid_t call_get_parent_pid(pid_t pid)
     return name_end != NULL && sscanf(name_end + 1, " %*c %d", &parent) == 1 ? parent : 0;
 }
 
-/* Kills the direct children. Their orphans are reparented to this process, and killed in the next round. */
-static void kill_children(void)
+static bool writes_to_null(pid_t pid, int fd)
+{
+    char path[48];
+    struct stat stream, null;
+    snprintf(path, sizeof path, "/proc/%d/fd/%d", (int)pid, fd);
+    return stat(path, &stream) == 0 && stat("/dev/null", &null) == 0 && S_ISCHR(stream.st_mode) &&
+           stream.st_rdev == null.st_rdev;
+}
+
+/* As daemon(3) leaves a process: in another session than the command, and without its output streams. */
+static bool is_daemon(pid_t pid, pid_t command)
+{
+    return getsid(pid) != command && writes_to_null(pid, STDOUT_FILENO) &&
+           writes_to_null(pid, STDERR_FILENO);
+}
+
+/* Kills the direct children that are not daemons, and returns whether there were any. Their orphans are reparented to
+ * this process, and killed in the next round. */
+static bool kill_children(pid_t command)
 {
     DIR *d = opendir("/proc");
+    bool found = d == NULL;
     for (struct dirent *e; d != NULL && (e = readdir(d)) != NULL;) {
         int pid = atoi(e->d_name);
-        if (pid > 1 && call_get_parent_pid(pid) == getpid())
+        if (pid > 1 && call_get_parent_pid(pid) == getpid() && !is_daemon(pid, command)) {
             kill(pid, SIGKILL);
+            found = true;
+        }
     }
     if (d != NULL)
         closedir(d);
+    return found;
 }
 
 static _Noreturn void exec_command(char **argv, const int fds[3], int failure)
@@ -96,7 +118,7 @@ static _Noreturn void exec_command(char **argv, const int fds[3], int failure)
     _exit(127);
 }
 
-/* Waits for the program's exit or SIGTERM, then kills descendants until none is left. */
+/* Waits for the program's exit or SIGTERM, then kills descendants until only daemons are left. */
 static void supervise_command(pid_t program, int fd)
 {
     static const struct timespec interval = {.tv_nsec = 10 * 1000 * 1000};
@@ -114,8 +136,8 @@ static void supervise_command(pid_t program, int fd)
         }
         if (pid > 0)
             continue;
-        if (stopping)
-            kill_children();
+        if (stopping && !kill_children(program))
+            return;
         int got = sigtimedwait(&all, /* info= */ NULL, stopping ? &interval : NULL);
         stopping = stopping || got == SIGTERM;
     }

@@ -4,14 +4,15 @@
  * Commands that kith-run runs in a container next to its service: a health check, or a user's command.
  *
  * Each has a process between it and kith-init, which adopts the processes that the command leaves behind and kills them
- * when it exits, including those in the background or in their own session.
+ * when it exits. Daemons stay, as in Docker, because the service may come to depend on one: whichever Erlang program
+ * runs first starts epmd for all, and that can be RabbitMQ's health check.
  */
 #include <stddef.h>
 #include <sys/types.h>
 
 /* Runs "PROGRAM\0ARGUMENT\0..." with these standard streams, and reports its start and exit on `fd`. The caller must
  * have all signals blocked. Returns the intermediate process, or -1. SIGTERM to that process kills the command and
- * its descendants. */
+ * what it leaves behind. */
 pid_t call_start(char *words, size_t len, const int fds[3], int fd);
 
 /* Restores all signal dispositions and unblocks them, before an exec. */
