@@ -108,7 +108,9 @@ __attribute__((format(printf, 2, 0))) static int open_sysctl(int flags, const ch
     int fd = open(buf_cstr(&path), flags | O_CLOEXEC), error = errno;
 
     buf_deinit(&path);
-    return fd < 0 ? -error : fd;
+    if (fd < 0)
+        return -error;
+    return fd;
 }
 
 int netdev_sysctl(const char *value, const char *format, ...)
