@@ -250,6 +250,8 @@ def home(lab):
     for host in (a, c):
         host.do(ENABLE_UFW)
     expect_in("the note", "root@c accepts no connections", setup(lab, "--open-firewall", *reversed(ALL)))
+    for host in (a, b):
+        expect_not_in("doctor, right after the setup", "failed", doctor(host, "peers"))
     deploy(lab)
     expect_in("exec from a cloud host", "page", a.do("kith exec shop-db -- ls /site"))
     expect("a repeated setup", setup(lab, *ALL).count("unchanged"), 3)

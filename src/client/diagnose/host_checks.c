@@ -196,11 +196,13 @@ static void finish_attempt(struct findings *f, struct attempt *a, kith_time dead
         close(a->fd);
     }
     if (a->error)
-        findings_add(f, FINDING_FAILED, "peers",
-                     a->error == ECONNREFUSED ? "Check that kithd runs there."
-                                              : "Open that TCP port between all hosts.",
-                     "cannot connect to port %u of " BYTES_FMT ": %s", a->port,
-                     BYTES_ARG(a->host->name), strerror(a->error));
+        findings_add(
+            f, FINDING_FAILED, "peers",
+            a->error == ECONNREFUSED
+                ? "Check that kithd runs there."
+                : "Open that TCP port between all hosts. A host behind NAT needs the tunnel instead: see `kith status`.",
+            "cannot connect to port %u of " BYTES_FMT ": %s", a->port, BYTES_ARG(a->host->name),
+            strerror(a->error));
 }
 
 void host_check_peers(struct findings *f, const struct member_list *members,

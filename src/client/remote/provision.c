@@ -442,6 +442,47 @@ static bool join_new(struct provision *p)
     return join_selected(p, /* founder= */ false) && steps_refresh(p);
 }
 
+static bool needs_new_tunnel(struct provision *p, const struct provision_host *from)
+{
+    FOR_HOSTS (to, p) {
+        if (to != from && to->address.advertise && !address_plan_reaches(p, from, to) &&
+            (from->action == PROVISION_JOINED || to->action == PROVISION_JOINED))
+            return true;
+    }
+    return false;
+}
+
+static bool reaches_peers(struct provision *p, struct provision_host *h)
+{
+    struct buf errors = {0};
+
+    steps_start_function(p, h, "reach_peers");
+    bool ok = ssh_finish(&h->session, /* output= */ NULL, &errors) == 0;
+
+    buf_deinit(&errors);
+    return ok;
+}
+
+/* A host behind NAT looks alive between its false deaths, long before the others can connect to it. A timeout is only a
+ * warning, because the cause may be another member that is down. */
+static void wait_for_tunnels(struct provision *p)
+{
+    kith_time until_us = clock_now_us() + p->health_timeout_us;
+
+    FOR_HOSTS (h, p) {
+        bool reaches;
+
+        if (!h->state.self || !needs_new_tunnel(p, h))
+            continue;
+        steps_progress(p, "%s: waiting for the tunnel", h->name);
+        while (!(reaches = reaches_peers(p, h)) && clock_now_us() < until_us)
+            poll(NULL, 0, POLL_MS);
+        if (!reaches)
+            steps_progress(p, "warning: %s does not reach all hosts yet: see `kith status`",
+                           h->name);
+    }
+}
+
 /* ---- the whole procedure ---- */
 
 static bool make_scratch(struct provision *p)
@@ -466,6 +507,8 @@ bool provision_run(struct provision *p)
     bool ok = add_context(p) && make_scratch(p) && remote_preflight(p) && install_new(p) &&
               update_members_and_network(p) && join_new(p);
 
+    if (ok)
+        wait_for_tunnels(p);
     FOR_HOSTS (h, p)
         ok = ok && (!h->is_named || wait_healthy(p, h, NULL));
     return ok;

@@ -84,6 +84,10 @@ install_package() {
     return $status
 }
 
+reach_peers() {
+    query doctor | grep -q '"check": *"peers", *"result": *"ok"'
+}
+
 start_daemon() {
     systemctl reset-failed kithd 2>/dev/null
     systemctl enable --quiet --now kithd
