@@ -271,6 +271,10 @@ def dual_stack(lab):
     setup(lab, *ALL)
     expect_addresses(lab, PUBLIC)
     deploy(lab)
+    lab.hosts[1].do(ENABLE_UFW)
+    expect_in("the advice for a port on IPv6", "ufw allow 8080/tcp", lab.hosts[1].run("kith doctor -o json").stdout)
+    setup(lab, "--open-firewall", *ALL)
+    await_stack(lab)
     for host in lab.hosts:
         lab.dial(host, public(host.number))
     expect("with ssh over IPv4", setup(lab, *ALL).count("unchanged"), 3)

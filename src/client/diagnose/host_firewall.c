@@ -1,16 +1,20 @@
 #include "client/diagnose/host_firewall.h"
 
 #include "client/diagnose/host_programs.h"
+#include "core/network/ipv6_edge.h"
 #include "lib/base/default_ports.h"
+#include "lib/os/file.h"
 #include "workload/runtime/netdev.h"
 
 #include <ctype.h>
 #include <stdlib.h>
 #include <string.h>
 
-#define ALL_LINKS    NETDEV_PREFIX "+"
-#define TUNNEL_LINKS NETDEV_TUNNEL "+"
-#define PORTS        7
+#define ALL_LINKS      NETDEV_PREFIX "+"
+#define TUNNEL_LINKS   NETDEV_TUNNEL "+"
+#define PORTS          7
+#define DATA_DIRECTORY "/var/lib/kith"
+#define CONFIG_MAX     ((size_t)4 << 20)
 
 struct needed_port {
     unsigned number;
@@ -18,7 +22,13 @@ struct needed_port {
     const char *service; /* its name in firewalld, or NULL */
 };
 
-static struct needed_port needed_port_at(const struct config *config, size_t index)
+static size_t count_needed_ports(const struct host_firewall *f)
+{
+    return PORTS + f->published.len / sizeof(uint16_t);
+}
+
+static struct needed_port needed_port_at(const struct host_firewall *f, const struct config *config,
+                                         size_t index)
 {
     unsigned base = config->port_base ? config->port_base : PORT_BASE;
     const struct needed_port all[PORTS] = {
@@ -29,8 +39,12 @@ static struct needed_port needed_port_at(const struct config *config, size_t ind
         {base + PORT_OFFSET(PORT_BROADCAST), "tcp", NULL},
         {base + PORT_OFFSET(PORT_CLIENT), "tcp", NULL},
         {config->network_port ? config->network_port : PORT_WIREGUARD, "udp", NULL}};
+    uint16_t published;
 
-    return all[index];
+    if (index < PORTS)
+        return all[index];
+    memcpy(&published, f->published.data + (index - PORTS) * sizeof(published), sizeof(published));
+    return (struct needed_port){published, "tcp", NULL};
 }
 
 /* Returns the text after the next separator, or the empty string. */
@@ -108,8 +122,8 @@ void host_firewall_read_ufw(struct host_firewall *f, const struct config *config
         return;
     f->name = "ufw";
     status = normalize_status(status, &mem);
-    for (size_t i = 0; i < PORTS; i++) {
-        struct needed_port port = needed_port_at(config, i);
+    for (size_t i = 0; i < count_needed_ports(f); i++) {
+        struct needed_port port = needed_port_at(f, config, i);
 
         if (!ufw_allows(status, port, &mem))
             buf_printf(&f->commands, "ufw allow %u/%s\n", port.number, port.protocol);
@@ -143,13 +157,14 @@ static bool zone_allows(const char *zone, struct needed_port port, struct arena 
     return port.service && zone_lists(zone, "services", port.service, mem);
 }
 
-static void add_zone_command(struct buf *out, const struct config *config, const char *zone,
+static void add_zone_command(struct host_firewall *f, const struct config *config, const char *zone,
                              const char *program, struct arena *mem)
 {
+    struct buf *out = &f->commands;
     size_t before = out->len;
 
-    for (size_t i = 0; i < PORTS; i++) {
-        struct needed_port port = needed_port_at(config, i);
+    for (size_t i = 0; i < count_needed_ports(f); i++) {
+        struct needed_port port = needed_port_at(f, config, i);
 
         if (zone_allows(zone, port, mem))
             continue;
@@ -188,7 +203,7 @@ void host_firewall_read_zones(struct host_firewall *f, const struct config *conf
         if (zone_lists(zone, "target", "ACCEPT", &mem))
             trusts_links |= is_default || zone_lists(zone, "interfaces", ALL_LINKS, &mem);
         else if (is_default || *zone_field(zone, "interfaces", &mem))
-            add_zone_command(&f->commands, config, zone, program, &mem);
+            add_zone_command(f, config, zone, program, &mem);
     }
     if (!trusts_links)
         buf_printf(&f->commands, "%s --zone=trusted --add-interface=" ALL_LINKS "\n", program);
@@ -217,12 +232,30 @@ static bool inspect_firewalld(struct host_firewall *f, const struct config *conf
     return true;
 }
 
+static void read_published_ports(struct host_firewall *f, const struct config *config,
+                                 struct arena *mem)
+{
+    const char *data = config->data.len ? arena_str(mem, config->data) : DATA_DIRECTORY;
+    struct buf text = {0};
+
+    (void)file_read(&text, arena_printf(mem, "%s/" IPV6_EDGE_DIRECTORY "/haproxy.cfg", data),
+                    CONFIG_MAX);
+    for (const char *at = buf_cstr(&text); *(at = skip_past(at, IPV6_EDGE_BIND));) {
+        uint16_t port = (uint16_t)strtoul(at, NULL, 10);
+
+        if (port != PORT_INGRESS && port != PORT_INGRESS_TLS)
+            buf_append(&f->published, &port, sizeof(port));
+    }
+    buf_deinit(&text);
+}
+
 bool host_firewall_inspect(struct host_firewall *f, const struct config *config, struct buf *why)
 {
     struct arena mem = {0};
     const char *status =
         host_programs_find("ufw", &mem) ? host_programs_run("ufw status verbose", &mem, why) : "";
 
+    read_published_ports(f, config, &mem);
     if (status)
         host_firewall_read_ufw(f, config, status);
     bool ok = status && inspect_firewalld(f, config, &mem, why);
@@ -246,4 +279,5 @@ bool host_firewall_open(const struct host_firewall *f, struct buf *why)
 void host_firewall_deinit(struct host_firewall *f)
 {
     buf_deinit(&f->commands);
+    buf_deinit(&f->published);
 }

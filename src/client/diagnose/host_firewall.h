@@ -13,6 +13,8 @@ struct host_firewall {      /* valid when zeroed */
     const char *name;       /* NULL: neither is active */
     struct buf commands;    /* one on each line; no word needs quotes */
     bool blocks_containers; /* kithd makes up for missing forward rules only in ufw */
+    /* An input: the TCP ports that are published on IPv6, as uint16_t. Unlike on IPv4, the firewall filters them. */
+    struct buf published;
 };
 
 void host_firewall_deinit(struct host_firewall *f);

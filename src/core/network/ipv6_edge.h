@@ -12,6 +12,10 @@
 #define IPV6_EDGE_PREFIX "fd3c:91e7:5ab2::/96"
 #define IPV6_EDGE_BITS   96u
 
+/* The directory in DATA of the HAProxy that publishes ports, and what precedes each port in its configuration. */
+#define IPV6_EDGE_DIRECTORY "ports"
+#define IPV6_EDGE_BIND      "  bind :::"
+
 struct ipv6_address {
     uint8_t b[16];
 };

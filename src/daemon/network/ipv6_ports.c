@@ -1,6 +1,7 @@
 #include "daemon/network/ipv6_ports.h"
 
 #include "core/mesh/haproxy_config.h"
+#include "core/network/ipv6_edge.h"
 #include "lib/os/clock.h"
 #include "workload/runtime/rundir.h"
 
@@ -9,9 +10,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <unistd.h>
-
-#define DIRECTORY "ports"
-#define BIND      "  bind :::"
 
 /* HAProxy allocates its table of descriptors at the start, so their number is limited. Idle connections stay, as they
  * do with IPv4: 24 days is its longest timeout, and TCP keep-alives find the dead ones. */
@@ -34,11 +32,12 @@ static void replace_text(struct buf *text, struct bytes with)
 void ipv6_ports_init(struct ipv6_ports *p, const struct proxy_config *config, const char *user)
 {
     struct arena mem = {0};
-    const char *dir = arena_printf(&mem, "%s/" DIRECTORY, config->data);
-    const char *inherited = strstr(arena_str(&mem, rundir_read(dir, HAPROXY_FILE, &mem)), BIND);
+    const char *dir = arena_printf(&mem, "%s/" IPV6_EDGE_DIRECTORY, config->data);
+    const char *inherited =
+        strstr(arena_str(&mem, rundir_read(dir, HAPROXY_FILE, &mem)), IPV6_EDGE_BIND);
 
     *p = (struct ipv6_ports){.config = *config, .user = user};
-    p->config.name = DIRECTORY;
+    p->config.name = IPV6_EDGE_DIRECTORY;
     if (inherited != NULL) {
         p->proxy = proxy_new(&p->config);
         buf_str(&p->active, inherited);
@@ -78,11 +77,11 @@ static void write_binds(struct buf *out, struct ipv6_ports *p, const struct plan
 
     for (uint32_t i = 0; i < n; i++) {
         uint16_t port = ports[i].host_port.port;
-        char line[sizeof BIND "65535 v6only\n"];
+        char line[sizeof IPV6_EDGE_BIND "65535 v6only\n"];
 
         if (!ports[i].ipv6)
             continue;
-        snprintf(line, sizeof line, BIND "%u v6only\n", port);
+        snprintf(line, sizeof line, IPV6_EDGE_BIND "%u v6only\n", port);
         const char *own = strstr(active, line);
         int error = own != NULL ? 0 : try_port(port);
 
