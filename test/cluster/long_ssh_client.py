@@ -107,6 +107,21 @@ def commands_are_passed_on(lab):
         expect("the arguments", output.split("|"), [*words, "in"])
 
 
+def nothing_stays_on_the_host(lab):
+    """The backup password is on the client, an export does not land on the host, and an interrupted `logs -f` ends there."""
+    password = lab.directory / "home/.config/kith/contexts/default/backup-password"
+    for client in CLIENTS:
+        expect_in("the note", str(password), script(lab, client, "backups", "init"))
+    expect("the password", (len(password.read_text()), password.stat().st_mode & 0o777), (64, 0o600))
+    lab.kith("backups", "init")  # fails if the cluster has another one
+    expect("copies on the hosts", [host.do("find /root /home /tmp -name backup-password") for host in lab.hosts], [""] * 3)
+    expect_in("the refusal", "would write on the host", script(lab, "dash", "volume", "export", "data", "--out", "rows.tar", status=1))
+    with start(lab, "dash", "logs", "-f", "shop-web") as process:
+        expect_in("the log", "version", process.stdout.readline())
+        os.killpg(process.pid, signal.SIGTERM)
+    wait("the end of the command", lambda: not any(host.run("pgrep -f 'kith log[s]'").stdout for host in lab.hosts), 30)
+
+
 def a_redeploy_keeps_the_data(lab):
     """BusyBox deploys an edit, and reads the logs."""
     in_web(lab, "sh", "-c", "echo written >>/data/rows")
@@ -154,8 +169,8 @@ def main():
     images.need("bsdtar", "busybox", "dash")
     with DebianHosts(str(built_packages()["kith"]), ["bookworm"] * 3) as lab:
         prepare(lab)
-        return story(*on(lab, a_cluster_is_set_up, a_project_is_deployed, commands_are_passed_on, a_redeploy_keeps_the_data,
-                         a_lost_connection_leaves_nothing, linux_builds_on_a_host))
+        return story(*on(lab, a_cluster_is_set_up, a_project_is_deployed, commands_are_passed_on, nothing_stays_on_the_host,
+                         a_redeploy_keeps_the_data, a_lost_connection_leaves_nothing, linux_builds_on_a_host))
 
 
 if __name__ == "__main__":

@@ -5,6 +5,7 @@
 #include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
 
+#include <poll.h>
 #include <stdlib.h>
 #include <unistd.h>
 
@@ -221,12 +222,19 @@ static bool all_failed(const struct log_sources *s)
     return s->count > 0;
 }
 
+/* A quiet service causes no SIGPIPE, and sshd sends no signal to a command without a terminal. */
+static bool has_reader(void)
+{
+    return poll(&(struct pollfd){.fd = STDOUT_FILENO}, 1, 0) <= 0;
+}
+
 static void follow_sources(struct printer *p)
 {
     struct log_sources *all = &p->sources;
     kith_time scanned_us = clock_now_us();
 
-    while (p->status == KITH_DONE && (all->has_services || (all->count && !all_failed(all)))) {
+    while (p->status == KITH_DONE && has_reader() &&
+           (all->has_services || (all->count && !all_failed(all)))) {
         bool rescan = clock_now_us() - scanned_us > RESCAN_INTERVAL, more = false;
         size_t known = all->count;
 

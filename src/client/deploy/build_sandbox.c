@@ -9,6 +9,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <glob.h>
 #include <inttypes.h>
 #include <sched.h>
 #include <signal.h>
@@ -54,15 +55,34 @@ static bool set_lock(const struct build_sandbox *s, int command, short type, off
                  &(struct flock){.l_type = type, .l_start = offset, .l_len = 1}) == 0;
 }
 
+/* The lock of an open file has no pid, so its holder creates the file MARKER.PID. */
+static const char *describe_holder(const struct build_sandbox *s, const char *marker)
+{
+    const char *text = "";
+    glob_t found;
+
+    if (glob(arena_printf(s->mem, "%s/" DIRECTORY_PREFIX "*/%s.*", s->base, marker), 0, NULL,
+             &found) == 0)
+        text = arena_printf(s->mem, ". If its client is gone, run `kill %s` on this host",
+                            strrchr(found.gl_pathv[0], '.') + 1);
+    globfree(&found);
+    return text;
+}
+
 int build_sandbox_lock_stack(const struct build_sandbox *s, const char *stack)
 {
     uint64_t hash[crypto_hash_sha256_BYTES / sizeof(uint64_t)];
 
     crypto_hash_sha256((uint8_t *)hash, (const uint8_t *)stack, strlen(stack));
-    if (set_lock(s, F_OFD_SETLK, F_WRLCK, LOCK_FIRST_STACK + (off_t)(*hash >> 2)))
-        return KITH_DONE;
-    return kith_failed(
-        "another deploy of the stack %s is running on this host: wait for it, or stop it", stack);
+    const char *marker = arena_printf(s->mem, "stack-%" PRIx64, *hash);
+
+    if (!set_lock(s, F_OFD_SETLK, F_WRLCK, LOCK_FIRST_STACK + (off_t)(*hash >> 2)))
+        return kith_failed(
+            "another deploy of the stack %s is running on this host: wait for it, or use another host%s",
+            stack, describe_holder(s, marker));
+    (void)file_write(arena_printf(s->mem, "%s/%s.%d", s->directory, marker, s->supervisor_pid),
+                     bytes_str(""), 0600);
+    return KITH_DONE;
 }
 
 static void remove_tree(const char *path)
@@ -291,6 +311,7 @@ bool build_sandbox_enter(struct build_sandbox *s, int *ret_status)
     }
     int signals = block_signals(&before);
 
+    s->supervisor_pid = getpid();
     setenv("TMPDIR", s->directory, /* overwrite= */ 1);
     setenv("CONTAINERS_STORAGE_CONF", storage_conf_path(s), /* overwrite= */ 1);
     /* An OCI runtime would move the steps out of the cgroup, and add a network to the host. */

@@ -25,7 +25,7 @@ struct build_sandbox {
     struct arena *mem;
 
     const char *directory; /* for the files of this deploy */
-    int directory_fd, locks_fd;
+    int directory_fd, locks_fd, supervisor_pid;
     struct confined group;
     char group_error[PATH_MAX + 128];
 };

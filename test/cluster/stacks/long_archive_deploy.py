@@ -151,7 +151,9 @@ def an_abandoned_build_ends(cluster):
                 process.stdin.close()
                 wait("the build", lambda: list(builds(cluster).glob("cache/overlay/*/diff/half-built")) and processes(sleep), 240)
                 expect("processes that show a build argument", processes(TOKEN), "")
-                expect_in("the output", "another deploy of the stack shop", deploy(cluster, archive(), status=1))
+                refusal = deploy(cluster, archive(), status=1)
+                expect_in("the output", "another deploy of the stack shop", refusal)
+                expect_in("the remedy", "`kill %d`" % process.pid, refusal)
                 if not is_killed:
                     process.stdout.close()
                     expect("the status", process.wait(120), 1)
