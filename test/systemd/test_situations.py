@@ -154,6 +154,7 @@ def changes(lab):
     deploy(lab)
     lab.set_address(3, public(33))
     lab.dial(c, public(33))
+    wait("the tunnel to stand in for the address", lambda: "address-lost" in lab.kith("alerts", "-o", "json"), 120, 1)
     expect_in("the repair", "root@c: reconfigured", setup(lab, *ALL))
     expect_addresses(lab, PUBLIC[:2] + [public(33)])
     await_stack(lab)

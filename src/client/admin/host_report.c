@@ -19,7 +19,7 @@ void host_report_addresses(struct buf *out, struct arena *mem)
     bind_choice_list(out);
     if (s.bind)
         buf_printf(out, "bind=%s\nadvertise=%s\nlost_address=%s\n", s.bind, s.advertise,
-                   own_addr_is_missing(s.bind) ? "yes" : "");
+                   own_addr_is_lost(s.bind) ? "yes" : "");
 }
 
 static void report_warnings(struct buf *out, const struct config *config)

@@ -387,7 +387,7 @@ static int keep_or_replace_address(struct host_setup *s, const struct host_setti
         next->advertise = now->advertise;
     if (next->bind)
         return KITH_DONE;
-    next->bind = own_addr_is_missing(now->bind) ? choose_address(s) : now->bind;
+    next->bind = own_addr_is_lost(now->bind) ? choose_address(s) : now->bind;
     if (next->bind && ipaddr_scope(bytes_str(next->bind)) > ipaddr_scope(bytes_str(now->bind)))
         return kith_failed(
             "this host no longer has %s. To use %s, which more machines can reach, pass it with --bind",

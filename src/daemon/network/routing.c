@@ -8,12 +8,12 @@
 #include "core/wire/text.h"
 #include "lib/os/file.h"
 #include "lib/os/log.h"
+#include "lib/os/own_addr.h"
 #include "lib/os/procfs.h"
 #include "workload/runtime/netdev.h"
 #include "workload/runtime/rundir.h"
 
 #include <errno.h>
-#include <ifaddrs.h>
 #include <linux/fib_rules.h>
 #include <linux/rtnetlink.h>
 #include <netdb.h>
@@ -284,24 +284,9 @@ int routing_apply(struct routing *r, struct buf *why)
     return error != 0;
 }
 
-static bool is_address_missing(uint32_t address)
-{
-    struct ifaddrs *all;
-    bool found = false;
-
-    if (getifaddrs(&all) != 0)
-        return false;
-    for (const struct ifaddrs *a = all; a != NULL && !found; a = a->ifa_next)
-        found = a->ifa_addr != NULL && a->ifa_addr->sa_family == AF_INET &&
-                ((const struct sockaddr_in *)(const void *)a->ifa_addr)->sin_addr.s_addr ==
-                    htonl(address);
-    freeifaddrs(all);
-    return !found;
-}
-
 bool routing_keep_address(struct routing *r, uint32_t address)
 {
-    uint32_t lost = address && is_address_missing(address) ? address : 0;
+    uint32_t lost = address && own_addr_is_lost(ipv4_text(address).s) ? address : 0;
     struct netdev_route route = {r->setup.kept_address, 32, NETDEV_ANCHOR, .local = true};
 
     if (route.to != lost) {

@@ -43,6 +43,23 @@ bool own_addr_is_missing(const char *address)
     return tcp_try_port(bytes_str(address), /* port= */ 0) != 0 && errno == EADDRNOTAVAIL;
 }
 
+bool own_addr_is_lost(const char *address)
+{
+    struct ifaddrs *all;
+    struct in_addr ipv4;
+    bool found = false;
+
+    if (inet_pton(AF_INET, address, &ipv4) != 1 || !ipv4.s_addr ||
+        ntohl(ipv4.s_addr) >> 24 == IN_LOOPBACKNET || getifaddrs(&all) != 0)
+        return own_addr_is_missing(address);
+    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next)
+        found =
+            i->ifa_addr && i->ifa_addr->sa_family == AF_INET &&
+            ((const struct sockaddr_in *)(const void *)i->ifa_addr)->sin_addr.s_addr == ipv4.s_addr;
+    freeifaddrs(all);
+    return !found;
+}
+
 char *own_addr_towards(struct arena *mem, struct bytes seed)
 {
     struct addrinfo hints = {.ai_socktype = SOCK_DGRAM}, *found = NULL;

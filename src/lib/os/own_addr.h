@@ -12,5 +12,8 @@ char *own_addr_find_single(struct arena *mem, char **ret_all);
 
 /* True for an IP address that cannot be bound, because no interface has it yet. */
 bool own_addr_is_missing(const char *address);
+/* The same, and also true for an IPv4 address that can be bound only because of a local route. kithd adds such a route
+ * when its address vanishes. */
+bool own_addr_is_lost(const char *address);
 
 #endif
