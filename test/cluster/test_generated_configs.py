@@ -96,10 +96,15 @@ class Writer(random.Random):
             return {**answer, "stale": self.choice(["1s", "24h"])}
         return {**answer, "status": self.choice([200, 204, 205, 299, 304, 404, 503, 599] * 4 + [199, 600])}
 
+    def canary_tag(self):
+        """Never the name of a service, because the peer would also validate that service's kind of mesh."""
+        tag = self.awkward(64)
+        return tag + "x" if tag in KEYWORDS else tag
+
     def mesh(self, number):
         if self.random() < 0.1:
             return {"mesh": "tcp",
-                    **self.some(0.5, balance=lambda: "hash", traffic=lambda: {self.awkward(64): "50 %"}, allow=lambda: ["if"])}
+                    **self.some(0.5, balance=lambda: "hash", traffic=lambda: {self.canary_tag(): "50 %"}, allow=lambda: ["if"])}
         token = lambda: self.mostly(["X-User", "-", ".", "if", "_" * 64], 64)  # noqa: E731
         host = self.mostly(["n%d.example", "N%d.Example.", "-i%d", "%d", "n%d" + ".abcdefghi" * 24], 255).replace("%d", str(number))
         path = "/" + self.awkward(254, PIECES if self.random() < 0.1 else list("%$&'()*+,;=:@~!/.a") + ["%20", "$HOME"])
@@ -109,7 +114,7 @@ class Writer(random.Random):
                               balance=lambda: self.choice(["hash", "weighted", {"header": token()}, {"cookie": token()}]),
                               answer_timeout=lambda: self.choice(["1ms", "24h", "24h", "25h"])))
         if self.random() < 0.1:
-            keys.update(traffic={self.awkward(64): self.choice(["0.0001 %", "100 %"])}, promote="1s")
+            keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s")
         return keys
 
     def bus(self, _number):
