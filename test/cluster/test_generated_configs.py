@@ -131,10 +131,10 @@ class Writer(random.Random):
                                        "0.0.0.0:%d:80" % port(), "80",
                                        "65000-65535:1-536", "255.255.255.255:%d:65535" % port()], 32)
         keys = self.some(0.3, networks=lambda: {name(): {"aliases": [name()], **self.flags("internal", "external")}},
-                         links=lambda: {name(): "other"}, ipv6=lambda: self.choice([True, False]),
+                         links=lambda: {name(): "other"},
                          dns=lambda: self.several(lambda: self.mostly(["192.0.2.1", "2001:db8::1"] * 5 + ["a:b", "1.2.3"], 64), 8),
                          dns_search=lambda: self.several(name, 32), dns_options=lambda: [self.mostly(["ndots:2", "edns0"], 64)])
-        return {**keys, "publish": [publish(), {"ports": publish(), "local": True}]}
+        return {**keys, "ipv6": len(keys) % 2 == 0, "publish": [publish(), {"ports": publish(), "local": True}]}
 
     def path(self):
         return "/x" + self.awkward(200)
