@@ -117,6 +117,7 @@ def nothing_stays_on_the_host(lab):
     expect("copies on the hosts", [host.do("find /root /home /tmp -name backup-password") for host in lab.hosts], [""] * 3)
     expect_in("the refusal", "would write on the host", script(lab, "dash", "volume", "export", "data", "--out", "rows.tar", status=1))
     expect_in("the refusal", "pipe a tar archive", script(lab, "dash", "volume", "import", "data", ".", status=1))
+    expect_in("the refusal", "takes no flags", script(lab, "dash", "backups", "init", "--timeout", "9s", status=1))
     with start(lab, "dash", "logs", "-f", "shop-web") as process:
         expect_in("the log", "version", process.stdout.readline())
         os.killpg(process.pid, signal.SIGTERM)
