@@ -12,6 +12,7 @@
 struct https { /* valid when zeroed */
     struct acme_orders orders;
     struct served_certs served;
+    struct dns_settings_test *dns_test; /* NULL unless a DNS provider is being tested */
     bool has_certificates, ingress_listens;
     kith_time deadline_us;
     struct https_totals {
