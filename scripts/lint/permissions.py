@@ -66,7 +66,8 @@ KEYS = {
     "usage_limits.cpu_shares": "resources.limits.cpu_shares",
 }
 PREFIXES = {"service_spec": "", "mesh_spec": "", "container_spec": "container.", "network_spec": "network.", "mount_spec": "mounts.",
-            "volume_spec": "volumes.", "backup_spec": "backup."}
+            "volume_spec": "volumes.", "backup_spec": "backup.", "route_spec": "ingress.", "route_basic_auth": "ingress.basic_auth.",
+            "route_forward_auth": "ingress.forward_auth."}
 
 
 def table(proto: str) -> str:

@@ -163,7 +163,7 @@ void needs_add_ingress(struct needs *n, const struct service *s, const struct se
 {
     const struct catalog *c = &n->control->context.catalog;
     struct ingress_route route = {ingress_name_normalize(host, &n->mem),
-                                  ingress_route_of(spec, 0, &n->mem).path};
+                                  ingress_route_of(spec, 0, &n->mem).path, PATH_MATCH_SUBTREE};
     const struct ingress_claim *owner = ingress_claims_owner(c, route), *covered = NULL;
 
     if (ingress_claims_find_own(c, s, route))

@@ -52,7 +52,8 @@ struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t 
     while (path.len && path.data[path.len - 1] == '/')
         path.len--;
     return (struct ingress_route){
-        ingress_name_normalize(ingress_names_get(&spec->mesh, index).host, mem), path};
+        ingress_name_normalize(ingress_names_get(&spec->mesh, index).host, mem), path,
+        PATH_MATCH_SUBTREE};
 }
 
 bool ingress_route_equal(struct ingress_route a, struct ingress_route b)

@@ -27,7 +27,8 @@ struct service;
 
 struct ingress_route {
     struct bytes name; /* lower case, without a trailing dot; empty if there is no ingress */
-    struct bytes path; /* without trailing slashes, so empty for / */
+    struct bytes path; /* of a subtree: without trailing slashes, so empty for / */
+    enum path_match match;
 };
 
 /* A service's request for one route. `name_claim` and `path_claim` are ULIDs, so the lower is the older. */

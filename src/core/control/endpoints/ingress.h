@@ -27,6 +27,7 @@ struct ingress {           /* A zeroed struct is valid. */
     bool has_flag;         /* The daemon was started with --ingress. */
     bool needs_manual_row; /* This host must write INGRESS_MANUAL_KEY. */
     uint64_t sent_hash;
+    uint64_t passwords_hash; /* See route_passwords.h. */
     kith_time sent_us;
 };
 
