@@ -34,6 +34,8 @@ TABLES = [
         "{MESH_TLS} | TCP | mesh traffic between hosts, with mutual TLS | all hosts | fixed",
         "{WIREGUARD} | UDP | WireGuard for [private networks](../concepts/networking.md) | all hosts | `kithd --network-port`. "
         "`--port-base` does not move it",
+        "{VXLAN} | UDP | [clients of published ports](../concepts/networking.md#published-ports), inside WireGuard. Open only while a "
+        "port is published | all hosts, on the interface `kithw*` only | fixed",
         "{RESOLVER} | TCP, UDP | DNS for containers on private networks | containers of the same host | fixed",
         "{PRIVATE_API} | TCP | the [HTTP API for containers](http-api.md#from-a-container) | containers of the same host | fixed",
         "{INGRESS}, {INGRESS_TLS} | TCP | the [ingress](../guides/deploy/ingress.md). Open only while a service has an ingress name, "

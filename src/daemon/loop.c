@@ -314,6 +314,7 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
     case EFFECT_LOOKUP:
     case EFFECT_MESH_TRUST:
     case EFFECT_MESH_RELAY:
+    case EFFECT_SILENT_HOST:
     case EFFECT_INGRESS:
     case EFFECT_CERTIFICATES:
         send_to_lookups_and_mesh(l, e);

@@ -601,6 +601,7 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
     case EFFECT_BLOB:        /* simulated clients upload no blobs */
     case EFFECT_NETWORK:
     case EFFECT_MESH_RELAY:
+    case EFFECT_SILENT_HOST:
     case EFFECT_INGRESS:
     case EFFECT_CERTIFICATES:
     case EFFECT_ACME:

@@ -85,9 +85,12 @@ void control_on_network_event(struct control *c, struct turn *t, const struct ev
 {
     if (e->kind == EVENT_LISTENERS) {
         network_on_listeners(&c->network, &c->context, t, &e->listeners);
-        return;
+    } else if (e->kind == EVENT_PORT_LOADS) {
+        network_on_port_loads(&c->network, &e->port_loads);
+        control_check_demand(c, t);
+    } else {
+        network_on_applied(&c->network, &c->context, &e->network);
     }
-    network_on_applied(&c->network, &c->context, &e->network);
 }
 
 void control_on_bridge_frame(struct control *c, struct turn *t, const struct event_frame *e)

@@ -387,6 +387,12 @@ static void handle_file_result(struct peer *p, struct turn *t, const struct even
         control_on_audit_result(p->control, t, &event->audited);
 }
 
+static void handle_check_result(struct peer *p, struct turn *t, const struct event_checked *e)
+{
+    control_on_check_result(p->control, t, e);
+    gossip_on_check_result(p->gossip, t, e);
+}
+
 static void run_event(struct peer *p, struct turn *t, const struct event *e, struct effects *ret)
 {
     switch (e->kind) {
@@ -418,8 +424,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         control_on_exited(p->control, t, &e->exited);
         break;
     case EVENT_CHECKED:
-        control_on_check_result(p->control, t, &e->checked);
-        gossip_on_check_result(p->gossip, t, &e->checked);
+        handle_check_result(p, t, &e->checked);
         break;
     case EVENT_SAMPLE:
         handle_sample(p, t, e->sample);
@@ -429,6 +434,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         break;
     case EVENT_NETWORK:
     case EVENT_LISTENERS:
+    case EVENT_PORT_LOADS:
         control_on_network_event(p->control, t, e);
         break;
     case EVENT_DISK_MEASURED:

@@ -16,6 +16,7 @@
 #define PORT_CLIENT      5488
 #define PORT_BRIDGE      5489
 #define PORT_RELAY       5490
+#define PORT_VXLAN       5491
 #define PORT_WEBSOCKET   5494
 #define PORT_INGRESS     80
 #define PORT_INGRESS_TLS 443

@@ -41,8 +41,10 @@ struct lost_host {
     bool unreachable; /* its daemon announced a restart, but the whole host is unreachable */
     /* lost less than LOST_RECENT_PERIOD ago; its ports are still being probed */
     bool recently_lost;
-    bool address_reused; /* another member has its address, so responses are not from this host */
-    bool reuse_reported; /* lost_hosts_poll_changes() has reported `address_reused` */
+    bool address_reused;  /* another member has its address, so responses are not from this host */
+    bool reuse_reported;  /* lost_hosts_poll_changes() has reported `address_reused` */
+    bool silent;          /* its kernel does not respond either */
+    kith_time recheck_us; /* when `silent` is next verified */
 };
 
 /* The probe state of one port of one host. */

@@ -6,7 +6,8 @@
  * a TCP port, the new instance takes over only when it listens too. A version that never listens is rolled back like a
  * version that never becomes healthy.
  *
- * The same wait precedes an early first check (first_check.h).
+ * The same wait precedes an early first check (first_check.h), and the readiness of an instance for which clients of a
+ * published port may be waiting.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"
@@ -21,6 +22,7 @@ struct turn;
 struct listen_wait {   /* zeroed: not waiting */
     kith_time next_us; /* the next poll of the sockets */
     bool reported;     /* the instance's row shows that it does not listen yet */
+    bool gates;        /* the instance is not ready before it listens */
 };
 
 static inline bool listen_wait_is_active(const struct listen_wait *l)

@@ -43,6 +43,7 @@ void network_deinit(struct network *n)
     arena_deinit(&n->plan_mem);
     arena_deinit(&n->status_mem);
     arena_deinit(&n->listeners_mem);
+    arena_deinit(&n->loads_mem);
     buf_deinit(&n->problem);
     tunnel_fallback_deinit(&n->fallback);
     flapping_deinit(&n->flapping);
@@ -80,6 +81,12 @@ void network_on_applied(struct network *n, struct context *c, const struct netwo
     network_status_copy(&n->status_mem, &n->status, status);
     network_mark_dirty(n, c);
     c->dirty = true; /* containers may wait for this plan */
+}
+
+void network_on_port_loads(struct network *n, const struct port_loads *loads)
+{
+    arena_reset(&n->loads_mem);
+    port_loads_copy(&n->loads_mem, &n->loads, loads);
 }
 
 /* ---- paths to other hosts ---- */

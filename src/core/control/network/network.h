@@ -39,6 +39,8 @@ struct network {
     struct arena status_mem;
     struct port_listeners listeners; /* this host's listening ports, in listeners_mem */
     struct arena listeners_mem;
+    struct port_loads loads; /* of published ports, in loads_mem */
+    struct arena loads_mem;
     struct buf problem;    /* why containers cannot be attached here; empty if they can */
     uint32_t last_address; /* the latest address assigned to a container; see net_attach.h */
     bool needs_tunnel;     /* some host may be reachable only through the tunnel */
@@ -71,6 +73,9 @@ void network_on_applied(struct network *n, struct context *c, const struct netwo
  * hosts need them to reject a port conflict at apply. */
 void network_on_listeners(struct network *n, struct context *c, struct turn *t,
                           const struct port_listeners *listeners);
+
+/* Handles EVENT_PORT_LOADS. */
+void network_on_port_loads(struct network *n, const struct port_loads *loads);
 
 /* Recomputes the plan if it is due. Returns the next deadline. */
 kith_time network_reconcile(struct network *n, struct lost_hosts *lost_hosts,

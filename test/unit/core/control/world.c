@@ -329,6 +329,7 @@ static void take_event(struct node *n, struct turn *t, struct pending *p)
         control_on_timezone(n->control, t, &p->event.zone_read);
         break;
     case EVENT_NETWORK:
+    case EVENT_PORT_LOADS:
         control_on_network_event(n->control, t, &p->event);
         break;
     case EVENT_ACME:

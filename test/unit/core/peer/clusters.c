@@ -258,6 +258,7 @@ static void execute(struct clusters *w, unsigned i, const struct effect *e, uint
         w->all[i].open = !key32_is_zero(&e->gateway.ring_secret);
         break;
     case EFFECT_MESH_RELAY:
+    case EFFECT_SILENT_HOST:
     case EFFECT_INGRESS:
         w->all[i].ways = w->all[i].served = 0;
         for (uint32_t k = 0; k < e->mesh_relay.routes_n; k++) {
