@@ -114,7 +114,7 @@ class Writer(random.Random):
                               balance=lambda: self.choice(["hash", "weighted", {"header": token()}, {"cookie": token()}]),
                               answer_timeout=lambda: self.choice(["1ms", "24h", "24h", "25h"])))
         if self.random() < 0.1:
-            keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s")
+            keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s", require_tls=True)
         return keys
 
     def bus(self, _number):

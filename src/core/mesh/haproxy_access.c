@@ -1,5 +1,6 @@
 #include "core/mesh/haproxy_access.h"
 
+#include "core/mesh/haproxy_marks.h"
 #include "lib/base/name_syntax.h"
 
 #include <string.h>
@@ -59,7 +60,9 @@ void haproxy_access_write_inbound(struct buf *out, const struct mesh *m)
         }
         buf_printf(out,
                    "  tcp-request content reject if { var(sess.to) -m str " BYTES_FMT
-                   " } !may." BYTES_FMT "\n",
+                   " } !may." BYTES_FMT " !",
                    BYTES_ARG(s->name), BYTES_ARG(s->name));
+        haproxy_marks_write_opened(out, s);
+        buf_byte(out, '\n');
     }
 }

@@ -288,6 +288,7 @@ static void mark_applied(struct mesh_service *s)
     }
     s->stats.applied_withdrawn = s->stats.withdrawn;
     s->stats.applied_no_retries = s->stats.no_retries;
+    s->enforces_allow = s->spec.allow_n > 0;
     s->configured = true;
 }
 

@@ -1,5 +1,7 @@
 #include "core/mesh/haproxy_marks.h"
 
+#define OPENED (MESH_SPEC_TRAFFIC_MAX_ITEMS + 1) /* the number of no canary */
+
 /* NAME, or NAME.N for the Nth canary, like the names of backends. */
 static void write_key(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
@@ -25,6 +27,11 @@ void haproxy_marks_write_withdrawn(struct buf *out, const struct mesh_service *s
     write_condition(out, s, canary + 1);
 }
 
+void haproxy_marks_write_opened(struct buf *out, const struct mesh_service *s)
+{
+    write_condition(out, s, OPENED);
+}
+
 void haproxy_marks_write_file(struct buf *out, const struct mesh *m)
 {
     struct mesh_service *s;
@@ -45,6 +52,14 @@ static void write_map_command(struct buf *out, const struct mesh_service *s, uin
     buf_printf(out, "%s map " HAPROXY_MARKS " ", on ? "add" : "del");
     write_key(out, s, canary);
     buf_str(out, on ? " 1\n" : "\n");
+}
+
+void haproxy_marks_open(struct buf *out, struct mesh_service *s)
+{
+    if (!s->enforces_allow || s->spec.allow_n)
+        return;
+    write_map_command(out, s, OPENED, /* on= */ true);
+    s->enforces_allow = false;
 }
 
 void haproxy_marks_write_commands(struct buf *out, struct mesh_service *s)

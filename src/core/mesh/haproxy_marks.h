@@ -13,6 +13,11 @@
 void haproxy_marks_write_no_retries(struct buf *out, const struct mesh_service *s);
 void haproxy_marks_write_withdrawn(struct buf *out, const struct mesh_service *s, uint32_t canary);
 
+/* Writes the condition that the service has lost its `allow` since the configuration was written. */
+void haproxy_marks_write_opened(struct buf *out, const struct mesh_service *s);
+/* Appends the command that sets that mark, if it is due. Callers on other hosts do not wait for this host's reload. */
+void haproxy_marks_open(struct buf *out, struct mesh_service *s);
+
 /* Writes the map file that matches the last written configuration. */
 void haproxy_marks_write_file(struct buf *out, const struct mesh *m);
 

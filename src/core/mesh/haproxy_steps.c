@@ -138,6 +138,7 @@ void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m)
             continue;
         bool departs = has_departure(s);
 
+        haproxy_marks_open(out, s);
         for (uint32_t i = 0; i < s->servers_n; i++) {
             if (s->servers[i].weight)
                 keep_serving(out, s, &s->servers[i], departs);

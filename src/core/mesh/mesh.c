@@ -157,10 +157,16 @@ static bool update_tls_flags(const struct mesh *m, struct mesh_service *s)
     for (uint32_t i = 0; i < s->servers_n; i++) {
         struct mesh_server *server = &s->servers[i];
         const struct mesh_node *node = mesh_tls_find_node(&m->tls, &server->node);
-        bool tls = m->tls.on && !server->tunneled &&
-                   !ulid_equal(&server->node, &m->tls.authority.node) && node &&
-                   !node->inbound_closed;
+        bool needs_tls = !server->tunneled && !ulid_is_zero(&server->node) &&
+                         !ulid_equal(&server->node, &m->tls.authority.node);
+        bool tls = m->tls.on && needs_tls && node && !node->inbound_closed;
 
+        if (s->spec.require_tls && needs_tls) {
+            bool healthy = server->wanted || server->lacks_tls;
+
+            server->wanted = healthy && tls;
+            server->lacks_tls = healthy && !tls;
+        }
         changed = changed || (tls != server->tls && server->applied != MESH_SERVER_ABSENT);
         server->tls = tls;
     }
@@ -214,7 +220,7 @@ static void inherit_server_state(struct mesh_service *s, const struct mesh_servi
 
         *departed = *old;
         departed->addr = arena_bytes(&s->mem, old->addr);
-        departed->wanted = departed->in_transition = false;
+        departed->wanted = departed->lacks_tls = departed->in_transition = false;
     }
     if (s->servers_n > listed)
         qsort(s->servers, s->servers_n, sizeof(*s->servers), compare_servers);
@@ -389,9 +395,10 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
     s->servers = arena_array(&s->mem, entry->endpoints_n + entry->failing_n + old->servers_n,
                              sizeof(*s->servers));
     inherit_server_state(s, old, list_endpoints(s, entry, s->servers));
+    (void)update_tls_flags(m, s);
     readmit_last_servers(s);
     assign_haproxy_ids(s);
-    (void)update_tls_flags(m, s);
+    s->enforces_allow = old->enforces_allow;
     s->scales_to_zero = settings->scales_to_zero;
     bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) &&
                 s->scales_to_zero == old->scales_to_zero && bytes_equal(s->address, old->address) &&

@@ -39,7 +39,8 @@ struct mesh_server {
     uint32_t haproxy_id;  /* unique within the service */
     uint32_t base_weight; /* from the registry; usually LOOKUP_WEIGHT */
     uint32_t canary;      /* 1-based index into spec.traffic; 0: not a canary */
-    bool wanted;          /* healthy according to the registry */
+    bool wanted;          /* healthy according to the registry, and not `lacks_tls` */
+    bool lacks_tls;       /* healthy, but `require_tls` rules it out */
     bool in_transition; /* starting or stopping: not `wanted`, but accepts calls from other hosts */
 
     uint32_t weight; /* desired weight, 0 to MESH_WEIGHT_MAX */
@@ -132,6 +133,7 @@ struct mesh_service {
         per_instance; /* concurrent requests that saturate an instance (lookup_mesh.concurrency) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */
     bool scales_to_zero;             /* requests wait for an instance to start (haproxy_hold.h) */
+    bool enforces_allow;             /* the running HAProxy may refuse callers from other hosts */
     bool seen;                       /* updated since the current full snapshot began */
     bool configured;                 /* up to date in HAProxy's configuration file */
     bool loaded;                     /* the current worker has loaded that file */

@@ -121,7 +121,7 @@ def certificates(peer):
 
 
 def a_port_of_somebody_else(lab):
-    """Where another program has the port by which others come in, they are told so and come without encryption."""
+    """Where another program has the port by which others come in, they come without encryption, unless it is required."""
     last = lab.peers[-1]
     taker = subprocess.Popen(lab.hosts.command(last.number, [sys.executable, "-c", TAKER, last.addr, str(TLS_PORT)]), stdin=subprocess.PIPE,
                              stdout=subprocess.PIPE)
@@ -132,9 +132,15 @@ def a_port_of_somebody_else(lab):
         wait("it is named", lambda: "another program uses port %d" % TLS_PORT in last.kith("why", "web"), 20)
         for peer in (lab.peers[0], last):
             wait("an answer from each", lambda p=peer: sorted(lab.who(p, "web")) == [p.addr for p in lab.peers], 60)
+        strict = SERVICES.replace("service: web", "service: strict") + "require_tls: true\n"
+        lab.peers[0].kith("apply", lab.write("strict.yaml", strict % {"web": os.path.join(lab.folder, "web.py")}))
+        wait("its instance there to wait", lambda: "waits until its host accepts TLS" in last.kith("why", "strict", check=False).stdout, 60)
+        wait("answers from the others", lambda: sorted(lab.who(last, "strict")) == [p.addr for p in lab.peers[:-1]], 60)
     finally:
         taker.communicate()
     wait("the port is taken when it is free", lambda: "another program" not in last.kith("why", "web"), 20)
+    wait("an encrypted answer from each", lambda: sorted(lab.who(lab.peers[0], "strict")) == [p.addr for p in lab.peers], 60)
+    lab.peers[0].kith("rm", "strict", "--wait")
 
 
 def hosts_reach_each_other(lab):
@@ -203,7 +209,7 @@ def nobody_is_shut_out_by_the_change(lab):
     own = address_of(front, b"100000")
     front.kith("apply", os.path.join(lab.folder, "open.yaml"))
     reached_until(lab, "allow no more", lambda: address_of(front, b"100000") == shop)
-    wait("the other host to drop the list too", lambda: status(lab, front, shop) == "200", 30)  # see the known issues
+    wait("the other host to drop the list too", lambda: status(lab, front, shop) == "200", 30)
     expect("by what others were started with", status(lab, front, own), "200")
 
 

@@ -25,6 +25,18 @@ bool mesh_trust_on_row(struct mesh_trust *m, const struct row *row)
     return m->cas_sent && row->table == TABLE_ID_MESH_CA;
 }
 
+static struct mesh_ca_row read_ca_row(const struct state *state, const struct ulid *node,
+                                      struct arena *mem)
+{
+    const struct row *row = state_get(state, TABLE_ID_MESH_CA, ulid_bytes(node));
+    struct mesh_ca_row ca;
+    struct wire_error err;
+
+    if (!row || mesh_ca_row_decode(&ca, row->value, mem, &err) != 0)
+        return (struct mesh_ca_row){.outbound_only = true};
+    return ca;
+}
+
 /* ---- this host's CA ---- */
 
 static void derive_own_ca(struct mesh_trust *m, const struct context *c, const struct turn *t)
@@ -39,15 +51,34 @@ static void derive_own_ca(struct mesh_trust *m, const struct context *c, const s
     m->has_authority = true;
 }
 
-static void publish_own_ca(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
+static void put_own_row(struct context *c, struct turn *t, const struct mesh_ca_row *row)
 {
     struct buf value = {0};
 
-    m->own_row.outbound_only = shut;
-    mesh_ca_row_encode(&value, &m->own_row);
+    mesh_ca_row_encode(&value, row);
     (void)context_put(c, t, TABLE_ID_MESH_CA, ulid_bytes(&c->self), buf_bytes(&value),
                       /* major= */ 0);
     buf_deinit(&value);
+}
+
+static void publish_own_ca(struct mesh_trust *m, struct context *c, struct turn *t, bool shut)
+{
+    m->own_row.outbound_only = shut;
+    m->own_row.stale_reload = c->mesh_stale_reload;
+    put_own_row(c, t, &m->own_row);
+}
+
+/* Edits the stored row, which may be that of a daemon that crashed during a reload. */
+static void publish_stale_reload(struct context *c, struct turn *t)
+{
+    struct arena mem = {0};
+    struct mesh_ca_row row = read_ca_row(t->state, &c->self, &mem);
+
+    if (row.signature.len && row.stale_reload != c->mesh_stale_reload) {
+        row.stale_reload = c->mesh_stale_reload;
+        put_own_row(c, t, &row);
+    }
+    arena_deinit(&mem);
 }
 
 /* ---- the CAs of other hosts ---- */
@@ -137,6 +168,7 @@ static void emit_trusted_cas(const struct mesh_trust *m, const struct context *c
 void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status)
 {
+    publish_stale_reload(c, t);
     if (!m->has_keys || !used || members_feature_level(c->catalog.members) < FEATURE_MESH) {
         m->cas_sent = false;
         return;
@@ -161,4 +193,28 @@ void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bo
 {
     m->failures = used && status == MESH_TRUST_FAILS ? m->failures + 1 : 0;
     mesh_trust_sync(m, c, t, used, status);
+}
+
+/* ---- what the hosts announce ---- */
+
+bool mesh_trust_accepts_tls(const struct state *state, const struct ulid *node)
+{
+    struct arena mem = {0};
+    bool accepts = !read_ca_row(state, node, &mem).outbound_only;
+
+    arena_deinit(&mem);
+    return accepts;
+}
+
+bool mesh_trust_has_stale_reload(const struct context *c)
+{
+    const struct members *all = c->catalog.members;
+    struct arena mem = {0};
+    bool found = c->mesh_stale_reload;
+
+    for (const struct member *m = members_first(all); m && !found; m = members_next(all, m))
+        found = m->state == MEMBER_STATE_ALIVE &&
+                read_ca_row(c->catalog.state, &m->id, &mem).stale_reload;
+    arena_deinit(&mem);
+    return found;
 }

@@ -3,9 +3,14 @@
 #include "core/control/common/context.h"
 #include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/endpoints/endpoint_set.h"
+#include "core/control/host/mesh_trust.h"
+#include "core/control/network/attachment.h"
 #include "core/control/network/network.h"
+#include "lib/base/default_ports.h"
 
 #include <string.h>
+
+#define MESH_TLS_POLL (500 * KITH_MS)
 
 static bool any_is_meshed(const struct catalog *c, const struct bytes *names, uint32_t n)
 {
@@ -79,9 +84,28 @@ static struct bytes first_unrouted(const struct context *c, struct bytes caller,
     return (struct bytes){0};
 }
 
+/* Such an instance would be healthy but unreachable, and could replace one that serves. */
+static bool awaits_tls(struct context *c, struct turn *t, struct local_instance *i,
+                       kith_time *at_us)
+{
+    if (!i->spec->mesh.require_tls || spec_is_private(i->spec) ||
+        mesh_trust_accepts_tls(t->state, &c->self))
+        return false;
+    *at_us = kith_time_min(*at_us, t->now_us + MESH_TLS_POLL);
+    c->mesh_check_due = true;
+    local_instance_set_reason(i,
+                              "waits until its host accepts TLS, which needs HAProxy, port %d and "
+                              "a cluster without --insecure",
+                              PORT_MESH_TLS);
+    local_instance_publish(c, t, i);
+    return true;
+}
+
 bool mesh_use_must_wait(struct context *c, struct turn *t, struct local_instance *i,
                         kith_time *at_us)
 {
+    if (awaits_tls(c, t, i, at_us))
+        return true;
     struct bytes name = first_unrouted(c, i->spec->name, i->spec->needs, i->spec->needs_n);
 
     if (!name.len)

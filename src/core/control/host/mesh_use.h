@@ -19,7 +19,7 @@ void mesh_use_update(struct endpoint_set *ep, const struct context *c,
                      const struct local_instances *locals, kith_time now_us);
 
 /* Whether the start must wait, because nothing listens yet at the mesh address of a service that the instance needs
- * or wants. */
+ * or wants, or because it has `require_tls` and this host accepts none. */
 bool mesh_use_must_wait(struct context *c, struct turn *t, struct local_instance *i,
                         kith_time *at_us);
 

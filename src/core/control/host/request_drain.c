@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/common/context.h"
+#include "core/control/host/mesh_trust.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/spec_vars.h"
@@ -108,7 +109,7 @@ bool request_drain_on_count(struct context *c, struct turn *t, struct local_inst
     if (i->phase != PHASE_ENDING || !i->signal_us)
         return true;
     /* HAProxy's next worker will send requests to this instance until it has received the changes that it missed. */
-    if (e->ok && c->mesh_stale_reload && i->spec->mesh.kind != MESH_KIND_NONE)
+    if (e->ok && i->spec->mesh.kind != MESH_KIND_NONE && mesh_trust_has_stale_reload(c))
         return true;
     if (e->ok) {
         i->drain_until_us = 0;

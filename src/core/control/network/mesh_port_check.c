@@ -1,6 +1,7 @@
 #include "core/control/network/mesh_port_check.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/host/mesh_trust.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/ipaddr.h"
 
@@ -54,14 +55,8 @@ static bool can_check(const struct member *host, const struct state *state)
     if (!host || !host->row || host->state != MEMBER_STATE_ALIVE ||
         host->row->feature_level < FEATURE_PATH_CHECKS)
         return false;
-    const struct row *row = state_get(state, TABLE_ID_MESH_CA, ulid_bytes(&host->id));
-    struct mesh_ca_row ca;
-    struct arena mem = {0};
-    struct wire_error err;
-    bool listens = row && mesh_ca_row_decode(&ca, row->value, &mem, &err) == 0 && !ca.outbound_only;
-
-    arena_deinit(&mem);
-    return listens && ipaddr_scope(host->row->host) != IPADDR_LOOPBACK;
+    return mesh_trust_accepts_tls(state, &host->id) &&
+           ipaddr_scope(host->row->host) != IPADDR_LOOPBACK;
 }
 
 static void start_check(struct mesh_port_check *m, const struct context *c, struct turn *t,

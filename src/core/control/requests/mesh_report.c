@@ -172,7 +172,8 @@ void mesh_report_explain(struct text_reply *l, const struct mesh_report *m, cons
         text_reply_add(l, "the mesh of this host keeps its previous configuration: " BYTES_FMT,
                        BYTES_ARG(m->status.problem));
     if (m->status.inbound_problem.len)
-        text_reply_add(l, "traffic from other hosts to this host is not encrypted: " BYTES_FMT,
+        text_reply_add(l, "traffic from other hosts to this host is %s: " BYTES_FMT,
+                       spec->mesh.require_tls ? "blocked by require_tls" : "not encrypted",
                        BYTES_ARG(m->status.inbound_problem));
     if (m->status.cert_problem.len && spec->mesh.host.len)
         text_reply_add(

@@ -321,8 +321,9 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document)
 {
-    static const char *const mesh_only_keys[] = {"balance",   "fallback",       "traffic", "allow",
-                                                 "shed_load", "answer_timeout", "promote"};
+    static const char *const mesh_only_keys[] = {"balance", "fallback",   "traffic",
+                                                 "allow",   "shed_load",  "answer_timeout",
+                                                 "promote", "require_tls"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
                            *balance = yaml_get(document, "balance");
     struct mesh_spec *m = &spec->mesh;
@@ -423,6 +424,8 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
         buf_str(out, "]\n");
     if (m->sheds_load)
         buf_str(out, "shed_load: true\n");
+    if (m->require_tls)
+        buf_str(out, "require_tls: true\n");
     if (m->response_timeout_ms)
         buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->response_timeout_ms);
     if (m->host.len)

@@ -11,6 +11,7 @@
  *     allow: [web, admin]            the allowed callers; default: all
  *     ingress: shop.example          or {host: shop.example, path: /}: it is reached from outside; implies mesh: http
  *     shed_load: true                HTTP: requests that an overloaded endpoint cannot serve get 503
+ *     require_tls: true              traffic between hosts never falls back to plain text
  *     answer_timeout: 15m            HTTP: 504 if a response has not begun by then, or stalls for that long
  *     traffic: {api-v2: 10 %}        a canary: this percentage goes to another service, or to the service's own
  *                                    endpoints with that tag

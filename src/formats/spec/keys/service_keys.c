@@ -404,6 +404,7 @@ static const struct schema_key service_keys[] = {
     {"ingress", "ingress: shop.example", SCHEMA_CUSTOM, .read = mesh_read_ingress,
      .sub = &mesh_ingress_schema},
     {"shed_load", "shed_load: true", SCHEMA_BOOL, FIELD(service_spec, mesh.sheds_load)},
+    {"require_tls", "require_tls: true", SCHEMA_BOOL, FIELD(service_spec, mesh.require_tls)},
     {"promote", "promote: 10m", SCHEMA_DURATION_MS, FIELD(service_spec, mesh.promote_ms),
      .min = 1000, .max = 7 * DAY_MS},
     {"answer_timeout", "answer_timeout: 15m", SCHEMA_DURATION_MS,

@@ -173,7 +173,7 @@ accepted("check_spec: path port start_period_ms start_every_ms; port_spec: name"
          check={"http": "/?@127.0.0.1:@ROOT_PORT@/", "port": "http", "start_period": DAY, "start_every": "50ms"})
 accepted("service_spec: mesh; mesh_spec: kind port balance header answer_ms", "web",
          mesh={"http": "http"}, balance={"header": "Host"}, answer_timeout=DAY, ingress={"host": "a.example"})
-accepted("mesh_spec: http2 sheds_load", "empty", mesh="grpc", shed_load=True)
+accepted("mesh_spec: http2 sheds_load require_tls", "empty", mesh="grpc", shed_load=True, require_tls=True)
 accepted("mesh_spec: promote_ms", "web", traffic={"b-later": "100 %"}, promote="1s")
 accepted("mesh_spec: cookie answer; mesh_answer: status type text stale_ms", "empty", balance={"cookie": "session"},
          fallback={"status": 503, "type": "text/html", "text": "use_backend b-shop", "stale": DAY})

@@ -106,6 +106,56 @@ static void an_ipv6_address_ends_with_a_colon(void **state)
     assert_non_null(strstr(config(), "  server here 2001:db8::1:\n"));
 }
 
+static void require_tls_skips_hosts_without_it(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+    struct registry_service api = {.name = "api",
+                                   .address = "127.77.0.1:5480",
+                                   .spec = {.kind = MESH_KIND_HTTP, .require_tls = true},
+                                   .endpoints_n = 3};
+
+    for (uint8_t host = 1; host <= 3; host++) {
+        api.endpoints[host - 1] = registry_endpoint(host, (uint16_t)(8000 + host));
+        api.endpoints[host - 1].node = id_of(host);
+    }
+    for (int round = 0; round < 4; round++) {
+        peers[1].ca.outbound_only = round % 2 == 0;
+        trust(peers, 2);
+        if (round == 0)
+            registry_say(&mesh, &api, 1);
+        assert_non_null(strstr(config(), ":8001 "));
+        assert_null(strstr(config(), ":8002 "));
+        assert_null(strstr(config(), ":8003 "));
+        assert_int_equal(strstr(config(), ":5481 ssl crt host.pem") != NULL, round % 2);
+    }
+}
+
+static void a_removed_allow_list_ends_before_the_reload(void **state)
+{
+    (void)state;
+    struct mesh_peer peers[] = {member(1), member(2)};
+    struct bytes caller = bytes_str("shop");
+    struct registry_service api = {
+        .name = "api",
+        .address = "127.77.0.1:5480",
+        .spec = {.kind = MESH_KIND_HTTP, .allow = &caller, .allow_n = 1}};
+
+    trust(peers, 2);
+    registry_say(&mesh, &api, 1);
+    assert_non_null(strstr(config(), "!may.api !{ str(api.9),map(marks.map) -m found }\n"));
+    buf_reset(&out);
+    caller = bytes_str("admin");
+    registry_say(&mesh, &api, 1);
+    haproxy_steps_write_pre_reload(&out, &mesh);
+    assert_int_equal(out.len, 0);
+    api.spec.allow_n = 0;
+    registry_say(&mesh, &api, 1);
+    haproxy_steps_write_pre_reload(&out, &mesh);
+    haproxy_steps_write_pre_reload(&out, &mesh);
+    assert_string_equal(buf_cstr(&out), "add map marks.map api.9 1\n");
+}
+
 static void tls_is_used_only_with_trusted_hosts(void **state)
 {
     (void)state;
@@ -440,6 +490,8 @@ int main(void)
     keys_init();
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_teardown(an_ipv6_address_ends_with_a_colon, end),
+        cmocka_unit_test_teardown(require_tls_skips_hosts_without_it, end),
+        cmocka_unit_test_teardown(a_removed_allow_list_ends_before_the_reload, end),
         cmocka_unit_test_teardown(tls_is_used_only_with_trusted_hosts, end),
         cmocka_unit_test_teardown(host_with_a_closed_mesh_port_is_reached_directly, end),
         cmocka_unit_test_teardown(a_host_without_servers_opens_without_a_reload, end),

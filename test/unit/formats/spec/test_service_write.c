@@ -181,6 +181,7 @@ static void fill_mesh(struct rng *rng, struct service_spec *s, struct lists *l)
         s->mesh.path = bytes_str("/a-b/~c,'%20:");
         s->mesh.http2 = rng_below(rng, 2);
         s->mesh.sheds_load = rng_below(rng, 2);
+        s->mesh.require_tls = !s->mesh.sheds_load;
     }
 }
 

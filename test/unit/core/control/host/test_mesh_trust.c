@@ -125,6 +125,27 @@ static void test_nothing_is_published_while_the_mesh_is_unused(void **state)
         state_get(world->nodes[0].state, TABLE_ID_MESH_CA, ulid_bytes(&world->nodes[0].id)));
 }
 
+static void test_other_hosts_learn_of_a_stale_reload(void **state)
+{
+    (void)state;
+    const struct context *other = &world->nodes[0].control->context;
+
+    all_say();
+    works = MESH_TRUST_UNKNOWN;
+    for (int round = 1; round <= 3; round++) {
+        world->nodes[1].control->context.mesh_stale_reload = round % 2;
+        look(1, /* used= */ true);
+        assert_int_equal(mesh_trust_has_stale_reload(other), round % 2);
+        assert_true(mesh_trust_accepts_tls(world->nodes[0].state, &world->nodes[1].id));
+    }
+    world_kill(world, 1);
+    world_run(world, KITH_SEC);
+    assert_false(mesh_trust_has_stale_reload(other));
+    world_restart(world, 1);
+    look(1, /* used= */ false);
+    assert_false(mesh_trust_has_stale_reload(other));
+}
+
 static void test_members_are_trusted_until_they_leave(void **state)
 {
     (void)state;
@@ -216,6 +237,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test_setup_teardown(test_nothing_is_published_while_the_mesh_is_unused, begin,
                                         end),
+        cmocka_unit_test_setup_teardown(test_other_hosts_learn_of_a_stale_reload, begin, end),
         cmocka_unit_test_setup_teardown(test_members_are_trusted_until_they_leave, begin, end),
         cmocka_unit_test_setup_teardown(test_a_host_is_trusted_before_its_proxy_starts, begin, end),
         cmocka_unit_test_setup_teardown(test_host_with_a_failed_mesh_is_marked_closed, begin, end),
