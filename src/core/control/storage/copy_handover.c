@@ -79,19 +79,24 @@ struct attempt {
 static void add_service(struct attempt *a, struct volume_ctx *w, const struct service *s)
 {
     struct local_instance *i;
-    bool has_started = false;
+    bool has_process = false, has_started = false, is_refused = false;
 
     if (s->is_job || !service_desired_count(&w->context->catalog, s) ||
         service_is_one_shot(&w->context->catalog, s))
         return;
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(w->instances))
     {
-        if (!ulid_equal(&i->service, &s->id) || !local_own_placement(w->context, i))
+        if (!ulid_equal(&i->service, &s->id))
             continue;
+        has_process |= i->phase != PHASE_IDLE;
         has_started |= i->started_ok && i->phase == PHASE_UP;
-        a->is_refused |= i->state == INSTANCE_STATE_REFUSED;
+        if (!local_own_placement(w->context, i))
+            continue;
+        is_refused |= i->state == INSTANCE_STATE_REFUSED;
         a->has_failed |= slot_handover_cannot_run(i);
     }
+    /* The previous home may place the slot again while it catches up. That instance is refused as a duplicate. */
+    a->is_refused |= is_refused && !has_process;
     a->has_started |= has_started;
     a->is_pending |= !has_started;
 }

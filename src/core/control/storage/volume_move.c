@@ -20,7 +20,8 @@
 #define NOTE_CANCELLED "the move to "
 #define NOTE_DRAINED   "its host is drained, but "
 
-#define FETCH_ATTEMPTS 3 /* the home may delete a snapshot just as it is requested */
+#define TARGET_FAULT_WAIT (30 * KITH_SEC) /* the transfer itself can stall a slow disk */
+#define FETCH_ATTEMPTS    3 /* the home may delete a snapshot just as it is requested */
 
 static bool is_same_move(const struct volume *v, const struct volume *first)
 {
@@ -220,6 +221,20 @@ static void cancel_if_snapshot_failed(struct volume_ctx *w, const struct volume 
     }
 }
 
+/* A target with such a disk cannot report that its transfer has failed. A missing copy is only fetched again. */
+static const char *find_lasting_target_fault(struct volume_ctx *w, const struct volume *first)
+{
+    const char *fault =
+        copy_status_find_disk_fault(&w->context->catalog, first, &first->target, &w->draft.mem);
+
+    if (!fault || bytes_equal_str(bytes_str(fault), FAULT_TEXT_SET_MISSING))
+        return NULL;
+    const struct task *timer =
+        tasks_get(w->tasks, w->turn, TASK_WAIT_TIMER, &first->target, &first->move);
+
+    return volume_ctx_check_deadline(w, timer->updated_us + TARGET_FAULT_WAIT) ? fault : NULL;
+}
+
 static void advance_on_source(struct volume_ctx *w, const struct volume *first)
 {
     const struct catalog *c = &w->context->catalog;
@@ -230,8 +245,11 @@ static void advance_on_source(struct volume_ctx *w, const struct volume *first)
         volume_move_cancel(w, first, "that host is down");
         return;
     }
-    if (copy_status_find_ahead(c, first)) {
-        volume_move_cancel(w, first, "the data went back in time");
+    const char *why = copy_status_find_ahead(c, first) ? "the data went back in time"
+                                                       : find_lasting_target_fault(w, first);
+
+    if (why) {
+        volume_move_cancel(w, first, why);
         return;
     }
     if (first->state == VOLUME_STATE_STOPPED)

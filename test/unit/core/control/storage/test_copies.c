@@ -514,6 +514,51 @@ static void test_a_failed_or_hung_disk_causes_a_failover(void **state)
     }
 }
 
+static void test_a_move_to_a_hung_disk_is_cancelled(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    pool_disks_settings(s.w)->faults[s.standby] = DISK_HANGS;
+    assert_true(change(&s, s.home, VOLUME_ACTION_MOVE, s.w->nodes[s.standby].name));
+    world_pass(s.w, KITH_MIN);
+    const struct volume *v = cluster_volume(s.w, s.third, "aa");
+
+    assert_int_equal(v->state, VOLUME_STATE_READY);
+    assert_non_null(strstr(arena_str(&s.w->kept, v->note), "was cancelled: its disk"));
+    assert_int_equal(count_logged(&s, "end db"), 0);
+    cluster_free(s.w);
+}
+
+static void test_a_host_that_returns_does_not_disturb_the_writer(void **state)
+{
+    (void)state;
+    for (unsigned round = 0; round < 80; round++) {
+        struct story s = {.w = cluster_new(3)};
+
+        world_pass(s.w, round * KITH_MS);
+        apply(s.w, round % 3, "0", round % 2, /* manual= */ false);
+        world_until(s.w, world_running(s.w, "db"), 5 * KITH_SEC);
+        apply(s.w, round % 3, "0", 1, /* manual= */ false);
+        world_pass(s.w, 8 * KITH_SEC);
+        unsigned former = world_host_of(s.w, "db");
+
+        cluster_power_off(s.w, former);
+        world_until(s.w, world_running(s.w, "db"), FAILOVER);
+        s.home = world_host_of(s.w, "db");
+        s.mark = world_log_end(s.w);
+        world_pass(s.w, round * 10 * KITH_MS);
+        cluster_isolate(s.w, former);
+        world_restart(s.w, former);
+        world_pass(s.w, round % 7 * 400 * KITH_MS);
+        cluster_heal(s.w);
+        world_pass(s.w, 10 * KITH_SEC);
+        assert_true(runs_on(&s, s.home));
+        assert_int_equal(count_logged(&s, "end db"), 0);
+        cluster_free(s.w);
+    }
+}
+
 static void test_a_disk_that_recovers_in_time_keeps_its_writer(void **state)
 {
     (void)state;
@@ -1342,6 +1387,8 @@ int main(void)
         cmocka_unit_test(test_a_writer_that_cannot_be_frozen_gets_its_grace),
         cmocka_unit_test(test_after_a_blackout_the_home_gets_time_to_return),
         cmocka_unit_test(test_a_failed_or_hung_disk_causes_a_failover),
+        cmocka_unit_test(test_a_move_to_a_hung_disk_is_cancelled),
+        cmocka_unit_test(test_a_host_that_returns_does_not_disturb_the_writer),
         cmocka_unit_test(test_a_disk_that_recovers_in_time_keeps_its_writer),
         cmocka_unit_test(test_with_manual_failover_an_operator_leaves_a_failed_disk),
         cmocka_unit_test(test_a_promoted_copy_that_cannot_be_opened_passes_to_the_next),
