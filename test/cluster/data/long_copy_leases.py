@@ -28,7 +28,7 @@ def writers_start(cluster):
     """Both run under a lease. The other hosts are drained, so nothing fails over, however slow the machine is."""
     container, process = cluster.banks = [cluster.bank("container"), cluster.bank("process")]
     for host in ("h2", "h3"):
-        cluster.run("drain", host)
+        cluster.run("drain", host, "--ack", "all", "--timeout", "25s")
     cluster.deploy(container, data={"copies": 1})
     cluster.run("apply", cluster.service_file(process.process(data={"copies": 1})))
     for bank, volume in ((container, "container"), (process, "process/0")):

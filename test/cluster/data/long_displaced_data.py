@@ -27,7 +27,7 @@ def dereference(link):
 def a_copy_in_place_of_the_link_is_adopted_into_the_pool(cluster):
     """Until then the service waits, also after a restart of the daemon."""
     h1, h2 = cluster.peers
-    cluster.run("drain", "h2")
+    cluster.run("drain", "h2", "--ack", "all", "--timeout", "25s")
     cluster.run("backups", "init")
     cluster.deploy(cluster.db, data={"copies": 1}, backup=cluster.backup)
     cluster.run("apply", cluster.service_file(cluster.slot.process(data={"copies": 1})))

@@ -28,7 +28,7 @@ def list_disk(cluster):
 
 def the_mount_is_reported(cluster):
     """The status has the cause and the remedy, also after a restart of the daemon."""
-    cluster.run("drain", "h2")
+    cluster.run("drain", "h2", "--ack", "all", "--timeout", "25s")
     cluster.run("backups", "init")
     cluster.run("volume", "create", "spare")
     cluster.deploy(cluster.db, backup={"to": cluster.folder, "every": "744h"})

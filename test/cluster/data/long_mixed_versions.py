@@ -131,13 +131,13 @@ def a_service_of_the_release_moves(cluster):
     old, new = cluster.peers[:2]
     bank = cluster.bank("plain")
     for peer in cluster.peers[1:]:
-        cluster.run("drain", peer.name)
+        cluster.run("drain", peer.name, "--ack", "all", "--timeout", "25s")
     cluster.switch_version(old, is_upgraded=False)
     cluster.deploy(bank, data="state")
     bank.await_writer(1)
     expect("its directory", os.path.exists(old.data + "/data/plain/0"), False)
     cluster.switch_version(old)
-    cluster.run("undrain", new.name)
+    cluster.run("undrain", new.name, "--ack", "all", "--timeout", "25s")
     cluster.run("volume", "move", "plain", new.name)
     expect("seconds of lost commits, and the host", (bank.handover(2)[0], cluster.home("plain")), (0, new))
 

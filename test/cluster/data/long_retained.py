@@ -55,7 +55,7 @@ def expect_rows(cluster, rows):
 
 def a_late_disk_is_awaited(cluster):
     """Nothing is initialised, and the services start automatically."""
-    kith(cluster, "drain", "--wait", "--", "h2")
+    kith(cluster, "drain", "--ack", "all", "--wait", "--", "h2")
     kith(cluster, "deploy", "-f", str(cluster.file))
     for service in NAMES:
         inside(cluster, service, "busybox head -c 1500000 /dev/zero > /data/first")

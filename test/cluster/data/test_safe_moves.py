@@ -45,9 +45,9 @@ def the_data_of_a_job_move(cluster):
 
 
 def start_on_the_first_host(cluster, name, argv, min_up="500ms"):
-    cluster.peers[0].kith("drain", "h2")
+    cluster.peers[0].kith("drain", "h2", "--ack", "all", "--timeout", "25s")
     cluster.apply("service: %s\ndata: state\nmin_up: %s\nrun: {exec: %s}\n" % (name, min_up, argv), "--wait")
-    cluster.peers[0].kith("undrain", "h2")
+    cluster.peers[0].kith("undrain", "h2", "--ack", "all", "--timeout", "25s")
     return cluster.peers[0].ask("instances", name)[0]["pid"]
 
 

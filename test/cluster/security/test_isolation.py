@@ -129,7 +129,7 @@ def the_id_moves_with_the_data(cluster):
     own = int(inside("mkdir d; echo rows > d/table; id -u"))
     box = start(cluster, "boxed", run={"image": cluster.image, "exec": SLEEP}, volumes=[{"data": "/data"}])
     box("busybox ln -s /etc /data/link")
-    cluster.peers[0].kith("undrain", "h2")
+    cluster.peers[0].kith("undrain", "h2", "--ack", "all", "--timeout", "25s")
     for name in "a-moved", "boxed":
         cluster.peers[0].kith("move", name, "h2")
     wait("the moves", lambda: all(cluster.host_of(name) is cluster.peers[1] for name in ("a-moved", "boxed")), 120)
@@ -137,7 +137,7 @@ def the_id_moves_with_the_data(cluster):
     expect("owners", owners(directory(cluster, "a-moved", 1)), {(own, own)})
     expect("the container's files", box("cat /data/first; echo; busybox readlink /data/link").split(), ["image", "/etc"])
     cluster.peers[0].kith("rm", "a-moved", "boxed")
-    cluster.peers[0].kith("drain", "h2")
+    cluster.peers[0].kith("drain", "h2", "--ack", "all", "--timeout", "25s")
 
 
 def a_container_can_have_an_id(cluster):
@@ -275,7 +275,7 @@ def main():
         cluster.start()
         cluster.wait_alive(30)
         kith, cluster.team = cluster.peers[0].kith, os.path.join(cluster.folder, "team.token")
-        kith("drain", "h2")
+        kith("drain", "h2", "--ack", "all", "--timeout", "25s")
         kith("role", "apply", write(cluster, "role.yaml", 'role: a\nrules: [{may: run, on: "service:a-*"}]\n'))
         kith("token", "create", "a", "--role", "a", "--out", cluster.team)
         try:
