@@ -57,6 +57,7 @@ kith_control_sources = files(
     'catalog/leases.c',
     'catalog/lookup_changes.c',
     'catalog/lost_hosts.c',
+    'catalog/mesh_ca_rows.c',
     'catalog/name_refs.c',
     'services/mesh_addresses.c',
     'services/name_rules.c',

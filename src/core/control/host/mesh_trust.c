@@ -1,5 +1,7 @@
 #include "core/control/host/mesh_trust.h"
 
+#include "core/control/catalog/mesh_ca_rows.h"
+
 #include <stdlib.h>
 #include <string.h>
 
@@ -23,18 +25,6 @@ bool mesh_trust_on_row(struct mesh_trust *m, const struct row *row)
         row->table == TABLE_ID_MEMBER || row->table == TABLE_ID_VERDICT)
         m->cas_changed = true;
     return m->cas_sent && row->table == TABLE_ID_MESH_CA;
-}
-
-static struct mesh_ca_row read_ca_row(const struct state *state, const struct ulid *node,
-                                      struct arena *mem)
-{
-    const struct row *row = state_get(state, TABLE_ID_MESH_CA, ulid_bytes(node));
-    struct mesh_ca_row ca;
-    struct wire_error err;
-
-    if (!row || mesh_ca_row_decode(&ca, row->value, mem, &err) != 0)
-        return (struct mesh_ca_row){.outbound_only = true};
-    return ca;
 }
 
 /* ---- this host's CA ---- */
@@ -72,7 +62,7 @@ static void publish_own_ca(struct mesh_trust *m, struct context *c, struct turn 
 static void publish_stale_reload(struct context *c, struct turn *t)
 {
     struct arena mem = {0};
-    struct mesh_ca_row row = read_ca_row(t->state, &c->self, &mem);
+    struct mesh_ca_row row = mesh_ca_row_of(t->state, &c->self, &mem);
 
     if (row.signature.len && row.stale_reload != c->mesh_stale_reload) {
         row.stale_reload = c->mesh_stale_reload;
@@ -195,17 +185,6 @@ void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bo
     mesh_trust_sync(m, c, t, used, status);
 }
 
-/* ---- what the hosts announce ---- */
-
-bool mesh_trust_accepts_tls(const struct state *state, const struct ulid *node)
-{
-    struct arena mem = {0};
-    bool accepts = !read_ca_row(state, node, &mem).outbound_only;
-
-    arena_deinit(&mem);
-    return accepts;
-}
-
 bool mesh_trust_has_stale_reload(const struct context *c)
 {
     const struct members *all = c->catalog.members;
@@ -214,7 +193,7 @@ bool mesh_trust_has_stale_reload(const struct context *c)
 
     for (const struct member *m = members_first(all); m && !found; m = members_next(all, m))
         found = m->state == MEMBER_STATE_ALIVE &&
-                read_ca_row(c->catalog.state, &m->id, &mem).stale_reload;
+                mesh_ca_row_of(c->catalog.state, &m->id, &mem).stale_reload;
     arena_deinit(&mem);
     return found;
 }

@@ -51,8 +51,6 @@ void mesh_trust_sync(struct mesh_trust *m, struct context *c, struct turn *t, bo
 void mesh_trust_tick(struct mesh_trust *m, struct context *c, struct turn *t, bool used,
                      enum mesh_trust_status status);
 
-/* Whether the host has announced that its HAProxy accepts connections from other hosts. */
-bool mesh_trust_accepts_tls(const struct state *state, const struct ulid *node);
 /* Whether the HAProxy of this or another live host is loading endpoints that have changed since. */
 bool mesh_trust_has_stale_reload(const struct context *c);
 

@@ -1,9 +1,9 @@
 #include "core/control/host/mesh_use.h"
 
+#include "core/control/catalog/mesh_ca_rows.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/endpoints/endpoint_set.h"
-#include "core/control/host/mesh_trust.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/network.h"
 #include "lib/base/default_ports.h"
@@ -89,7 +89,7 @@ static bool awaits_tls(struct context *c, struct turn *t, struct local_instance 
                        kith_time *at_us)
 {
     if (!i->spec->mesh.require_tls || spec_is_private(i->spec) ||
-        mesh_trust_accepts_tls(t->state, &c->self))
+        mesh_ca_accepts_tls(t->state, &c->self))
         return false;
     *at_us = kith_time_min(*at_us, t->now_us + MESH_TLS_POLL);
     c->mesh_check_due = true;

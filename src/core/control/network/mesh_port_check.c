@@ -1,7 +1,7 @@
 #include "core/control/network/mesh_port_check.h"
 
+#include "core/control/catalog/mesh_ca_rows.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/host/mesh_trust.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/ipaddr.h"
 
@@ -55,7 +55,7 @@ static bool can_check(const struct member *host, const struct state *state)
     if (!host || !host->row || host->state != MEMBER_STATE_ALIVE ||
         host->row->feature_level < FEATURE_PATH_CHECKS)
         return false;
-    return mesh_trust_accepts_tls(state, &host->id) &&
+    return mesh_ca_accepts_tls(state, &host->id) &&
            ipaddr_scope(host->row->host) != IPADDR_LOOPBACK;
 }
 

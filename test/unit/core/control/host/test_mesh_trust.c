@@ -1,6 +1,7 @@
 /* Which certificates the mesh trusts as members join, leave and forge rows. */
 #include "core/control/host/mesh_trust.h"
 
+#include "core/control/catalog/mesh_ca_rows.h"
 #include "world.h"
 
 #include <string.h>
@@ -136,7 +137,7 @@ static void test_other_hosts_learn_of_a_stale_reload(void **state)
         world->nodes[1].control->context.mesh_stale_reload = round % 2;
         look(1, /* used= */ true);
         assert_int_equal(mesh_trust_has_stale_reload(other), round % 2);
-        assert_true(mesh_trust_accepts_tls(world->nodes[0].state, &world->nodes[1].id));
+        assert_true(mesh_ca_accepts_tls(world->nodes[0].state, &world->nodes[1].id));
     }
     world_kill(world, 1);
     world_run(world, KITH_SEC);
