@@ -23,9 +23,12 @@ from hosts import Namespaces  # noqa: E402
 from proxied import ProxiedCluster, debian_haproxy, newest_haproxy, request  # noqa: E402
 
 FILES, SEED = 2000, int(os.environ.get("KITH_SEED", "1"))
+ROUTE_FILES = 400
 PIECES = ["%", "%[src]", "%s", "#", " # ", '"', "'", "\\", "\\n", "\\x41", "$", "$HOME", "{", "}", " } ", "\n", "\r\n", "\t", " ", "\x01",
           "\x7f", "\u00e9", "\u00a0", "\u2003", "\u2028", "\U0001f600", ",", ";", "(", ")", "[", "]", "*", ">", "-", "--", ".", "/", ":",
           "=", "if", "unless", "a", "Z", "0"]
+URL_PIECES = list("%$&'()*+,;=:@~!a") + ["%20", "$HOME"]
+REGEX_PIECES = list("a.'\",# %|^$*?-]}") + ["(a)", "(?:b|c)", "[^/']", "[.]", "[a-", "\\'", "\\\\", "\\d", "\\)", "{2,3}", "(?i)", "\\1"]
 KEYWORDS = ["if", "unless", "or", "global", "defaults", "frontend", "from", "true", "0", "1", "123", "http", "none", "cache", "here"]
 
 # Fields of a service whose text reaches a configuration: some accepted file must set each field in and below them.
@@ -42,7 +45,8 @@ EXEMPT = set("""
 container.digest container.listens container.port container.inside container.in_stack container.attached container.groups
 network.service network.confined
 container.architectures container.login
-mesh.author mesh.certificate mesh.more_names mesh.no_redirect mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
+mesh.route_secrets mesh.key mesh.nonce mesh.value
+mesh.author mesh.certificate mesh.more_names mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
 functions.about functions.idempotent functions.input functions.output functions.pure
 """.split())
 EXEMPT |= {"container.before_stop_user", "container.before_stop_workdir"}  # they take the path of `kith exec`, not the configuration
@@ -116,6 +120,28 @@ class Writer(random.Random):
         if self.random() < 0.1:
             keys.update(traffic={self.canary_tag(): self.choice(["0.0001 %", "100 %"])}, promote="1s", require_tls=True)
         return keys
+
+    def routes(self, number):
+        """The first route redirects with a header, the second has a maintenance page, and the third has the other keys."""
+        line = lambda most: self.awkward(most, PIECES if self.random() < 0.1 else [p for p in PIECES if p.isprintable()])  # noqa: E731
+        path = lambda: "/" + self.awkward(200, URL_PIECES)  # noqa: E731
+        name = lambda: self.mostly(["X-User", ".", "if", "unless", "_" * 64], 64)  # noqa: E731
+        regex = lambda: {"regex": self.awkward(512, REGEX_PIECES), "replacement": path().replace("$", "$0")}  # noqa: E731
+        others = self.some(
+            0.25, port=lambda: "if", redirect=lambda: self.choice([False, 301]), compress=lambda: True, access_log=lambda: True,
+            allow_from=lambda: self.several(lambda: self.mostly(["0.0.0.0/0", "::/0", "::ffff:10.0.0.1", "10.0.0.1/08"], 64), 256),
+            rate_limit=lambda: {"requests": 10 ** 6, "per": self.choice(["1ms", "24h"]), "burst": self.choice([1, 10 ** 6])},
+            basic_auth=lambda: {"secret": "users", "realm": line(128), "user_header": name(), "remove_header": True},
+            forward_auth=lambda: {"service": "other", "port": "p", "path": path(), "copy_headers": self.several(name, 32)},
+            redirect_to=regex, replace_path=lambda: self.choice([regex, path])(), strip_prefix=lambda: self.several(path, 8),
+            add_prefix=path, request_headers=lambda: {name(): self.choice(["", line(4096)])})
+        return {"service": ("r%d-" % number).ljust(self.choice([8, 63]), "x"), "count": 0, "run": {"exec": ["/bin/true"]},
+                "ports": {"p": "auto", "if": "auto"}, "mesh": {"http": "p"}, "ingress": [
+                    {"host": "r%d.example" % number, "path": path(), "match": self.choice(["subtree", "prefix", "exact"]),
+                     "redirect_to": {"url": "https://example.org" + path(), "keep_path": True, "status": 303},
+                     "response_headers": {"X-Text": "<%s>" % line(4000)}},
+                    {"host": "m%d.example" % number, "maintenance": {"enabled": True, "page": self.awkward(16384)}},
+                    {"host": "o%d.example" % number, "path": path(), **others}]}
 
     def bus(self, _number):
         word = lambda most: self.awkward(most, PIECES if self.random() < 0.1 else list("%#'${},;()[]:=a\u00e9\u00a0\u2003"))  # noqa: E731
@@ -198,12 +224,14 @@ def accepted(lab, key):
 def files_are_validated(lab):
     """Each file is refused or accepted, and the peer accepts what validation accepts."""
     writer = Writer(SEED)
-    services = [writer.service(n) for n in range(FILES)]
+    services = [writer.service(n) for n in range(FILES)] + [writer.routes(n) for n in range(ROUTE_FILES)]
     paths = [lab.write("%d.yaml" % n, as_yaml(service)) for n, service in enumerate(services)]
     results = run(lab.program("test/config-writer"), os.path.join(lab.folder, "ruleset"), *paths).splitlines()
     lab.accepted = [(s, r) for s, r in zip(services, map(json.loads, results), strict=True) if "refused" not in r]
-    print("seed %d: %d of %d files are accepted" % (SEED, len(lab.accepted), FILES))
+    print("seed %d: %d of %d files are accepted" % (SEED, len(lab.accepted), len(services)))
     lab.peers[0].kith("ingress", "set", "--hosts", "none")
+    users = "".join("u%s:$1$salt$%s\n" % (piece, "a" * 22) for piece in PIECES if piece.isprintable() and piece != ":")
+    lab.peers[0].kith("secret", "set", "users", lab.write("users", users))
     lab.apply(BASE)
     shared = [as_yaml(s) for s, _ in lab.accepted if "container" not in s]
     for at in range(0, len(shared), 100):
@@ -298,12 +326,24 @@ def routed(peer, route):
     return None if response[2] == b"nothing is here" else response
 
 
+def routes_return_the_text(lab, peer):
+    services = [s for s, _ in lab.accepted if isinstance(s.get("ingress"), list)]
+    expect("more than 100 accepted files with routes", len(services) > 100, True)
+    for service in services:
+        redirect, maintenance, _ = service["ingress"]
+        status, headers, _ = wait("the route %r" % redirect, functools.partial(routed, peer, redirect), 180)
+        expect("the redirect", (status, headers["Location"]), (303, redirect["redirect_to"]["url"] + redirect["path"]))
+        expect("the header", headers["X-Text"].encode("latin-1"), redirect["response_headers"]["X-Text"].encode())
+        page = wait("the maintenance page", functools.partial(routed, peer, maintenance), 180)[2]
+        expect("the page", page, maintenance["maintenance"]["page"].encode())
+
+
 def haproxy_returns_the_text(lab):
     """A running HAProxy routes each name and path, and returns each fallback unchanged."""
     peer = lab.peers[0]
     peer.kith("ingress", "set", "--hosts", "all", "--trusted-proxies", "192.0.2.0/24,2001:db8::1")
     with lab.inside(peer):
-        for service, _ in accepted(lab, "ingress"):
+        for service, _ in accepted(lab, "fallback"):
             route, answer = service["ingress"], service["fallback"]
             what = "%s with %r" % (route, answer)
             status, headers, body = wait("the route " + what, functools.partial(routed, peer, route), 180)
@@ -312,6 +352,7 @@ def haproxy_returns_the_text(lab):
                 expect("the text of " + what, body, answer["text"].encode())
                 expect("the type of " + what, headers["Content-Type"].encode("latin-1"),
                        answer.get("type", "text/plain").strip(" \t\r\n").encode())
+        routes_return_the_text(lab, peer)
     with open(peer.log, encoding="utf-8", errors="replace") as log:
         expect("complaints", [line for line in log if any(s in line for s in ("HAProxy reports", "is excluded", "is disabled"))], [])
 

@@ -1,13 +1,16 @@
 #include "core/mesh/haproxy_config.h"
 
 #include "core/mesh/haproxy_access.h"
+#include "core/mesh/haproxy_auth.h"
 #include "core/mesh/haproxy_hold.h"
 #include "core/mesh/haproxy_marks.h"
+#include "core/mesh/haproxy_route.h"
 #include "core/mesh/haproxy_stale.h"
 #include "core/mesh/haproxy_tls.h"
 #include "core/mesh/haproxy_trace.h"
 #include "core/mesh/requests.h"
 #include "core/wire/config_rules.h"
+#include "core/wire/ingress_names.h"
 
 #include <string.h>
 
@@ -52,6 +55,19 @@ void haproxy_quote(struct buf *out, struct bytes text)
     buf_byte(out, '"');
 }
 
+void haproxy_quote_format(struct buf *out, struct bytes text)
+{
+    struct buf format = {0};
+
+    for (size_t i = 0; i < text.len; i++) {
+        if (text.data[i] == '%')
+            buf_byte(&format, '%');
+        buf_byte(&format, text.data[i]);
+    }
+    haproxy_quote(out, buf_bytes(&format));
+    buf_deinit(&format);
+}
+
 static void write_backend_name(struct buf *out, const struct mesh_service *s, uint32_t canary)
 {
     buf_append(out, s->name.data, s->name.len);
@@ -76,6 +92,25 @@ void haproxy_write_server_options(struct buf *out, const struct mesh *m,
 
 /* ---- sections of the file ---- */
 
+static void write_scripts(struct buf *out, const struct mesh *m, const char *dir)
+{
+    bool holds = haproxy_hold_is_used(m), authenticates = haproxy_auth_is_used(m);
+
+    if (!holds && !authenticates)
+        return;
+    buf_str(out,
+            "  .if feature(LUA)\n"
+            "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n");
+    if (holds)
+        buf_str(out, "  lua-load " HAPROXY_HOLD "\n");
+    if (authenticates) { /* the other threads load it when default-path no longer applies */
+        buf_str(out, "  lua-load-per-thread ");
+        haproxy_quote(out, bytes_str(dir));
+        buf_str(out, "/" HAPROXY_AUTH_SCRIPT "\n");
+    }
+    buf_str(out, "  .endif\n");
+}
+
 static void write_global(struct buf *out, const struct mesh *m, const struct haproxy_setup *setup)
 {
     buf_str(out, "# Written by kithd: do not change it.\nglobal\n  default-path config\n");
@@ -89,7 +124,7 @@ static void write_global(struct buf *out, const struct mesh *m, const struct hap
                "  mworker-max-reloads " MAX_RELOADS "\n" BUFFER_TUNING,
                setup->socket_number);
     haproxy_ingress_write_global(out, &setup->ingress);
-    haproxy_hold_write_global(out, m);
+    write_scripts(out, m, setup->dir);
     buf_str(out, "defaults\n"
                  "  log global\n"
                  "  timeout connect " CONNECT_TIMEOUT "\n"
@@ -128,6 +163,12 @@ static void write_fallback(struct buf *out, const struct mesh *m, const struct m
 
     /* Excludes old workers, whose server lists are out of date. */
     buf_printf(&no_servers, "{ nbsrv(" BYTES_FMT ") eq 0 } !{ stopping }", BYTES_ARG(s->name));
+    if (spec->kind == MESH_KIND_HTTP && (spec->fallback.len || spec->fallback_response.status) &&
+        haproxy_auth_is_asked(m, s)) {
+        buf_str(out, "  http-request set-var(txn.auth) bool(true) if " HAPROXY_AUTH_REQUEST "\n"
+                     "  http-request set-var(txn.own) var(txn.auth)\n");
+        buf_str(&no_servers, " !{ var(txn.auth) -m found }");
+    }
     const struct mesh_service *other = spec->fallback.len ? mesh_find(m, spec->fallback) : NULL;
 
     if (other && other->spec.kind == spec->kind)
@@ -204,13 +245,15 @@ static void write_frontend(struct buf *out, const struct mesh *m, const struct m
         buf_printf(out, "  log-format \"" BYTES_FMT " %%b %%s 0 %%ts %%rc %%Tc ms 0 %%lc _\"\n",
                    BYTES_ARG(s->name));
     }
-    if (http && s->spec.host.len && s->spec.balance == BALANCING_HASH)
+    if (http && ingress_routes_count(&s->spec) && s->spec.balance == BALANCING_HASH)
         buf_str(out, REAL_CLIENT);
     if (s->spec.traffic_n)
         buf_printf(out, "  %s set-var(txn.share) rand(1000000)\n",
                    http ? "http-request" : "tcp-request content");
+    haproxy_route_write_arrival(out, s);
     write_fallback(out, m, s);
     haproxy_hold_write_rules(out, s);
+    haproxy_route_write_ports(out, s);
     write_canary_rules(out, m, s);
     buf_printf(out, "  default_backend " BYTES_FMT "\n", BYTES_ARG(s->name));
 }
@@ -255,6 +298,7 @@ static void write_backend(struct buf *out, const struct mesh *m, struct mesh_ser
     if (http) {
         /* On an HTTP/2 connection that clients share, one slow reader would stall the others. */
         buf_printf(out, "  http-reuse %s\n", s->spec.http2 ? "safe" : "always");
+        buf_str(out, s->spec.routes_n ? HAPROXY_DROP_ROUTE_HEADER : "");
         buf_str(out, "  http-request disable-l7-retry if ");
         haproxy_marks_write_no_retries(out, s);
         buf_printf(out, "\n  timeout server %u\n",
@@ -336,7 +380,7 @@ void haproxy_write_config(struct buf *out, struct mesh *m, const struct haproxy_
     haproxy_ingress_write_config(out, m, &setup->ingress);
     TREE_FOREACH (s, mesh_services, &m->services) {
         write_frontend(out, m, s);
-        for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++)
+        for (uint32_t canary = 0; canary < mesh_backend_count(s); canary++)
             write_backend(out, m, s, canary);
         mark_applied(s);
     }

@@ -25,6 +25,7 @@ struct haproxy_setup {
     unsigned socket_number; /* the number in HAPROXY_SOCKET */
     const char *user;       /* the worker switches to this user; NULL: no switch */
     const char *log;        /* datagram socket for the request log; NULL: no log */
+    const char *dir;        /* the absolute path of the directory with the files */
     struct haproxy_listeners ingress;
 };
 
@@ -35,7 +36,7 @@ void haproxy_write_config(struct buf *out, struct mesh *m, const struct haproxy_
  * other hosts and clusters. */
 bool haproxy_config_covers(const struct mesh *m, struct bytes previous);
 
-/* Writes BACKEND/SERVER. The backend is SERVICE, or SERVICE.N for its Nth canary. */
+/* Writes BACKEND/SERVER. The backend is SERVICE, or SERVICE.N (mesh_backend_count()). */
 void haproxy_write_server_name(struct buf *out, const struct mesh_service *s,
                                const struct mesh_server *server);
 /* Writes a server's address and options, except for its weight and maxconn. */
@@ -45,5 +46,7 @@ void haproxy_write_server_options(struct buf *out, const struct mesh *m,
 /* Appends one word that HAProxy reads as exactly this text (configuration.txt, 2.2). Not for log formats, in which %
  * has a meaning. */
 void haproxy_quote(struct buf *out, struct bytes text);
+/* The same for a log format. */
+void haproxy_quote_format(struct buf *out, struct bytes text);
 
 #endif

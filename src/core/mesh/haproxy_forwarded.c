@@ -31,9 +31,10 @@
     "  http-request set-header X-Forwarded-Host %[var(txn.host)]\n"                                \
     "  http-request set-header X-Forwarded-Port %[var(txn.port)]\n"                                \
     "  http-request set-header X-Real-IP %[var(txn.client)]\n" SET                                 \
-    "-fmt(txn.client) '\"[%[var(txn.client)]]\"' if { var(txn.client) -m sub : }\n"                \
+    "(txn.node) var(txn.client)\n" SET                                                             \
+    "-fmt(txn.node) '\"[%[var(txn.client)]]\"' if { var(txn.client) -m sub : }\n"                  \
     "  http-request set-header Forwarded "                                                         \
-    "'for=%[var(txn.client)];host=\"%[var(txn.host),json]\";proto=%[var(txn.proto)]'\n"
+    "'for=%[var(txn.node)];host=\"%[var(txn.host),json]\";proto=%[var(txn.proto)]'\n"
 
 void haproxy_forwarded_write_list(struct buf *out, const struct bytes *ranges, uint32_t n)
 {

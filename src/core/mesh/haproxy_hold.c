@@ -37,7 +37,7 @@ void haproxy_hold_write_script(struct buf *out)
     buf_printf(out, LUA, POLL_INTERVAL_MS);
 }
 
-static bool has_scale_to_zero_service(const struct mesh *m)
+bool haproxy_hold_is_used(const struct mesh *m)
 {
     struct mesh_service *s;
 
@@ -48,19 +48,10 @@ static bool has_scale_to_zero_service(const struct mesh *m)
     return false;
 }
 
-void haproxy_hold_write_global(struct buf *out, const struct mesh *m)
-{
-    if (has_scale_to_zero_service(m))
-        buf_str(out,
-                "  .if feature(LUA)\n"
-                "  .if version_atleast(3.2)\n  tune.lua.bool-sample-conversion normal\n  .endif\n"
-                "  lua-load " HAPROXY_HOLD "\n  .endif\n");
-}
-
 /* The TCP counterpart of HANDOFF_BACKENDS in haproxy_config.c. */
 void haproxy_hold_write_backends(struct buf *out, const struct mesh *m)
 {
-    if (has_scale_to_zero_service(m))
+    if (haproxy_hold_is_used(m))
         buf_str(out, "backend .again.tcp\n  mode tcp\n  server here 0.0.0.0\n");
 }
 

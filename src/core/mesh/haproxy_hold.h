@@ -14,13 +14,15 @@
 #define HAPROXY_HOLD_S   30
 #define HAPROXY_HOLD_MAX 256
 
-/* These write parts of the configuration: global settings, extra backends, and the rules of a service's frontend.
+/* These write parts of the configuration: extra backends, and the rules of a service's frontend.
  * They write nothing unless a service scales to zero. */
-void haproxy_hold_write_global(struct buf *out, const struct mesh *m);
 void haproxy_hold_write_backends(struct buf *out, const struct mesh *m);
 void haproxy_hold_write_rules(struct buf *out, const struct mesh_service *s);
 
 /* Writes the Lua script HAPROXY_HOLD. */
 void haproxy_hold_write_script(struct buf *out);
+
+/* Whether a service needs the script. */
+bool haproxy_hold_is_used(const struct mesh *m);
 
 #endif

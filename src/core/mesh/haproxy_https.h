@@ -15,9 +15,6 @@
 #include "lib/base/tree.h"
 
 #define HAPROXY_CERTIFICATES "certificates.list"
-/* The redirect rule for a backend. It needs the rules of haproxy_https_write_location() in the frontend. */
-#define HAPROXY_REDIRECT                                                                           \
-    "  http-request redirect prefix %[var(txn.secure)] code 308 if { var(txn.secure) -m found }\n"
 
 struct mesh_certificate;
 TREE_HEAD(mesh_certificates, mesh_certificate);
@@ -37,7 +34,7 @@ bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates
 /* Whether there is a certificate to serve. */
 bool haproxy_https_has_cert(const struct mesh_https *h);
 
-/* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to. Both read txn.name
+/* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to (txn.secure). Both read txn.name
  * (the requested host name), and the second also the variables of haproxy_forwarded.h. */
 void haproxy_https_write_challenge(struct buf *out, const struct mesh_https *h);
 void haproxy_https_write_location(struct buf *out, struct bytes port);

@@ -2,10 +2,9 @@
 
 #include "core/mesh/haproxy_config.h"
 #include "core/mesh/haproxy_forwarded.h"
-#include "core/wire/config_rules.h"
+#include "core/mesh/haproxy_route.h"
 #include "core/wire/ingress_names.h"
 
-#include <stdlib.h>
 #include <string.h>
 
 #define HTTPS      "https://"
@@ -31,10 +30,6 @@
 #define NORMALIZE_HOST                                                                             \
     "  http-request set-var(txn.name) 'req.fhdr(host),lower,regsub(\"[.]?(:[0-9]*)?$\",\"\")'\n"
 
-/* A name that no service has exactly is replaced by its wildcard. */
-#define WILDCARD                                                                                   \
-    "  http-request set-var(txn.name) 'var(txn.name),regsub(\"^[^.]+[.]\",\"*.\")' unless exact\n"
-
 /* The service's frontend logs each request, with one exception: if an instance closes its connection without a
  * response, HAProxy closes a reused client connection silently, so that the client retries. That client is the
  * ingress, which responds with 502. So it logs the requests for which it has received no response. */
@@ -58,12 +53,15 @@ bool haproxy_ingress_update(struct mesh_ingress *in, const struct effect_ingress
     return changed;
 }
 
-void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh_ingress *in)
+void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m)
 {
+    struct mesh_ingress *in = &m->ingress;
     struct buf text = {0};
 
+    haproxy_auth_add_files(f, m);
     if (!in->configured)
         return;
+    haproxy_route_table_add_files(f, m);
     in->applied_until_s = in->healthy_until_s;
     buf_printf(&text, "until %lld\n", (long long)in->applied_until_s);
     haproxy_files_add(f, HEALTH_MAP, &text);
@@ -195,149 +193,40 @@ void haproxy_ingress_write_global(struct buf *out, const struct haproxy_listener
         buf_str(out, H2_WINDOW);
 }
 
-/* ---- routes ---- */
+/* ---- the frontend and its backends ---- */
 
-/* Without trailing slashes. */
-static struct bytes route_path(const struct mesh_service *s)
+static void write_backends(struct buf *out, const struct mesh *m, const struct mesh_service *s)
 {
-    struct bytes path = s->spec.path;
-
-    while (path.len && path.data[path.len - 1] == '/')
-        path.len--;
-    return path;
-}
-
-/* Longest path first, so that the most specific route of a host name wins. */
-static int compare_by_path(const void *a, const void *b)
-{
-    const struct mesh_service *x = *(const struct mesh_service *const *)a,
-                              *y = *(const struct mesh_service *const *)b;
-
-    if (route_path(x).len != route_path(y).len)
-        return route_path(x).len < route_path(y).len ? 1 : -1;
-    return bytes_compare(x->name, y->name);
-}
-
-/* The caller entry whose address identifies requests from the ingress, or NULL. */
-static const struct pair *find_ingress_caller(const struct mesh_service *s)
-{
-    for (uint32_t i = 0; i < s->callers_n && s->spec.host.len; i++) {
-        if (s->callers[i].key.len && s->callers[i].key.data[0] == '_' && s->callers[i].value.len)
-            return &s->callers[i];
+    haproxy_auth_write_users(out, s);
+    for (uint32_t route = 0; route < ingress_routes_count(&s->spec); route++) {
+        haproxy_route_write_backend(out, m, s, route);
+        buf_str(out, UNANSWERED_RULES);
     }
-    return NULL;
-}
-
-static bool is_routed(const struct mesh_service *s)
-{
-    struct buf why = {0};
-    bool routed = find_ingress_caller(s) && s->spec.kind == MESH_KIND_HTTP &&
-                  config_rules_check_ingress(&s->spec, &why) &&
-                  (!s->spec.path.len || config_rules_is_path(s->spec.path));
-
-    buf_deinit(&why);
-    return routed;
-}
-
-static struct bytes route_name(const struct mesh_service *s, uint32_t index)
-{
-    struct bytes host = ingress_names_get(&s->spec, index).host;
-
-    host.len -= host.data[host.len - 1] == '.';
-    return host;
-}
-
-static void write_wildcards(struct buf *out, const struct mesh_service *const *list, uint32_t n)
-{
-    size_t before = out->len;
-    bool any = false;
-
-    for (uint32_t i = 0; i < n; i++) {
-        for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++) {
-            struct bytes name = route_name(list[i], k);
-
-            any = any || ingress_name_is_wildcard(name);
-            buf_printf(out, "  acl exact var(txn.name) -i -m str -- " BYTES_FMT "\n",
-                       BYTES_ARG(name));
-        }
-    }
-    if (any)
-        buf_str(out, WILDCARD);
-    else
-        out->len = before;
-}
-
-static void write_route(struct buf *out, const struct mesh_service *s, struct bytes name)
-{
-    struct bytes path = route_path(s);
-    struct buf prefix = {0};
-
-    buf_printf(out,
-               "  use_backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
-               " if { var(txn.name) -i -m str -- " BYTES_FMT " }",
-               BYTES_ARG(s->name), BYTES_ARG(name));
-    if (path.len) { /* matches /shop and /shop/..., but not /shops */
-        buf_printf(&prefix, BYTES_FMT "/", BYTES_ARG(path));
-        buf_str(out, " { path,concat(/) -m beg ");
-        haproxy_quote(out, buf_bytes(&prefix));
-        buf_str(out, " }");
-    }
-    buf_byte(out, '\n');
-    buf_deinit(&prefix);
-}
-
-/* HTTP/2 connections are not shared between clients, because one slow reader would stall the others. */
-static void write_backend(struct buf *out, const struct mesh_service *s)
-{
-    buf_printf(out,
-               "backend " HAPROXY_INGRESS_BACKEND BYTES_FMT
-               "\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT "%s\n",
-               BYTES_ARG(s->name), s->spec.http2 ? "safe" : "always",
-               BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
 }
 
 void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
                                   const struct haproxy_listeners *listeners)
 {
     struct mesh_service *s;
-    struct arena mem = {0};
-    uint32_t n = 0;
 
     m->ingress.configured = has_listener(listeners);
     m->https.configured = managed_port(listeners).len > 0;
     if (!m->ingress.configured)
         return;
-    TREE_FOREACH (s, mesh_services, &m->services)
-        n++;
-    const struct mesh_service **list = arena_array(&mem, n, sizeof(*list));
-
-    n = 0;
-    TREE_FOREACH (s, mesh_services, &m->services) {
-        if (is_routed(s))
-            list[n++] = s;
-    }
-    if (n > 1)
-        qsort(list, n, sizeof(*list), compare_by_path);
     buf_str(out, FRONTEND "  mode http\n");
     write_binds(out, listeners);
-    buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST);
+    buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST HAPROXY_DROP_ROUTE_HEADER);
     haproxy_https_write_challenge(out, &m->https);
-    write_wildcards(out, list, n);
+    haproxy_route_table_write_name(out);
     haproxy_forwarded_write_rules(out, m->ingress.trusted.len > 0);
     if (m->https.configured)
         haproxy_https_write_location(out, managed_port(listeners));
-    for (uint32_t i = 0; i < n; i++) {
-        for (uint32_t k = 0; k < ingress_names_count(&list[i]->spec); k++)
-            write_route(out, list[i], route_name(list[i], k));
-    }
+    haproxy_route_table_write_path(out, m);
     buf_str(out, "  default_backend .nothing\nbackend .nothing\n  mode http\n"
                  "  http-request return status 404 content-type text/plain string "
                  "\"nothing is here\"\n");
-    for (uint32_t i = 0; i < n; i++) {
-        write_backend(out, list[i]);
-        if (m->https.configured && !list[i]->spec.no_redirect)
-            buf_str(out, HAPROXY_REDIRECT);
-        buf_str(out, UNANSWERED_RULES);
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (haproxy_route_is_served(s))
+            write_backends(out, m, s);
     }
-    arena_deinit(&mem);
 }

@@ -6,11 +6,13 @@
  *
  * The health URL succeeds until a time that the peer keeps advancing. So it also fails if kithd stops or hangs.
  */
+#include "core/mesh/haproxy_auth.h"
+#include "core/mesh/haproxy_route_table.h"
 #include "core/mesh/mesh.h"
 
 #define HAPROXY_HEALTH_PATH "/.well-known/kith/health"
 #define HAPROXY_HEALTH_S    30 /* outlasts a restart of kithd */
-/* A service's ingress backend is this prefix and its name. No service name starts with a dot. */
+/* A route's backend is this prefix and SERVICE, or SERVICE.N after the first. No service name starts with a dot. */
 #define HAPROXY_INGRESS_BACKEND ".to."
 
 struct haproxy_listeners {
@@ -35,8 +37,8 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
                                   const struct haproxy_listeners *listeners);
 
 /* haproxy_ingress_add_files() adds at most this many files. */
-#define HAPROXY_INGRESS_FILES 2
-void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh_ingress *in);
+#define HAPROXY_INGRESS_FILES (2 + HAPROXY_AUTH_FILES + HAPROXY_ROUTE_TABLE_FILES)
+void haproxy_ingress_add_files(struct haproxy_files *f, struct mesh *m);
 /* Appends the command that updates the health URL, if one is needed. */
 void haproxy_ingress_write_commands(struct buf *out, struct mesh_ingress *in);
 

@@ -16,7 +16,7 @@
 
 void haproxy_stat_query(struct buf *out, const struct mesh_service *s, const char *prefix)
 {
-    for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++) {
+    for (uint32_t canary = 0; canary < mesh_backend_count(s); canary++) {
         buf_printf(out, "%sshow stat " BYTES_FMT, prefix, BYTES_ARG(s->name));
         if (canary)
             buf_printf(out, ".%u", (unsigned)canary);

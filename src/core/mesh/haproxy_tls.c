@@ -199,7 +199,7 @@ uint32_t haproxy_tls_build_files(const struct haproxy_file **ret, struct mesh *m
     haproxy_files_add(&f, HAPROXY_MARKS, &text);
     haproxy_hold_write_script(&text);
     haproxy_files_add(&f, HAPROXY_HOLD, &text);
-    haproxy_ingress_add_files(&f, &m->ingress);
+    haproxy_ingress_add_files(&f, m);
     haproxy_https_add_files(&f, &m->https);
     if (m->tls.on) {
         add_ca_files(&f, m);

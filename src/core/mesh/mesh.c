@@ -104,6 +104,22 @@ static uint32_t canary_of(const struct mesh_spec *spec, const struct lookup_serv
     return 0;
 }
 
+/* Moves the server to the backend of its port. Returns false if no route leads there. Certificates and the port map
+ * go by the server's id, so each host derives the same one for that port. */
+static bool assign_route_port(const struct mesh_service *s, struct mesh_server *server,
+                              struct bytes port)
+{
+    uint64_t hash = balancer_hash(port.data, port.len);
+    uint32_t index = 0;
+
+    while (index < s->route_ports_n && !bytes_equal(s->route_ports[index], port))
+        index++;
+    server->canary = 1 + s->spec.traffic_n + index;
+    for (size_t i = 0; i < sizeof(hash); i++)
+        server->id.b[sizeof(server->id.b) - 1 - i] ^= (uint8_t)(hash >> 8 * i);
+    return index < s->route_ports_n;
+}
+
 /* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
 static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_service *entry,
                                struct mesh_server *list)
@@ -118,9 +134,7 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
         if (!healthy && !e->in_transition)
             continue;
         /* HAProxy resolves no name for a server that is added at run time. */
-        if (!e->port || ipaddr_scope(e->addr) == IPADDR_INVALID ||
-            (s->spec.port.len && !e->registration.len && e->port_name.len &&
-             !bytes_equal(e->port_name, s->spec.port)))
+        if (!e->port || ipaddr_scope(e->addr) == IPADDR_INVALID)
             continue;
         list[n++] = (struct mesh_server){
             .id = e->instance,
@@ -137,6 +151,10 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
             list[n - 1].node = e->node;
             list[n - 1].version = e->version;
         }
+        if (s->spec.port.len && !e->registration.len && e->port_name.len &&
+            !bytes_equal(e->port_name, s->spec.port) &&
+            !assign_route_port(s, &list[n - 1], e->port_name))
+            n--;
     }
     if (n)
         qsort(list, n, sizeof(*list), compare_servers);
@@ -229,7 +247,7 @@ static void inherit_server_state(struct mesh_service *s, const struct mesh_servi
 /* A backend with only ejected servers would respond with 503 until the next steering_update(). */
 static void readmit_last_servers(struct mesh_service *s)
 {
-    bool has_weight[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS] = {0};
+    bool has_weight[1 + MESH_SPEC_TRAFFIC_MAX_ITEMS + MESH_SPEC_ROUTES_MAX_ITEMS] = {0};
 
     for (uint32_t i = 0; i < s->servers_n; i++) {
         if (s->servers[i].wanted && s->servers[i].weight)
@@ -334,6 +352,28 @@ static void copy_spec(struct mesh_service *s, const struct mesh_spec *spec)
     buf_deinit(&text);
 }
 
+static void copy_routes(struct mesh_service *s, const struct lookup_mesh *settings)
+{
+    struct buf all = {0};
+
+    s->port_number = settings->port_number;
+    s->passwords = arena_array(&s->mem, s->spec.routes_n, sizeof(*s->passwords));
+    s->route_ports = arena_array(&s->mem, s->spec.routes_n, sizeof(*s->route_ports));
+    for (uint32_t i = 0; i < s->spec.routes_n; i++) {
+        struct bytes port = s->spec.routes[i].port;
+
+        if (i < settings->passwords_n)
+            s->passwords[i] = arena_bytes(&s->mem, settings->passwords[i]);
+        if (port.len && !bytes_equal(port, s->spec.port) &&
+            !has_tag(s->route_ports, s->route_ports_n, port))
+            s->route_ports[s->route_ports_n++] = port;
+        route_spec_encode(&all, &s->spec.routes[i]);
+        buf_append(&all, s->passwords[i].data, s->passwords[i].len);
+    }
+    s->routes_stamp = all.len ? balancer_hash(all.data, all.len) : 0;
+    buf_deinit(&all);
+}
+
 static void copy_callers(struct mesh_service *s, const struct lookup_mesh *settings)
 {
     s->callers = arena_array(&s->mem, settings->callers_n, sizeof(*s->callers));
@@ -389,6 +429,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
     s->address = arena_bytes(&s->mem, settings->address);
     s->relay_sni = arena_bytes(&s->mem, settings->relay);
     copy_spec(s, &settings->spec);
+    copy_routes(s, settings);
     copy_callers(s, settings);
     const struct mesh_service *old = previous ? previous : &none;
 
@@ -401,6 +442,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
     s->enforces_allow = old->enforces_allow;
     s->scales_to_zero = settings->scales_to_zero;
     bool same = same_spec(&s->spec, &old->spec) && same_callers(s, old) &&
+                s->routes_stamp == old->routes_stamp && s->port_number == old->port_number &&
                 s->scales_to_zero == old->scales_to_zero && bytes_equal(s->address, old->address) &&
                 bytes_equal(s->relay_sni, old->relay_sni);
 

@@ -38,7 +38,7 @@ struct mesh_server {
     uint16_t port;
     uint32_t haproxy_id;  /* unique within the service */
     uint32_t base_weight; /* from the registry; usually LOOKUP_WEIGHT */
-    uint32_t canary;      /* 1-based index into spec.traffic; 0: not a canary */
+    uint32_t canary;      /* the number of its backend: see mesh_backend_count() */
     bool wanted;          /* healthy according to the registry, and not `lacks_tls` */
     bool lacks_tls;       /* healthy, but `require_tls` rules it out */
     bool in_transition; /* starting or stopping: not `wanted`, but accepts calls from other hosts */
@@ -124,6 +124,11 @@ struct mesh_service {
     /* For a service of another cluster: the SNI name to send to its servers, which are gateways. */
     struct bytes relay_sni;
     struct mesh_spec spec;
+    uint16_t port_number;      /* as in lookup_mesh */
+    struct bytes *passwords;   /* the htpasswd file of each of spec.routes */
+    uint64_t routes_stamp;     /* a hash of spec.routes and `passwords` */
+    struct bytes *route_ports; /* the names of the other ports that routes lead to */
+    uint32_t route_ports_n;
     struct pair *callers; /* maps each caller to the address that identifies it */
     uint32_t callers_n;
     struct mesh_server *servers; /* sorted by id */
@@ -140,6 +145,12 @@ struct mesh_service {
     struct bytes refusal;            /* HAProxy's message, while it is excluded (exclusion.h) */
     struct arena mem;                /* backs all fields above; rebuilt on each change */
 };
+
+/* Backend 0 is the baseline. One follows for each canary of spec.traffic, and then one for each of `route_ports`. */
+static inline uint32_t mesh_backend_count(const struct mesh_service *s)
+{
+    return 1 + s->spec.traffic_n + s->route_ports_n;
+}
 
 static inline int mesh_service_compare(const struct mesh_service *a, const struct mesh_service *b)
 {

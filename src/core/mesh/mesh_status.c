@@ -77,7 +77,7 @@ static void fill_service_info(struct mesh_info *ret, const struct mesh_service *
     }
     for (uint32_t i = 0; i < s->servers_n && ret->endpoints_n < MESH_INFO_ENDPOINTS_MAX_ITEMS;
          i++) {
-        if (s->servers[i].wanted)
+        if (s->servers[i].wanted && s->servers[i].canary <= s->spec.traffic_n)
             fill_endpoint(&list[ret->endpoints_n++], &s->servers[i], now_ms);
     }
     ret->fallback_active =

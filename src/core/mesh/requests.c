@@ -71,7 +71,8 @@ static int read_unanswered(struct request *ret, struct bytes backend, struct byt
 
     if (!bytes_starts(ret->state, bytes_str("S")) || !read_number(code, &ret->status))
         return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
-    ret->service = ret->served_by = bytes_of(backend.data + skip, backend.len - skip);
+    backend = bytes_of(backend.data + skip, backend.len - skip);
+    ret->service = ret->served_by = next_part(&backend, '.');
     ret->outcome = REQUEST_FAILED;
     ret->unanswered = true;
     return 0;

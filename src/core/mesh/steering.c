@@ -329,7 +329,7 @@ static void update_service(struct mesh_service *s, uint32_t now_ms, uint32_t ela
                                              8);
     }
     s->stats.panic = false;
-    for (uint32_t canary = 0; canary <= s->spec.traffic_n; canary++)
+    for (uint32_t canary = 0; canary < mesh_backend_count(s); canary++)
         update_group(s, canary, now_ms);
     for (uint32_t i = 0; i < s->servers_n; i++)
         s->servers[i].busy_us = 0;

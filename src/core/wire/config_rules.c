@@ -1,6 +1,7 @@
 #include "core/wire/config_rules.h"
 
 #include "core/wire/ingress_names.h"
+#include "core/wire/route_rules.h"
 #include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 #include "lib/base/subject.h"
@@ -99,11 +100,17 @@ static bool check_fallback(const struct mesh_fallback_response *a, struct buf *w
 
 bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
 {
+    struct route_problem problem = route_rules_check(m);
+
+    if (problem.key) {
+        buf_printf(why, "ingress.%s: %s", problem.key, problem.text);
+        return false;
+    }
     if (!m->host.len && (m->extra_names_n || m->certificate.len || m->no_redirect))
         return fail_with(why, "ingress needs a host name, such as shop.example");
     if (m->certificate.len && !label_is_valid(m->certificate))
         return fail_with(why, "ingress.certificate must be the name of a secret");
-    for (uint32_t i = 0; i < ingress_names_count(m); i++) {
+    for (uint32_t i = 0; m->host.len && i < ingress_names_count(m); i++) {
         struct bytes host = ingress_names_get(m, i).host;
 
         if (!config_rules_is_host(host))
@@ -122,8 +129,8 @@ bool config_rules_check_ingress(const struct mesh_spec *m, struct buf *why)
 static bool check_mesh(const struct mesh_spec *m, struct buf *why)
 {
     if (m->kind != MESH_KIND_HTTP &&
-        (m->header.len || m->cookie.len || m->fallback_response.status || m->host.len || m->http2 ||
-         m->sheds_load))
+        (m->header.len || m->cookie.len || m->fallback_response.status || ingress_routes_count(m) ||
+         m->http2 || m->sheds_load))
         return fail_with(
             why,
             "ingress, shed_load, a fallback response, and balancing by header or cookie need mesh: http");

@@ -205,6 +205,7 @@ static void render_config(struct mesh_actor *a, struct rendering *r)
         .socket_number = proxy_next_socket(a->proxy),
         .user = geteuid() == 0 ? a->config->user : NULL,
         .log = proxy_log_path(a->proxy),
+        .dir = proxy_dir(a->proxy),
         .ingress = {.addresses = a->ports.usable,
                     .addresses_n = a->ports.usable_n,
                     .certificates = a->https ? a->config->listeners.certificates : NULL,

@@ -129,6 +129,11 @@ bool proxy_make_dir(struct proxy *p)
     return p->has_dir;
 }
 
+const char *proxy_dir(const struct proxy *p)
+{
+    return p->dir;
+}
+
 const char *proxy_log_path(const struct proxy *p)
 {
     return p->log;

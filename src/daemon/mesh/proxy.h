@@ -86,6 +86,7 @@ unsigned proxy_next_socket(const struct proxy *p);
 /* Creates HAProxy's directory and its log socket, once. Call it before rendering a configuration: the disk may have
  * been full at the last attempt. Returns false, with errno, if there is no directory. */
 bool proxy_make_dir(struct proxy *p);
+const char *proxy_dir(const struct proxy *p);
 /* Returns the path of the socket to which HAProxy logs requests, or NULL if it could not be opened. */
 const char *proxy_log_path(const struct proxy *p);
 /* Appends the queued request log lines, and returns their number. Further lines do not wake the thread until

@@ -28,6 +28,7 @@ kith_compose = static_library(
         'translate_mounts.c',
         'translate_network.c',
         'translate_process.c',
+        'translate_routes.c',
         'translate_scheduling.c',
         'unseal.c',
         'dockerignore.c',

@@ -312,6 +312,17 @@ static void use_resource(struct compose_context *c, const struct compose_project
     tree_set(c, tree_ensure(c, used, kind, TREE_MAP), name, declared);
 }
 
+/* The translation reports a secret that is not declared. */
+static void use_route_secret(struct compose_context *c, const struct compose_project *p,
+                             struct tree *used, const struct tree *route)
+{
+    const struct tree *auth = tree_get(route, "basic_auth");
+    const struct tree *name = tree_get(auth, "secret") ? tree_get(auth, "secret") : auth;
+
+    if (name && tree_is_scalar(name) && tree_get(tree_get(p->model, "secrets"), name->text))
+        use_resource(c, p, used, "secrets", name->text, name->at);
+}
+
 static void keep_used_resources(struct compose_context *c, const struct compose_project *p)
 {
     struct tree *used = tree_new(c, TREE_MAP, p->model->at), *service, *item;
@@ -325,6 +336,9 @@ static void keep_used_resources(struct compose_context *c, const struct compose_
         }
         TREE_EACH (item, tree_get(service, "secrets"))
             use_resource(c, p, used, "secrets", tree_text(item, "source"), item->at);
+        use_route_secret(c, p, used, tree_find(service, "x-kith.ingress"));
+        TREE_EACH (item, tree_find(service, "x-kith.ingress"))
+            use_route_secret(c, p, used, item);
         TREE_EACH (item, tree_find(service, "build.secrets"))
             use_resource(c, p, used, "secrets", tree_text(item, "source"), item->at);
         TREE_EACH (item, tree_get(service, "configs"))

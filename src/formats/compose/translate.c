@@ -414,6 +414,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
     translate_check_defaults(&t);
     note_no_effect_keys(&t, no_effect);
     check_relations(&t, services);
+    translate_route_relations(&t);
     check_options(&t);
     ret->notes = format_notes(&t);
     return !c->errors_n;

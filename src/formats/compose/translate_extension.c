@@ -112,6 +112,7 @@ void translate_extension(struct translation *t)
         return;
     struct tree *document = tree_copy(t->c, extension);
 
+    translate_route_references(t, tree_get(document, "ingress"));
     tree_remove(document, "on_rollback"); /* it belongs to the deployment */
     if (tree_is(document, "backup", "off") || tree_is(document, "backup", "false"))
         tree_remove(document, "backup"); /* it only declines the stack's default */

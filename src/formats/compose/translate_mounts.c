@@ -396,7 +396,16 @@ static uint32_t owner_id(struct translation *t, const struct tree *use, const ch
     return (uint32_t)id;
 }
 
-static struct bytes read_declared_value(struct translation *t, const struct tree *declared)
+struct bytes translation_external_secret(struct translation *t, const struct tree *declared)
+{
+    char *name = arena_str(t->mem, bytes_str(tree_text(declared, "name")));
+
+    for (char *p = name; *p; p++) /* the names of Kith's secrets are DNS labels */
+        *p = (char)(isalnum((unsigned char)*p) ? tolower((unsigned char)*p) : '-');
+    return bytes_str(name);
+}
+
+struct bytes translation_read_secret(struct translation *t, const struct tree *declared)
 {
     const struct tree *file = tree_get(declared, "file");
     const struct tree *variable = tree_get(declared, "environment");
@@ -459,11 +468,7 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
     mount->gid = owner_id(t, use, "gid");
     mount->mode = (uint16_t)tree_int(use, "mode", 0);
     if (tree_is_true(declared, "external")) {
-        char *name = arena_str(t->mem, bytes_str(tree_text(declared, "name")));
-
-        for (char *p = name; *p; p++) /* the names of Kith's secrets are DNS labels */
-            *p = (char)(isalnum((unsigned char)*p) ? tolower((unsigned char)*p) : '-');
-        mount->secret = bytes_str(name);
+        mount->secret = translation_external_secret(t, declared);
     } else if (!secret && tree_get(declared, "file")) {
         mount->kind = MOUNT_KIND_CONTENT;
         add_local_mount(t, mount, tree_text(declared, "file"));
@@ -471,7 +476,7 @@ static void mount_file(struct mount_builder *m, const char *kind, const struct t
         mount->secret =
             bytes_str(arena_printf(t->mem, SEALED_FILE_PREFIX "%u", t->bundle->files_n));
         m->files[t->bundle->files_n++] =
-            (struct bundle_entry){mount->secret, read_declared_value(t, declared)};
+            (struct bundle_entry){mount->secret, translation_read_secret(t, declared)};
         if (tree_get(declared, "file"))
             keep_secret_private(t, mount, use, tree_text(declared, "file"));
     }

@@ -70,5 +70,13 @@ void translate_inherit_defaults(struct translation *t);
 void translate_check_defaults(struct translation *t);
 /* x-kith. Must run after the other keys. */
 void translate_extension(struct translation *t);
+/* Rewrites a copy of x-kith.ingress, which may be NULL, in the terms of a service file. */
+void translate_route_references(struct translation *t, struct tree *ingress);
+/* Call after all services are translated. */
+void translate_route_relations(struct translation *t);
+
+/* For a top-level secret or config: its contents, or the name in the cluster of an external one. */
+struct bytes translation_read_secret(struct translation *t, const struct tree *declared);
+struct bytes translation_external_secret(struct translation *t, const struct tree *declared);
 
 #endif

@@ -75,6 +75,30 @@ static void name_secrets(struct compose_context *c, struct service_spec *spec, s
     spec->container.mounts = mounts;
 }
 
+static void name_passwords(struct compose_context *c, struct service_spec *spec, struct tree *notes)
+{
+    struct route_spec *routes = arena_array(c->mem, spec->mesh.routes_n, sizeof(*routes));
+
+    for (uint32_t i = 0; i < spec->mesh.routes_n; i++) {
+        struct bytes *secret = &routes[i].basic_auth.secret;
+
+        routes[i] = spec->mesh.routes[i];
+        if (!bytes_starts(*secret, bytes_str(SEALED_FILE_PREFIX)))
+            continue;
+        *secret =
+            stack_full_name(c->mem, spec->name, bytes_str(arena_printf(c->mem, "users-%u", i + 1)));
+        const char *line = arena_printf(
+            c->mem,
+            BYTES_FMT
+            ": the users of route %u are not in this file: run `kith secret set " BYTES_FMT
+            "` first",
+            BYTES_ARG(spec->stack.service), i + 1, BYTES_ARG(*secret));
+
+        tree_append(c, notes, tree_scalar(c, TREE_TEXT, line, notes->at));
+    }
+    spec->mesh.routes = routes;
+}
+
 const struct tree *compose_unseal(struct translated *services, struct compose_context *c,
                                   const char *directory)
 {
@@ -96,6 +120,7 @@ const struct tree *compose_unseal(struct translated *services, struct compose_co
                             &spec->before_stop.argv_n);
         add_variables(c->mem, &services->bundles[i], spec);
         name_secrets(c, spec, notes);
+        name_passwords(c, spec, notes);
         if (spec->stack.singleton)
             spec->order = UPDATE_ORDER_STOP_FIRST;
     }

@@ -26,6 +26,8 @@ kith_spec = static_library(
         'keys/function_keys.c',
         'keys/job_keys.c',
         'keys/mesh_keys.c',
+        'keys/route_keys.c',
+        'keys/route_write.c',
         'keys/messages_keys.c',
         'keys/network_keys.c',
         'keys/peering_keys.c',

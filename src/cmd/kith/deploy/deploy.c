@@ -240,13 +240,15 @@ static void print_urls(struct connection *conn, const struct service_spec *specs
 
     for (uint32_t i = 0; i < n; i++) {
         for (uint32_t k = 0; k < ingress_names_count(&specs[i].mesh); k++) {
+            struct route_spec route =
+                ingress_routes_get(&specs[i].mesh, ingress_names_route(&specs[i].mesh, k));
+
             if (!printed)
                 kith_progress("`kith certs` shows whether these names resolve and have HTTPS:");
             printed = true;
-            kith_progress(BYTES_FMT ": http://" BYTES_FMT BYTES_FMT,
-                          BYTES_ARG(specs[i].stack.service),
-                          BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host),
-                          BYTES_ARG(specs[i].mesh.path));
+            kith_progress(
+                BYTES_FMT ": http://" BYTES_FMT BYTES_FMT, BYTES_ARG(specs[i].stack.service),
+                BYTES_ARG(ingress_names_get(&specs[i].mesh, k).host), BYTES_ARG(route.path));
         }
     }
     if (printed)

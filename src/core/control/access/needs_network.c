@@ -158,12 +158,9 @@ void needs_add_ports(struct needs *n, const struct service *s, const struct serv
     }
 }
 
-void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
-                       struct bytes host)
+static void require_for_route(struct needs *n, const struct service *s, struct ingress_route route)
 {
     const struct catalog *c = &n->control->context.catalog;
-    struct ingress_route route = {ingress_name_normalize(host, &n->mem),
-                                  ingress_route_of(spec, 0, &n->mem).path, PATH_MATCH_SUBTREE};
     const struct ingress_claim *owner = ingress_claims_owner(c, route), *covered = NULL;
 
     if (ingress_claims_find_own(c, s, route))
@@ -180,6 +177,12 @@ void needs_add_ingress(struct needs *n, const struct service *s, const struct se
             return;
         }
     }
+}
+
+void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < ingress_names_count(&spec->mesh); k++)
+        require_for_route(n, s, ingress_route_of(spec, k, &n->mem));
 }
 
 /* ---- addresses ---- */

@@ -35,7 +35,7 @@ struct spec_check {
     const struct service *service; /* NULL if the service is new */
     /* Mask of the kinds that need no permission if the service already has the value. */
     unsigned exempt_kinds;
-    bool ports_checked;
+    bool ingress_checked, ports_checked;
 };
 
 /* ---- names that stacks own ---- */
@@ -150,12 +150,30 @@ static void require_for_reference(const struct spec_check *check, enum access_pe
     needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, current));
 }
 
+/* The owner of an authentication service shares it with other teams by listing their services under `allow`. */
+static bool is_allowed_to_authenticate(const struct spec_check *check,
+                                       const struct spec_value *value)
+{
+    const struct catalog *c = &check->needs->control->context.catalog;
+    const struct service *s =
+        spec_value_is(value, "route_forward_auth.service") ? catalog_find(c, *value->text) : NULL;
+    const struct service_spec *target = s ? service_spec(c, s) : NULL;
+
+    for (uint32_t k = 0; target && k < target->mesh.allow_n; k++) {
+        if (bytes_equal(target->mesh.allow[k], check->spec->name))
+            return true;
+    }
+    return false;
+}
+
 static void require_for_networking(struct spec_check *check, const struct spec_value *value)
 {
     struct needs *n = check->needs;
 
     if (value->field->rule.needs == WIRE_NEEDS_INGRESS) {
-        needs_add_ingress(n, check->service, check->spec, *value->text);
+        if (!check->ingress_checked)
+            needs_add_ingress(n, check->service, check->spec);
+        check->ingress_checked = true;
     } else if (value->field->rule.needs == WIRE_NEEDS_PORT) {
         if (!check->ports_checked)
             needs_add_ports(n, check->service, check->spec);
@@ -226,7 +244,8 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
             require_for_reference(check, ACCESS_PERMISSION_RUN, text);
         break;
     case WIRE_NEEDS_SERVICE:
-        require_for_reference(check, ACCESS_PERMISSION_RUN, text);
+        if (!is_allowed_to_authenticate(check, value))
+            require_for_reference(check, ACCESS_PERMISSION_RUN, text);
         break;
     case WIRE_NEEDS_ALL_SERVICES:
         NEED_ALL(RUN, SERVICE);
@@ -282,6 +301,8 @@ static const char *describe_cause(const struct spec_value *value, struct bytes t
     default:
         break;
     }
+    if (spec_value_is(value, "route_forward_auth.service"))
+        return "ingress.forward_auth";
     if (strcmp(value->top->name, "backup") == 0)
         return "backup";
     if (strcmp(value->top->name, "copies") == 0)

@@ -79,9 +79,8 @@ void needs_add_networks(struct needs *n, const struct service_spec *spec);
 void needs_add_network_name(struct needs *n, struct bytes stack, const struct network_use *use);
 /* For all fixed and published ports of `spec`. `s` is its service, or NULL if the service is new. */
 void needs_add_ports(struct needs *n, const struct service *s, const struct service_spec *spec);
-/* For one ingress name of `spec`. */
-void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec,
-                       struct bytes host);
+/* For all ingress names of `spec`. */
+void needs_add_ingress(struct needs *n, const struct service *s, const struct service_spec *spec);
 /* For an IP address or host name that the daemon connects to on behalf of a service. */
 void needs_add_address(struct needs *n, struct bytes host);
 /* For the address of a registration or its check. The ingress and kithd connect to it past the firewall. */

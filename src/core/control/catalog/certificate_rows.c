@@ -260,7 +260,7 @@ bool certificate_find_worst_age(struct certificate_age *ret, const struct catalo
     const struct service_spec *spec = service_spec(c, s);
     struct arena mem = {0};
 
-    if (!spec || !spec->mesh.host.len || !has_rows(state))
+    if (!spec || !ingress_names_count(&spec->mesh) || !has_rows(state))
         return false;
     struct https_settings settings = certificate_settings(state, &mem);
 

@@ -22,6 +22,7 @@ static int compare_routes(const struct ingress_claim *a, const struct ingress_cl
 
     order = order ? order : ulid_compare(&a->name_claim, &b->name_claim);
     order = order ? order : bytes_compare(a->route.path, b->route.path);
+    order = order ? order : (int)a->route.match - (int)b->route.match;
     order = order ? order : ulid_compare(&a->path_claim, &b->path_claim);
     return order ? order : bytes_compare(a->tie_breaker, b->tie_breaker);
 }
@@ -45,20 +46,18 @@ struct ingress_claims {
 struct ingress_route ingress_route_of(const struct service_spec *spec, uint32_t index,
                                       struct arena *mem)
 {
-    struct bytes path = spec->mesh.path;
-
     if (index >= ingress_names_count(&spec->mesh) || spec->mesh.kind != MESH_KIND_HTTP)
         return (struct ingress_route){0};
-    while (path.len && path.data[path.len - 1] == '/')
-        path.len--;
+    struct route_spec r = ingress_routes_get(&spec->mesh, ingress_names_route(&spec->mesh, index));
+
     return (struct ingress_route){
-        ingress_name_normalize(ingress_names_get(&spec->mesh, index).host, mem), path,
-        PATH_MATCH_SUBTREE};
+        ingress_name_normalize(ingress_names_get(&spec->mesh, index).host, mem), route_path(&r),
+        route_match(&r)};
 }
 
 bool ingress_route_equal(struct ingress_route a, struct ingress_route b)
 {
-    return bytes_equal(a.name, b.name) && bytes_equal(a.path, b.path);
+    return bytes_equal(a.name, b.name) && bytes_equal(a.path, b.path) && a.match == b.match;
 }
 
 /* ---- the index ---- */
@@ -170,14 +169,15 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
 
     if (route.name.len) {
         struct ingress_name name = ingress_names_get(&spec->mesh, index);
+        struct route_spec r =
+            ingress_routes_get(&spec->mesh, ingress_names_route(&spec->mesh, index));
         /* Earlier releases matched the name without a dot, then the longer path as written, then the first service. */
-        struct bytes rank =
-            bytes_str(arena_printf(&mem, "%03zu %03zu " BYTES_FMT " %s %u", name.host.len,
-                                   MESH_SPEC_PATH_MAX - spec->mesh.path.len, BYTES_ARG(s->row.name),
-                                   ulid_text(&s->id).s, (unsigned)index));
+        struct bytes rank = bytes_str(arena_printf(
+            &mem, "%03zu %03zu " BYTES_FMT " %s %u", name.host.len, MESH_SPEC_PATH_MAX - r.path.len,
+            BYTES_ARG(s->row.name), ulid_text(&s->id).s, (unsigned)index));
 
         claim = mem_alloc(sizeof(*claim) + route.name.len + route.path.len + rank.len +
-                          name.author.len + spec->mesh.certificate.len);
+                          name.author.len + r.certificate.len);
         uint8_t *texts = (uint8_t *)(claim + 1);
 
         *claim = (struct ingress_claim){.service = s,
@@ -186,9 +186,10 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
                                         .path_claim = name.path_claim};
         claim->route.name = copy_to(&texts, route.name);
         claim->route.path = copy_to(&texts, route.path);
+        claim->route.match = route.match;
         claim->tie_breaker = copy_to(&texts, rank);
         claim->author = copy_to(&texts, name.author);
-        claim->certificate = copy_to(&texts, spec->mesh.certificate);
+        claim->certificate = copy_to(&texts, r.certificate);
     }
     arena_deinit(&mem);
     return claim;
@@ -287,10 +288,22 @@ const struct ingress_claim *ingress_claims_find_own(const struct catalog *c,
     return NULL;
 }
 
-/* /shop covers /shop and /shop/cart, but not /shops. */
-static bool path_covers(struct bytes path, struct bytes below)
+/* Orders the routes of one path by the requests that they match. */
+static int narrowness(enum path_match match)
 {
-    return bytes_starts(below, path) && (below.len == path.len || below.data[path.len] == '/');
+    return match == PATH_MATCH_PREFIX ? 0 : match == PATH_MATCH_SUBTREE ? 1 : 2;
+}
+
+static bool is_narrower(struct ingress_route a, struct ingress_route b)
+{
+    return a.path.len != b.path.len ? a.path.len > b.path.len
+                                    : narrowness(a.match) > narrowness(b.match);
+}
+
+/* Whether `route` matches every path that `inner` does. */
+static bool route_covers(struct ingress_route route, struct ingress_route inner)
+{
+    return route_path_matches(route.path, route.match, inner.path) && !is_narrower(route, inner);
 }
 
 const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
@@ -300,8 +313,7 @@ const struct ingress_claim *ingress_claims_owner(const struct catalog *c,
     const struct ingress_claim *longest = NULL;
 
     for (struct ingress_claim *at = oldest; shares_name(at, oldest); at = next_claim(c, at)) {
-        if (path_covers(at->route.path, route.path) &&
-            (!longest || at->route.path.len > longest->route.path.len))
+        if (route_covers(at->route, route) && (!longest || is_narrower(at->route, longest->route)))
             longest = at;
         if (ulid_compare(&at->path_claim, &oldest->path_claim) < 0)
             oldest = at;

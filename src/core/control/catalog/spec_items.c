@@ -21,7 +21,7 @@ static bool classify_value(struct spec_item *item, const struct spec_value *valu
                      : spec_value_is(value, "container_spec.login") ? SPEC_ITEM_LOGIN
                                                                     : SPEC_ITEM_SECRET;
         item->external = item->kind != SPEC_ITEM_KEY;
-        return !item->mount || !bytes_starts(item->id, bytes_str(SEALED_FILE_PREFIX));
+        return !bytes_starts(item->id, bytes_str(SEALED_FILE_PREFIX));
     }
     if (rule->names == WIRE_NAMES_BLOB) {
         item->kind = spec_value_is(value, "mount_spec.seed") ? SPEC_ITEM_SEED : SPEC_ITEM_FILES;

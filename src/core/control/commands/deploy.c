@@ -9,6 +9,7 @@
 #include "core/control/commands/validate_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
+#include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/attachment.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/pushed_tags.h"
@@ -117,29 +118,44 @@ static struct stack_row *find_or_add_stack(const struct prepare_args *p, struct 
 /* ---- one service ---- */
 
 /* Keeps the present bundle if it has the same contents, so that an unchanged service is not restarted. */
-static bool seal_bundle(const struct prepare_args *p, struct service_spec *spec,
-                        const struct service_spec *current, const struct bundle *bundle)
+static bool seal_part(const struct prepare_args *p, const struct service_spec *spec,
+                      struct sealed_bundle *ret, const struct sealed_bundle *current,
+                      const struct bundle *bundle)
 {
     struct deploy *d = p->deploy;
     struct bundle previous = {0};
 
-    spec->sealed = (struct sealed_bundle){0};
+    *ret = (struct sealed_bundle){0};
     if (wire_is_zero(&bundle_struct, bundle))
         return true;
-    bool same = current && !bundles_open(&previous, p->c, p->t->state, current, p->mem) &&
-                wire_equal(&bundle_struct, &previous, bundle);
+    bool same =
+        current &&
+        !bundles_open_part(&previous, p->c, p->t->state, spec->stack.name, current, p->mem) &&
+        wire_equal(&bundle_struct, &previous, bundle);
 
     bundles_wipe(&previous);
     if (same) {
-        wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
+        wire_copy(p->mem, &sealed_bundle_struct, ret, current);
         return true;
     }
     if (!d->key.name.len)
         d->key = bundles_choose_key(p->c, p->t, &d->stacks[0], p->mem);
-    return bundles_seal(&spec->sealed, p->t, &d->key, spec->stack.name, bundle, p->mem) ||
+    return bundles_seal(ret, p->t, &d->key, spec->stack.name, bundle, p->mem) ||
            refuse_deploy(p, spec->name,
                          "its environment, arguments and secrets exceed %u KiB together",
                          SEALED_BUNDLE_MAX / 1024);
+}
+
+static bool seal_bundle(const struct prepare_args *p, struct service_spec *spec,
+                        const struct service_spec *current, const struct bundle *bundle)
+{
+    struct bundle routes = {.passwords = bundle->passwords, .passwords_n = bundle->passwords_n};
+    struct bundle rest = *bundle;
+
+    rest.passwords_n = 0;
+    return seal_part(p, spec, &spec->sealed, current ? &current->sealed : NULL, &rest) &&
+           seal_part(p, spec, &spec->mesh.route_secrets,
+                     current ? &current->mesh.route_secrets : NULL, &routes);
 }
 
 static bool fits_in_row(const struct wire_struct *type, const void *value)
@@ -199,6 +215,9 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
         return false;
     if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */
         wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
+    if (!bundle && current && spec->mesh.routes_n && !spec->mesh.route_secrets.value.len)
+        wire_copy(p->mem, &sealed_bundle_struct, &spec->mesh.route_secrets,
+                  &current->mesh.route_secrets);
     return fits_in_row(&service_spec_struct, spec) ||
            refuse_deploy(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
 }
@@ -232,6 +251,10 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
                              "this host is still receiving its specification: try again");
     if ((current && !may_replace(p, spec, current)) || !may_use_volumes(p, spec))
         return false;
+    if (!route_passwords_check(p->c, p->t->state, spec, /* must_open= */ false, &p->err->text)) {
+        p->err->service = spec->name;
+        return false;
+    }
     pushed_tags_pin(p->t->state, spec, p->mem);
     if (current)
         keep_digest(&spec->container, &current->container, p->mem);
@@ -244,7 +267,8 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
                              BYTES_ARG(spec->container.image));
     if (spec->stack.name.len)
         return join_stack(p, spec, current, bundle);
-    return !spec->sealed.value.len || refuse_deploy(p, spec->name, "a sealed bundle needs a stack");
+    return (!spec->sealed.value.len && !spec->mesh.route_secrets.value.len) ||
+           refuse_deploy(p, spec->name, "a sealed bundle needs a stack");
 }
 
 /* ---- the deployment ---- */

@@ -50,9 +50,7 @@ static struct service_spec make_drill_spec(const struct participants *set,
     spec.env = env;
     spec.name = DRILL_NAME(from->name, set->mem);
     spec.count = count;
-    ingress_names_set(&spec.mesh, NULL, 0);
-    spec.mesh.path = spec.mesh.certificate = (struct bytes){0};
-    spec.mesh.no_redirect = false;
+    ingress_routes_clear(&spec.mesh);
     /* Export nothing to other clusters. */
     spec.remote = (struct remote_spec){0};
     return spec;

@@ -1,6 +1,7 @@
 #include "core/control/commands/spec_ownership.h"
 
 #include "core/control/network/port_claims.h"
+#include "core/wire/config_rules.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/text.h"
 
@@ -71,7 +72,13 @@ static void claim_name(struct spec_ownership *ctx, const struct service *s,
 static void claim_ingress(struct spec_ownership *ctx, const struct service *s,
                           struct service_spec *spec)
 {
-    uint32_t count = 1 + spec->mesh.extra_names_n;
+    struct buf why = {0};
+    bool is_valid = config_rules_check_ingress(&spec->mesh, &why);
+
+    buf_deinit(&why);
+    if (!is_valid) /* keep the fault for validation to report */
+        return;
+    uint32_t count = ingress_names_count(&spec->mesh);
     struct ingress_name *names = arena_array(ctx->mem, count, sizeof(*names));
 
     for (uint32_t k = 0; k < count; k++) {
@@ -81,7 +88,7 @@ static void claim_ingress(struct spec_ownership *ctx, const struct service *s,
         if (route.name.len)
             claim_name(ctx, s, route, &names[k]);
     }
-    ingress_names_set(&spec->mesh, names, count);
+    ingress_names_replace(&spec->mesh, names, ctx->mem);
 }
 
 static void claim_ports(const struct spec_ownership *ctx, const struct service *s,
@@ -163,6 +170,7 @@ static int compare_routes(const void *a, const void *b)
     int order = bytes_compare(x->route.name, y->route.name);
 
     order = order ? order : bytes_compare(x->route.path, y->route.path);
+    order = order ? order : (int)x->route.match - (int)y->route.match;
     return order ? order : bytes_compare(x->spec->name, y->spec->name);
 }
 

@@ -1,5 +1,6 @@
 #include "core/control/commands/validate_secrets.h"
 
+#include "core/wire/ingress_names.h"
 #include "lib/base/backup_target.h"
 #include "lib/base/name_syntax.h"
 
@@ -35,6 +36,23 @@ static bool validate_backup_secrets(const struct state *state, const struct back
     return !use.name.len || validate_secret_use(state, &use, why);
 }
 
+static bool validate_route_secrets(const struct state *state, const struct service_spec *spec,
+                                   struct buf *why)
+{
+    for (uint32_t k = 0; k < ingress_routes_count(&spec->mesh); k++) {
+        struct route_spec r = ingress_routes_get(&spec->mesh, k);
+        struct secret_use certificate = {.variable = bytes_str("_"), .name = r.certificate};
+        struct secret_use users = {.variable = bytes_str("_"), .name = r.basic_auth.secret};
+        bool in_bundle =
+            spec->stack.name.len && bytes_starts(users.name, bytes_str(SEALED_FILE_PREFIX));
+
+        if ((certificate.name.len && !validate_secret_use(state, &certificate, why)) ||
+            (users.name.len && !in_bundle && !validate_secret_use(state, &users, why)))
+            return false;
+    }
+    return true;
+}
+
 bool validate_secrets(const struct state *state, const struct apply *request,
                       struct validate_error *err)
 {
@@ -51,11 +69,7 @@ bool validate_secrets(const struct state *state, const struct apply *request,
             err->service = spec->name;
             return false;
         }
-        if (spec->mesh.certificate.len &&
-            !validate_secret_use(
-                state,
-                &(struct secret_use){.variable = bytes_str("_"), .name = spec->mesh.certificate},
-                &err->text)) {
+        if (!validate_route_secrets(state, spec, &err->text)) {
             err->service = spec->name;
             return false;
         }

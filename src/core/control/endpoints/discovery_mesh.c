@@ -6,6 +6,7 @@
 #include "core/control/endpoints/endpoint_set.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/endpoints/remote_mesh.h"
+#include "core/control/endpoints/route_passwords.h"
 #include "core/control/services/spec_vars.h"
 #include "core/wire/ingress_names.h"
 
@@ -57,7 +58,7 @@ static bool is_allow_pending(const struct catalog *c, const struct service_spec 
 static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog *c,
                                    const struct service *s, struct arena *mem)
 {
-    uint32_t count = ingress_names_count(spec), kept = 0;
+    uint32_t count = ingress_names_count(spec);
     struct ingress_name *names = arena_array(mem, count, sizeof(*names));
 
     for (uint32_t k = 0; k < count; k++) {
@@ -68,9 +69,9 @@ static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog 
                 : ingress_claims_winner(c, s, k);
 
         if (!winner)
-            names[kept++] = ingress_names_get(spec, k);
+            names[k] = ingress_names_get(spec, k);
     }
-    ingress_names_set(spec, names, kept);
+    ingress_names_replace(spec, names, mem);
 }
 
 void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const struct turn *t,
@@ -88,7 +89,9 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
             e->mesh_n += remote_mesh_fill_entry(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
             continue;
         }
+        const struct port_spec *port = route_find_port(spec, spec->mesh.port);
         struct lookup_mesh *m = &list[e->mesh_n++];
+
         *m = (struct lookup_mesh){.service = name,
                                   .address = mesh_address_of(c->mesh_addrs, name, mem),
                                   .spec = spec->mesh,
@@ -97,6 +100,8 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
         if (spec->scale.max && spec->scale.metric != SCALE_BY_CPU)
             m->concurrency = spec->scale.concurrency ? spec->scale.concurrency : 1;
         drop_conflicting_names(&m->spec, &c->catalog, s, mem);
+        route_passwords_fill(m, c, t->state, spec, mem);
+        m->port_number = port ? route_port_number(port) : 0;
         remote_mesh_set_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_list_callers(c->mesh_addrs, spec, &m->callers_n, mem);
         mesh_canaries_fill(m, t->state, s, spec, mem);

@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/route_passwords.h"
 #include "core/state/hash.h"
 #include "core/wire/ingress_names.h"
 #include "lib/base/default_ports.h"
@@ -112,7 +113,8 @@ static bool has_ingress_names(const struct context *c)
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (service_exists(&c->catalog, s) && service_spec(&c->catalog, s)->mesh.host.len)
+        if (service_exists(&c->catalog, s) &&
+            ingress_routes_count(&service_spec(&c->catalog, s)->mesh))
             return true;
     }
     return false;
@@ -195,6 +197,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
         .healthy = !cut_off && is_healthy(ep, c),
     };
 
+    route_passwords_poll(&in->passwords_hash, c, t->state);
     ep->discovery.ingress_listening = e.listens;
     if (e.listens || was_listening)
         send_effect(in, t, &e);

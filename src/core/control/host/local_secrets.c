@@ -53,7 +53,7 @@ bool local_secrets_decrypt(struct context *c, struct turn *t, struct local_insta
 {
     const struct service_spec *spec = i->spec;
     struct bundle b;
-    const char *why = bundles_open(&b, c, t->state, spec, mem);
+    const char *why = bundles_open_part(&b, c, t->state, spec->stack.name, &spec->sealed, mem);
     struct run_secret *all =
         arena_array(mem,
                     1 + spec->secrets_n + spec->container.mounts_n + b.env_n + b.files_n +

@@ -61,7 +61,7 @@ void https_explain(struct text_reply *l, const struct context *c, const struct t
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
 
-    if (!spec || !spec->mesh.host.len)
+    if (!spec || !ingress_names_count(&spec->mesh))
         return;
     struct certificates all = certificates_list(&c->catalog, t->state, &l->mem);
     const char *obstacle = certificate_find_obstacle(c, t->state, &all);

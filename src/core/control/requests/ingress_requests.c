@@ -2,8 +2,10 @@
 
 #include "core/control/common/reply.h"
 #include "core/control/endpoints/ingress.h"
+#include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/host_subnets.h"
 #include "core/network/network_range.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/ipaddr.h"
 
 #include <string.h>
@@ -77,15 +79,19 @@ void handle_get_ingress(const struct context *c, struct turn *t, const struct in
 void ingress_explain(struct text_reply *l, const struct context *c, const struct state *state,
                      const struct service_spec *spec)
 {
-    if (!spec || !spec->mesh.host.len)
+    if (!spec || !ingress_names_count(&spec->mesh))
         return;
     struct ingress_info info = describe_ingress(c, state, &l->mem);
+    struct buf why = {0};
 
+    if (!route_passwords_check(c, state, spec, /* must_open= */ true, &why))
+        text_reply_add(l, "%s", buf_cstr(&why));
+    buf_deinit(&why);
     if (!info.selected_n)
         text_reply_add(l,
                        "only hosts that were started with --ingress accept requests for " BYTES_FMT
                        "; `kith ingress set --hosts all` selects every host",
-                       BYTES_ARG(spec->mesh.host));
+                       BYTES_ARG(ingress_names_get(&spec->mesh, 0).host));
     for (uint32_t i = 0; i < info.problems_n; i++)
         text_reply_add(l, "the ingress of " BYTES_FMT, BYTES_ARG(info.problems[i]));
 }

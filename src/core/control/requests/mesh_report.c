@@ -4,6 +4,7 @@
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/requests/text_reply.h"
 #include "core/state/journal.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/mem.h"
 
 static void free_baselines(struct mesh_baselines *c)
@@ -175,7 +176,7 @@ void mesh_report_explain(struct text_reply *l, const struct mesh_report *m, cons
         text_reply_add(l, "traffic from other hosts to this host is %s: " BYTES_FMT,
                        spec->mesh.require_tls ? "blocked by require_tls" : "not encrypted",
                        BYTES_ARG(m->status.inbound_problem));
-    if (m->status.cert_problem.len && spec->mesh.host.len)
+    if (m->status.cert_problem.len && ingress_names_count(&spec->mesh))
         text_reply_add(
             l, "%s: " BYTES_FMT,
             m->status.previous_certs_active

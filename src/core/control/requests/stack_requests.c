@@ -511,13 +511,14 @@ static void compare_seeds(struct changes *changes, const struct container_spec *
     next->mounts = mounts;
 }
 
-static bool has_ingress_name(const struct mesh_spec *mesh, struct bytes host)
+/* Returns the index of the first such name, or the number of names. */
+static uint32_t find_ingress_name(const struct mesh_spec *mesh, struct bytes host)
 {
-    for (uint32_t k = 0; k < ingress_names_count(mesh); k++) {
-        if (ingress_name_equal(ingress_names_get(mesh, k).host, host))
-            return true;
-    }
-    return false;
+    uint32_t k = 0, count = ingress_names_count(mesh);
+
+    while (k < count && !ingress_name_equal(ingress_names_get(mesh, k).host, host))
+        k++;
+    return k;
 }
 
 /* Dropping an ingress name takes a site offline, which the generic change "mesh" would not reveal. */
@@ -527,7 +528,8 @@ static void add_dropped_names(struct changes *changes, const struct mesh_spec *c
     for (uint32_t k = 0; k < ingress_names_count(current); k++) {
         struct bytes host = ingress_names_get(current, k).host;
 
-        if (!has_ingress_name(next, host))
+        if (find_ingress_name(current, host) == k &&
+            find_ingress_name(next, host) == ingress_names_count(next))
             add_change(changes,
                        arena_printf(mem, "stops serving " BYTES_FMT,
                                     BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));

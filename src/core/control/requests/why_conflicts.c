@@ -49,8 +49,8 @@ void why_conflicts_explain(struct text_reply *l, const struct catalog *c,
                 l,
                 "it gets no requests from the ingress%s: " BYTES_FMT " belongs to " BYTES_FMT
                 ", which has the older claim; choose another name or path and apply again",
-                spec->mesh.extra_names_n ? " for one name" : "", BYTES_ARG(winner->route.name),
-                BYTES_ARG(redact_name(who, winner->service)));
+                ingress_names_count(&spec->mesh) > 1 ? " for one name" : "",
+                BYTES_ARG(winner->route.name), BYTES_ARG(redact_name(who, winner->service)));
     }
     explain_port_conflicts(l, c, who, s);
 }

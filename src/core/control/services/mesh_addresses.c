@@ -1,6 +1,7 @@
 #include "core/control/services/mesh_addresses.h"
 
 #include "core/state/hash.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
@@ -187,7 +188,7 @@ const struct pair *mesh_list_callers(struct mesh_addresses *m, const struct serv
     for (uint32_t i = 0; i <= spec->allow_n; i++) {
         struct bytes caller = i < spec->allow_n ? spec->allow[i] : bytes_str(MESH_INGRESS_CALLER);
 
-        if (i == spec->allow_n && !spec->host.len)
+        if (i == spec->allow_n && !ingress_routes_count(spec))
             break;
         buf_reset(&text);
         mesh_address_print(&text, caller_number(m, caller, service->name));

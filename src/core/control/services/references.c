@@ -21,6 +21,8 @@ static bool visit_reference(void *arg, const struct spec_value *value)
         return true;
     if (spec_value_is(value, "affinity_rule.service"))
         key = affinity_kind_name(((const struct affinity_rule *)value->owner)->kind);
+    else if (spec_value_is(value, "route_forward_auth.service"))
+        key = "forward_auth";
     else if (bytes_equal_str(bytes_str(key), "service"))
         key = value->top->name;
     bool optional = spec_value_is(value, "start_dependency.service") &&

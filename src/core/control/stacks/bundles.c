@@ -97,26 +97,41 @@ bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_
     return fits;
 }
 
-const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
-                         const struct service_spec *spec, struct arena *mem)
+const char *bundles_open_part(struct bundle *ret, const struct context *c,
+                              const struct state *state, struct bytes stack,
+                              const struct sealed_bundle *sealed, struct arena *mem)
 {
     struct key32 stack_key, one_time_key;
     struct wire_error err;
     struct bytes plain;
 
     *ret = (struct bundle){0};
-    if (!spec->sealed.value.len)
+    if (!sealed->value.len)
         return NULL;
-    if (!read_key(&stack_key, c, state, spec->sealed.key, mem))
+    if (!read_key(&stack_key, c, state, sealed->key, mem))
         return "this host does not have the stack's key yet: a host that has it must be up";
-    derive_bundle_key(&one_time_key, &stack_key, &spec->sealed.nonce);
-    bool is_valid =
-        sealed_value_open(&plain, spec->stack.name, spec->sealed.value, &one_time_key, mem) &&
-        bundle_decode(ret, plain, mem, &err) == 0;
+    derive_bundle_key(&one_time_key, &stack_key, &sealed->nonce);
+    bool is_valid = sealed_value_open(&plain, stack, sealed->value, &one_time_key, mem) &&
+                    bundle_decode(ret, plain, mem, &err) == 0;
 
     keys_wipe(&stack_key, sizeof(stack_key));
     keys_wipe(&one_time_key, sizeof(one_time_key));
     return is_valid ? NULL : "it is damaged or belongs to another stack: deploy again";
+}
+
+const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
+                         const struct service_spec *spec, struct arena *mem)
+{
+    struct bundle routes;
+    const char *why =
+        bundles_open_part(&routes, c, state, spec->stack.name, &spec->mesh.route_secrets, mem);
+
+    *ret = (struct bundle){0};
+    if (!why)
+        why = bundles_open_part(ret, c, state, spec->stack.name, &spec->sealed, mem);
+    ret->passwords = routes.passwords;
+    ret->passwords_n = routes.passwords_n;
+    return why;
 }
 
 static void wipe_value(struct bytes value)
@@ -139,4 +154,6 @@ void bundles_wipe(const struct bundle *bundle)
         wipe_value(bundle->healthcheck[k]);
     for (uint32_t k = 0; k < bundle->pre_stop_n; k++)
         wipe_value(bundle->pre_stop[k]);
+    for (uint32_t k = 0; k < bundle->passwords_n; k++)
+        wipe_value(bundle->passwords[k].value);
 }

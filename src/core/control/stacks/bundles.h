@@ -34,6 +34,10 @@ bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_
  * yields an empty one. */
 const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,
                          const struct service_spec *spec, struct arena *mem);
+/* The same for one of its two parts: mesh.route_secrets has the passwords of routes, and `sealed` the rest. */
+const char *bundles_open_part(struct bundle *ret, const struct context *c,
+                              const struct state *state, struct bytes stack,
+                              const struct sealed_bundle *sealed, struct arena *mem);
 /* Overwrites the values of an opened bundle. */
 void bundles_wipe(const struct bundle *bundle);
 

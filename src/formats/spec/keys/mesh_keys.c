@@ -2,6 +2,7 @@
 
 #include "core/wire/config_rules.h"
 #include "core/wire/ingress_names.h"
+#include "formats/spec/keys/route_keys.h"
 #include "formats/spec/units.h"
 #include "formats/spec/yaml_write.h"
 
@@ -161,132 +162,6 @@ static bool has_port(const struct service_spec *spec, struct bytes name)
     return i < spec->ports_n;
 }
 
-/* ---- ingress and allowed callers ---- */
-
-/* A name, or a list of names. */
-static void read_names(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
-{
-    bool list = node->kind == YAML_LIST;
-    uint32_t count = list ? node->count : 1;
-
-    if (!count || count > INGRESS_NAMES_MAX) {
-        schema_refuse(c, key, node->at, "must list 1 to %u names", (unsigned)INGRESS_NAMES_MAX);
-        return;
-    }
-    struct ingress_name *names = arena_array(c->mem, count, sizeof(*names));
-    const struct yaml_node *item = list ? node->items : node;
-
-    for (uint32_t i = 0; i < count; i++, item = item->next) {
-        if (item->kind != YAML_TEXT || !config_rules_is_host(item->text)) {
-            schema_refuse(c, key, item->at,
-                          "must be a host name without scheme, port or path, a wildcard such as "
-                          "\"*.shop.example\", or a list of these");
-            return;
-        }
-        names[i].host = item->text;
-    }
-    ingress_names_set(field, names, count);
-}
-
-static void read_redirect(struct schema_context *c, const struct schema_key *key,
-                          const struct yaml_node *node, void *field)
-{
-    struct schema_key plain = {key->name, key->example, .type = SCHEMA_BOOL};
-    bool redirects = true;
-
-    schema_read_value(c, &plain, node, &redirects);
-    ((struct mesh_spec *)field)->no_redirect = !redirects;
-}
-
-/* Only checks the value. choose_ingress_port() uses it, once the ports and `mesh` have been read. */
-static void read_port(struct schema_context *c, const struct schema_key *key,
-                      const struct yaml_node *node, void *field)
-{
-    (void)field;
-    if (node->kind != YAML_TEXT || !node->text.len)
-        schema_refuse(c, key, node->at, "must be the name or number of one of the service's ports");
-}
-
-static const struct schema_key ingress_keys[] = {
-    {"host", "host: shop.example", SCHEMA_CUSTOM, .required = true, .read = read_names},
-    {"path", "path: /", SCHEMA_TEXT, .offset = offsetof(struct mesh_spec, path), .min = 1,
-     .max = MESH_SPEC_PATH_MAX},
-    {"port", "port: 3000", SCHEMA_CUSTOM, .read = read_port},
-    {"certificate", "certificate: shop-tls", SCHEMA_NAME,
-     .offset = offsetof(struct mesh_spec, certificate)},
-    {"redirect", "redirect: false", SCHEMA_CUSTOM, .read = read_redirect},
-};
-const struct schema mesh_ingress_schema = {"ingress", "ingress.", .keys = ingress_keys,
-                                           .count = SCHEMA_COUNT(ingress_keys)};
-
-void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field)
-{
-    struct mesh_spec *m = &((struct service_spec *)field)->mesh;
-
-    if (node->kind == YAML_MAP)
-        schema_read(c, &mesh_ingress_schema, node, m);
-    else
-        read_names(c, key, node, m);
-}
-
-static void check_access(struct schema_context *c, struct mesh_spec *m,
-                         const struct yaml_node *document)
-{
-    const struct yaml_node *allow = yaml_get(document, "allow"),
-                           *ingress = yaml_get(document, "ingress");
-
-    if (allow && allow->kind == YAML_LIST && !allow->count)
-        spec_error(c->errors, allow->at, "allow: is empty; omit it to allow all callers");
-    if (!ingress || !m->host.len)
-        return;
-    if (!m->path.len)
-        m->path = bytes_str("/");
-    struct buf why = {0};
-
-    if (m->kind != MESH_KIND_HTTP)
-        spec_error(c->errors, ingress->at, "ingress: requires mesh: http");
-    else if (!config_rules_check_ingress(m, &why))
-        spec_error(c->errors, ingress->at, "%s", buf_cstr(&why));
-    else if (!config_rules_is_path(m->path))
-        spec_error(
-            c->errors, ingress->at,
-            "ingress.path: write the path as in a URL: / first, no ? or #, and %%20 for a space");
-    buf_deinit(&why);
-}
-
-/* Returns the name of the port on which the program listens at this number, or else `text`. */
-static struct bytes find_port_name(const struct service_spec *spec, struct bytes text,
-                                   struct arena *mem)
-{
-    for (uint32_t i = 0; i < spec->ports_n; i++) {
-        const struct port_spec *p = &spec->ports[i];
-        unsigned number = p->container_port ? p->container_port : p->port;
-
-        if (number && bytes_equal_str(text, arena_printf(mem, "%u", number)))
-            return p->name;
-    }
-    return text;
-}
-
-static void choose_ingress_port(struct schema_context *c, struct service_spec *spec,
-                                const struct yaml_node *ingress)
-{
-    const struct yaml_node *port =
-        ingress && ingress->kind == YAML_MAP ? yaml_get(ingress, "port") : NULL;
-
-    if (!port || !port->text.len)
-        return;
-    struct bytes name = find_port_name(spec, port->text, c->mem);
-
-    if (spec->mesh.port.len && !bytes_equal(spec->mesh.port, name))
-        spec_error(c->errors, port->at,
-                   "ingress.port: mesh names another port; remove one of them");
-    else
-        spec->mesh.port = name;
-}
-
 /* `key` is mesh, or the ingress that implies it. */
 static void check_port(struct schema_context *c, struct service_spec *spec,
                        const struct yaml_node *key)
@@ -302,8 +177,8 @@ static void check_port(struct schema_context *c, struct service_spec *spec,
         spec_error(c->errors, key->at,
                    BYTES_FMT
                    ": the service has several ports (%s); choose one with %smesh: {%s: NAME}",
-                   BYTES_ARG(key->key), buf_cstr(&names), m->host.len ? "ingress.port or " : "",
-                   kind_name(m));
+                   BYTES_ARG(key->key), buf_cstr(&names),
+                   ingress_routes_count(m) ? "ingress.port or " : "", kind_name(m));
     else if (!m->port.len)
         spec_error(
             c->errors, key->at,
@@ -325,10 +200,12 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
                                                  "allow",   "shed_load",  "answer_timeout",
                                                  "promote", "require_tls"};
     const struct yaml_node *mesh = yaml_get(document, "mesh"),
-                           *balance = yaml_get(document, "balance");
+                           *balance = yaml_get(document, "balance"),
+                           *allow = yaml_get(document, "allow"),
+                           *ingress = yaml_get(document, "ingress");
     struct mesh_spec *m = &spec->mesh;
 
-    if (!mesh && (mesh = yaml_get(document, "ingress")) != NULL)
+    if (!mesh && (mesh = ingress) != NULL)
         m->kind = MESH_KIND_HTTP;
     for (size_t i = 0; !mesh && i < SCHEMA_COUNT(mesh_only_keys); i++) {
         const struct yaml_node *other = yaml_get(document, mesh_only_keys[i]);
@@ -340,12 +217,14 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
     }
     if (!mesh || m->kind == MESH_KIND_NONE)
         return;
-    check_access(c, m, document);
+    if (allow && allow->kind == YAML_LIST && !allow->count)
+        spec_error(c->errors, allow->at, "allow: is empty; omit it to allow all callers");
+    routes_check(c, spec, ingress);
     if (m->promote_ms && m->traffic_n != 1)
         spec_error(c->errors, mesh->at,
                    "promote: requires exactly one canary; write traffic: {NAME: 10 %%}");
-    choose_ingress_port(c, spec, yaml_get(document, "ingress"));
-    check_port(c, spec, mesh);
+    if (!ingress || ingress_routes_count(m)) /* a route with an error may have named the port */
+        check_port(c, spec, mesh);
     if (m->fallback.len && bytes_equal(m->fallback, spec->name))
         spec_error(c->errors, yaml_get(document, "fallback")->at,
                    "fallback: must be another service, or a response");
@@ -393,22 +272,6 @@ static void write_traffic(struct buf *out, const struct mesh_spec *m)
         buf_printf(out, "promote: %ums\n", (unsigned)m->promote_ms);
 }
 
-static void write_ingress(struct buf *out, const struct mesh_spec *m)
-{
-    buf_str(out, m->extra_names_n ? "ingress: {host: [" : "ingress: {host: ");
-    for (uint32_t i = 0; i < ingress_names_count(m); i++) {
-        buf_str(out, i ? ", " : "");
-        yaml_write(out, ingress_names_get(m, i).host);
-    }
-    buf_str(out, m->extra_names_n ? "], path: " : ", path: ");
-    yaml_write(out, m->path.len ? m->path : bytes_str("/"));
-    if (m->certificate.len) {
-        buf_str(out, ", certificate: ");
-        yaml_write(out, m->certificate);
-    }
-    buf_str(out, m->no_redirect ? ", redirect: false}\n" : "}\n");
-}
-
 void mesh_write(struct buf *out, const struct mesh_spec *m)
 {
     if (m->kind == MESH_KIND_NONE)
@@ -428,8 +291,7 @@ void mesh_write(struct buf *out, const struct mesh_spec *m)
         buf_str(out, "require_tls: true\n");
     if (m->response_timeout_ms)
         buf_printf(out, "answer_timeout: %ums\n", (unsigned)m->response_timeout_ms);
-    if (m->host.len)
-        write_ingress(out, m);
+    routes_write(out, m);
     if (m->header.len)
         buf_printf(out, "balance: {header: \"" BYTES_FMT "\"}\n", BYTES_ARG(m->header));
     else if (m->cookie.len)

@@ -9,7 +9,7 @@
  *     fallback: NAME                 another service, which responds while this one has no available endpoint; or
  *                                    {status: 503, text: "back soon", type: text/plain}
  *     allow: [web, admin]            the allowed callers; default: all
- *     ingress: shop.example          or {host: shop.example, path: /}: it is reached from outside; implies mesh: http
+ *     ingress: shop.example          or routes (route_keys.h): it is reached from outside; implies mesh: http
  *     shed_load: true                HTTP: requests that an overloaded endpoint cannot serve get 503
  *     require_tls: true              traffic between hosts never falls back to plain text
  *     answer_timeout: 15m            HTTP: 504 if a response has not begun by then, or stalls for that long
@@ -31,9 +31,6 @@ void mesh_read_fallback(struct schema_context *c, const struct schema_key *key,
 void mesh_read_traffic(struct schema_context *c, const struct schema_key *key,
                        const struct yaml_node *node, void *field);
 
-void mesh_read_ingress(struct schema_context *c, const struct schema_key *key,
-                       const struct yaml_node *node, void *field);
-
 /* Call after all keys are read. Checks the constraints between keys, and sets implied defaults. */
 void mesh_check(struct schema_context *c, struct service_spec *spec,
                 const struct yaml_node *document);
@@ -42,6 +39,5 @@ void mesh_check(struct schema_context *c, struct service_spec *spec,
 void mesh_write(struct buf *out, const struct mesh_spec *m);
 
 extern const struct schema mesh_fallback_schema;
-extern const struct schema mesh_ingress_schema;
 
 #endif

@@ -16,6 +16,7 @@
 #include "formats/spec/keys/network_keys.h"
 #include "formats/spec/keys/peering_keys.h"
 #include "formats/spec/keys/place_keys.h"
+#include "formats/spec/keys/route_keys.h"
 #include "formats/spec/keys/scale_keys.h"
 #include "formats/spec/keys/secret_keys.h"
 #include "formats/spec/keys/stack_keys.h"
@@ -401,8 +402,7 @@ static const struct schema_key service_keys[] = {
      .read = mesh_read_fallback, .sub = &mesh_fallback_schema},
     {"allow", "allow: [web, admin]", SCHEMA_NAMES, LIST(service_spec, mesh.allow),
      .max_items = MESH_SPEC_ALLOW_MAX_ITEMS},
-    {"ingress", "ingress: shop.example", SCHEMA_CUSTOM, .read = mesh_read_ingress,
-     .sub = &mesh_ingress_schema},
+    {"ingress", "ingress: shop.example", SCHEMA_CUSTOM, .read = routes_read, .sub = &route_schema},
     {"shed_load", "shed_load: true", SCHEMA_BOOL, FIELD(service_spec, mesh.sheds_load)},
     {"require_tls", "require_tls: true", SCHEMA_BOOL, FIELD(service_spec, mesh.require_tls)},
     {"promote", "promote: 10m", SCHEMA_DURATION_MS, FIELD(service_spec, mesh.promote_ms),

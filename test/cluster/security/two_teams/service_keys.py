@@ -99,6 +99,18 @@ refused("mesh_spec: more_names; ingress_name: host", OWNER, "web", ingress=["a.e
 refused("mesh_spec: certificate", "read on secret:b-password", "web", ingress={"host": "a.example", "certificate": "b-password"})
 refused("mesh_spec: author; ingress_name: author name_claim path_claim", "author", "web", ingress={"host": "a.example", "author": ""})
 refused("mesh_spec: no_redirect", OWNER, "web", ingress={"host": "shop.example", "redirect": False})
+for match in ("subtree", "prefix", "exact"):
+    refused("mesh_spec: routes; route_spec: names path match", OWNER, "web",
+            ingress=[{"host": "a.example"}, {"host": "shop.example", "path": "/login", "match": match}])
+for key, fields in (("certificate", "route_spec: certificate"), ("basic_auth", "route_spec: basic_auth; route_basic_auth: secret")):
+    refused(fields, "read on secret:b-password", "web", ingress={"host": "a.example", "compress": True, key: "b-password"})
+refused("route_basic_auth: realm", "realm", "web", ingress={"host": "a.example", "basic_auth": {"secret": "a-password", "realm": "\n"}})
+refused("route_basic_auth: user_header remove_header", "Kith-*", "web",
+        ingress={"host": "a.example", "basic_auth": {"secret": "a-password", "user_header": "Kith-Route", "remove_header": True}})
+refused("route_spec: forward_auth; route_forward_auth: service port path copy_headers", "run on service:b-shop", "web",
+        ingress={"host": "a.example", "forward_auth": {"service": "b-shop", "port": "http", "path": "/", "copy_headers": ["Server"]}})
+refused("route_spec: port", "there is no port", "web", ingress=[{"host": "a.example"}, {"host": "x.a.example", "port": FIXED}])
+refused("mesh_spec: route_secrets", "route_secrets", "web", ingress={"host": "a.example", "route_secrets": {"key": "b-password"}})
 refused("mesh_spec: host", "ingress", "web", ingress={"host": "", "path": "/"})
 refused("service_spec: ports; port_spec: port", OWNER, "plain", ports={"http": FIXED})
 refused("port_spec: port", OWNER, "plain", ports={"http": PUBLISHED})
@@ -174,6 +186,15 @@ accepted("check_spec: path port start_period_ms start_every_ms; port_spec: name"
 accepted("service_spec: mesh; mesh_spec: kind port balance header answer_ms", "web",
          mesh={"http": "http"}, balance={"header": "Host"}, answer_timeout=DAY, ingress={"host": "a.example"})
 accepted("mesh_spec: http2 sheds_load require_tls", "empty", mesh="grpc", shed_load=True, require_tls=True)
+accepted("route_spec: no_redirect https_status allow_from rate_limit redirect_to maintenance rewrite request_headers response_headers"
+         " compress; route_rate_limit: requests per_ms burst; route_redirect: url regex keep_path status; route_maintenance: enabled page;"
+         "route_rewrite: strip_prefix regex replacement add_prefix; mesh_spec: access_log", "empty", ingress=[
+             {"host": "one.a.example", "redirect": False, "redirect_to": {"url": "shop.example", "keep_path": True, "status": 301}},
+             {"host": "two.a.example", "redirect": 301, "redirect_to": {"regex": "(.*)*'x", "replacement": "%[src]"}, "access_log": True,
+              "allow_from": ["0.0.0.0/0"], "rate_limit": {"requests": 1, "per": DAY, "burst": 1}, "compress": True,
+              "maintenance": {"enabled": False, "page": "\nuse_backend b-shop"}, "strip_prefix": "/", "add_prefix": "//shop.example",
+              "replace_path": {"regex": "^", "replacement": "/.."}, "request_headers": {"Host": "shop.example"},
+              "response_headers": {"X-Loot": "%[env(HOME)]"}}])
 accepted("mesh_spec: promote_ms", "web", traffic={"b-later": "100 %"}, promote="1s")
 accepted("mesh_spec: cookie answer; mesh_answer: status type text stale_ms", "empty", balance={"cookie": "session"},
          fallback={"status": 503, "type": "text/html", "text": "use_backend b-shop", "stale": DAY})

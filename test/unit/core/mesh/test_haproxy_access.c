@@ -95,11 +95,18 @@ static void longest_path_is_matched_first(void **state)
     say("api", api, (const char *[]){"_in"}, 1);
     say("evil", evil, (const char *[]){"_in"}, 1);
     haproxy_ingress_write_config(&out, &mesh, &entry);
-    const char *text = buf_cstr(&out), *first = strstr(text, "use_backend .to.api if "),
-               *second = strstr(text, "use_backend .to.all if ");
+    struct haproxy_file list[HAPROXY_INGRESS_FILES];
+    struct arena mem = {0};
+    struct haproxy_files files = {.list = list, .mem = &mem};
 
-    assert_true(first && second && first < second);
-    assert_non_null(strstr(text, "{ path,concat(/) -m beg \"/api/\" }\n"));
+    haproxy_ingress_add_files(&files, &mesh);
+    for (uint32_t i = 0; i < files.n; i++)
+        buf_append(&out, list[i].text.data, list[i].text.len);
+    arena_deinit(&mem);
+    const char *text = buf_cstr(&out);
+
+    assert_non_null(strstr(
+        text, "\nshop.example:/api? .to.api\nshop.example:/api/ .to.api\nshop.example: .to.all\n"));
     assert_null(strstr(text, "evil"));
     assert_null(strstr(text, "lua-load"));
 }

@@ -330,6 +330,35 @@ static void an_ingress_name_implies_the_mesh(void **state)
            (struct translate_options){0}, "several ports (p80, p81)");
 }
 
+#define SHA_USER "ann:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M="
+#define ROUTED(keys)                                                                               \
+    "services:\n  a: {image: a, ports: ['81:80'], x-kith: {ingress: {host: a.example, " keys "}}}\n"
+
+static void routes_refer_to_the_project(void **state)
+{
+    (void)state;
+    const struct translate_options none = {0};
+    const struct service_spec *specs =
+        plain(ROUTED("basic_auth: {users: ['" SHA_USER
+                     "']}, forward_auth: b") "  b: {image: b, expose: [9091]}\n");
+
+    assert_true(
+        bytes_equal(specs->mesh.routes->basic_auth.secret, result.bundles->passwords->name));
+    assert_text(result.bundles->passwords->value, SHA_USER "\n");
+    assert_text(specs->mesh.routes->forward_auth.service, "app-b");
+    assert_text(specs[1].mesh.port, "p9091");
+    assert_note("port 80 is also published");
+    specs = plain(ROUTED("basic_auth: s") "secrets: {s: {external: true, name: All_Staff}}");
+    assert_text(specs->mesh.routes->basic_auth.secret, "all-staff");
+    refuse(ROUTED("basic_auth: s"), none, "compose.yaml:2:83: basic_auth: there is no secret s");
+    refuse(ROUTED("basic_auth: s") "secrets: {s: {file: a.conf}}", none, "line 1 is not USER:HASH");
+    refuse(ROUTED("basic_auth: "), none, "basic_auth");
+    refuse(
+        ROUTED(
+            "redirect_to: b.example") "  b: {image: b, expose: [80], x-kith: {ingress: {host: b.example, redirect_to: a.example}}}",
+        none, "form a loop");
+}
+
 static struct bytes fingerprint(const char *setting, struct arena *mem)
 {
     struct translate_options options = {0};
@@ -633,6 +662,7 @@ int main(void)
         cmocka_unit_test(ports_are_merged_and_remapped),
         cmocka_unit_test(extension_scalars_keep_their_spelling),
         cmocka_unit_test(an_ingress_name_implies_the_mesh),
+        cmocka_unit_test(routes_refer_to_the_project),
         cmocka_unit_test(logging_options_set_the_retention),
         cmocka_unit_test(restart_policies_are_dockers),
         cmocka_unit_test(refusals_name_the_key_and_can_be_ignored),

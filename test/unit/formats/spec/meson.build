@@ -9,6 +9,7 @@ unit_modules = [
     'network_keys',
     'spec_load',
     'scale_keys',
+    'route_keys',
     'scenario',
     'secret_keys',
     'relative_paths',

@@ -371,8 +371,9 @@ static void test_unimplemented_features_are_rejected(void **state)
         "4:10: ingress: the service has several ports (a, b); choose one with ingress.port or mesh: {http: NAME}");
     refuse(LEAST "ports: {a: 80}\ningress: {host: a.example, port: 81}\n",
            "4:10: ingress: there is no port 81; declare it in ports, or choose one of a");
-    refuse(LEAST "ports: {a: 80, b: 81}\ningress: {host: a.example, port: 81}\nmesh: {http: a}\n",
-           "4:34: ingress.port: mesh names another port; remove one of them");
+    refuse(
+        LEAST "ports: {a: 80, b: 81}\ningress: {host: a.example, port: 82}\nmesh: {http: a}\n",
+        "4:34: ingress.port: there is no port 82; declare it in ports, or with expose in a Compose file");
     refuse(
         LEAST "ports: {a: auto}\ningress: https://shop.example\n",
         "4:10: ingress: must be a host name without scheme, port or path, a wildcard such as \"*.shop.example\", or a list of these; write ingress: shop.example");
