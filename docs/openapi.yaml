@@ -1571,6 +1571,10 @@ paths:
       summary: Replace the settings of the DNS challenge. An empty object removes them.
       parameters:
       - {$ref: '#/components/parameters/timeout'}
+      - name: test
+        in: query
+        description: Test the provider first. This needs a timeout of 90 s.
+        schema: {type: boolean}
       requestBody:
         content:
           application/json:

@@ -110,6 +110,15 @@ kith_daemon_sources = files(
     'transfer/stream_set.c',
     'transfer/uploads.c',
 )
+foreach name, script : {'run_lego_script': 'acme/run_lego.sh', 'lexicon_hook_script': 'acme/lexicon_hook.py'}
+    kith_daemon_sources += custom_target(
+        name,
+        input: script,
+        output: name + '.c',
+        command: [find_program('/usr/bin/python3'), files('../../scripts/embed.py'), name, '@INPUT@'],
+        capture: true,
+    )
+endforeach
 kith_daemon_deps = [
     kith_audit_dep, kith_base_dep, kith_calendar_dep, kith_control_dep, kith_mesh_dep, kith_metrics_forecast_dep,
     kith_metrics_store_dep, kith_os_dep, kith_peer_dep, kith_pki_dep, kith_runtime_dep, kith_store_dep,

@@ -98,7 +98,7 @@ def https(page, lab):
     page.run("kith certs", shows="valid", retry_s=120)
     page.run("curl", shows="example/web:1", retry_s=30)
 
-    page.replacements["hetzner --secret HETZNER_API_KEY"] = (
+    page.replacements["cloudflare --secret CF_DNS_API_TOKEN"] = (
         "httpreq --env HTTPREQ_ENDPOINT=http://{0}:{1} --env HTTPREQ_USERNAME=user --resolver {0}:53 --no-dns-check"
         " --secret HTTPREQ_PASSWORD".format(ca.address, PROVIDER_PORT))
     page.run("kith secret set dns-token", stdin="right-password")

@@ -6,6 +6,8 @@
 
 #include <string.h>
 
+#define DNS_TEST_TIMEOUT_MS 90000
+
 static int cmd_certs(struct kith *k)
 {
     return cli_request_show(k, WIRE_GET_CERTIFICATES, &(struct get_certificates){0},
@@ -90,7 +92,15 @@ static int cmd_certs_dns(struct kith *k)
                          &d.resolvers, &d.resolvers_n, &k->mem))
         return kith_usage(k, "--zone takes at most %d domains, and --resolver at most %d addresses",
                           HTTPS_DNS_ZONES_MAX_ITEMS, HTTPS_DNS_RESOLVERS_MAX_ITEMS);
-    return send_change(k, WIRE_PUT_HTTPS_DNS, &(struct put_https_dns){.dns = d});
+    struct put_https_dns request = {.dns = d, .test = !args_has(a, FLAG_FORCE)};
+    int status;
+    const struct done *done = cli_request_long(k, WIRE_PUT_HTTPS_DNS, &request, WIRE_DONE,
+                                               cli_timeout_ms(k, DNS_TEST_TIMEOUT_MS), &status);
+
+    if (!done)
+        return status;
+    view_response(&k->out, WIRE_DONE, done, kith_style(k, VIEW_LIST));
+    return kith_print(k);
 }
 
 static int cmd_certs_retry(struct kith *k)
@@ -112,11 +122,12 @@ static const struct verb verbs[] = {
     {"certs disable", "", 0, 0, 0, "stop ordering certificates, and discard the account key",
      "Certificates that were ordered are served until they expire.\n", "kith certs disable",
      cmd_certs_disable},
-    {"certs dns", "PROVIDER", 1, 1, F(SECRET) | F(ENV) | F(ZONE) | F(RESOLVER) | F(NO_DNS_CHECK),
+    {"certs dns", "PROVIDER", 1, 1,
+     F(SECRET) | F(ENV) | F(ZONE) | F(RESOLVER) | F(NO_DNS_CHECK) | F(FORCE),
      "set up the DNS challenge, which wildcards need",
      "`lego dnshelp` lists the providers and their variables. The command replaces all earlier DNS\n"
-     "settings. The provider `none` removes them.\n",
-     "kith certs dns hetzner --secret HETZNER_API_KEY=dns-key", cmd_certs_dns},
+     "settings. The provider `none` removes them. The provider is tested first, unless you add --force.\n",
+     "kith certs dns cloudflare --secret CF_DNS_API_TOKEN=dns-token", cmd_certs_dns},
     {"certs retry", "[NAME]", 0, 1, F(FORCE),
      "retry the order for a name, or for all failing names",
      "With --force a name is ordered even if its certificate is valid, it does not seem to lead to this\n"

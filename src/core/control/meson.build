@@ -241,6 +241,7 @@ kith_control_sources = files(
     'host/step_down.c',
     'https/certificate_status.c',
     'https/certificate_store.c',
+    'https/dns_settings.c',
     'https/https.c',
     'https/order_policy.c',
     'https/acme_orders.c',

@@ -21,7 +21,7 @@ struct task {
     struct task *next;
     struct job *job;
     const struct effect_acme *effect; /* points into `job` */
-    struct name_check *check;         /* NULL if the task is a certificate order */
+    struct name_check *check;         /* NULL if the task is a run of lego */
     struct lego lego;
 };
 
@@ -78,7 +78,7 @@ static bool start_task(struct acme_actor *a, struct task *task, struct report *r
 {
     const struct effect_acme *e = task->effect;
     struct acme_result *result = &r->event.acme;
-    if (e->task == ACME_TASK_ORDER)
+    if (e->task == ACME_TASK_ORDER || e->task == ACME_TASK_TEST_DNS)
         return lego_start(&task->lego, a->root, e, result, &r->mem);
     if (e->task == ACME_TASK_ACCOUNT) {
         pem_new_account(result, &r->mem);

@@ -34,6 +34,19 @@
 #define READ_MAX           65536
 #define TIMED_OUT          124 /* exit status of timeout(1) */
 #define SIGNAL_STATUS_BASE 128
+#define SUPPORTED_MAJOR    4 /* lego 5 has other flags, and another layout of its files */
+#define TEST_TIMEOUT       "30s"
+
+/* Exit statuses of run_lego.sh. */
+#define PROVIDER_UNSUPPORTED 3
+#define PROVIDER_UNREACHABLE 4
+
+extern const char run_lego_script[], lexicon_hook_script[];
+
+static bool is_test(const struct effect_acme *task)
+{
+    return task->task == ACME_TASK_TEST_DNS;
+}
 
 static uid_t lego_user(void)
 {
@@ -45,12 +58,37 @@ static const char *run_dir_path(const char *root, const struct effect_acme *task
     return arena_printf(mem, "%s/%s", root, ulid_text(&task->id).s);
 }
 
+/* Returns 0 if it is unknown. Debian's lego 4.9 prints "lego version dev". */
+static long read_major_version(void)
+{
+    static const char prefix[] = "lego version ";
+    struct buf output = {0};
+    (void)network_tool_run((const char *const[]){"lego", "--version", NULL}, (struct bytes){0},
+                           &output);
+    const char *at = strstr(buf_cstr(&output), prefix);
+    char *end = NULL;
+    long major = 0;
+    if (at != NULL) {
+        at += strlen(prefix);
+        major = strtol(at + (*at == 'v'), &end, 10);
+        major = *end == '.' ? major : 0; /* not the hash of a commit */
+    }
+    buf_deinit(&output);
+    return major;
+}
+
 bool lego_is_installed(struct acme_result *ret, struct arena *mem)
 {
-    if (network_tool_find("lego", mem) != NULL)
-        return true;
-    pem_fail(ret, ACME_OUTCOME_NO_LEGO, mem, "lego is not installed: run `apt install lego`");
-    return false;
+    const char *program = network_tool_find("lego", mem);
+    if (program == NULL) {
+        pem_fail(ret, ACME_OUTCOME_NO_LEGO, mem, "lego is not installed: run `apt install lego`");
+        return false;
+    }
+    long major = read_major_version();
+    if (major > SUPPORTED_MAJOR)
+        pem_fail(ret, ACME_OUTCOME_NO_LEGO, mem, "Kith cannot use lego %ld: replace %s with lego 4",
+                 major, program);
+    return major <= SUPPORTED_MAJOR;
 }
 
 /* ---- process ---- */
@@ -149,7 +187,8 @@ static bool make_files(const char *root, const char *dir, const struct effect_ac
     int fd = open(dir, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     if (fd < 0)
         return false;
-    bool made = put_file(fd, account_path(s, mem), task->pem) &&
+    bool made = (is_test(task) || put_file(fd, account_path(s, mem), task->pem)) &&
+                put_file(fd, WORK_DIR "/lexicon_hook.py", bytes_str(lexicon_hook_script)) &&
                 put_file(fd, WORK_DIR "/ca.pem", s->ca_certificates) &&
                 put_file(fd, WORK_DIR "/webroot/unused", (struct bytes){0});
     close(fd);
@@ -205,7 +244,10 @@ static int open_script(const struct effect_acme *task)
         append_export(&script, dns->variables[i].key, dns->variables[i].value);
     for (uint32_t i = 0; i < task->credentials_n; i++)
         append_export(&script, dns->secrets[i].key, trimmed_credential(task, i));
-    buf_str(&script, "\"$@\" </dev/null\necho $? >status\n");
+    append_export(&script, bytes_str("KITH_DNS_PROVIDER"), dns->provider);
+    if (is_test(task))
+        append_export(&script, bytes_str("KITH_TEST_NAME"), task->name);
+    buf_str(&script, run_lego_script);
     if (pwrite(fd, script.data, script.len, 0) != (ssize_t)script.len) {
         close(fd);
         fd = -1;
@@ -245,18 +287,21 @@ static void make_command(struct command *c, const char *dir, const struct effect
                               uid, uid),
                  none);
     const char *program = network_tool_find("lego", c->mem);
-    add_args(c, "/bin/sh -s -- /usr/bin/timeout --foreground " LEGO_TIMEOUT,
+    add_args(c, "/bin/sh -s -- /usr/bin/timeout --foreground", none);
+    add_args(c, is_test(task) ? TEST_TIMEOUT : LEGO_TIMEOUT,
              bytes_str(program != NULL ? program : "lego"));
-    add_args(c, "--path . --accept-tos --server", s->directory);
+    add_args(c, "--path . --server", s->directory);
     add_args(c, "--email", s->email);
-    add_args(c, "--domains", task->name);
+    if (is_test(task))
+        add_args(c, "--domains test.invalid", none);
+    else
+        add_args(c, "--accept-tos --domains", task->name);
     if (s->dns.provider.len == 0) /* HAProxy answers the challenge */
         add_args(c, "--http --http.webroot webroot", none);
-    else
-        add_args(c, s->dns.skip_propagation ? "--dns.disable-cp --dns" : "--dns", s->dns.provider);
+    else if (s->dns.skip_propagation)
+        add_args(c, "--dns.disable-cp", none);
     for (uint32_t i = 0; i < s->dns.resolvers_n; i++)
         add_args(c, "--dns.resolvers", s->dns.resolvers[i]);
-    add_args(c, "run", none);
 }
 
 static bool spawn_lego(struct lego *l, const char *dir, const struct effect_acme *task,
@@ -328,7 +373,9 @@ static void read_error(const char *dir, const struct effect_acme *task, struct a
     struct buf output = {0};
     for (uint32_t i = 0; i < task->credentials_n; i++)
         secrets[i] = trimmed_credential(task, i);
-    read_file_tail(&output, dir, OUTPUT_FILE);
+    read_file_tail(&output, dir, WORK_DIR "/error");
+    if (output.len == 0)
+        read_file_tail(&output, dir, OUTPUT_FILE);
     lego_output_read(ret, buf_bytes(&output), secrets, task->credentials_n, mem);
     buf_deinit(&output);
 }
@@ -338,13 +385,20 @@ void lego_read_result(const char *root, const struct effect_acme *task, struct a
 {
     const char *dir = run_dir_path(root, task, mem);
     struct buf text = {0};
-    read_certificate(dir, task, ret, mem);
-    if (ret->outcome == ACME_OUTCOME_DONE)
-        return;
     read_file_tail(&text, dir, WORK_DIR "/status");
     long status = text.len > 0 ? strtol(buf_cstr(&text), NULL, 10) : -1;
     buf_deinit(&text);
-    if (status == TIMED_OUT) {
+    if (!is_test(task))
+        read_certificate(dir, task, ret, mem);
+    if (is_test(task) ? status == 0 : ret->outcome == ACME_OUTCOME_DONE)
+        return;
+    if (status == TIMED_OUT && is_test(task)) {
+        pem_fail(ret, ACME_OUTCOME_NOT_STARTED, mem, "lego did not finish within " TEST_TIMEOUT);
+    } else if (status == PROVIDER_UNSUPPORTED || status == PROVIDER_UNREACHABLE) {
+        read_error(dir, task, ret, mem);
+        ret->outcome =
+            status == PROVIDER_UNSUPPORTED ? ACME_OUTCOME_UNSUPPORTED : ACME_OUTCOME_NOT_STARTED;
+    } else if (status == TIMED_OUT) {
         pem_fail(ret, ACME_OUTCOME_FAILED, mem, "lego did not finish within " LEGO_TIMEOUT);
     } else if (status > 0 && status < SIGNAL_STATUS_BASE) {
         read_error(dir, task, ret, mem);

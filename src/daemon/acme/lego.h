@@ -6,6 +6,9 @@
  * lego runs under a dedicated user id. The DNS provider's variables reach it on the standard input of a shell that
  * already has that id, so they are in no file, no command line and no environment of root.
  *
+ * That shell runs run_lego.sh, which falls back to lexicon_hook.py if lego lacks the DNS provider. ACME_TASK_TEST_DNS
+ * is a run that does not accept the CA's terms, so it ends before it registers or orders anything.
+ *
  * A run outlives the daemon, and its result stays until lego_remove(). So a restart causes no second order.
  */
 #include "core/wire/gen/https.h"
@@ -19,7 +22,7 @@ struct lego { /* valid when zeroed */
     bool running;
 };
 
-/* If lego is missing, returns false with the error in *ret. */
+/* If lego is missing or too new, returns false with the error in *ret. */
 bool lego_is_installed(struct acme_result *ret, struct arena *mem);
 
 /* Starts the run with the task's id, or adopts an existing one. Returns false with the error in *ret on failure. */

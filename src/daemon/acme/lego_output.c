@@ -93,14 +93,31 @@ static int64_t parse_retry_ms(const char *message)
     return (civil_to_days(date) * CIVIL_DAY + second) * 1000;
 }
 
+static bool is_before_order(const char *message)
+{
+    return bytes_starts(bytes_str(message), bytes_str("Could not create client"));
+}
+
+/* Under load, Let's Encrypt answers 503 with the type rateLimited. lego 4.9 prints only what the body has, which may
+ * lack the status. lego 4.35 prints only the status. */
+static bool is_ca_busy(const char *message)
+{
+    if (strstr(message, "Service busy") != NULL)
+        return true;
+    if (strstr(message, "acme: error: 503 ::") == NULL &&
+        strstr(message, "unexpected HTTP status 503") == NULL)
+        return false;
+    return strstr(message, "rateLimited") != NULL || !is_before_order(message);
+}
+
 static enum acme_outcome outcome_of(const char *message)
 {
+    if (is_ca_busy(message))
+        return ACME_OUTCOME_CA_BUSY;
     if (strstr(message, "urn:ietf:params:acme:error:rateLimited") != NULL ||
         strstr(message, " 429 ::") != NULL)
         return ACME_OUTCOME_RATE_LIMITED;
-    return bytes_starts(bytes_str(message), bytes_str("Could not create client"))
-               ? ACME_OUTCOME_NOT_STARTED
-               : ACME_OUTCOME_FAILED;
+    return is_before_order(message) ? ACME_OUTCOME_NOT_STARTED : ACME_OUTCOME_FAILED;
 }
 
 void lego_output_read(struct acme_result *ret, struct bytes output, const struct bytes *secrets,

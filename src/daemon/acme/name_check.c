@@ -19,8 +19,9 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define PORT       80 /* CAs use only this port (RFC 8555, 8.3) */
-#define OUTPUT_MAX 16384
+#define PORT             80 /* CAs use only this port (RFC 8555, 8.3) */
+#define ADDRESS_FAMILIES 2  /* a host may have an A and an AAAA record */
+#define OUTPUT_MAX       16384
 
 /* Only the first failure is recorded. */
 static void fail_unreachable(struct name_check *c, const char *address, const char *why)
@@ -32,6 +33,25 @@ static void fail_unreachable(struct name_check *c, const char *address, const ch
                "the name does not point to this cluster: its address %s %s. Point all of its A and "
                "AAAA records at ingress hosts that are up, with port 80 open",
                address, why);
+}
+
+static bool is_dead_address(const struct name_check *c, const char *address)
+{
+    for (uint32_t i = 0; i < c->task->dead_addresses_n; i++)
+        if (bytes_equal_str(c->task->dead_addresses[i], address))
+            return true;
+    return false;
+}
+
+static void record_silence(struct name_check *c, const char *address, const char *why)
+{
+    if (++c->silent_n > c->task->dead_addresses_n * ADDRESS_FAMILIES || c->silent_n == c->targets_n)
+        fail_unreachable(c, address, why);
+    else if (c->silent.len == 0)
+        buf_printf(&c->silent,
+                   "the name's address %s %s to a dead host: remove that record if the order fails",
+                   address,
+                   is_dead_address(c, address) ? "belongs" : "does not answer, and may belong");
 }
 
 static void fail_no_address(struct name_check *c, const char *why)
@@ -133,6 +153,8 @@ static void retry_through_proxy(struct name_check *c)
 {
     cancel_requests(c);
     buf_reset(&c->error);
+    buf_reset(&c->silent);
+    c->silent_n = 0;
     c->outcome = ACME_OUTCOME_DONE;
     c->may_try_proxy = false;
     c->uses_proxy = true;
@@ -183,8 +205,8 @@ void name_check_on_response(const struct http_response *result)
         arena_printf(&mem, "%s." BYTES_FMT, buf_cstr(&c->token), BYTES_ARG(c->task->thumbprint));
     target->request = NULL;
     if (result->status == 0)
-        fail_unreachable(c, target->address,
-                         arena_printf(&mem, "does not answer (%s)", result->summary));
+        record_silence(c, target->address,
+                       arena_printf(&mem, "does not answer (%s)", result->summary));
     else if (result->status != 200 || !bytes_equal_str(result->body, wanted))
         fail_unreachable(
             c, target->address,
@@ -199,14 +221,19 @@ bool name_check_poll(struct name_check *c, struct acme_result *ret, struct arena
         fetch_all(c);
     bool pending = c->output_fd >= 0;
     for (uint32_t i = 0; i < c->targets_n; i++) {
-        if (c->targets[i].request != NULL && clock_now_us() >= c->deadline_us)
-            fail_unreachable(c, c->targets[i].address, "does not answer in time");
+        if (c->targets[i].request != NULL && clock_now_us() >= c->deadline_us) {
+            http_get_cancel(c->targets[i].request);
+            c->targets[i].request = NULL;
+            record_silence(c, c->targets[i].address, "does not answer in time");
+        }
         pending = pending || c->targets[i].request != NULL;
     }
     if (c->outcome != ACME_OUTCOME_DONE && c->may_try_proxy) {
         retry_through_proxy(c);
         pending = true;
     }
+    if (c->outcome == ACME_OUTCOME_DONE && !pending && c->silent_n > 0)
+        pem_fail(ret, ACME_OUTCOME_DEAD_HOST, mem, "%s", buf_cstr(&c->silent));
     if (c->outcome == ACME_OUTCOME_DONE)
         return !pending;
     pem_fail(ret, c->outcome, mem, "%s", buf_cstr(&c->error));
@@ -218,6 +245,7 @@ void name_check_deinit(struct name_check *c)
     if (c->output_fd >= 0)
         stop_getent(c);
     cancel_requests(c);
+    buf_deinit(&c->silent);
     buf_deinit(&c->token);
     buf_deinit(&c->error);
 }

@@ -4,6 +4,9 @@
  * Tests a name in the way that the CA will: resolves it, and fetches a random HTTP-01 challenge from port 80 of each
  * address. An address to which this host has no route is skipped, since many hosts have no IPv6.
  *
+ * While hosts are dead, as many addresses may be silent, provided that another one answers. They are counted and not
+ * only compared, because a host's public address is often unknown to the cluster.
+ *
  * getent resolves the name, because getaddrinfo() cannot be interrupted.
  */
 #include "core/wire/gen/https.h"
@@ -27,7 +30,8 @@ struct name_check { /* must not move after name_check_start() */
         char address[48];
         void *request;
     } targets[NAME_CHECK_ADDRESSES];
-    uint32_t targets_n;
+    uint32_t targets_n, silent_n;
+    struct buf silent;              /* describes the first silent address */
     bool may_try_proxy, uses_proxy; /* a check that fails is repeated through the host's proxy */
     enum acme_outcome outcome;
     struct buf error;

@@ -67,6 +67,7 @@ static const struct {
     {"service/*/release_failed", METRIC_UNIT_COUNT},
     {"service/*/trial_withdrawn", METRIC_UNIT_COUNT}, /* a canary was withdrawn */
     {"service/*/https_left", METRIC_UNIT_MS},         /* time until a certificate expires */
+    {"service/*/https_failed", METRIC_UNIT_COUNT},
     {"service/*/https_used", METRIC_UNIT_PERCENT}, /* elapsed share of a certificate's lifetime */
     {"service/*/pinned", METRIC_UNIT_COUNT},
     {"service/*/shared_user", METRIC_UNIT_COUNT},
@@ -136,6 +137,7 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "member/*/disk_failed",
                                                  "kith/no_majority",
                                                  "service/*/https_left",
+                                                 "service/*/https_failed",
                                                  "service/*/https_used",
                                                  "service/*/pinned",
                                                  "service/*/shared_user",

@@ -155,9 +155,15 @@ static void collect_canary(struct metric_batch *out, const struct catalog *c,
 static void collect_certificates(struct metric_batch *out, const struct catalog *c,
                                  const struct turn *t, const struct service *s)
 {
-    struct certificate_age age;
+    struct certificate_age age = {0};
+    bool served = certificate_find_worst_age(&age, c, t->state, s, t->wall_us / KITH_MS);
 
-    if (!certificate_find_worst_age(&age, c, t->state, s, t->wall_us / KITH_MS))
+    if (age.order_failed)
+        add_metric(
+            out,
+            arena_printf(out->mem, "service/" BYTES_FMT "/https_failed", BYTES_ARG(s->row.name)),
+            FIXED_ONE, METRIC_UNIT_COUNT);
+    if (!served)
         return;
     add_metric(out,
                arena_printf(out->mem, "service/" BYTES_FMT "/https_left", BYTES_ARG(s->row.name)),

@@ -257,6 +257,13 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("a certificate of {subject} has less than a sixth of its lifetime left"),
      .advice = TEXT(
          "`kith why {subject}` shows why it was not renewed. Replace a certificate of your own with `kith secret set`.")},
+    {.name = TEXT("https-order-failed"),
+     .series = TEXT("service/*/https_failed"),
+     .condition = TEXT("service/*/https_failed > 0"),
+     .severity = ALERT_SEVERITY_WARNING,
+     .summary = TEXT("the order of a certificate for {subject} has failed"),
+     .advice = TEXT(
+         "`kith why {subject}` shows the error, and any DNS record that points to a dead host.")},
     {.name = TEXT("backup-failed"),
      .series = TEXT("service/*/backup_failed"),
      .condition = TEXT("service/*/backup_failed > 0"),

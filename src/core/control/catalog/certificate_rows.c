@@ -273,6 +273,8 @@ bool certificate_find_worst_age(struct certificate_age *ret, const struct catalo
             continue;
         struct site_certificate cert = certificate_for_claim(c, state, &settings, claim, &mem);
 
+        if (certificate_uses_acme(&cert) && cert.row.outcome == ACME_OUTCOME_FAILED)
+            ret->order_failed = true;
         if (certificate_is_served(&cert, now_ms))
             update_worst_age(ret, &cert.row, now_ms);
     }

@@ -70,6 +70,7 @@ bool certificate_is_served(const struct site_certificate *cert, int64_t now_ms);
 struct certificate_age {
     int64_t left_ms;
     uint32_t used_permille; /* of the lifetime */
+    bool order_failed; /* the last order of a name was refused; set even if nothing is served */
 };
 
 /* Finds the worst values among a service's served certificates. Returns false if it has none. */

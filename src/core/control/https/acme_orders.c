@@ -313,22 +313,11 @@ void acme_orders_on_result(struct acme_orders *o, struct context *c, struct turn
 /* Returns NULL, or why one of the order's secrets cannot be decrypted. */
 static const char *open_secrets(struct order_context *p, struct effect_acme *e)
 {
-    const struct https_dns *dns = &e->settings.dns;
-    struct bytes *values = arena_array(&p->mem, dns->secrets_n, sizeof(*values));
     const char *why =
         certificate_store_open(&e->pem, p->c, p->t->state, &p->certs->account, &p->mem);
 
-    e->credentials = values;
-    if (why)
-        return arena_printf(&p->mem, "the account key %s", why);
-    for (; e->credentials_n < dns->secrets_n; e->credentials_n++) {
-        struct bytes name = dns->secrets[e->credentials_n].value;
-
-        why = sealing_open(&values[e->credentials_n], p->c, p->t->state, name, &p->mem);
-        if (why)
-            return arena_printf(&p->mem, "the secret " BYTES_FMT " %s", BYTES_ARG(name), why);
-    }
-    return NULL;
+    return why ? arena_printf(&p->mem, "the account key %s", why)
+               : certificate_store_open_credentials(e, p->c, p->t->state, &p->mem);
 }
 
 static void start_order(struct order_context *p, struct order_task *task,
@@ -507,6 +496,26 @@ static bool may_start_order(const struct order_context *p)
     return !busy;
 }
 
+static struct effect_acme make_check(struct order_context *p, const struct site_certificate *cert)
+{
+    const struct members *members = p->c->catalog.members;
+    struct effect_acme e = {.task = ACME_TASK_CHECK, .name = cert->name};
+
+    if (cert->source != CERTIFICATE_HTTP || cert->row.retry == CERTIFICATE_RETRY_FORCE)
+        return e;
+    struct bytes *dead = arena_array(&p->mem, EFFECT_ACME_DEAD_ADDRESSES_MAX_ITEMS, sizeof(*dead));
+
+    for (const struct member *m = members_first(members);
+         m && e.dead_addresses_n < EFFECT_ACME_DEAD_ADDRESSES_MAX_ITEMS;
+         m = members_next(members, m)) {
+        if (m->row && m->state == MEMBER_STATE_DEAD)
+            dead[e.dead_addresses_n++] = m->row->host;
+    }
+    e.dead_addresses = dead;
+    e.thumbprint = p->certs->account.row.thumbprint;
+    return e;
+}
+
 static void start_checks(struct order_context *p, int64_t no_lego_ms)
 {
     const struct site_certificate *cert;
@@ -516,15 +525,8 @@ static void start_checks(struct order_context *p, int64_t no_lego_ms)
            (cert = find_next_due(p)) != NULL &&
            is_due(p, wall_to_monotonic(p, no_lego_ms + ACME_ORDERS_LEGO_POLL / KITH_MS)) &&
            !certificate_store_check(p->c, p->t->state, &p->certs->account)) {
-        bool checks_http =
-            cert->source == CERTIFICATE_HTTP && cert->row.retry != CERTIFICATE_RETRY_FORCE;
-
         *task = (struct order_task){ORDER_CHECKING, turn_ulid(p->t), .cert_id = cert->id};
-        emit_task(p, task,
-                  (struct effect_acme){.task = ACME_TASK_CHECK,
-                                       .name = cert->name,
-                                       .thumbprint = checks_http ? p->certs->account.row.thumbprint
-                                                                 : (struct bytes){0}});
+        emit_task(p, task, make_check(p, cert));
     }
 }
 

@@ -27,7 +27,7 @@ const char *certificate_find_obstacle(const struct context *c, const struct stat
     if (!quorum_has_majority(quorum_of(&c->catalog)))
         return "nothing is ordered without a majority of the voters: bring back the missing hosts";
     if (acme_orders_lack_lego(c, state))
-        return "lego is not installed on any host: run `apt install lego` on the ingress hosts";
+        return "lego 4 is not installed on any host, and Kith cannot use lego 5: run `apt install lego` on the ingress hosts";
     if (all->account.row.account == all->settings.account &&
         certificate_store_check(c, state, &all->account))
         return "this host cannot open the account key yet: if that lasts, run `kith certs disable` and enable it again";
@@ -41,7 +41,10 @@ static const char *remedy_text(const struct site_certificate *cert)
         return "The CA has limited the rate: Kith waits until the next attempt";
     case ACME_OUTCOME_NOT_STARTED:
         return "No order was placed: check that the hosts reach the CA, and --ca and --ca-cert of `kith certs enable`";
+    case ACME_OUTCOME_CA_BUSY:
+        return "The CA is busy: Kith tries again within minutes";
     case ACME_OUTCOME_NO_LEGO:
+    case ACME_OUTCOME_UNSUPPORTED:
     case ACME_OUTCOME_INTERRUPTED:
         return "Kith orders again";
     default:

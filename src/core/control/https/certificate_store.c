@@ -83,6 +83,19 @@ int certificate_store_replace(const struct context *c, struct turn *t, const str
     return r;
 }
 
+int certificate_store_put_settings(struct context *c, struct turn *t,
+                                   const struct https_settings *settings)
+{
+    struct buf value = {0};
+
+    https_settings_encode(&value, settings);
+    int r = context_put(c, t, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), buf_bytes(&value),
+                        /* major= */ 0);
+
+    buf_deinit(&value);
+    return r;
+}
+
 int certificate_store_clear(struct turn *t, const struct ulid *id, struct certificate_row row)
 {
     delete_secrets(t, id, &row.secret_id);
@@ -101,6 +114,23 @@ void certificate_store_wipe(struct bytes value)
 {
     if (value.len)
         keys_wipe((void *)(uintptr_t)value.data, value.len);
+}
+
+const char *certificate_store_open_credentials(struct effect_acme *task, const struct context *c,
+                                               const struct state *state, struct arena *mem)
+{
+    const struct https_dns *dns = &task->settings.dns;
+    struct bytes *values = arena_array(mem, dns->secrets_n, sizeof(*values));
+
+    task->credentials = values;
+    for (; task->credentials_n < dns->secrets_n; task->credentials_n++) {
+        struct bytes name = dns->secrets[task->credentials_n].value;
+        const char *why = sealing_open(&values[task->credentials_n], c, state, name, mem);
+
+        if (why)
+            return arena_printf(mem, "the secret " BYTES_FMT " %s", BYTES_ARG(name), why);
+    }
+    return NULL;
 }
 
 const char *certificate_store_check(const struct context *c, const struct state *state,

@@ -11,7 +11,9 @@
 #include "core/control/catalog/certificate_rows.h"
 #include "core/control/common/context.h"
 
-/* These three return 0, or an error of state_put(). */
+/* These four return 0, or an error of state_put(). */
+int certificate_store_put_settings(struct context *c, struct turn *t,
+                                   const struct https_settings *settings);
 int certificate_store_put(struct turn *t, const struct ulid *id, struct certificate_row row);
 /* Writes the row, and replaces the stored key and chain with those of `result`. */
 int certificate_store_replace(const struct context *c, struct turn *t, const struct ulid *id,
@@ -26,6 +28,10 @@ const char *certificate_store_open(struct bytes *ret, const struct context *c,
 /* Returns NULL, or why this host cannot decrypt the certificate. */
 const char *certificate_store_check(const struct context *c, const struct state *state,
                                     const struct site_certificate *cert);
+/* Decrypts the secrets of the task's DNS provider into its `credentials`. Returns NULL or an error. The caller wipes
+ * them in both cases. */
+const char *certificate_store_open_credentials(struct effect_acme *task, const struct context *c,
+                                               const struct state *state, struct arena *mem);
 void certificate_store_wipe(struct bytes value);
 
 /* Deletes the rows, keys and leases that no name needs, a week after their last change and once they have expired. */

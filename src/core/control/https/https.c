@@ -1,10 +1,12 @@
 #include "core/control/https/https.h"
 
 #include "core/control/https/certificate_status.h"
+#include "core/control/https/dns_settings.h"
 #include "core/state/table_schema.h"
 
 void https_deinit(struct https *h)
 {
+    dns_settings_deinit(h);
     served_certs_deinit(&h->served);
 }
 
@@ -49,6 +51,7 @@ void https_on_result(struct https *h, struct context *c, struct turn *t,
 
     acme_orders_on_result(&h->orders, c, t, &all, result);
     arena_deinit(&mem);
+    dns_settings_on_result(h, c, t, result);
     schedule_now(h, c, t);
 }
 

@@ -83,6 +83,10 @@ bool order_policy_on_check(struct certificate_row *row, const struct acme_result
     /* Order anyway from skip_check_from_ms on, since some hosts cannot reach their own public address. */
     if (result->outcome == ACME_OUTCOME_UNREACHABLE && now_ms >= row->skip_check_from_ms)
         return true;
+    /* The CA may well pick another address. */
+    if (result->outcome == ACME_OUTCOME_DEAD_HOST &&
+        (row->outcome != ACME_OUTCOME_FAILED || row->retry || now_ms >= row->skip_check_from_ms))
+        return true;
     int64_t since_ms = now_ms - row->unreachable_ms;
 
     row->retry = CERTIFICATE_RETRY_NONE;
@@ -199,7 +203,10 @@ static int64_t failure_wait_ms(const struct certificate_row *row, const struct a
     int64_t wait_ms = backoff_ms(ORDER_BACKOFF_MS, row->failures, ORDER_DAY_MS);
 
     switch (result->outcome) {
+    case ACME_OUTCOME_CA_BUSY:
+        return backoff_ms(ORDER_MINUTE_MS, row->failures, ORDER_BACKOFF_MS);
     case ACME_OUTCOME_NO_LEGO:
+    case ACME_OUTCOME_UNSUPPORTED:
     case ACME_OUTCOME_NOT_STARTED:
         return backoff_ms(ORDER_MINUTE_MS, row->failures, ORDER_HOUR_MS);
     case ACME_OUTCOME_INTERRUPTED:
@@ -221,7 +228,9 @@ static void record_failure(struct certificate_row *row, const struct acme_result
     int64_t wait_ms = failure_wait_ms(row, result, now_ms);
 
     row->next_ms = now_ms + wait_ms;
-    if (result->outcome == ACME_OUTCOME_NOT_STARTED && row->ordered_ms_n)
+    if ((result->outcome == ACME_OUTCOME_NOT_STARTED ||
+         result->outcome == ACME_OUTCOME_UNSUPPORTED) &&
+        row->ordered_ms_n)
         row->ordered_ms_n--;
     if (!row->unreachable_ms)
         return;

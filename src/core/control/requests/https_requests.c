@@ -3,6 +3,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/https/certificate_status.h"
 #include "core/control/https/certificate_store.h"
+#include "core/control/https/dns_settings.h"
 #include "core/control/https/order_policy.h"
 #include "core/pki/armor.h"
 #include "core/pki/x509.h"
@@ -17,6 +18,7 @@
 #define SCHEME "https://"
 
 struct call {
+    struct https *https;
     struct context *c;
     struct turn *t;
     const struct incoming *in;
@@ -104,14 +106,7 @@ static void reply_after_write(struct call *call, int write_result, const char *t
 
 static int store_settings(struct call *call)
 {
-    struct buf value = {0};
-
-    https_settings_encode(&value, &call->certs.settings);
-    int r = context_put(call->c, call->t, TABLE_ID_CLUSTER, bytes_str(HTTPS_KEY), buf_bytes(&value),
-                        /* major= */ 0);
-
-    buf_deinit(&value);
-    return r;
+    return certificate_store_put_settings(call->c, call->t, &call->certs.settings);
 }
 
 /* Returns the length of the prefix that consists of letters, digits and characters in `extra`. */
@@ -250,8 +245,9 @@ static const char *check_dns(struct call *call, const struct https_dns *dns)
     return why ? why : check_variables(call, dns->secrets, dns->secrets_n, /* secrets= */ true);
 }
 
-static void put_dns(struct call *call, const struct https_dns *dns)
+static void put_dns(struct call *call, const struct put_https_dns *r)
 {
+    const struct https_dns *dns = &r->dns;
     struct bytes *zones = arena_array(&call->mem, dns->zones_n, sizeof(*zones));
     const char *why = check_dns(call, dns);
 
@@ -262,9 +258,8 @@ static void put_dns(struct call *call, const struct https_dns *dns)
     if (why)
         reject_request(call, why);
     else
-        reply_after_write(
-            call, store_settings(call),
-            "the DNS settings are stored; `kith certs retry` applies them to names that are failing");
+        dns_settings_put(call->https, call->c, call->t, call->in, &call->certs.settings.dns,
+                         r->test);
 }
 
 static void retry_one(struct call *call, struct bytes name, bool force)
@@ -340,14 +335,15 @@ static void dispatch_request(struct call *call, uint32_t kind, const void *reque
     else if (kind == WIRE_DISABLE_HTTPS)
         handle_disable(call);
     else if (kind == WIRE_PUT_HTTPS_DNS)
-        put_dns(call, &((const struct put_https_dns *)request)->dns);
+        put_dns(call, request);
     else
         handle_retry(call, request);
 }
 
-void handle_https_request(struct context *c, struct turn *t, const struct incoming *in)
+void handle_https_request(struct https *https, struct context *c, struct turn *t,
+                          const struct incoming *in)
 {
-    struct call call = {.c = c, .t = t, .in = in};
+    struct call call = {.https = https, .c = c, .t = t, .in = in};
     const struct wire_struct *type = frame_kind(in->envelope->kind)->type;
     void *request = arena_alloc(&call.mem, type->size);
     struct wire_error err;

@@ -4,7 +4,10 @@
  * key. */
 #include "core/control/requests/text_reply.h"
 
-void handle_https_request(struct context *c, struct turn *t, const struct incoming *in);
+struct https;
+
+void handle_https_request(struct https *https, struct context *c, struct turn *t,
+                          const struct incoming *in);
 
 /* A line for each name of the service whose certificate is missing or has a problem. */
 void https_explain(struct text_reply *l, const struct context *c, const struct turn *t,

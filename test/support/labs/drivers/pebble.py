@@ -153,9 +153,9 @@ class Pebble:
         self.exits.callback(process.wait)
         self.exits.callback(process.kill)
 
-    def serve(self, port: int, tls: ssl.SSLContext | None) -> None:
+    def serve(self, port: int, tls: ssl.SSLContext | None, handler: type = Handler) -> None:
         with inside(self.place):  # threads inherit the namespace
-            server = Server((self.address, port), type("Bound", (Handler,), {"ca": self}), bind_and_activate=False)
+            server = Server((self.address, port), type("Bound", (handler,), {"ca": self}), bind_and_activate=False)
             server.socket.bind((self.address, port))  # server_bind() would ask DNS for this machine's name
             server.socket.listen(64)
             if tls:

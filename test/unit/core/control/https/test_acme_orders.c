@@ -207,6 +207,35 @@ static void a_name_that_points_elsewhere_is_ordered_hourly_at_most(void **state)
     world_free(w);
 }
 
+static void a_dead_host_in_dns_delays_only_a_second_order(void **state)
+{
+    struct world *w = begin(1, 1);
+
+    (void)state;
+    ca.check = ACME_OUTCOME_DEAD_HOST;
+    ca.order = ACME_OUTCOME_FAILED;
+    world_pass(w, KITH_MIN);
+    assert_int_equal(ca.last[0].count, 1);
+    world_pass(w, 58 * KITH_MIN);
+    assert_int_equal(ca.last[0].count, 1);
+    world_pass(w, 10 * KITH_MIN);
+    assert_int_equal(ca.last[0].count, 2);
+    world_free(w);
+}
+
+static void a_busy_ca_is_retried_within_minutes(void **state)
+{
+    struct world *w = begin(1, 1);
+
+    (void)state;
+    ca.order = ACME_OUTCOME_CA_BUSY;
+    world_pass(w, 2 * KITH_MIN);
+    assert_int_equal(ca.last[0].count, 2);
+    world_pass(w, 62 * KITH_MIN);
+    assert_int_equal(ca.last[0].count, 8);
+    world_free(w);
+}
+
 static void await_order(struct world *w, unsigned count)
 {
     for (unsigned s = 0; s < 3600 && ca.last[0].count < count; s++)
@@ -364,6 +393,8 @@ int main(void)
         cmocka_unit_test(a_name_is_ordered_once_in_each_period),
         cmocka_unit_test(the_back_off_outlasts_restarts),
         cmocka_unit_test(a_name_that_points_elsewhere_is_ordered_hourly_at_most),
+        cmocka_unit_test(a_dead_host_in_dns_delays_only_a_second_order),
+        cmocka_unit_test(a_busy_ca_is_retried_within_minutes),
         cmocka_unit_test(a_lost_host_costs_one_order),
         cmocka_unit_test(an_unusable_certificate_is_not_ordered_again_soon),
         cmocka_unit_test(a_rate_limit_does_not_shorten_the_back_off),
