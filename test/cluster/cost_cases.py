@@ -168,6 +168,8 @@ PARSERS = {
                        '"config": {"Env": [%s]}}' % items(n, '"K@=v"'))]},
     "backup": {WHOLE: BYTES + prefixed("sftp:", BYTES) + [("lines", 50, lambda n: "# a comment\nnas key\n" * n)]},
     "lego": {WHOLE: BYTES},
+    "traefik_rule": {WHOLE: BYTES + [("alternatives", 12, lambda n: each(n, "Host(`h@.example`)", " || ")),
+                                     ("conditions", 30, lambda n: each(n, "PathPrefix(`/a`)", " && "))]},
     "mesh": {WHOLE: BYTES},
     "nats": {WHOLE: [("frames", 50, lambda n: "MSG a 1 3\r\nabc\r\n" * n),
                      ("headers", 50, lambda n: "HMSG a 1 %d %d\r\nNATS/1.0\r\n%s\r\n\r\n" % (12 + 6 * n, 12 + 6 * n, "A: b\r\n" * n))]},

@@ -30,6 +30,6 @@ fuzz_targets += {'earn': [kith_earn_dep]}
 fuzz_targets += {'remote': [kith_admin_dep]}
 fuzz_targets += {'image': [kith_image_dep]}
 fuzz_targets += {'rules': [kith_bus_rules_dep], 'rule_run': [kith_bus_rules_dep]}
-fuzz_targets += {'compose': [kith_compose_dep]}
+fuzz_targets += {'compose': [kith_compose_dep], 'traefik_rule': [kith_compose_dep]}
 fuzz_targets += {'network': [kith_network_dep, kith_runtime_dep]}
 fuzz_targets += {'backup': [kith_storage_dep]}

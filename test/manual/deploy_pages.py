@@ -167,6 +167,16 @@ def secrets(page, lab):
     expect("the file", page.do("kith exec shop-api -- cat /run/secrets/db_password"), "second\n")
 
 
+@scenario("docs/guides/deploy/traefik.md")
+def traefik(page, lab):
+    lab.provide_images("example/web:1")
+    page.replacements["192.0.2.1"] = "10.0.0.1"
+    enter(page, "shop", page.block("x-kith:"))
+    page.run("kith compose config", shows="ingress")
+    page.run("kith deploy")
+    page.run("curl", shows="example/web:1", retry_s=60)
+
+
 @scenario("docs/guides/deploy/volumes.md")
 def volumes(page, lab):
     lab.provide_images("wordpress:6")

@@ -3,6 +3,7 @@
 #include "formats/compose/dotenv.h"
 #include "formats/compose/merging.h"
 #include "formats/compose/scalars.h"
+#include "formats/compose/traefik.h"
 
 #include <ctype.h>
 #include <stdlib.h>
@@ -413,6 +414,9 @@ void normalize_project(struct compose_context *c, struct compose_project *projec
     select_services(c, project, profiles, named);
     TREE_EACH (service, tree_get(model, "services"))
         complete_service(c, project, service);
+    project->notes = tree_new(c, TREE_MAP, model->at);
+    if (!c->errors_n)
+        traefik_rewrite_project(c, project);
     if (named.count && !c->errors_n)
         keep_named_services(c, project, named, state);
     keep_used_resources(c, project);

@@ -6,7 +6,7 @@
  *     find the files, read .env   project.c, dotenv.h
  *     for each document           parse.h, interpolate.h, canonical.h, then `include` and `extends`
  *     merge the documents         merging.h
- *     complete and check          normalize.h
+ *     complete and check          normalize.h, traefik.h
  *
  * The loader does no I/O of its own: files and the environment come from the caller.
  */
@@ -61,6 +61,7 @@ struct compose_project {
     struct tree *model;         /* canonical, with the active services and their resources */
     struct tree *inactive;      /* the other services, by name */
     const struct tree *enabled; /* the services of the active profiles, whether named or not */
+    struct tree *notes;         /* for the plan, as in translation.h */
     struct compose_scope scope;
     struct compose_files files;
 };

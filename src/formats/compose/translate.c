@@ -393,7 +393,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                             .project = project,
                             .options = options,
                             .result = ret,
-                            .notes = tree_new(c, TREE_MAP, services->at),
+                            .notes = tree_copy(c, project->notes),
                             .remapped = arena_array(c->mem, options->publish.count, sizeof(bool))};
 
     *ret =

@@ -4,6 +4,7 @@
 
 #include "core/wire/mount_traits.h"
 #include "formats/compose/bind_sources.h"
+#include "formats/compose/engine_socket.h"
 #include "formats/compose/scalars.h"
 #include "lib/base/name_syntax.h"
 #include "lib/base/volume_names.h"
@@ -162,7 +163,8 @@ static void mount_bind(struct mount_builder *m, const struct tree *item)
 
     if (is_engine_socket(source->text)) {
         translation_refuse(t, item, "volumes.source",
-                           "it mounts Docker's socket, and there is no Docker engine");
+                           "it mounts Docker's socket, and there is no Docker engine: %s",
+                           engine_socket_advise(t->service, t->mem));
         return;
     }
     if (source->base != TREE_ABSOLUTE && bind_sources_type(t, source->text) == COMPOSE_SPECIAL) {

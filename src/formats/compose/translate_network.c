@@ -239,6 +239,32 @@ static void add_named_port(struct translation *t, struct port_spec *ports, const
                                        .container_port = (uint16_t)number};
 }
 
+/* Traefik's default is the lowest port, which may be one of the image. See traefik.h. */
+static void choose_route_ports(struct translation *t, struct port_spec *ports)
+{
+    struct tree *service = tree_copy(t->c, t->service), *route;
+
+    TREE_EACH (route, tree_find(service, "x-kith.ingress")) {
+        const struct tree *port = tree_get(route, "port");
+        unsigned lowest = UINT16_MAX;
+
+        if (!port || port->kind != TREE_NULL)
+            continue;
+        /* A placeholder, so that the route is validated before the image is known. */
+        if (!t->spec->ports_n && (!t->image || bytes_equal_str(t->image->digest, COMPOSE_UNBUILT)))
+            add_named_port(t, ports, "80");
+        if (!t->spec->ports_n)
+            compose_error(
+                t->c, port->at,
+                "%s exposes no port: add the label traefik.http.services.NAME.loadbalancer.server.port",
+                service->key);
+        for (uint32_t i = 0; i < t->spec->ports_n; i++)
+            lowest = ports[i].container_port < lowest ? ports[i].container_port : lowest;
+        tree_put(t->c, route, "port", TREE_INT, arena_printf(t->mem, "%u", lowest));
+    }
+    t->service = service;
+}
+
 static void translate_named_ports(struct translation *t)
 {
     struct port_spec *ports = arena_array(t->mem, SERVICE_SPEC_PORTS_MAX_ITEMS, sizeof(*ports));
@@ -253,6 +279,8 @@ static void translate_named_ports(struct translation *t)
         add_named_port(t, ports, item->text);
     for (uint32_t i = 0; t->image && i < t->image->ports_n; i++)
         add_named_port(t, ports, arena_str(t->mem, t->image->ports[i]));
+    if (tree_find(t->project->model, "x-kith.traefik"))
+        choose_route_ports(t, ports);
 }
 
 void translate_network(struct translation *t)

@@ -21,6 +21,8 @@ static inline const char *loading_file(const struct loading *l, const char *path
         return l->text;
     if (strcmp(path, "/app/base.yaml") == 0)
         return "services: {a: {image: a, x-kith: {priority: 1}}}";
+    if (strcmp(path, "/app/traefik.yml") == 0)
+        return "entryPoints: {web: {address: ':80', http: {middlewares: [lan@docker]}}}";
     if (strcmp(path, "/app/web.env") == 0)
         return "# of web\nexport COLOUR='dark $BLUE'\nSIZE=\"${TAG}\" \nSHAPE=round # or so\nALONE\n";
     return strcmp(path, "/app/a.conf") == 0 || strcmp(path, "/app/data/b.conf") == 0 ? "text"
