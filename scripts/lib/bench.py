@@ -25,6 +25,7 @@ from bench_foresight import foresight  # noqa: E402
 from bench_graph import graph  # noqa: E402
 from bench_http import http  # noqa: E402
 from bench_keys import keys  # noqa: E402
+from bench_ingress import ingress  # noqa: E402
 from bench_logs import PARTS as LOG_PARTS, logs  # noqa: E402
 from bench_lookup import INSTANCES, lookup  # noqa: E402
 from bench_membership import IDLE_S, PARTS, PAUSES_S, SIZES, membership  # noqa: E402
@@ -76,7 +77,8 @@ BENCHES = {"cluster": large_cluster, "data": data, "failover": of_kith(failover,
            "lookup": lookup, "register": register, "sync": sync, "transport": transport, "dns": dns,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
-           "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs}
+           "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs,
+           "ingress": ingress}
 
 
 def words(known):
