@@ -171,6 +171,7 @@ PARSERS = {
     "traefik_rule": {WHOLE: BYTES + [("alternatives", 12, lambda n: each(n, "Host(`h@.example`)", " || ")),
                                      ("conditions", 30, lambda n: each(n, "PathPrefix(`/a`)", " && "))]},
     "mesh": {WHOLE: BYTES},
+    "routes": {WHOLE: BYTES},
     "nats": {WHOLE: [("frames", 50, lambda n: "MSG a 1 3\r\nabc\r\n" * n),
                      ("headers", 50, lambda n: "HMSG a 1 %d %d\r\nNATS/1.0\r\n%s\r\n\r\n" % (12 + 6 * n, 12 + 6 * n, "A: b\r\n" * n))]},
     "network": {WHOLE: BYTES + [("lines", 50, lambda n: "nameserver 192.0.2.1\n" * n),

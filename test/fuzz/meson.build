@@ -8,6 +8,7 @@ fuzz_targets += {'flags': [kith_spec_dep]}
 fuzz_targets += {'state': [kith_state_dep, kith_pki_dep, kith_auth_dep, kith_audit_dep, state_rows_dep]}
 fuzz_targets += {'trust': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
 fuzz_targets += {'audit': [kith_pki_dep, kith_auth_dep, kith_audit_dep]}
+fuzz_targets += {'routes': [kith_wire_dep, kith_regex_dep]}
 fuzz_targets += {'mesh': [kith_mesh_dep]}
 fuzz_targets += {'lego': [kith_calendar_dep, kith_wire_dep, declare_dependency(sources: files('../../src/daemon/acme/lego_output.c'))]}
 fuzz_targets += {'otlp': [kith_mesh_dep, kith_wire_dep, declare_dependency(sources: files(

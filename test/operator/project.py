@@ -1,7 +1,9 @@
 """The Compose project that the operator edits, and its images."""
 from __future__ import annotations
 
+import base64
 import dataclasses
+import hashlib
 import json
 import os
 import shutil
@@ -21,6 +23,15 @@ TUNING = {"mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512,
           "pre_stop": [{"command": ["python3", "-c", "pass"], "working_dir": "/app"}]}
 
 
+def list_routes(password: str) -> list[dict[str, Any]]:
+    user = "ann:{SHA}" + base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()
+    return [{"host": DOMAIN, "port": 8000, "compress": True, "response_headers": {"X-Frame-Options": "DENY"}},
+            {"host": f"www.{DOMAIN}", "redirect_to": DOMAIN},
+            {"host": f"office.{DOMAIN}", "port": 8000, "allow_from": ["192.0.2.0/24"]},
+            {"host": f"closed.{DOMAIN}", "port": 8000, "maintenance": True},
+            {"host": f"staff.{DOMAIN}", "port": 8000, "basic_auth": {"users": [user]}, "rate_limit": 1000}]
+
+
 @dataclasses.dataclass(frozen=True)
 class Project:
     """One state of the project's files."""
@@ -37,6 +48,7 @@ class Project:
     uploads: str = "none"  # a key of UPLOADS_MOUNTS
     port: int = 8080
     ingress: bool = False
+    password: str = ""  # with one, the ingress has the routes of list_routes()
     ipv6: bool | None = None  # `enable_ipv6` of the default network
     cache: bool = False
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
@@ -113,7 +125,8 @@ class Checkout:
                            "depends_on": after}
         ingress = DOMAIN if self.for_old_hosts else {"host": DOMAIN, "port": 8000}
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
-                             "x-kith": {"ingress": ingress} if project.ingress else {}})
+                             "x-kith": {"ingress": list_routes(project.password) if project.password else ingress}
+                             if project.ingress else {}})
         if project.uploads == "volume" and not self.for_old_hosts:  # with a volume each and no `build`, they look like databases
             for role in ("web", "worker"):
                 roles[role]["x-kith"]["on_rollback"] = "revert"

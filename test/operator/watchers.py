@@ -29,6 +29,10 @@ def post(address: str, port: int, path: str, timeout_s: float = VISIT_TIMEOUT_S)
         try:
             connection.request("POST", path, headers={"Host": DOMAIN})
             response = connection.getresponse()
+            if response.status == 307:  # the routes changed while the request was on its way
+                connection.close()
+                connection.request("POST", path, headers={"Host": DOMAIN})
+                response = connection.getresponse()
             if response.status != 200:
                 raise OSError(f"{response.status} {response.read(120).decode(errors='replace')}")
             return json.load(response)

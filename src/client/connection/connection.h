@@ -43,6 +43,9 @@ struct connection {
     /* Optional. Reports a "not found" response in place of connection_request(), and returns the exit status. */
     int (*report_not_found)(void *user, const struct failed *refusal);
     void *user;
+    /* Optional. A refusal that starts with one of the keys is reported at its value: FILE:LINE:COLUMN. */
+    const struct pair *positions;
+    uint32_t positions_n;
 
     /* NULL before the first request. After a failure, it holds the error message. */
     struct kith_client *client;

@@ -112,6 +112,15 @@ bool conn_result_is_busy(const struct conn_result *res)
            (f->code == FAIL_CODE_NOT_READY || f->code == FAIL_CODE_BUSY);
 }
 
+static const char *find_position(const struct connection *conn, struct bytes refusal)
+{
+    for (uint32_t i = 0; i < conn->positions_n; i++) {
+        if (conn->positions[i].key.len && bytes_starts(refusal, conn->positions[i].key))
+            return arena_printf(conn->mem, BYTES_FMT ": ", BYTES_ARG(conn->positions[i].value));
+    }
+    return "";
+}
+
 static int report_failure(struct connection *conn, const struct conn_result *res)
 {
     const struct failed *f = res->response;
@@ -136,7 +145,8 @@ static int report_failure(struct connection *conn, const struct conn_result *res
 
         if (f->code == FAIL_CODE_NOT_FOUND && conn->report_not_found)
             return conn->report_not_found(conn->user, f);
-        return kith_failed_with(code ? code : "failed", BYTES_FMT, BYTES_ARG(f->text));
+        return kith_failed_with(code ? code : "failed", "%s" BYTES_FMT,
+                                find_position(conn, f->text), BYTES_ARG(f->text));
     }
     return kith_failed("unexpected response '%s' from the host: check that kith and kithd have "
                        "the same version",

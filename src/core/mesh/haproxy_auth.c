@@ -213,3 +213,35 @@ void haproxy_auth_write_rules(struct buf *out, const struct mesh *m, const struc
     if (r->forward_auth.service.len)
         write_forward_auth(out, &r->forward_auth, find_auth_address(m, s, &r->forward_auth));
 }
+
+/* ---- problems ---- */
+
+static const char *find_route_problem(const struct mesh *m, const struct mesh_service *s,
+                                      uint32_t route)
+{
+    const struct route_spec *r = &s->spec.routes[route];
+    struct htpasswd_reader reader = {.rest = s->passwords[route]};
+    struct htpasswd_user user;
+
+    if (r->basic_auth.secret.len && !htpasswd_next(&reader, &user))
+        return "the secret of basic_auth is unavailable, or has no usable line";
+    if (r->forward_auth.service.len && !find_auth_address(m, s, &r->forward_auth).len)
+        return "the service of forward_auth is not in the mesh with that port";
+    return NULL;
+}
+
+struct bytes haproxy_auth_find_problem(const struct mesh *m, struct arena *mem)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)&m->services) {
+        for (uint32_t i = 0; m->ingress.configured && i < s->spec.routes_n; i++) {
+            const char *problem = find_route_problem(m, s, i);
+
+            if (problem && s->spec.routes[i].names_n)
+                return bytes_str(arena_printf(mem, "a route of " BYTES_FMT " admits nobody: %s",
+                                              BYTES_ARG(s->spec.routes[i].names->host), problem));
+        }
+    }
+    return (struct bytes){0};
+}

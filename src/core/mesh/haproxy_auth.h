@@ -21,6 +21,9 @@ void haproxy_auth_write_users(struct buf *out, const struct mesh_service *s);
 void haproxy_auth_write_rules(struct buf *out, const struct mesh *m, const struct mesh_service *s,
                               uint32_t route);
 
+/* Describes the first route that has no users or no authentication service; empty if there is none. */
+struct bytes haproxy_auth_find_problem(const struct mesh *m, struct arena *mem);
+
 #define HAPROXY_AUTH_FILES 2
 void haproxy_auth_add_files(struct haproxy_files *f, struct mesh *m);
 

@@ -3,6 +3,7 @@
 #include "core/balance/endpoint_stats.h"
 #include "core/mesh/canaries.h"
 #include "core/mesh/canary_analysis.h"
+#include "core/mesh/haproxy_auth.h"
 #include "core/mesh/haproxy_tls.h"
 #include "core/mesh/mesh_traffic.h"
 #include "core/wire/text.h"
@@ -119,8 +120,9 @@ void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_
         .cert_problem =
             wire_text_sanitize(&mem, problems->certificates, MESH_STATUS_CERT_PROBLEM_MAX),
         .previous_certs_active = problems->certificates.len && problems->https,
-        .ingress_problem =
-            wire_text_sanitize(&mem, problems->ingress, MESH_STATUS_INGRESS_PROBLEM_MAX),
+        .ingress_problem = wire_text_sanitize(
+            &mem, problems->ingress.len ? problems->ingress : haproxy_auth_find_problem(m, &mem),
+            MESH_STATUS_INGRESS_PROBLEM_MAX),
         .starting = problems->starting,
         .stale_reload = problems->stale_reload,
     };

@@ -56,7 +56,8 @@ struct translated {
     struct local_mount *local;
     /* The builds that the caller must run: one for each image, in the order of the file. */
     struct compose_build *builds;
-    const struct tree *notes; /* a map whose keys are lines for the plan */
+    const struct tree *notes;       /* a map whose keys are lines for the plan */
+    struct pair *ingress_positions; /* one for each service: see routes_position() */
 };
 
 /* Returns false with the reasons in c->errors. The result is allocated in c->mem. */

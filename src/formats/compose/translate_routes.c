@@ -4,6 +4,7 @@
 #include "core/wire/htpasswd.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/route_loops.h"
+#include "formats/spec/keys/route_keys.h"
 #include "lib/base/name_syntax.h"
 
 /* Adds the file to `files`, the bundle's passwords, unless it is there. Returns its name. */
@@ -156,17 +157,21 @@ void translate_route_relations(struct translation *t)
 {
     const struct tree *service;
 
+    t->result->ingress_positions = arena_array(t->mem, t->result->count, sizeof(struct pair));
     TREE_EACH (service, tree_get(t->project->model, "services")) {
         const struct service_spec *spec = translation_spec_of(t, service->key);
         const struct tree *ingress = tree_find(service, "x-kith.ingress");
+        struct compose_at at = ingress ? ingress->key_at : service->key_at;
 
         if (!spec || t->c->errors_n)
             continue;
         struct route_problem loop = route_loops_check(&spec->mesh, find_best_service, t->result);
 
         if (loop.key)
-            compose_error(t->c, ingress ? ingress->key_at : service->key_at, "%s: ingress.%s: %s",
-                          service->key, loop.key, loop.text);
+            compose_error(t->c, at, "%s: ingress.%s: %s", service->key, loop.key, loop.text);
+        if (at.source)
+            t->result->ingress_positions[spec - t->result->specs] =
+                routes_position(spec->name, at.source->path, at.at, t->mem);
         t->service = service;
         for (uint32_t i = 0; i < spec->mesh.routes_n; i++) {
             add_to_mesh(t, &spec->mesh.routes[i].forward_auth);

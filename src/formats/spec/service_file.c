@@ -1,6 +1,7 @@
 #include "formats/spec/service_file.h"
 
 #include "formats/spec/keys/edge_keys.h"
+#include "formats/spec/keys/route_keys.h"
 #include "formats/spec/keys/service_keys.h"
 #include "formats/spec/keys/stack_keys.h"
 #include "formats/spec/service_check.h"
@@ -184,7 +185,11 @@ static const struct explicit_keys *find_explicit_keys(const struct file *f)
 
     for (uint32_t i = 0; i < f->count; i++) {
         const struct yaml_node *stop = yaml_get(f->documents[i], "stop");
+        const struct yaml_node *ingress = yaml_get(f->documents[i], "ingress");
 
+        if (ingress)
+            all[i].ingress =
+                routes_position(f->specs[i].name, f->c->errors->file, ingress->key_at, f->c->mem);
         all[i].stop_signal = stop && yaml_get(stop, "signal");
         all[i].data = yaml_get(f->documents[i], "data") != NULL;
     }

@@ -48,9 +48,11 @@
 /* An encoded specification must fit into a record, with a margin. */
 #define SERVICE_FILE_MAX_SPEC_BYTES (64 * 1024)
 
-/* The keys whose absence the specification does not show, and for which an image may have a default. */
+/* What the specification does not show: whether the file has keys for which an image may have a default, and where
+ * it has those that only the cluster can check. */
 struct explicit_keys {
     bool stop_signal, data;
+    struct pair ingress; /* see routes_position(); empty without that key */
 };
 
 struct service_file {

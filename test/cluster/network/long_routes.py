@@ -200,7 +200,9 @@ def no_spelling_avoids_protection(lab):
         response = wait("a response", functools.partial(exchange, lab, peer, data.encode()), 60)
         expect("the status class of %s %s" % (host, target), response[:10] in (b"HTTP/1.1 4", b"HTTP/1.0 4"), True)
         if "admin" in target.lower() or target == "/":
-            expect_not_in("%s %s by HTTP/2" % (host, target), b"SERVED", fetch_by_http2(lab, peer, host, target))
+            served = re.findall(rb'"path": "(.*?)"', fetch_by_http2(lab, peer, host, target))
+            # HAProxy 2.6 moves a path in :authority to the request's path, and routes by the result.
+            expect_in("the paths served for %s %s by HTTP/2" % (host, target), served, ([], [b"/admin/public/admin"]))
     gives(lab, "shop.example/", {"status": 200, "x-original-url": None}, {"X-Original-URL": "/admin"})
 
 
@@ -247,6 +249,7 @@ def bad_input(lab):
                        ({"host": "shop.example", "path": "/loop", "redirect_to": "www.example"}, "form a loop")):
         errors = apply(lab, "bad", check=False, ingress={"host": "bad.example", **keys}).stderr
         expect_in("the refusal", text, errors)
+        expect_in("its position", "service.yaml:", errors)
     gives(lab, "shop.example/", {"status": 200})
 
 
@@ -255,6 +258,7 @@ def secrets_are_followed(lab):
     lab.peers[0].kith("secret", "set", "staff", write(lab, "staff", "nonsense"))
     gives(lab, "shop.example/admin", {"status": 503, "text": "authentication is unavailable\n"}, login("apr1"))
     expect_in("the explanation", "line 1 is not USER:HASH", lab.peers[0].kith("why", "web"))
+    wait("the problem", lambda: "admits nobody" in lab.peers[0].kith("status", check=False).stdout, PATIENCE_S)
     lab.peers[0].kith("secret", "set", "staff", write(lab, "staff", "apr1:" + openssl_hash("apr1", "new")))
     gives(lab, "shop.example/admin", {"status": 200}, login("apr1", "new"))
     refuses(lab, "shop.example/admin", 401, login("apr1"))

@@ -127,8 +127,13 @@ static int apply_file(struct kith *k, const struct service_file *file, kith_time
         .id = connection_new_id(), .specs = file->specs, .specs_n = file->count};
     struct arena mem = {0};
     struct bytes *unschedulable = NULL;
+    struct pair *positions = arena_array(&mem, file->count, sizeof(*positions));
     int status = cli_parse_ack(k, &request.ack);
 
+    for (uint32_t i = 0; i < file->count; i++)
+        positions[i] = file->explicit_keys[i].ingress;
+    k->conn.positions = positions;
+    k->conn.positions_n = file->count;
     if (status == KITH_DONE)
         status = check_functions(k, file);
     if (status == KITH_DONE)
@@ -147,6 +152,7 @@ static int apply_file(struct kith *k, const struct service_file *file, kith_time
             kith_progress(BYTES_FMT " is not ready yet: " BYTES_FMT, BYTES_ARG(file->specs[i].name),
                           BYTES_ARG(unschedulable[i]));
     }
+    k->conn.positions_n = 0;
     arena_deinit(&mem);
     if (status || !args_has(&k->args, FLAG_WAIT) || request.ack.kind == ACK_KIND_CONVERGED)
         return status;

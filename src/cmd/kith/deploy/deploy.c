@@ -181,9 +181,13 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
 {
     const struct tree *note;
     int status;
+
+    k->conn.positions = d->services.ingress_positions;
+    k->conn.positions_n = d->services.count;
     const struct deploy_plan *plan =
         cli_request(k, WIRE_GET_PLAN, &d->request, WIRE_DEPLOY_PLAN, &status);
 
+    k->conn.positions_n = 0;
     if (!plan)
         return status;
     if (!object_is_requested(k) || args_has(&k->args, FLAG_DRY_RUN))

@@ -46,9 +46,12 @@ static bool validate_route_secrets(const struct state *state, const struct servi
         bool in_bundle =
             spec->stack.name.len && bytes_starts(users.name, bytes_str(SEALED_FILE_PREFIX));
 
-        if ((certificate.name.len && !validate_secret_use(state, &certificate, why)) ||
-            (users.name.len && !in_bundle && !validate_secret_use(state, &users, why)))
+        if (certificate.name.len && !validate_secret_use(state, &certificate, why))
             return false;
+        if (users.name.len && !in_bundle && !state_get(state, TABLE_ID_SECRET, users.name)) {
+            buf_str(why, "ingress.basic_auth: ");
+            return validate_secret_use(state, &users, why);
+        }
     }
     return true;
 }

@@ -343,3 +343,11 @@ void routes_check(struct schema_context *c, struct service_spec *spec,
             "ingress.path: write the path as in a URL: / first, no ? or #, and %%20 for a space");
     buf_deinit(&why);
 }
+
+struct pair routes_position(struct bytes service, const char *file, struct spec_at at,
+                            struct arena *mem)
+{
+    return (struct pair){
+        bytes_str(arena_printf(mem, BYTES_FMT ": ingress.", BYTES_ARG(service))),
+        bytes_str(arena_printf(mem, "%s:%u:%u", file, (unsigned)at.line, (unsigned)at.column))};
+}

@@ -13,6 +13,9 @@ void routes_read(struct schema_context *c, const struct schema_key *key,
 /* Call after all keys are read. Checks the routes, and resolves their ports. May set the port of the mesh. */
 void routes_check(struct schema_context *c, struct service_spec *spec,
                   const struct yaml_node *ingress);
+/* Pairs the start of a daemon's refusals of the service's routes with FILE:LINE:COLUMN. */
+struct pair routes_position(struct bytes service, const char *file, struct spec_at at,
+                            struct arena *mem);
 /* Writes the key in service file syntax, if the service has a route. */
 void routes_write(struct buf *out, const struct mesh_spec *m);
 

@@ -111,6 +111,27 @@ static void longest_path_is_matched_first(void **state)
     assert_null(strstr(text, "lua-load"));
 }
 
+/* Rules of the frontend run before those of any route. */
+static void without_its_secret_a_route_passes_only_acme_challenges(void **state)
+{
+    (void)state;
+    const char *address = "0.0.0.0:80";
+    struct ingress_name name = {.host = bytes_str("shop.example")};
+    struct route_spec route = {
+        .names = &name, .names_n = 1, .basic_auth.secret = bytes_str("staff")};
+    struct effect_certificates acme = {
+        .thumbprint = bytes_str("key"), .challenges = &name.host, .challenges_n = 1};
+
+    say("web", (struct mesh_spec){.routes = &route, .routes_n = 1}, (const char *[]){"_in"}, 1);
+    (void)haproxy_https_update(&mesh.https, &acme);
+    haproxy_ingress_write_config(
+        &out, &mesh, &(struct haproxy_listeners){.addresses = &address, .addresses_n = 1});
+    const char *challenge = strstr(buf_cstr(&out), " if challenge ");
+
+    assert_true(challenge && challenge < strstr(buf_cstr(&out), " if guarded "));
+    assert_non_null(strstr(challenge, "authentication is unavailable\\n\" if TRUE\n"));
+}
+
 /* HAProxy must still accept the rest of the configuration. */
 static void without_certificates_https_is_left_out(void **state)
 {
@@ -143,6 +164,7 @@ int main(void)
         cmocka_unit_test_teardown(previous_caller_addresses_are_kept, end),
         cmocka_unit_test_teardown(all_callers_are_allowed_without_a_list, end),
         cmocka_unit_test_teardown(longest_path_is_matched_first, end),
+        cmocka_unit_test_teardown(without_its_secret_a_route_passes_only_acme_challenges, end),
         cmocka_unit_test_teardown(without_certificates_https_is_left_out, end),
     };
 
