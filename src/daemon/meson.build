@@ -29,6 +29,7 @@ kith_daemon_sources = files(
     'logs/log_search.c',
     'logs/log_shipper.c',
     'logs/log_socket.c',
+    'mesh/access_logs.c',
     'mesh/ingress_certs.c',
     'mesh/ingress_ports.c',
     'mesh/load_poller.c',

@@ -1,5 +1,6 @@
 /* HAProxy's log lines about requests and refusals, which contain untrusted names, and the file left by a previous
  * daemon. */
+#include "core/mesh/access_lines.h"
 #include "core/mesh/haproxy_ingress.h"
 #include "core/mesh/refusals.h"
 #include "core/mesh/requests.h"
@@ -18,6 +19,13 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     bool said = refusal_print(&out, line);
 
     assert(said == (out.len > 0));
+    struct access_line access;
+
+    if (access_line_read(&access, line)) {
+        access_line_print(&out, &access);
+        out.len--;
+        assert(out.data[out.len] == '\n');
+    }
     for (size_t i = 0; i < out.len; i++)
         assert(out.data[i] >= ' ' && out.data[i] < 0x7f);
     buf_deinit(&out);

@@ -1,5 +1,6 @@
 #include "core/mesh/haproxy_ingress.h"
 
+#include "core/mesh/access_lines.h"
 #include "core/mesh/haproxy_config.h"
 #include "core/mesh/haproxy_forwarded.h"
 #include "core/mesh/haproxy_route.h"
@@ -34,7 +35,8 @@
  * response, HAProxy closes a reused client connection silently, so that the client retries. That client is the
  * ingress, which responds with 502. So it logs the requests for which it has received no response. */
 #define UNANSWERED_FORMAT                                                                          \
-    "  log-format \"- %b <NOSRV> %ST %ts 0 - us 0 0 _in\"\n  error-log-format -\n"                 \
+    "  log-format \"- %b <NOSRV> %ST %ts 0 - us 0 0 _in" ACCESS_LINE_FORMAT                        \
+    "\"\n  error-log-format -\n"                                                                   \
     "  option dontlognull\n  http-request set-log-level silent\n"
 #define UNANSWERED_RULES "  http-request set-log-level info\n  http-response set-log-level silent\n"
 
@@ -200,7 +202,7 @@ static void write_backends(struct buf *out, const struct mesh *m, const struct m
     haproxy_auth_write_users(out, s);
     for (uint32_t route = 0; route < ingress_routes_count(&s->spec); route++) {
         haproxy_route_write_backend(out, m, s, route);
-        buf_str(out, UNANSWERED_RULES);
+        buf_str(out, s->spec.access_log ? "" : UNANSWERED_RULES);
     }
 }
 

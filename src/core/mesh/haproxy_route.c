@@ -1,5 +1,6 @@
 #include "core/mesh/haproxy_route.h"
 
+#include "core/mesh/access_lines.h"
 #include "core/mesh/haproxy_auth.h"
 #include "core/mesh/haproxy_config.h"
 #include "core/wire/config_rules.h"
@@ -276,6 +277,8 @@ void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                haproxy_route_backend(s, route, &mem), s->spec.http2 ? "safe" : "always",
                BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
     arena_deinit(&mem);
+    if (s->spec.access_log)
+        access_line_write_rules(out, s->name);
     if (m->https.configured && !r.no_redirect)
         write_redirect(out, "prefix %[var(txn.secure)]", r.https_status ? r.https_status : 308,
                        "{ var(txn.secure) -m found }");

@@ -419,6 +419,20 @@ static void keep_concurrency(struct mesh_service *s, const struct mesh_service *
         *s->concurrency = *old->concurrency;
 }
 
+static void copy_access_log(struct mesh_service *s, const struct mesh_service *old,
+                            const struct lookup_mesh *settings)
+{
+    struct buf encoded = {0};
+
+    if (ulid_is_zero(&settings->access_log))
+        return;
+    run_source_encode(&encoded, &settings->log_source);
+    s->access_log = settings->access_log;
+    s->log_source = arena_bytes(&s->mem, buf_bytes(&encoded));
+    s->log_started = old->log_started;
+    buf_deinit(&encoded);
+}
+
 static void update_service(struct mesh *m, const struct lookup_service *entry,
                            const struct lookup_mesh *settings)
 {
@@ -451,6 +465,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
     s->configured = old->configured && same && same_server_targets(s, old);
     s->loaded = old->loaded && s->configured;
     keep_concurrency(s, old, settings->concurrency);
+    copy_access_log(s, old, settings);
     s->stats = old->stats;
     s->stats.active = true;
     rollouts_set_version(&s->stats.rollout, &settings->version);

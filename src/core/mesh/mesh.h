@@ -134,6 +134,9 @@ struct mesh_service {
     struct mesh_server *servers; /* sorted by id */
     uint32_t servers_n;
     struct mesh_service_stats stats;
+    struct ulid access_log;  /* as in struct lookup_mesh */
+    struct bytes log_source; /* encoded */
+    bool log_started;        /* this daemon has written to the access log */
     uint32_t
         per_instance; /* concurrent requests that saturate an instance (lookup_mesh.concurrency) */
     struct concurrency *concurrency; /* NULL while `per_instance` is 0 */

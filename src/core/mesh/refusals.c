@@ -1,17 +1,8 @@
 #include "core/mesh/refusals.h"
 
+#include "core/mesh/requests.h"
+
 #include <string.h>
-
-static struct bytes next_part(struct bytes *rest, uint8_t end)
-{
-    const uint8_t *at = rest->len ? memchr(rest->data, end, rest->len) : NULL;
-    size_t len = at ? (size_t)(at - rest->data) : rest->len;
-    struct bytes part = bytes_of(rest->data, len);
-
-    len += at != NULL;
-    *rest = bytes_of(rest->data + len, rest->len - len);
-    return part;
-}
 
 /* The text comes from an untrusted client. */
 static void print_safely(struct buf *out, struct bytes text)
@@ -24,7 +15,7 @@ static void print_safely(struct buf *out, struct bytes text)
 static void print_error(struct buf *out, struct bytes text)
 {
     while (text.len && memchr(text.data, ':', text.len))
-        (void)next_part(&text, ':');
+        (void)request_next_part(&text, ':');
     if (bytes_equal_str(text, "callback failed")) {
         buf_str(out, "no instance on this host has the requested name");
         return;
@@ -32,15 +23,15 @@ static void print_error(struct buf *out, struct bytes text)
     for (bool first = true; text.len; first = false) {
         if (!first)
             buf_byte(out, ' ');
-        print_safely(out, next_part(&text, ' '));
+        print_safely(out, request_next_part(&text, ' '));
     }
 }
 
 bool refusal_print(struct buf *out, struct bytes line)
 {
-    struct bytes mark = next_part(&line, ' '), from = next_part(&line, ' ');
-    struct bytes state = next_part(&line, ' '), node = next_part(&line, ' ');
-    struct bytes name = next_part(&line, ' ');
+    struct bytes mark = request_next_part(&line, ' '), from = request_next_part(&line, ' ');
+    struct bytes state = request_next_part(&line, ' '), node = request_next_part(&line, ' ');
+    struct bytes name = request_next_part(&line, ' ');
     bool by_rule = bytes_equal_str(state, "PR"); /* HAProxy's "session state at disconnection" */
 
     /* Without an error text, the client itself disconnected during the handshake. */
@@ -53,9 +44,9 @@ bool refusal_print(struct buf *out, struct bytes line)
         print_error(out, line);
         return true;
     }
-    struct bytes caller = next_part(&name, '.');
+    struct bytes caller = request_next_part(&name, '.');
 
-    (void)next_part(&name, '.'); /* the instance */
+    (void)request_next_part(&name, '.'); /* the instance */
     buf_str(out, " (node ");
     print_safely(out, node);
     buf_str(out, ") is refused: ");
@@ -64,6 +55,6 @@ bool refusal_print(struct buf *out, struct bytes line)
     else
         print_safely(out, caller);
     buf_str(out, " may not call ");
-    print_safely(out, next_part(&name, '.'));
+    print_safely(out, request_next_part(&name, '.'));
     return true;
 }

@@ -8,7 +8,7 @@
 #define SERVER_ERRORS 500u
 #define US_PER_MS     1000u
 
-static struct bytes next_part(struct bytes *rest, char separator)
+struct bytes request_next_part(struct bytes *rest, char separator)
 {
     if (!rest->len)
         return *rest;
@@ -23,7 +23,7 @@ static struct bytes next_part(struct bytes *rest, char separator)
 
 static struct bytes next_word(struct bytes *rest)
 {
-    return next_part(rest, ' ');
+    return request_next_part(rest, ' ');
 }
 
 static bool read_number(struct bytes text, uint32_t *ret)
@@ -72,7 +72,7 @@ static int read_unanswered(struct request *ret, struct bytes backend, struct byt
     if (!bytes_starts(ret->state, bytes_str("S")) || !read_number(code, &ret->status))
         return REQUEST_BAD; /* the client gave up, which the service's frontend logs */
     backend = bytes_of(backend.data + skip, backend.len - skip);
-    ret->service = ret->served_by = next_part(&backend, '.');
+    ret->service = ret->served_by = request_next_part(&backend, '.');
     ret->outcome = REQUEST_FAILED;
     ret->unanswered = true;
     return 0;
@@ -147,8 +147,8 @@ static bool read_time(struct bytes text, kith_time *ret)
 int request_read_span(struct request_span *ret, const struct request *r, struct arena *mem)
 {
     struct bytes end = r->span, parts = next_word(&end);
-    struct bytes trace = next_part(&parts, ':'), id = next_part(&parts, ':');
-    struct bytes parent = next_part(&parts, ':'), start = next_part(&parts, ':');
+    struct bytes trace = request_next_part(&parts, ':'), id = request_next_part(&parts, ':');
+    struct bytes parent = request_next_part(&parts, ':'), start = request_next_part(&parts, ':');
 
     *ret = (struct request_span){0};
     if (!ascii_read_hex(trace, ret->trace, sizeof(ret->trace)) ||
@@ -158,12 +158,12 @@ int request_read_span(struct request_span *ret, const struct request *r, struct 
     if (ret->end_us < ret->start_us) /* the clock was set back */
         ret->end_us = ret->start_us;
     ret->has_parent = ascii_read_hex(parent, ret->parent, sizeof(ret->parent));
-    ret->method = read_text(next_part(&parts, ':'), mem);
-    ret->scheme = read_text(next_part(&parts, ':'), mem);
-    ret->host = read_text(next_part(&parts, ':'), mem);
+    ret->method = read_text(request_next_part(&parts, ':'), mem);
+    ret->scheme = read_text(request_next_part(&parts, ':'), mem);
+    ret->host = read_text(request_next_part(&parts, ':'), mem);
     struct bytes path = read_text(parts, mem);
 
-    ret->path = next_part(&path, ';'); /* parameters such as jsessionid are credentials */
+    ret->path = request_next_part(&path, ';'); /* parameters such as jsessionid are credentials */
     ret->path_truncated = ret->path.len > REQUEST_PATH_MAX;
     if (ret->path_truncated)
         ret->path.len = REQUEST_PATH_MAX;

@@ -6,7 +6,7 @@
  */
 #include "core/mesh/mesh.h"
 
-#define REQUEST_LINE_MAX 2048u
+#define REQUEST_LINE_MAX 4096u
 #define REQUEST_PATH_MAX 256u /* in a span; a longer path is truncated */
 
 enum request_origin {
@@ -46,6 +46,9 @@ enum {
     /* An old worker forwarded the request to the new one, which logs it too. It counts only as a span. */
     REQUEST_FORWARDED = 2,
 };
+
+/* Removes the text up to `separator`, or all of it, from *rest, and returns it without the separator. */
+struct bytes request_next_part(struct bytes *rest, char separator);
 
 /* Returns 0 or one of the codes above. *ret borrows from `line`. */
 int request_read(struct request *ret, struct bytes line);

@@ -9,6 +9,11 @@
 
 #define INGRESS_TOTAL_NAMES_MAX 128u
 
+/* An access log is stored like the output of an instance in this slot. */
+#define INGRESS_LOG_SLOT "ingress"
+
+#define INGRESS_NAMES_MAX (1u + MESH_SPEC_EXTRA_NAMES_MAX_ITEMS)
+
 uint32_t ingress_routes_count(const struct mesh_spec *mesh);
 /* Returns the route without its names. */
 struct route_spec ingress_routes_get(const struct mesh_spec *mesh, uint32_t index);

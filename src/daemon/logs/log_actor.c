@@ -1,5 +1,6 @@
 #include "daemon/logs/log_actor.h"
 
+#include "core/wire/ingress_names.h"
 #include "daemon/logs/log_inventory.h"
 #include "daemon/logs/log_search.h"
 #include "workload/runtime/rundir.h"
@@ -20,15 +21,15 @@ static void list_outputs(const char *run, const struct effect_read_log *request,
     r->event.log_read.logs = found;
     for (struct stored_log *log = all.items; all.count > 0; log++, all.count--) {
         if (may_be_wanted(request, log) && log_inventory_measure(log))
-            found[r->event.log_read.logs_n++] =
-                (struct log_info){.instance = log->instance,
-                                  .service = log->source.service,
-                                  .service_id = log->source.service_id,
-                                  .slot = log->source.slot,
-                                  .first_ms = log->first_ms,
-                                  .last_ms = log->last_ms,
-                                  .bytes = log->bytes,
-                                  .running = log->running};
+            found[r->event.log_read.logs_n++] = (struct log_info){
+                .instance = log->instance,
+                .service = log->source.service,
+                .service_id = log->source.service_id,
+                .slot = log->source.slot,
+                .first_ms = log->first_ms,
+                .last_ms = log->last_ms,
+                .bytes = log->bytes,
+                .running = log->running || bytes_equal_str(log->source.slot, INGRESS_LOG_SLOT)};
     }
 }
 

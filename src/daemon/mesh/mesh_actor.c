@@ -9,6 +9,7 @@
 #include "core/mesh/reloads.h"
 #include "core/mesh/steering.h"
 #include "daemon/actor_message.h"
+#include "daemon/mesh/access_logs.h"
 #include "daemon/mesh/ingress_certs.h"
 #include "daemon/mesh/ingress_ports.h"
 #include "daemon/mesh/load_poller.h"
@@ -62,6 +63,7 @@ struct mesh_actor {
     kith_time window_start_us;
     uint32_t refusals; /* in the current window */
     struct load_poller poller;
+    struct access_logs access_logs;
     struct ingress_certs certs;
     struct ingress_ports ports;
     struct buf binds; /* the ingress `bind` lines of the last loaded configuration */
@@ -369,6 +371,12 @@ static void log_refusal(struct mesh_actor *a, struct bytes line)
 static void handle_request_line(struct mesh_actor *a, struct bytes line, kith_time now_us)
 {
     struct request r;
+    struct access_line access;
+    if (access_line_read(&access, line)) {
+        access_logs_add(&a->access_logs, &a->mesh, &access);
+        if (access.answered)
+            return;
+    }
     int result = request_read(&r, line);
     if (result != REQUEST_BAD && r.span.len > 0)
         telemetry_queue_span(a->telemetry, line);
@@ -538,6 +546,7 @@ static void run_periodic_tasks(struct mesh_actor *a, kith_time now_us)
     if (a->ports.problem.len > 0 && a->state != PROXY_LOADING && try_ports(a))
         a->mesh.needs_reload = true;
     poll_certs(a);
+    access_logs_tick(&a->access_logs, &a->mesh, a->proxy);
     report_status(a, now_us);
 }
 
@@ -552,6 +561,7 @@ static kith_time next_deadline(const struct mesh_actor *a)
         at_us = kith_time_min(at_us, a->earliest_load_us);
     if (a->state == PROXY_UP)
         at_us = kith_time_min(at_us, load_poller_deadline(&a->poller));
+    at_us = kith_time_min(at_us, access_logs_deadline(&a->access_logs));
     if (a->read_us != 0)
         at_us = kith_time_min(at_us, a->read_us);
     return a->needs_reweight ? kith_time_min(at_us, a->reweighted_us + STEERING_EVERY_MS * KITH_MS)
@@ -575,6 +585,7 @@ static void run_turn(struct mesh_actor *a, bool *ret_end)
     update_weights(a, now_us);
     reconcile_proxy(a, now_us);
     run_periodic_tasks(a, now_us);
+    access_logs_flush(&a->access_logs, now_us);
     if (a->state == PROXY_UP)
         load_poller_sample(&a->poller, &a->mesh, a->proxy, clock_now_us());
 }
@@ -614,6 +625,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     proxy_await_exit(a->proxy);
     proxy_free(a->proxy);
     pollset_deinit(&a->set);
+    access_logs_deinit(&a->access_logs);
     mesh_deinit(&a->mesh);
     buf_deinit(&a->replay);
     buf_deinit(&a->inherited);
@@ -641,6 +653,7 @@ zactor_t *mesh_actor_new(const struct mesh_actor_config *config, struct telemetr
 {
     struct mesh_actor *a = mem_alloc(sizeof *a);
     a->config = config;
+    a->access_logs.data = config->data;
     a->telemetry = telemetry;
     return zactor_new(run_actor, a);
 }

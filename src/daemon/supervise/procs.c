@@ -548,14 +548,12 @@ static void clean_instance(struct procs *p, const struct ulid *id)
 }
 
 /* Applies log retention and schedules the next pass. The delay is capped at an hour, because the wall clock may be
- * set meanwhile. */
+ * set meanwhile, or an access log created. */
 static void sweep_logs(struct procs *p)
 {
     int64_t wall_ms = clock_wall_us() / KITH_MS, due_ms = log_retention_sweep(p->run_dir, wall_ms);
     kith_time left_us = kith_time_min(due_ms - wall_ms, KITH_HOUR / KITH_MS) * KITH_MS;
-    p->next_sweep_us = due_ms == INT64_MAX
-                           ? KITH_NEVER
-                           : clock_now_us() + (left_us > PROCS_SWEEP_US ? left_us : PROCS_SWEEP_US);
+    p->next_sweep_us = clock_now_us() + kith_time_max(left_us, PROCS_SWEEP_US);
 }
 
 /* ---- the actor ---- */

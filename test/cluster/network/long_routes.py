@@ -240,6 +240,25 @@ def single_sign_on(lab):
     refuses(lab, "shop.example/sso", 503)
 
 
+def requests_are_logged(lab):
+    """`kith logs` has the served and the refused requests of each host, and a client cannot forge a field."""
+    def hosts_that_logged(url, pattern, headers):
+        for peer in lab.peers:
+            fetch(lab, peer, url, headers)
+        lines = map(json.loads, lab.peers[0].kith("logs", "logged/ingress", "-o", "json").splitlines())
+        return {line["host"] for line in lines if re.fullmatch(pattern, line.get("text", ""))}
+
+    apply(lab, "logged", ingress=[{"host": "logged.example", "access_log": True, "add_prefix": "/inner"},
+                                  {"host": "logged.example", "path": "/staff", "allow_from": ["192.0.2.1"]}])
+    start, end = r'[\d.]+ - - \[\d\d/\w{3}/\d{4}(:\d\d){3} \+0000\] "GET ', r' "logged.example" \d+ms'
+    for path, headers, middle in (("/a?b=1", {"User-Agent": 'x" |, \xe9'}, r'/a\?b=1 HTTP/1.1" 200 \d+ "-" "x\\x22 \|, \\xE9"'),
+                                  ("/staff?" + "q" * 5000, {"Referer": "r" * 5000, "User-Agent": "u" * 5000},
+                                   r'/staff\?q{1017}[.]{3} HTTP/1.1" 403 \d+ "r{256}[.]{3}" "u{256}[.]{3}"')):
+        read = functools.partial(hosts_that_logged, "logged.example" + path, start + middle + end, headers)
+        wait("the line of " + path[:20], lambda read=read: read() == {"h1", "h2"}, PATIENCE_S, 0.5)
+    expect("the log of another service", lab.peers[0].kith("logs", "web/ingress", check=False).stdout, "")
+
+
 def bad_input(lab):
     """A route that cannot work is refused, and the others keep serving."""
     lab.peers[0].kith("secret", "set", "plain", write(lab, "plain", "ann:password\n"))
@@ -343,7 +362,8 @@ def main():
         lab.application = write(lab, "application.py", APPLICATION)
         lab.start().wait_alive(90)
         return story(*on(lab, paths_and_ports, redirects_and_headers, passwords, no_spelling_avoids_protection, addresses_and_rates,
-                         single_sign_on, secrets_are_followed, protection_is_added, a_compose_project, bad_input, a_downgraded_host))
+                         single_sign_on, secrets_are_followed, protection_is_added, a_compose_project, requests_are_logged,
+                         bad_input, a_downgraded_host))
 
 
 if __name__ == "__main__":

@@ -8,7 +8,10 @@
 #include "core/control/endpoints/remote_mesh.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/services/spec_vars.h"
+#include "core/state/hash.h"
 #include "core/wire/ingress_names.h"
+
+#include <string.h>
 
 /* ---- allowed callers ---- */
 
@@ -74,6 +77,21 @@ static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog 
     ingress_names_replace(spec, names, mem);
 }
 
+/* The id is derived, so that the log continues after a restart of the daemon. */
+static void fill_access_log(struct lookup_mesh *m, const struct context *c, const struct service *s,
+                            const struct service_spec *spec)
+{
+    uint64_t hash = hash64_pair(ulid_bytes(&c->self), ulid_bytes(&s->id));
+
+    m->access_log = s->id;
+    memcpy(m->access_log.b + sizeof(m->access_log.b) - sizeof(hash), &hash, sizeof(hash));
+    m->log_source = (struct run_source){.service = s->row.name,
+                                        .service_id = s->id,
+                                        .stack = spec->stack.name,
+                                        .slot = bytes_str(INGRESS_LOG_SLOT),
+                                        .logs = spec->logs};
+}
+
 void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                          struct effect_lookup *e, struct arena *mem)
 {
@@ -104,6 +122,8 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
         m->port_number = port ? route_port_number(port) : 0;
         remote_mesh_set_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_list_callers(c->mesh_addrs, spec, &m->callers_n, mem);
+        if (spec->mesh.access_log)
+            fill_access_log(m, c, s, spec);
         mesh_canaries_fill(m, t->state, s, spec, mem);
         if (is_allow_pending(&c->catalog, spec)) {
             m->spec.allow_n = 0;
