@@ -44,7 +44,7 @@ disposable_files
 EXEMPT = set("""
 container.digest container.listens container.port container.inside container.in_stack container.attached container.groups
 network.service network.confined
-container.architectures container.login
+container.architectures container.login container.hardened_default
 mesh.route_secrets mesh.key mesh.nonce mesh.value
 mesh.author mesh.certificate mesh.more_names mesh.name_claim mesh.path_claim mesh.tag_only network.claimed_ms
 functions.about functions.idempotent functions.input functions.output functions.pure
@@ -192,6 +192,7 @@ class Writer(random.Random):
             ulimits=lambda: {self.mostly(["nofile", "core"], 16): {"soft": 1, "hard": self.choice([-1, 2 ** 63 - 1])}})
         settings.update(self.flags("read_only", "no_new_privileges", "unconfined", "privileged", "host_pid", "host_ipc", "tty",
                                    "stdin_open"))
+        settings.update(hardened=len(settings) % 2 == 0, no_apparmor=len(settings) % 3 == 0)
         return {"run": {"image": "oci:/none:x", **run}, "container": settings, "network": self.network(),
                 **self.some(0.4, env=lambda: {"V": self.awkward(1000)}, mounts=lambda: [self.mount()]),
                 **self.some(0.2, volumes=lambda: [self.choice([{"data": path()}, {"host": path(), "at": path()}])])}

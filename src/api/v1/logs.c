@@ -91,7 +91,7 @@ static void show_stored(struct exchange *x, enum wire_kind kind, struct bytes pa
 
 void native_stored_logs(struct exchange *x)
 {
-    native_request(x, WIRE_LIST_LOGS, &(struct list_logs){x->match.args[0]}, show_stored);
+    native_request(x, WIRE_LIST_LOGS, &(struct list_logs){.target = x->match.args[0]}, show_stored);
 }
 
 /* ---- as lines ---- */

@@ -303,6 +303,7 @@ int log_printer_run(struct connection *conn, const struct log_options *options,
     p.sources =
         (struct log_sources){.words = options->words,
                              .words_n = options->words_n,
+                             .stack = options->stack,
                              .with_exited = options->all || options->since_ms ||
                                             options->query.until_ms || options->query.grep.len,
                              .since_ms = options->since_ms,

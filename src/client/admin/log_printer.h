@@ -9,6 +9,7 @@
 struct log_options {
     const char *const *words; /* as in client/admin/log_sources.h */
     uint32_t words_n;
+    struct bytes stack;
     bool all;               /* include past instances; a period or a pattern implies this */
     int64_t since_ms;       /* 0: no limit */
     struct log_query query; /* only grep, stream and until_ms */

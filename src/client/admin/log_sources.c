@@ -96,7 +96,7 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
     const struct log_list *list =
         older_daemon_find(conn, connection_timeout_ms(conn, CONN_TIMEOUT_MS))
             ? NULL
-            : try_request(conn, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word)},
+            : try_request(conn, WIRE_LIST_LOGS, &(struct list_logs){bytes_str(word), s->stack},
                           WIRE_LOG_LIST);
 
     for (uint32_t i = list ? list->logs_n : 0; i-- > 0;) {
@@ -108,8 +108,8 @@ static const struct log_list *add_stored(struct connection *conn, struct log_sou
         struct log_source *source = add_source(s, *log);
 
         source->exited = !log->running;
-        source->feed.request =
-            (struct get_logs){.node = log->node, .service = source->info.service};
+        source->feed.request = (struct get_logs){
+            .node = log->node, .service = source->info.service, .stack = s->stack};
     }
     if (list)
         warn_of_unsearched(s, list, word);

@@ -18,6 +18,7 @@ struct log_sources {
     /* The caller sets these, and zeroes the rest. */
     const char *const *words;
     uint32_t words_n;
+    struct bytes stack; /* if set, stored output must be that of this stack */
     bool with_exited;
     /* Exited instances outside this period are omitted. 0 means no limit. */
     int64_t since_ms, until_ms;

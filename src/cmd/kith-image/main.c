@@ -11,7 +11,7 @@
  *     kith-image unzstd FROM TO                   helper of a fetch: decompresses a zstd layer
  *     kith-image sweep STORE LOGS                 removes unused images, see workload/runner/disk_space.h
  *     kith-image reclaim STORE                    removes old images while the disk is under pressure
- *     kith-image seccomp STORE CAPABILITIES       writes the seccomp filter for this set, given in hexadecimal
+ *     kith-image seccomp STORE CAPS [hardened]    writes the seccomp filter for these capabilities, in hexadecimal
  *
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
@@ -114,8 +114,9 @@ int main(int argc, char **argv)
         return sweep_all(argv[2], argv[3]);
     if (argc == 3 && strcmp(argv[1], "reclaim") == 0)
         return reclaim_space(argv[2]);
-    if (argc == 4 && strcmp(argv[1], "seccomp") == 0)
-        return image_store_write_seccomp(argv[2], strtoull(argv[3], NULL, 16));
+    if ((argc == 4 || argc == 5) && strcmp(argv[1], "seccomp") == 0)
+        return image_store_write_seccomp(argv[2], strtoull(argv[3], NULL, 16),
+                                         /* hardened= */ argc == 5);
     if (argc == 5 && strcmp(argv[1], "copy") == 0)
         return run_store_action(copy_from_peer, argv + 2);
     if (argc == 5 && strcmp(argv[1], "serve") == 0)

@@ -3,6 +3,7 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "core/wire/gen/volume.h"
+#include "lib/base/name_syntax.h"
 #include "lib/base/volume_names.h"
 
 #include <stdlib.h>
@@ -132,8 +133,24 @@ static bool is_full_name(struct kith *k, const char *word)
             ((const struct failed *)res.response)->code != FAIL_CODE_NOT_ALLOWED);
 }
 
+/* Logs outlive their service and its stack. */
+static int resolve_log_names(struct kith *k, struct arena *mem)
+{
+    for (int i = 0; i < count_names(k); i++) {
+        struct bytes name = service_part(k->args.words[i]);
+        struct bytes full = stack_full_name(mem, bytes_str(k->args.text[FLAG_STACK]), name);
+
+        k->args.words[i] =
+            arena_printf(mem, BYTES_FMT "%s", BYTES_ARG(full), k->args.words[i] + name.len);
+    }
+    return KITH_DONE;
+}
+
 static int resolve_in_named_stack(struct kith *k, struct arena *mem)
 {
+    if (is_command_among(k, " logs ") &&
+        (args_has(&k->args, FLAG_ALL) || args_has(&k->args, FLAG_SINCE)))
+        return resolve_log_names(k, mem);
     int status;
     const struct stack_info *stack = stacks_require(k, k->args.text[FLAG_STACK], &status);
 

@@ -77,6 +77,7 @@ struct members;
 #define FEATURE_LOG_LISTS     4 /* listing a host's logs */
 #define FEATURE_BACKUPS       4 /* table backup */
 #define FEATURE_CASTS         4 /* several broadcasts in one frame */
+#define FEATURE_STACK_LOGS    5 /* list_logs.stack */
 #define FEATURE_DOCKER        5 /* stack_member.docker_defaults, pre_stop */
 #define FEATURE_DURABILITY    5 /* stamps, verification, retained data, short write leases */
 #define FEATURE_PATH_CHECKS   5 /* connections through the tunnel, checks of the mesh port */

@@ -338,7 +338,7 @@ static const struct compose_key service[] = {
     {KEY("runtime", TEXT), .note = "`runc`"},
     {KEY("scale", INT), .keep_zero = true},
     {SUB("secrets", OBJECTS, file_use), .syntax = SYNTAX_FIRST_KEY},
-    {KEY("security_opt", TEXTS), .note = "`no-new-privileges`, `seccomp=unconfined`, `apparmor=unconfined` and `label=disable`"},
+    {KEY("security_opt", TEXTS), .note = "`no-new-privileges`, `seccomp=unconfined` or `builtin`, `apparmor=unconfined` or `docker-default`, and `label=disable`"},
     {KEY("shm_size", BYTES)},
     {KEY("stdin_open", BOOL)},
     {KEY("stop_grace_period", DURATION), .keep_zero = true},

@@ -198,6 +198,7 @@ static void translate_labels(struct translation *t)
     TREE_EACH (item, tree_get(t->service, "labels"))
         tree_set(t->c, all, item->key, item);
     t->spec->meta = meta;
+    t->spec->stack.private_meta = tree_count(all) && !tree_find(t->service, "x-kith.meta");
     TREE_EACH (item, all) {
         if (t->spec->meta_n == SERVICE_SPEC_META_MAX_ITEMS || strlen(item->key) > PAIR_KEY_MAX ||
             strlen(item->text) > PAIR_VALUE_MAX)

@@ -61,8 +61,12 @@ static void translate_security(struct translation *t, struct container_spec *con
             container->no_new_privileges = true;
         else if (strcmp(option, "seccomp=unconfined") == 0)
             container->unconfined = true;
+        else if (strcmp(option, "apparmor=unconfined") == 0)
+            container->no_apparmor = true;
+        else if (!strcmp(option, "seccomp=builtin") || !strcmp(option, "apparmor=docker-default"))
+            container->hardened = true;
         else if (strcmp(option, "no-new-privileges=false") != 0 &&
-                 strcmp(option, "apparmor=unconfined") != 0 && strcmp(option, "label=disable") != 0)
+                 strcmp(option, "label=disable") != 0)
             translation_refuse(t, item, "security_opt", "Kith has no custom security profiles");
     }
 }

@@ -135,6 +135,8 @@ static const struct schema_key settings_keys[] = {
     {"no_new_privileges", "no_new_privileges: true", SCHEMA_BOOL,
      FIELD(container_spec, no_new_privileges)},
     {"unconfined", "unconfined: true", SCHEMA_BOOL, FIELD(container_spec, unconfined)},
+    {"hardened", "hardened: true", SCHEMA_BOOL, FIELD(container_spec, hardened)},
+    {"no_apparmor", "no_apparmor: true", SCHEMA_BOOL, FIELD(container_spec, no_apparmor)},
     {"privileged", "privileged: true", SCHEMA_BOOL, FIELD(container_spec, privileged)},
     {"groups", "groups: [audio, 1001]", SCHEMA_TEXTS, LIST(container_spec, groups), .min = 1,
      .max = CONTAINER_SPEC_GROUPS_MAX, .max_items = CONTAINER_SPEC_GROUPS_MAX_ITEMS},

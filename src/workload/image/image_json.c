@@ -2,6 +2,7 @@
 
 #include "core/wire/text.h"
 #include "lib/base/capabilities.h"
+#include "workload/image/image_seccomp.h"
 
 #include <jansson.h>
 #include <stdlib.h>
@@ -287,7 +288,7 @@ static json_t *list_architectures(const json_t *profile)
 }
 
 int image_json_convert_seccomp(struct buf *out, const char *path, uint64_t capabilities,
-                               struct buf *why)
+                               bool hardened, struct buf *why)
 {
     static const char *const profile_keys[] = {"defaultAction", "defaultErrnoRet", NULL};
     static const char *const rule_keys[] = {"names", "action", "errnoRet", "args", NULL};
@@ -302,6 +303,8 @@ int image_json_convert_seccomp(struct buf *out, const char *path, uint64_t capab
         if (rule_applies(json_array_get(all, i), capabilities))
             json_array_append_new(rules, pick_keys(json_array_get(all, i), rule_keys));
     }
+    if (hardened)
+        image_seccomp_harden(rules, capabilities);
     json_object_set_new(ret, "architectures", list_architectures(profile));
     json_object_set_new(ret, "syscalls", rules);
     char *text = json_dumps(ret, JSON_COMPACT);

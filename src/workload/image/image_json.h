@@ -31,6 +31,6 @@ int image_json_read_manifest(struct image_manifest *ret, const char *layout, str
 /* Writes the profile at `path` in runc's format, with the rules that apply to this machine and these capabilities.
  * Returns 0, or 1 with the reason in *why. */
 int image_json_convert_seccomp(struct buf *out, const char *path, uint64_t capabilities,
-                               struct buf *why);
+                               bool hardened, struct buf *why);
 
 #endif

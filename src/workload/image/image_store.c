@@ -28,15 +28,16 @@
 
 enum { FETCH_PRESENT = FETCH_HOST_ERROR + 1 }; /* the store has it under another reference */
 
-int image_store_write_seccomp(const char *store, uint64_t capabilities)
+int image_store_write_seccomp(const char *store, uint64_t capabilities, bool hardened)
 {
     char name[IMAGES_SECCOMP_NAME_MAX];
     struct buf text = {0}, why = {0};
-    images_seccomp_name(name, capabilities);
+    images_seccomp_name(name, capabilities, hardened);
     /* Containers that start together would share the temporary file. */
     int lock = open(store, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
     int rc = lock < 0 || flock(lock, LOCK_EX) != 0 ||
-             image_json_convert_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, &why) != 0 ||
+             image_json_convert_seccomp(&text, IMAGES_SECCOMP_PROFILE, capabilities, hardened,
+                                        &why) != 0 ||
              rundir_write(store, name, buf_bytes(&text), /* sync= */ true) != 0;
     if (rc != 0)
         fetch_report("cannot make a seccomp filter from %s: %s", IMAGES_SECCOMP_PROFILE,

@@ -20,6 +20,6 @@ int image_store_fetch(struct fetch *f);
 int image_store_serve(struct fetch *f, int from_fd, int to_fd);
 
 /* Writes the seccomp filter for a set of capabilities into the store. */
-int image_store_write_seccomp(const char *store, uint64_t capabilities);
+int image_store_write_seccomp(const char *store, uint64_t capabilities, bool hardened);
 
 #endif

@@ -3,6 +3,7 @@
 #include "core/wire/image_reference.h"
 #include "lib/base/capabilities.h"
 #include "lib/os/logfmt.h"
+#include "workload/runner/apparmor.h"
 #include "workload/runner/attach.h"
 #include "workload/runner/cdi.h"
 #include "workload/runner/child.h"
@@ -245,8 +246,10 @@ static int prepare_host_side(const struct start *s, struct container_plan *plan)
         rc = secrets_put_files(s->run->secrets, who->uid, who->gid, s->why, s->why_size);
     if (rc == 0 && !spec->privileged && !spec->unconfined)
         rc = fetch_seccomp(&plan->seccomp, &s->fetch,
-                           container_capabilities(spec, plan->netns != NULL), s->mem, s->why,
-                           s->why_size);
+                           container_capabilities(spec, plan->netns != NULL), spec->hardened,
+                           s->mem, s->why, s->why_size);
+    if (rc == 0 && !spec->privileged && spec->hardened && !spec->no_apparmor)
+        rc = apparmor_ensure_profile(&plan->apparmor, s->why, s->why_size);
     return rc;
 }
 

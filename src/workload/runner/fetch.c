@@ -144,13 +144,14 @@ int fetch_image(struct image *ret, const struct fetch_options *o, struct arena *
 }
 
 int fetch_seccomp(struct bytes *ret, const struct fetch_options *o, uint64_t capabilities,
-                  struct arena *mem, char *why, size_t why_size)
+                  bool hardened, struct arena *mem, char *why, size_t why_size)
 {
     char name[IMAGES_SECCOMP_NAME_MAX];
-    char *const argv[] = {fetch_sibling_path(mem, "kith-image"), "seccomp",
-                          arena_printf(mem, "%s", o->store),
-                          arena_printf(mem, "%" PRIx64, capabilities), NULL};
-    images_seccomp_name(name, capabilities);
+    char *const argv[] = {
+        fetch_sibling_path(mem, "kith-image"), "seccomp",
+        arena_printf(mem, "%s", o->store),     arena_printf(mem, "%" PRIx64, capabilities),
+        hardened ? "hardened" : NULL,          NULL};
+    images_seccomp_name(name, capabilities, hardened);
     *ret = rundir_read(o->store, name, mem);
     if (ret->len > 0)
         return 0;

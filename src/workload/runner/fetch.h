@@ -31,6 +31,6 @@ int fetch_image(struct image *ret, const struct fetch_options *o, struct arena *
 
 /* Gets the seccomp filter for a container with these capabilities, in `mem`. Returns as child_start(). */
 int fetch_seccomp(struct bytes *ret, const struct fetch_options *o, uint64_t capabilities,
-                  struct arena *mem, char *why, size_t why_size);
+                  bool hardened, struct arena *mem, char *why, size_t why_size);
 
 #endif

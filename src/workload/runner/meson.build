@@ -3,6 +3,7 @@ kith_runner_deps = [kith_runtime_dep]
 kith_runner = static_library(
     'kith_runner',
     files(
+        'apparmor.c',
         'arp.c',
         'attach.c',
         'call.c',

@@ -236,6 +236,8 @@ static void put_process(struct buf *out, const struct container_plan *p)
         buf_printf(out, ",\"oomScoreAdj\":%" PRId64, in->container.oom_score_adj);
     if (in->container.no_new_privileges || own_user_is_dedicated(p->user->uid))
         buf_str(out, ",\"noNewPrivileges\":true");
+    if (p->apparmor)
+        buf_printf(out, ",\"apparmorProfile\":\"%s\"", p->apparmor);
     buf_str(out, ",\"args\":[\"" CONTAINER_INIT "\",");
     if (container_is_direct(&in->container))
         buf_str(out, "\"" INIT_CALL_DIRECT "\",");
@@ -479,6 +481,8 @@ static void put_hooks(struct buf *out, const struct cdi_edits *cdi)
     buf_str(out, "]},");
 }
 
+#define HARDENED_MASKS "\"/proc/asound\",\"/proc/interrupts\",\"/sys/devices/virtual/powercap\","
+
 static void put_linux(struct buf *out, const struct container_plan *p)
 {
     buf_str(out, "\"linux\":{");
@@ -486,13 +490,14 @@ static void put_linux(struct buf *out, const struct container_plan *p)
     put_sysctls(out, p);
     put_devices(out, p);
     if (!p->intent->container.privileged)
-        buf_str(
+        buf_printf(
             out,
-            "\"maskedPaths\":[\"/proc/acpi\",\"/proc/kcore\",\"/proc/keys\",\"/proc/latency_stats\","
+            "\"maskedPaths\":[%s\"/proc/acpi\",\"/proc/kcore\",\"/proc/keys\",\"/proc/latency_stats\","
             "\"/proc/timer_list\",\"/proc/timer_stats\",\"/proc/sched_debug\",\"/proc/scsi\","
             "\"/sys/firmware\",\"/sys/fs/selinux\",\"/sys/dev/block\"],"
             "\"readonlyPaths\":[\"/proc/asound\",\"/proc/bus\",\"/proc/fs\",\"/proc/irq\",\"/proc/sys\","
-            "\"/proc/sysrq-trigger\"],");
+            "\"/proc/sysrq-trigger\"],",
+            p->intent->container.hardened ? HARDENED_MASKS : "");
     if (p->seccomp.len)
         buf_printf(out, "\"seccomp\":" BYTES_FMT ",", BYTES_ARG(p->seccomp));
     buf_str(out, "\"cgroupsPath\":");

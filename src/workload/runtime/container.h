@@ -62,6 +62,7 @@ struct container_plan {
     /* Only the variables and hooks are used; nodes and mounts are in the lists above. */
     struct cdi_edits cdi;
     struct bytes seccomp;    /* JSON; empty: no filter */
+    const char *apparmor;    /* the name of a loaded profile, or NULL */
     const char *secrets;     /* directory with the secret files, or NULL */
     uint64_t grantable;      /* the capabilities that this process can pass on */
     uint64_t open_files_max; /* hard limit */

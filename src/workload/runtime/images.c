@@ -208,11 +208,12 @@ uint64_t images_bytes(const struct image *image)
     return bytes;
 }
 
-void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities)
+void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities, bool hardened)
 {
     struct stat st;
 
-    snprintf(ret, IMAGES_SECCOMP_NAME_MAX, "seccomp-%" PRIx64 "-%" PRIx64 ".json", capabilities,
+    snprintf(ret, IMAGES_SECCOMP_NAME_MAX, "seccomp-%s%" PRIx64 "-%" PRIx64 ".json",
+             hardened ? "hardened-" : "", capabilities,
              stat(IMAGES_SECCOMP_PROFILE, &st) == 0 ? (uint64_t)st.st_mtime : 0);
 }
 

@@ -93,7 +93,7 @@ bool images_get_artifact_dir(struct bytes reference, char ret[IMAGES_DIGEST_MAX]
 bool images_is_artifact_directory(const char *name);
 
 /* The file of the filter for these capabilities. The name changes when the host gets a new profile. */
-void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities);
+void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilities, bool hardened);
 
 /* Records that `reference` maps to the directory DIGEST. Returns 0, or 1 with errno. */
 int images_set_reference(const char *store, struct bytes reference, const char *digest);

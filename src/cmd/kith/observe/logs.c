@@ -33,6 +33,7 @@ static int read_flags(struct kith *k, struct log_options *o)
     const struct args *a = &k->args;
     const char *stream = a->text[FLAG_STREAM];
 
+    o->stack = bytes_str(args_has(a, FLAG_STACK) ? a->text[FLAG_STACK] : "");
     o->follows = args_has(a, FLAG_FOLLOW);
     o->timestamps = args_has(a, FLAG_TIMESTAMPS);
     o->as_json = a->format == VIEW_JSON;

@@ -274,6 +274,18 @@ static void commands(struct needs *n, const void *request)
         NEED_ALL(SEE, CLUSTER);
 }
 
+/* Hosts of an earlier release ignore the stack of a request. */
+static void add_log_owner(struct needs *n, struct bytes service, struct bytes stack)
+{
+    if (!service.len)
+        NEED_ALL(READ, SERVICE);
+    else if (!stack.len ||
+             members_feature_level(n->control->context.catalog.members) < FEATURE_STACK_LOGS)
+        NEED(READ, SERVICE, service);
+    if (stack.len)
+        NEED(READ, STACK, stack);
+}
+
 /* If the request names a host, that host checks that the output belongs to the named service. An earlier release
  * does not check, but serves only the instances that the cluster lists. */
 static void logs(struct needs *n, const void *request)
@@ -284,25 +296,18 @@ static void logs(struct needs *n, const void *request)
 
     if (ulid_is_zero(&r->node) || is_listed)
         NEED(READ, SERVICE, service);
-    if (ulid_is_zero(&r->node))
-        return;
-    if (r->service.len)
-        NEED(READ, SERVICE, r->service);
-    else
-        NEED_ALL(READ, SERVICE);
+    if (!ulid_is_zero(&r->node))
+        add_log_owner(n, r->service, r->stack);
 }
 
 static void stored_logs(struct needs *n, const void *request)
 {
+    const struct list_logs *r = request;
     struct bytes slot;
     struct ulid instance;
-    struct bytes service = log_list_parse_target(
-        &n->control->context, ((const struct list_logs *)request)->target, &slot, &instance);
 
-    if (service.len)
-        NEED(READ, SERVICE, service);
-    else
-        NEED_ALL(READ, SERVICE);
+    add_log_owner(n, log_list_parse_target(&n->control->context, r->target, &slot, &instance),
+                  r->stack);
 }
 
 static void exec(struct needs *n, const void *request)

@@ -192,6 +192,7 @@ static void choose_defaults(const struct catalog *c, struct service_spec *spec,
     if (spec->stack.singleton && spec->stack.docker_defaults)
         spec->order = UPDATE_ORDER_STOP_FIRST;
     spec->stack.singleton = false;
+    spec->stack.private_meta &= spec->stack.docker_defaults;
     spec->network.no_ipv6 &= spec->stack.docker_defaults;
     if (!spec_uses_ipv6(spec))
         drop_ipv4_wildcards(&spec->network, mem);
@@ -210,6 +211,7 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
 
     spec->stack.id = current ? current->stack.id : stack->id;
     spec->dir_name = stack_data_name(spec->name, &spec->stack.id, p->mem);
+    spec->stack.private_meta |= !bundle && current && current->stack.private_meta;
     choose_defaults(&p->c->catalog, spec, current, p->mem);
     if (bundle && !seal_bundle(p, spec, current, bundle))
         return false;
@@ -240,6 +242,15 @@ static void keep_image_volumes(struct service_spec *next, const struct service_s
         next->data = DATA_KIND_PERSISTENT;
 }
 
+static void choose_confinement(const struct catalog *c, struct container_spec *next,
+                               const struct service_spec *current)
+{
+    next->hardened_default =
+        next->image.len && (current ? current->container.hardened_default
+                                    : members_feature_level(c->members) >= FEATURE_DOCKER);
+    next->no_apparmor &= next->hardened || next->hardened_default;
+}
+
 static bool prepare_service(const struct prepare_args *p, struct service_spec *spec,
                             const struct bundle *bundle)
 {
@@ -255,6 +266,7 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
         p->err->service = spec->name;
         return false;
     }
+    choose_confinement(&p->c->catalog, &spec->container, current);
     pushed_tags_pin(p->t->state, spec, p->mem);
     if (current)
         keep_digest(&spec->container, &current->container, p->mem);

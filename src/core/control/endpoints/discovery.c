@@ -87,22 +87,28 @@ static uint32_t add_ports(const struct lookup_endpoint *endpoint, const struct b
     return ports_n ? ports_n : 1;
 }
 
+/* Every local user can read what is published, and labels often hold credentials. */
+static uint32_t count_public_meta(const struct service_spec *spec)
+{
+    return spec->stack.private_meta ? 0 : spec->meta_n;
+}
+
 /* Publishes the fencing token, so that clients can distinguish this instance from one that lost its lease. */
 static void add_fencing_token(struct lookup_endpoint *endpoint, const struct service_spec *spec,
                               uint64_t fence, struct arena *mem)
 {
-    struct pair *meta = arena_array(mem, spec->meta_n + 1, sizeof(*meta));
+    struct pair *meta = arena_array(mem, count_public_meta(spec) + 1, sizeof(*meta));
 
-    for (uint32_t k = 0; k < spec->meta_n; k++)
+    for (uint32_t k = 0; k < count_public_meta(spec); k++)
         meta[k] = spec->meta[k];
-    meta[spec->meta_n] =
+    meta[count_public_meta(spec)] =
         (struct pair){.key = bytes_str(LOOKUP_META_FENCE),
                       .value = bytes_str(arena_printf(mem, "%llu", (unsigned long long)fence))};
     endpoint->own_tags = true;
     endpoint->tags = spec->tags;
     endpoint->tags_n = spec->tags_n;
     endpoint->meta = meta;
-    endpoint->meta_n = spec->meta_n + 1;
+    endpoint->meta_n = count_public_meta(spec) + 1;
 }
 
 /* Whether a local instance is changing health, which other hosts and this host's HAProxy learn at different times. */
@@ -333,7 +339,7 @@ static void fill_service(const struct endpoint_set *ep, const struct context *c,
         ret->tags = spec->tags;
         ret->tags_n = spec->tags_n;
         ret->meta = spec->meta;
-        ret->meta_n = spec->meta_n;
+        ret->meta_n = count_public_meta(spec);
     }
     if (spec && spec->mesh.kind != MESH_KIND_NONE)
         add_mesh_address(ret, mesh_address_of(c->mesh_addrs, ret->name, mem), mem);

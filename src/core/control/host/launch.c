@@ -139,6 +139,7 @@ void launch_resolve(struct context *c, struct local_instance *i)
         .artifact = spec->artifact,
         .network = net_attach_get_settings(c, i),
     };
+    i->launch.container.hardened |= spec->container.hardened_default;
     i->launch.container.in_stack = spec->stack.name.len > 0;
     if (spec->limits.oom_kill == OOM_KILL_DEFAULT && spec->stack.docker_defaults)
         i->launch.limits.oom_kill = OOM_KILL_PROCESS;

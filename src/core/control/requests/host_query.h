@@ -18,6 +18,7 @@ struct host_query {
     uint64_t id;          /* id of the local read, or correlation id of the forwarded request */
     struct ulid instance; /* the local instance that the request targets */
     char service[GET_LOGS_SERVICE_MAX + 1]; /* if set, the log must belong to this service */
+    char stack[GET_LOGS_STACK_MAX + 1];     /* see logs_match_stack() */
     struct ulid node;                       /* the host forwarded to; zero for a local read */
     uint64_t route;                         /* return route to the requester */
     uint64_t correlation;

@@ -23,7 +23,7 @@ struct host_log_search {
     enum principal_kind principal;
     struct arena mem;
     struct bytes payload; /* the encoded request */
-    struct bytes service, slot;
+    struct bytes service, slot, stack;
     struct ulid instance;
     struct searched_host *hosts;
     uint32_t hosts_n, queried_n, done_n;
@@ -74,6 +74,7 @@ static void add_log(struct host_log_search *s, const struct context *c, const st
 {
     log.service = arena_bytes(&s->mem, log.service);
     log.slot = arena_bytes(&s->mem, log.slot);
+    log.stack = arena_bytes(&s->mem, log.stack);
     log.node = *node;
     log.node_name = arena_bytes(&s->mem, node_name(&c->catalog, node));
     buf_append(&s->logs, &log, sizeof(log));
@@ -106,7 +107,8 @@ static void add_own_log(struct host_log_search *s, const struct context *c, stru
     }
     log.service = logs_owner(c, &log.instance, &log.service_id, log.service);
     if (!s->service.len ||
-        (bytes_equal(log.service, s->service) && (!s->slot.len || bytes_equal(log.slot, s->slot))))
+        (bytes_equal(log.service, s->service) && (!s->slot.len || bytes_equal(log.slot, s->slot)) &&
+         logs_match_stack(&c->catalog, log.stack, s->service, s->stack)))
         add_log(s, c, &c->self, log);
     buf_deinit(&slot);
 }
@@ -263,6 +265,7 @@ void log_list_on_request(struct log_searches *l, struct host_queries *r, struct 
     } else {
         s->service =
             arena_bytes(&s->mem, log_list_parse_target(c, request.target, &s->slot, &s->instance));
+        s->stack = request.stack;
         choose_hosts(s, c);
         s->next = l->first;
         l->first = s;

@@ -21,6 +21,27 @@ struct bytes logs_owner(const struct context *c, const struct ulid *instance,
     return s && s->has_row ? s->row.name : stored_name;
 }
 
+bool logs_match_stack(const struct catalog *c, struct bytes stored, struct bytes service,
+                      struct bytes requested)
+{
+    const struct service *s = catalog_resolve(c, service);
+    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+
+    if (requested.len)
+        return bytes_equal(stored, requested);
+    return !spec || !stored.len || bytes_equal(stored, spec->stack.name);
+}
+
+static bool is_requested_log(const struct context *c, const struct host_query *query,
+                             const struct run_source *source)
+{
+    struct bytes service = logs_service_name(&c->catalog, bytes_str(query->service));
+
+    return bytes_equal(service,
+                       logs_owner(c, &query->instance, &source->service_id, source->service)) &&
+           logs_match_stack(&c->catalog, source->stack, service, bytes_str(query->stack));
+}
+
 static void read_locally(struct host_queries *r, struct context *c, struct turn *t,
                          struct host_query *query, const struct get_logs *request)
 {
@@ -54,6 +75,8 @@ static bool route_to_named_host(struct host_queries *r, struct context *c, struc
         return false;
     if (request->service.len)
         memcpy(query->service, request->service.data, request->service.len);
+    if (request->stack.len)
+        memcpy(query->stack, request->stack.data, request->stack.len);
     return true;
 }
 
@@ -99,9 +122,7 @@ void logs_on_read(struct host_queries *r, struct context *c, struct turn *t,
         .page = e->has_page ? &e->page : NULL,
         .data = bytes_of(e->data.data, e->data.len < LOGS_READ_MAX ? e->data.len : LOGS_READ_MAX)};
 
-    if (query.service[0] &&
-        !bytes_equal(logs_service_name(&c->catalog, bytes_str(query.service)),
-                     logs_owner(c, &query.instance, &e->source.service_id, e->source.service))) {
+    if (query.service[0] && !is_requested_log(c, &query, &e->source)) {
         host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, "this host has no output of that instance");
     } else if (e->bad_query) {
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, BYTES_FMT, BYTES_ARG(e->why));

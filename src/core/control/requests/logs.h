@@ -23,4 +23,9 @@ struct bytes logs_service_name(const struct catalog *c, struct bytes name);
 struct bytes logs_owner(const struct context *c, const struct ulid *instance,
                         const struct ulid *service_id, struct bytes stored_name);
 
+/* Whether output of the stack `stored` belongs to a request for `service`, and for the stack `requested` unless that
+ * is empty. The name shop-a-db may pass from the stack shop to shop-a, but its logs do not. */
+bool logs_match_stack(const struct catalog *c, struct bytes stored, struct bytes service,
+                      struct bytes requested);
+
 #endif

@@ -143,13 +143,14 @@ refused("container_spec: login", "login", "cold", container={"login": "b-passwor
 refused("container_spec: architectures", "architectures", "cold", container={"architectures": ["s390x"]})
 refused("service_spec: own_user", "own_user", "plain", own_user=65534)
 refused("stack_member: id", "stack", "cold", stack={"name": "a", "id": "0" * 26})
+refused("stack_member: private_meta", "stack", "cold", stack={"name": "a", "private_meta": True})
 refused("stack_member: docker_defaults singleton", "stack", "cold", stack={"name": "a", "docker_defaults": True, "singleton": True})
 refused("network_spec: confined", "confined", "hostbox", network={"mode": "host", "confined": False})
 refused("mesh_spec: name_claim path_claim", "name_claim", "web", ingress={"host": "a.example", "name_claim": "0" * 26})
 refused("mesh_share: tag_only", "traffic", "web", traffic={"b-later": {"tag_only": False}})
 refused("published_port: claimed_ms", "claimed_ms", "cold", network={"publish": [{"ports": "8081:80", "claimed_ms": 1}]})
 refused("container_spec: listens; port_map: inside port", "listens", "hostbox", container={"listens": [{"inside": 80, "port": FIXED}]})
-for key in ("in_stack", "attached"):
+for key in ("in_stack", "attached", "hardened_default"):
     refused("container_spec: " + key, key, "cold", container={key: True})
 
 # ---- programs that A may run ----
@@ -222,9 +223,9 @@ accepted("container_spec: workdir hosts hostname domainname init read_only shm_b
          run={"workdir": "@ROOT_DIR@", "hosts": {"b-db": "@B_ADDRESS@"}}, user="0:0",
          container={"hostname": "b-db", "domainname": "b", "init": True, "read_only": False, "shm_size": "1000GiB", "tty": True,
                     "stdin_open": True})
-accepted("container_spec: ulimits groups cap_drop no_new_privileges; ulimit_spec: soft hard", "box",
+accepted("container_spec: ulimits groups cap_drop no_new_privileges hardened no_apparmor; ulimit_spec: soft hard", "box",
          container={"ulimits": {"core": {"soft": -1, "hard": -1}}, "groups": ["0", "65534"], "cap_drop": ["CHOWN"],
-                    "no_new_privileges": False, "sysctls": {"net.ipv4.ip_forward": "1"}})
+                    "no_new_privileges": False, "hardened": True, "no_apparmor": True, "sysctls": {"net.ipv4.ip_forward": "1"}})
 accepted("mount_spec: at read_only no_copy options uid gid mode content seed", "box",
          mounts=[{"volume": "a_data", "at": "@B_VOLUME@/own", "no_copy": True, "seed": "./seed"},
                  {"slot": "b_data", "at": "/slot", "read_only": True}, {"tmpfs": "/memory", "options": "suid,dev,exec"},

@@ -63,9 +63,13 @@ static void service_variables_override_image_variables(void **state)
                                   .init = "/i",
                                   .cgroup = "c",
                                   .grantable = CAPABILITIES_ALL,
+                                  .apparmor = "strict",
                                   .seccomp = bytes_str("{}")};
-    struct buf text = {0};
+    struct buf text = {0}, process = {0};
     container_write_config(&text, &plan);
+    assert_true(container_write_process(&process, buf_cstr(&text), &root, "/"));
+    expect_in(&process, "\"apparmorProfile\":\"strict\"", true);
+    buf_deinit(&process);
     expect_in(&text, "\"A=1\"", true);
     expect_in(&text, "\"B=2\"", false);
     expect_in(&text, "\"B=say \\\"x\\\"\\u000a\\\\\"", true);
