@@ -52,6 +52,7 @@ class Project:
     ipv6: bool | None = None  # `enable_ipv6` of the default network
     cache: bool = False
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
+    traefik: bool = False  # a single route is written as Traefik's labels
     db: str = "db"
     web: str = "web"
 
@@ -141,8 +142,19 @@ class Checkout:
                 roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
         volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]
         networks = {} if project.ipv6 is None else {"networks": {"default": {"enable_ipv6": project.ipv6}}}
+        setting = rewrite_for_traefik(roles) if project.traefik and isinstance(roles["web"]["x-kith"].get("ingress"), dict) else {}
         return {"name": self.stack, "services": {project.service(role): service for role, service in roles.items()},
-                "volumes": {name: {} for name in volumes}, **networks}
+                "volumes": {name: {} for name in volumes}, **networks, **setting}
+
+
+def rewrite_for_traefik(roles: dict[str, Any]) -> dict[str, Any]:
+    """Returns the top-level keys. The Traefik service must never run: there is neither its image nor the socket."""
+    route = roles["web"]["x-kith"].pop("ingress")
+    roles["web"]["labels"] = ["traefik.enable=true", f"traefik.http.routers.web.rule=Host(`{route['host']}`)",
+                              "traefik.http.routers.web.middlewares=gzip"]
+    roles["traefik"] = {"image": "traefik:v3", "ports": ["80:80"], "volumes": ["./docker.sock:/var/run/docker.sock"],
+                        "labels": ["traefik.http.middlewares.gzip.compress=true"]}
+    return {"x-kith": {"traefik": True}}
 
 
 def link_blob(source: str, target: str) -> None:

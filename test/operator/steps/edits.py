@@ -71,6 +71,13 @@ def ingress(world: World, state: str) -> None:
     edit(world, ingress=state == "on")
 
 
+@step("shape", ("on", "on", "off"), changes_stack=True)
+def traefik(world: World, state: str) -> None:
+    """The site's route comes from Traefik's labels, or from x-kith again. Its visitors must not notice."""
+    require(not world.may_be_mixed)
+    edit(world, ingress=True, traefik=state == "on")
+
+
 @step("services", changes_stack=True)
 def add_service(world: World) -> None:
     edit(world, cache=True, tuned=not world.may_be_mixed)
