@@ -102,5 +102,18 @@ static json_t *value_json(const struct compose_key *key, const struct tree *node
 
 json_t *compose_model_json(const struct compose_project *project, struct arena *mem)
 {
-    return object_json(&compose_file_key, project->model, mem);
+    json_t *model = object_json(&compose_file_key, project->model, mem);
+    const struct tree *service;
+
+    if (!tree_find(project->model, "x-kith.traefik"))
+        return model;
+    /* Docker omits a service's extensions, but here they have what the labels have become. */
+    TREE_EACH (service, tree_get(project->model, "services")) {
+        const struct tree *extension = tree_get(service, "x-kith");
+
+        if (extension)
+            json_object_set_new(json_object_get(json_object_get(model, "services"), service->key),
+                                "x-kith", value_json(NULL, extension, mem));
+    }
+    return model;
 }

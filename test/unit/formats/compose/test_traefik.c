@@ -1,7 +1,10 @@
 /* Traefik's labels, as the routes that they become in the model. long_traefik.py compares their behaviour. */
 #include "formats/compose/translate.h"
 
+#include "formats/compose/model_json.h"
 #include "loading.h"
+
+#include <stdlib.h>
 
 #define ON "x-kith: {traefik: true}\n"
 #define PROXY(more)                                                                                \
@@ -139,6 +142,18 @@ static void a_router_without_tls_serves_no_https(void **state)
     assert_true(tree_is(routes->items[0], "path", "/public"));
 }
 
+static void the_printed_model_has_the_routes(void **state)
+{
+    (void)state;
+    translate(WITH("basicauth.users=" ANN));
+    json_t *model = compose_model_json(&l.project, &l.mem);
+    char *text = json_dumps(model, 0);
+
+    assert_string_equal(first_of(translate(text), "basic_auth.users"), ANN);
+    free(text);
+    json_decref(model);
+}
+
 static void the_setting_supplies_what_the_file_lacks(void **state)
 {
     (void)state;
@@ -211,6 +226,7 @@ int main(void)
         cmocka_unit_test(every_source_of_static_configuration_protects),
         cmocka_unit_test(only_what_traefik_exposes_gets_routes),
         cmocka_unit_test(a_router_without_tls_serves_no_https),
+        cmocka_unit_test(the_printed_model_has_the_routes),
         cmocka_unit_test(the_setting_supplies_what_the_file_lacks),
         cmocka_unit_test(what_may_protect_a_route_is_never_dropped),
     };
