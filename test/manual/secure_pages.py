@@ -40,24 +40,18 @@ def audit_log(page, lab):
 
 
 def deploy_with_a_database(page, lab):
-    """First in a stack of its own, then in the pipeline's."""
-    def allow(*rules):
-        lab.me.do("kith role apply /dev/stdin", page.block("role: shop-deploy") + "".join("  - %s\n" % rule for rule in rules))
-
-    lab.me.write("db/compose.yaml", DATABASE % "{backup: /mnt/backups}")
-    lab.me.do("kith backups init && kith deploy -f db/compose.yaml")
-    allow("{may: run, on: 'stack:db'}")
-    page.terminal.write("compose.yaml", STACK + "networks: {default: {name: db_default, external: true}}\n")
+    """The pipeline keeps the backups that an administrator has deployed."""
+    project = DATABASE % "{backup: /mnt/backups}"
+    page.terminal.write("compose.yaml", project)
+    page.execute(Command("kith -o json -a a.example.com deploy -p shop --remove-orphans"), status=1, shows='"not_allowed"')
+    lab.me.write("shop/compose.yaml", project)
+    lab.me.do("kith backups init && kith deploy -f shop/compose.yaml -p shop --remove-orphans")
     page.await_output("kith -a a.example.com deploy -p shop", "")
-    allow(*re.findall(r"^\| uses (?:backups|host paths).*?`({.*?})`", page.text, re.M))
-    page.terminal.write("compose.yaml", DATABASE % "{backup: /mnt/backups}")
-    page.await_output("kith -a a.example.com deploy -p shop --remove-orphans", "")
 
 
 @scenario("docs/guides/secure/ci-token.md")
 def ci_token(page, lab):
     lab.provide_images("example/web:1", "postgres:16")
-    page.save("shop-deploy.role.yaml", "role: shop-deploy")
     token = re.search(r"^kith\S{30,}$", page.run("kith token create"), re.M)[0]
     page.until("sudo apt-get")
     page.terminal = lab.terminal(lab.hosts[-1], "admin", KITH_TOKEN=token)

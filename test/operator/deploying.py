@@ -30,14 +30,14 @@ def has_releases(world: World) -> bool:
 
 
 def push_and_deploy(world: World, checkout: Checkout, project: Project, *flags: str, kill_after_s: float = 0,
-                    may_fail: bool = False) -> Outcome:
+                    may_fail: bool = False, token: str = "") -> Outcome:
     for name, source in checkout.write(project).items():
-        if not (pushed := world.kith("push", source, "--as", name, "-p", checkout.stack)).ok:
+        if not (pushed := world.kith("push", source, "--as", name, "-p", checkout.stack, token=token)).ok:
             return pushed
     if "--archive" in flags:
         with tarfile.open(flags[flags.index("--archive") + 1], "w") as archive:
             archive.add(checkout.directory, ".", filter=lambda member: None if member.name == f"./{checkout.layout.name}" else member)
-    return world.kith("deploy", "-f", str(checkout.file), "--remove-orphans", *flags, kill_after_s=kill_after_s, may_fail=may_fail)
+    return world.kith("deploy", "-f", str(checkout.file), "--remove-orphans", *flags, kill_after_s=kill_after_s, may_fail=may_fail, token=token)
 
 
 def unfinished_migration(world: World, project: Project) -> str:
@@ -47,12 +47,12 @@ def unfinished_migration(world: World, project: Project) -> str:
     return "the migration has not run" if project.migration and (project.release, project.migration) not in ran else ""
 
 
-def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0) -> bool:
+def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0, token: str = "") -> bool:
     """Deploys files that should work. Returns whether Kith has confirmed them."""
     before, was_in_effect = world.project, world.in_effect
     world.previous, world.in_effect = None, False
     world.ports = world.ports | {project.port}
-    outcome = push_and_deploy(world, world.checkout, project, *flags, kill_after_s=kill_after_s)
+    outcome = push_and_deploy(world, world.checkout, project, *flags, kill_after_s=kill_after_s, token=token)
     accepted = re.search(r"\(command (\w+)\)", outcome.output)
     if outcome.ok or accepted:
         world.project = project

@@ -131,9 +131,10 @@ class World:
         self.recovering = True
         self.disturbances += 1
 
-    def execute(self, words: list[str], via: Server | None, kill_after_s: float, stderr: int = subprocess.STDOUT) -> tuple[int, str]:
-        server = via or self.entry()
-        with subprocess.Popen(server.command(f"{server.build}/kith", "-a", f"{server.data}/kithd.sock", *words), env=self.environment,
+    def execute(self, words: list[str], via: Server | None, kill_after_s: float, stderr: int = subprocess.STDOUT,
+                token: str = "") -> tuple[int, str]:
+        server, environment = via or self.entry(), {**self.environment, **({"KITH_TOKEN": token} if token else {})}
+        with subprocess.Popen(server.command(f"{server.build}/kith", "-a", f"{server.data}/kithd.sock", *words), env=environment,
                               stdin=subprocess.DEVNULL, stdout=subprocess.PIPE, stderr=stderr, text=True, errors="replace",
                               start_new_session=True) as process:
             try:
@@ -151,11 +152,13 @@ class World:
         except (ValueError, NotApplicable):
             return None
 
-    def kith(self, command: str, *words: str, via: Server | None = None, kill_after_s: float = 0, may_fail: bool = False) -> Outcome:
+    def kith(self, command: str, *words: str, via: Server | None = None, kill_after_s: float = 0, may_fail: bool = False,
+             token: str = "") -> Outcome:
         """Runs a command. It has to end, to explain a long wait, and to succeed unless something disturbs it."""
         began, calm, disturbances = now(), not self.recovering, self.disturbances
         timeout_s = TIMEOUT_S * (3 if self.project.postgres or calm else 1)
-        status, output = self.execute([*command.split(), "--timeout", f"{timeout_s}s", *words], via, kill_after_s or timeout_s + OVERRUN_S)
+        status, output = self.execute([*command.split(), "--timeout", f"{timeout_s}s", *words], via, kill_after_s or timeout_s + OVERRUN_S,
+                                      token=token)
         outcome = Outcome(status, output, calm and disturbances == self.disturbances)
         self.log(f"$ kith {command} {' '.join(words)}: status {status} after {now() - began:.1f} s\n{output}")
         subject = command.replace(" ", "-")

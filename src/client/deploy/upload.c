@@ -132,18 +132,22 @@ struct hashing {
     crypto_hash_sha256_state state;
 };
 
+static int check_size(const struct upload *u, uint64_t size)
+{
+    if (u->blob.transient || size <= UPLOAD_CONTENT_MAX)
+        return KITH_DONE;
+    return kith_failed(
+        "%s has more than %u GiB, which is too much to ship with a service: put it into a volume with `kith volume import`",
+        u->path, (unsigned)(UPLOAD_CONTENT_MAX >> 30));
+}
+
 static int hash_part(void *arg, struct bytes part)
 {
     struct hashing *h = arg;
-    struct put_blob *blob = &h->upload->blob;
 
     crypto_hash_sha256_update(&h->state, part.data, part.len);
-    blob->size += part.len;
-    if (!blob->transient && blob->size > UPLOAD_CONTENT_MAX)
-        return kith_failed(
-            "%s has more than %u GiB, which is too much to ship with a service: put it into a volume with `kith volume import`",
-            h->upload->path, (unsigned)(UPLOAD_CONTENT_MAX >> 30));
-    return KITH_DONE;
+    h->upload->blob.size += part.len;
+    return check_size(h->upload, h->upload->blob.size);
 }
 
 static int compute_digest(struct upload *u)
@@ -151,7 +155,10 @@ static int compute_digest(struct upload *u)
     struct hashing h = {.upload = u};
     uint8_t sum[crypto_hash_sha256_BYTES];
     char *hex = arena_alloc(&u->mem, BLOB_DIGEST_LEN + 1);
+    struct stat st;
 
+    if (stat(u->path, &st) == 0 && check_size(u, (uint64_t)st.st_size) != KITH_DONE)
+        return KITH_FAILED;
     u->blob.size = 0;
     crypto_hash_sha256_init(&h.state);
     if (read_archive(u, hash_part, &h) != KITH_DONE)

@@ -104,11 +104,16 @@ static void find_best_rule(struct rule_match *best, const struct authority_role 
     }
 }
 
-static uint32_t get_implied_rules(const struct authority_role *role,
+static uint32_t get_implied_rules(const struct authority_role *role, bool is_releasing,
                                   struct access_rule ret[IDENTITY_RULES])
 {
     if (role->identity.kind == OBJECT_KIND_ANY)
         return 0;
+    if (role->identity.kind == OBJECT_KIND_STACK) {
+        ret[0] = (struct access_rule){is_releasing ? ACCESS_PERMISSION_RUN : ACCESS_PERMISSION_READ,
+                                      role->identity};
+        return 1;
+    }
     ret[0] = (struct access_rule){ACCESS_PERMISSION_WRITE, role->identity};
     ret[1] = (struct access_rule){ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_SERVICE)};
     ret[2] = (struct access_rule){ACCESS_PERMISSION_SEE, authority_wildcard(OBJECT_KIND_NODE)};
@@ -137,11 +142,13 @@ static struct rule_match evaluate_object(const struct authority_subject *who,
 
     for (uint32_t i = 0; i < who->roles_n; i++) {
         const struct authority_role *role = &who->roles[i];
-        uint32_t implied_n = get_implied_rules(role, implied);
+        uint32_t implied_n = get_implied_rules(role, who->is_releasing, implied);
         struct rule_match own = {0};
-        struct rule_match *best = implied_n || (role->row && role->row->policy) ? &policies : &own;
+        bool deploys = role->identity.kind == OBJECT_KIND_STACK;
+        struct rule_match *best =
+            (implied_n && !deploys) || (role->row && role->row->policy) ? &policies : &own;
 
-        find_best_rule(best, role, implied, implied_n, object, /* stack= */ NULL);
+        find_best_rule(best, role, implied, implied_n, object, deploys ? stack : NULL);
         if (role->row)
             find_best_rule(best, role, role->row->rules, role->row->rules_n, object, stack);
         combine_matches(&combined, &own);
@@ -191,7 +198,8 @@ static struct rule_match evaluate_prefix(const struct authority_subject *who,
     for (uint32_t i = 0; i < who->roles_n && is_allowed(&m, permission); i++) {
         const struct authority_role *role = &who->roles[i];
 
-        check_nested_rules(who, permission, object, implied, get_implied_rules(role, implied), &m);
+        check_nested_rules(who, permission, object, implied,
+                           get_implied_rules(role, who->is_releasing, implied), &m);
         if (role->row)
             check_nested_rules(who, permission, object, role->row->rules, role->row->rules_n, &m);
     }
@@ -207,7 +215,7 @@ static struct rule_match evaluate_everything(const struct authority_subject *who
     for (uint32_t i = 0; i < who->roles_n && is_allowed(&m, permission); i++) {
         const struct role_row *row = who->roles[i].row;
         struct access_rule implied[IDENTITY_RULES];
-        uint32_t implied_n = get_implied_rules(&who->roles[i], implied);
+        uint32_t implied_n = get_implied_rules(&who->roles[i], who->is_releasing, implied);
 
         for (uint32_t k = 0; k < implied_n + (row ? row->rules_n : 0) && is_allowed(&m, permission);
              k++) {
@@ -276,15 +284,27 @@ struct role_row authority_describe_role(const struct authority_role *role, struc
 {
     struct role_row row = role->row ? *role->row : (struct role_row){.name = role->name};
     struct access_rule *rules = arena_array(mem, IDENTITY_RULES + row.rules_n, sizeof(*rules));
-    uint32_t n = get_implied_rules(role, rules);
+    uint32_t n = get_implied_rules(role, /* is_releasing= */ false, rules);
 
-    row.policy = row.policy || n > 0;
+    row.policy = row.policy || (n > 0 && role->identity.kind != OBJECT_KIND_STACK);
     for (uint32_t i = 0; i < row.rules_n && n < ROLE_ROW_RULES_MAX_ITEMS; i++)
         rules[n++] = row.rules[i];
     row.rules = rules;
     row.rules_n = n;
     row.source = (struct bytes){0};
     return row;
+}
+
+bool authority_only_releases(const struct authority_subject *who, struct bytes stack)
+{
+    struct access_object object = authority_object(OBJECT_KIND_STACK, stack);
+    struct authority_subject copy = *who;
+
+    copy.is_releasing = false;
+    if (authority_allows(&copy, ACCESS_PERMISSION_RUN, object, /* why= */ NULL))
+        return false;
+    copy.is_releasing = true;
+    return authority_allows(&copy, ACCESS_PERMISSION_RUN, object, /* why= */ NULL);
 }
 
 bool authority_is_admin(const struct authority_subject *who)

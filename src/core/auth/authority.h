@@ -28,7 +28,8 @@ struct authority_role {
     struct bytes name;
     const struct role_row *row; /* NULL if the role has only the rules that its name implies */
     /* For app:NAME and host:NAME: the service or host that the role may write. Both may see all services, and
-     * app:NAME may also see all hosts. For other roles the kind is OBJECT_KIND_ANY. */
+     * app:NAME may also see all hosts. For deploy:NAME: the stack that it may read and release. For other roles
+     * the kind is OBJECT_KIND_ANY. */
     struct access_object identity;
 };
 
@@ -41,6 +42,7 @@ struct authority_subject {
     const struct token_row *token; /* NULL if the principal has no token */
     struct access_limits limits;
     struct token_bucket *rate_bucket; /* limits the request rate; NULL for no limit */
+    bool is_releasing; /* the request is part of a release, for which deploy:NAME has `run` */
     uint32_t roles_n;
     struct authority_role roles[AUTHORITY_ROLES_MAX];
 };
@@ -74,6 +76,8 @@ bool authority_may_subscribe(const struct authority_subject *who, const struct b
  * evaluated as a policy. */
 struct role_row authority_describe_role(const struct authority_role *role, struct arena *mem);
 
+/* Returns whether `who` may run the stack only in a release, by the role deploy:STACK. */
+bool authority_only_releases(const struct authority_subject *who, struct bytes stack);
 /* Returns whether `who` has every permission on every object. */
 bool authority_is_admin(const struct authority_subject *who);
 /* Counts a request. Returns false if it exceeds the per-second limit of the principal's roles. */

@@ -222,7 +222,9 @@ static bool find_role(const struct rolebook *r, struct bytes name, struct author
 
     ret->row = e ? &e->role : NULL;
     return parse_identity(name, ROLEBOOK_APP, OBJECT_KIND_SERVICE, &ret->identity) ||
-           parse_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) || e;
+           parse_identity(name, ROLEBOOK_HOST, OBJECT_KIND_NODE, &ret->identity) ||
+           e || /* a stored role may have had such a name before it was built in */
+           parse_identity(name, ROLEBOOK_DEPLOY, OBJECT_KIND_STACK, &ret->identity);
 }
 
 bool rolebook_has_role(const struct rolebook *r, struct bytes name)
@@ -260,6 +262,7 @@ bool rolebook_make_subject(const struct rolebook *r, struct bytes name, const st
     ret->name = name; /* set field by field, to avoid clearing the large roles array */
     ret->book = r;
     ret->token = NULL;
+    ret->is_releasing = false;
     ret->limits = (struct access_limits){0};
     ret->rate_bucket = NULL;
     ret->roles_n = 0;

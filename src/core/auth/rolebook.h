@@ -27,6 +27,7 @@
 #define ROLEBOOK_ANONYMOUS "anonymous"
 #define ROLEBOOK_APP       "app:"
 #define ROLEBOOK_HOST      "host:"
+#define ROLEBOOK_DEPLOY    "deploy:"
 #define ROLEBOOK_BRIDGE    "bridge:"
 
 #define ROLEBOOK_STACK_SERVICE 's' /* first byte of the key of a service's row in the stack table */

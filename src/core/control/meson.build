@@ -11,6 +11,7 @@ kith_control_sources = files(
     'access/needs_endpoints.c',
     'access/needs_keys.c',
     'access/needs_network.c',
+    'access/needs_release.c',
     'access/needs_spec.c',
     'access/quotas.c',
     'access/audit_recorder.c',

@@ -106,6 +106,7 @@ const char *registry_login_advice(const char *output, struct bytes image, struct
     if (!is_refusal(output))
         return "";
     return arena_printf(mem,
-                        "; if the image is private, run `kith images login " BYTES_FMT " USER`",
+                        "; if the image is private, run `kith images login " BYTES_FMT
+                        " USER`. A token also needs `read` on the secret of that login",
                         BYTES_ARG(registry_login_registry(image)));
 }

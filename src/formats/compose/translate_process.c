@@ -41,6 +41,9 @@ static void translate_environment(struct translation *t)
             env[t->bundle->env_n++] =
                 (struct bundle_entry){bytes_str(item->key), bytes_str(item->text)};
     }
+    if (t->bundle->env_n > BUNDLE_ENV_MAX_ITEMS)
+        compose_error(t->c, t->service->key_at, "a service has at most %d variables",
+                      BUNDLE_ENV_MAX_ITEMS);
     if (t->bundle->env_n)
         qsort(env, t->bundle->env_n, sizeof(*env), compare_entries);
     t->bundle->env = env;

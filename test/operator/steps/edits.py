@@ -19,6 +19,19 @@ def code(world: World) -> None:
     edit(world, release=next(world.numbers))
 
 
+@step("code", changes_stack=True, may_overlap=False)
+def pipeline(world: World) -> None:
+    """A deploy token releases new code, and may not remove the stack."""
+    require(world.in_effect and not world.may_be_mixed and not world.recovering)
+    created = world.kith("token create", "ci", "--role", f"deploy:{world.checkout.stack}", "--ack", "all")
+    if not created.ok:
+        return
+    token = next(word for word in created.output.split() if word.startswith("kith") and len(word) > 30)
+    deploy(world, replace(world.project, release=next(world.numbers)), token=token)
+    if world.kith("down", world.checkout.stack, "--volumes", may_fail=True, token=token).ok:
+        world.violate("no-effect", "pipeline", "a deploy token has removed the stack")
+
+
 @step("code", changes_stack=True)
 def variable(world: World) -> None:
     edit(world, greeting=f'grüß "dich" $HOME #{next(world.numbers)}')

@@ -375,6 +375,7 @@ static bool authorize_request(struct admission *adm)
     bool admin = authority_is_admin(adm->caller);
     struct needs n = {.control = adm->control, .turn = adm->turn, .caller = adm->caller};
 
+    adm->caller->is_releasing = needs_is_release_request(in->envelope->kind);
     in->permissions = adm->caller;
     if (adm->uses_roles && !check_rate_limit(adm))
         return false;

@@ -27,6 +27,8 @@
 #define BUS_KINDS  (KIND(PUBLISH) | KIND(SUBSCRIBE) | KIND(STREAM) | KIND(FUNCTION))
 /* These kinds depend on more than the field's value, and do their own comparison with the current version. */
 #define NETWORKING_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
+/* What a deploy token keeps, once an administrator has deployed it. */
+#define APPROVED_KINDS (~(KIND(INGRESS) | KIND(PORT)))
 
 struct spec_check {
     struct needs *needs;
@@ -260,6 +262,17 @@ static void require_for_value(struct spec_check *check, const struct spec_value 
 
 /* ---- a specification ---- */
 
+/* Returns the type of the value's struct if its other fields decide what it gives, as `read_only` does for a path. */
+static const struct wire_struct *find_granted_struct(const struct spec_value *value)
+{
+    return spec_value_is(value, "mount_spec.host") || spec_value_is(value, "mount_spec.volume")
+               ? &mount_spec_struct
+           : spec_value_is(value, "volume_spec.host") ? &volume_spec_struct
+           : spec_value_is(value, "ulimit_spec.name") ? &ulimit_spec_struct
+           : spec_value_is(value, "network_use.name") ? &network_use_struct
+                                                      : NULL;
+}
+
 static bool is_different_value(void *arg, const struct spec_value *other)
 {
     const struct spec_value *value = arg;
@@ -269,16 +282,31 @@ static bool is_different_value(void *arg, const struct spec_value *other)
                          : wire_field_equal(value->field, value->owner, other->owner));
 }
 
+static bool is_different_struct(void *arg, const struct spec_value *other)
+{
+    const struct spec_value *value = arg;
+
+    return other->field != value->field ||
+           !wire_equal(find_granted_struct(value), value->owner, other->owner);
+}
+
 /* Returns whether the current version has this value too, and needs the same permission for it. */
 static bool is_already_granted(const struct spec_check *check, struct spec_value value,
                                struct bytes text)
 {
     const struct catalog *c = &check->needs->control->context.catalog;
     const struct service_spec *current = check->service ? service_spec(c, check->service) : NULL;
+    bool is_exact = check->exempt_kinds == APPROVED_KINDS && find_granted_struct(&value);
 
+    if (current && check->exempt_kinds == APPROVED_KINDS &&
+        check->service->row.desired == DESIRED_REMOVED)
+        return false;
+    /* needs_add_networks() has compared the networks itself. */
+    if (value.field->rule.needs == WIRE_NEEDS_NETWORK && !value.text)
+        return false;
     return current && (check->exempt_kinds >> value.field->rule.needs & 1) &&
            gives_host_access(current, &value, text) &&
-           !spec_walk(current, is_different_value, &value);
+           !spec_walk(current, is_exact ? is_different_struct : is_different_value, &value);
 }
 
 /* Names the cause in the terms of a service file, which differ from some field names. */
@@ -348,9 +376,14 @@ static void require_for_spec(struct needs *n, const struct apply *request,
 /* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
 void needs_add_apply(struct needs *n, const struct apply *request)
 {
+    needs_add_protection(n, request);
     for (uint32_t i = 0; i < request->specs_n; i++) {
-        require_for_service(n, &request->specs[i]);
-        require_for_spec(n, request, &request->specs[i], KIND(SEE));
+        const struct service_spec *spec = &request->specs[i];
+        bool is_deployer =
+            n->caller->is_releasing && authority_only_releases(n->caller, spec->stack.name);
+
+        require_for_service(n, spec);
+        require_for_spec(n, request, spec, is_deployer ? APPROVED_KINDS : KIND(SEE));
     }
 }
 

@@ -116,6 +116,7 @@ static void apply(struct needs *n, const void *request)
     const struct apply *r = request;
 
     needs_add_apply(n, r);
+    needs_add_outside_release(n, r);
     if (!r->specs_n) /* even a rejected apply is recorded */
         NEED_ALL(RUN, SERVICE);
 }
@@ -124,7 +125,8 @@ static void plan(struct needs *n, const void *request)
 {
     const struct get_plan *r = request;
 
-    apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
+    apply(n,
+          &(struct apply){.specs = r->specs, .specs_n = r->specs_n, .deployment = &r->deployment});
 }
 
 /* A snapshot includes all volumes of the copy set: the volumes that are replicated together. */
@@ -195,6 +197,8 @@ static void release_rollback(struct needs *n, const void *request)
     struct release_rollback plan;
 
     NEED(RUN, STACK, r->stack);
+    if (r->with_data)
+        needs_add_beyond_release(n, r->stack, r->stack, "replacing its data");
     if (release_rollback_prepare(&plan, &n->control->context, n->turn, r, &n->mem))
         return;
     apply(n, &plan.request);
@@ -545,7 +549,7 @@ static void inspect_mounts(struct needs *n, const void *request)
     const struct inspect_mounts *r = request;
 
     if (r->spec)
-        apply(n, &(struct apply){.specs = r->spec, .specs_n = 1});
+        needs_add_apply(n, &(struct apply){.specs = r->spec, .specs_n = 1});
 }
 
 static void put_blob(struct needs *n, const void *request)

@@ -74,6 +74,14 @@ void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack
 void needs_add_prefix_stacks(struct needs *n, struct bytes stack, struct bytes name,
                              char separator);
 
+/* needs_release.c: the limits of the role deploy:STACK. They add nothing for other callers. */
+bool needs_is_release_request(uint16_t kind);
+/* `what` completes "SERVICE needs that for". */
+void needs_add_beyond_release(struct needs *n, struct bytes stack, struct bytes service,
+                              const char *what);
+void needs_add_protection(struct needs *n, const struct apply *request);
+void needs_add_outside_release(struct needs *n, const struct apply *request);
+
 /* needs_network.c: for joining a specification's networks, and for using the name of one network. */
 void needs_add_networks(struct needs *n, const struct service_spec *spec);
 void needs_add_network_name(struct needs *n, struct bytes stack, const struct network_use *use);

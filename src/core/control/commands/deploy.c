@@ -242,12 +242,32 @@ static void keep_image_volumes(struct service_spec *next, const struct service_s
         next->data = DATA_KIND_PERSISTENT;
 }
 
-static void choose_confinement(const struct catalog *c, struct container_spec *next,
+static bool has_unhardened_service(const struct prepare_args *p, struct bytes stack)
+{
+    const struct catalog *c = &p->c->catalog;
+    struct stack_names all = deploy_list_services(p->c, p->t, stack, /* request= */ NULL, p->mem);
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct container_spec *other =
+            &service_spec(c, catalog_find_current(c, all.items[k]))->container;
+
+        if (other->image.len && !other->hardened_default)
+            return true;
+    }
+    return false;
+}
+
+/* The container of a `kith run` has the value of the service that it was copied from. */
+static void choose_confinement(const struct prepare_args *p, struct service_spec *spec,
                                const struct service_spec *current)
 {
-    next->hardened_default =
-        next->image.len && (current ? current->container.hardened_default
-                                    : members_feature_level(c->members) >= FEATURE_DOCKER);
+    struct container_spec *next = &spec->container;
+
+    if (current && current->container.image.len)
+        next->hardened_default = current->container.hardened_default;
+    else if (!next->attached || !has_unhardened_service(p, spec->stack.name))
+        next->hardened_default = members_feature_level(p->c->catalog.members) >= FEATURE_DOCKER;
+    next->hardened_default &= next->image.len > 0;
     next->no_apparmor &= next->hardened || next->hardened_default;
 }
 
@@ -266,7 +286,7 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
         p->err->service = spec->name;
         return false;
     }
-    choose_confinement(&p->c->catalog, &spec->container, current);
+    choose_confinement(p, spec, current);
     pushed_tags_pin(p->t->state, spec, p->mem);
     if (current)
         keep_digest(&spec->container, &current->container, p->mem);
@@ -300,11 +320,9 @@ static bool is_in_deployment(const struct apply *request, struct bytes name, str
     return false;
 }
 
-/* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. A deploy
- * also spares the container of a `kith run` in progress. */
-static struct stack_names list_stack_services(const struct context *c, const struct turn *t,
-                                              struct bytes stack, const struct apply *request,
-                                              struct arena *mem)
+struct stack_names deploy_list_services(const struct context *c, const struct turn *t,
+                                        struct bytes stack, const struct apply *request,
+                                        struct arena *mem)
 {
     struct stack_names all = stack_list_owned(t->state, STACK_SERVICE, stack, mem),
                        ret = {all.items, 0};
@@ -429,7 +447,7 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
     row->images_n = d->images_n;
     if (!fits_in_row(&stack_row_struct, row))
         return refuse_deploy(p, none, "the stack has too many images: split it");
-    p->deploy->orphans = list_stack_services(p->c, p->t, d->stack, request, p->mem);
+    p->deploy->orphans = deploy_list_services(p->c, p->t, d->stack, request, p->mem);
     for (uint32_t k = 0; k < p->deploy->orphans.count && !d->remove_orphans; k++) {
         if (!may_keep_orphan(p, request, p->deploy->orphans.items[k]))
             return false;
@@ -696,7 +714,7 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
 static void take_stack_down(struct cmd_txn *cmd, const struct stack_row *stack, bool drop_volumes)
 {
     struct context *c = &cmd->control->context;
-    struct stack_names services = list_stack_services(c, cmd->turn, stack->name, NULL, &cmd->mem);
+    struct stack_names services = deploy_list_services(c, cmd->turn, stack->name, NULL, &cmd->mem);
 
     if (!may_remove(&c->catalog, cmd->in->permissions, stack->name, services, &cmd->mem,
                     &cmd->text)) {

@@ -43,6 +43,12 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_d
 void deploy_rejoin_stack(struct cmd_txn *cmd, const struct ulid *id,
                          const struct service_spec *spec);
 
+/* Returns the stack's services that are not being removed, except those that `request` (may be NULL) lists. A deploy
+ * also spares the container of a `kith run` in progress. */
+struct stack_names deploy_list_services(const struct context *c, const struct turn *t,
+                                        struct bytes stack, const struct apply *request,
+                                        struct arena *mem);
+
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_should_restart(const struct service *s);
 

@@ -1,5 +1,6 @@
 #include "core/control/storage/image_list.h"
 
+#include "core/auth/authority.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/wire/image_reference.h"
@@ -92,6 +93,29 @@ static size_t merge_facts(struct image_info *ret, const struct image_fact *all, 
     return count;
 }
 
+static bool may_see(const struct authority_subject *who, struct access_object object)
+{
+    return !who || authority_allows(who, ACCESS_PERMISSION_SEE, object, /* why= */ NULL);
+}
+
+/* Omits the services that the caller may not see. Returns false if it may not see the image. */
+static bool filter_image(struct image_info *image, const struct authority_subject *who,
+                         struct arena *mem)
+{
+    if (may_see(who, authority_wildcard(OBJECT_KIND_SERVICE)))
+        return true;
+    struct bytes *visible = arena_array(mem, image->services_n, sizeof(*visible));
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < image->services_n; k++) {
+        if (may_see(who, authority_object(OBJECT_KIND_SERVICE, image->services[k])))
+            visible[n++] = image->services[k];
+    }
+    image->services = visible;
+    image->services_n = n;
+    return n > 0;
+}
+
 void image_list_respond(const struct context *c, struct turn *t, const struct incoming *in,
                         const struct image_usage_list *kept)
 {
@@ -112,8 +136,10 @@ void image_list_respond(const struct context *c, struct turn *t, const struct in
 
     if (n)
         qsort(facts, n, sizeof(*facts), compare_facts);
-    for (size_t at = 0; at < n && list.images_n < IMAGE_LIST_IMAGES_MAX_ITEMS;)
-        at += merge_facts(&images[list.images_n++], facts + at, n - at, &mem);
+    for (size_t at = 0; at < n && list.images_n < IMAGE_LIST_IMAGES_MAX_ITEMS;) {
+        at += merge_facts(&images[list.images_n], facts + at, n - at, &mem);
+        list.images_n += filter_image(&images[list.images_n], in->permissions, &mem);
+    }
     image_list_encode(&out, &list);
     reply_send(t, in, WIRE_IMAGE_LIST, &out);
     buf_deinit(&all);
