@@ -276,9 +276,15 @@ static void start_haproxy(struct proxy *p, const char *file, kith_time now_us)
         set_problem(p, "HAProxy is not installed on this host: install the package haproxy");
         return;
     }
-    const struct bytes argv[] = {bytes_str(program), bytes_str("-W"),
-                                 bytes_str("-S"),    bytes_str("unix@" MASTER_SOCKET ",mode,600"),
-                                 bytes_str("-f"),    bytes_str(file)};
+    /* Without its shared pool, HAProxy frees all but a few buffers after each request. glibc then returns them to the
+     * kernel, and page faults take 40 % of the time. */
+    const struct bytes argv[] = {bytes_str(program),
+                                 bytes_str("-W"),
+                                 bytes_str("-dMglobal"),
+                                 bytes_str("-S"),
+                                 bytes_str("unix@" MASTER_SOCKET ",mode,600"),
+                                 bytes_str("-f"),
+                                 bytes_str(file)};
     identity_random(&p->instance, sizeof p->instance);
     p->instance.b[0] &= 0x7f; /* the first character of a ULID is at most 7 */
     struct effect e = {
