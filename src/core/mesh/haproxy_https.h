@@ -34,8 +34,8 @@ bool haproxy_https_update(struct mesh_https *h, const struct effect_certificates
 /* Whether there is a certificate to serve. */
 bool haproxy_https_has_cert(const struct mesh_https *h);
 
-/* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to (txn.secure). Both read txn.name
- * (the requested host name), and the second also the variables of haproxy_forwarded.h. */
+/* These write frontend rules: the response to ACME challenges, and the HTTPS URL to redirect to (txn.secure). Both
+ * read txn.name (the requested host name), and the second also the variables of haproxy_forwarded.h. */
 void haproxy_https_write_challenge(struct buf *out, const struct mesh_https *h);
 void haproxy_https_write_location(struct buf *out, struct bytes port);
 

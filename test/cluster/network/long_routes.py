@@ -339,6 +339,8 @@ def a_compose_project(lab):
     deploy(lab, "second")
     refuses(lab, "box.example/admin", 401, login("ann", "first"))
     expect_not_in("the service", "$apr1$", lab.peers[0].kith("-o", "json", "service", "box-web"))
+    lab.peers[0].kith("release", "rollback", "-p", "box", timeout=300)
+    gives(lab, "box.example/admin", {"status": 200}, login("ann", "first"))
 
 
 def a_downgraded_host(lab):
