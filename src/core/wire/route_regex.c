@@ -29,7 +29,7 @@ static bool take_text(struct bytes *rest, const char *text)
 
 static bool is_next(const struct parser *p, const char *set)
 {
-    return p->rest.len && memchr(set, p->rest.data[0], strlen(set));
+    return p->rest.len && memchr(set, p->rest.data[0], bytes_str(set).len);
 }
 
 static uint8_t take_char(struct parser *p)

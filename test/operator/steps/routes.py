@@ -10,6 +10,8 @@ from steps.edits import edit
 from steps.kinds import step
 from world import World, require
 
+ADMITTED = 501  # the application has no GET, and a POST would be a write that no ledger knows
+
 
 def request_status(server: Server, name: str, password: str) -> int:
     """0 if there is no response."""
@@ -30,7 +32,7 @@ def routes(world: World, state: str) -> None:
     edit(world, ingress=True, password=password)
     if world.project.password != password or not world.project.ingress:
         return
-    cases = [("www", "", 302), ("office", "", 403), ("closed", "", 503), ("staff", previous, 401), ("staff", password, 200)]
+    cases = [("www", "", 302), ("office", "", 403), ("closed", "", 503), ("staff", previous, 401), ("staff", password, ADMITTED)]
     demand(world, "no-effect", "routes", persists(lambda: [
         f"{server.name}: {name} responds with {found}" for server in world.servers for name, given, status in cases
         if (found := request_status(server, name, given)) != (status if password else 404)]))

@@ -53,7 +53,9 @@ static void only_callers_that_are_known_get_through(void **state)
     buf_reset(&out);
     haproxy_access_write_inbound(&out, &mesh);
     assert_non_null(strstr(buf_cstr(&out), "acl may.api var(sess.as) -m str admin\n"));
-    assert_non_null(strstr(buf_cstr(&out), "reject if { var(sess.to) -m str api } !may.api\n"));
+    assert_non_null(strstr(
+        buf_cstr(&out),
+        "reject if { var(sess.to) -m str api } !may.api !{ str(api.9),map(marks.map) -m found }\n"));
 }
 
 /* A caller that was started with its own address keeps it, and has the same access as all others. */
