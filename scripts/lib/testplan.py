@@ -63,6 +63,7 @@ TEST_UPGRADES = {
     "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/long_operator.py": "0.3.0",
     "cluster/long_stack_upgrade.py": "0.3.0",
+    "cluster/network/long_published_ports.py": "0.3.0",
     "cluster/network/long_routes.py": "0.3.0",
     "cluster/network/test_ingress.py": "0.2.0",
     "cluster/network/test_network_hosts.py": "0.2.0",

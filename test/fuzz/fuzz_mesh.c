@@ -2,6 +2,7 @@
  * daemon. */
 #include "core/mesh/access_lines.h"
 #include "core/mesh/haproxy_ingress.h"
+#include "core/mesh/haproxy_steps.h"
 #include "core/mesh/refusals.h"
 #include "core/mesh/requests.h"
 
@@ -28,6 +29,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     }
     for (size_t i = 0; i < out.len; i++)
         assert(out.data[i] >= ' ' && out.data[i] < 0x7f);
+    haproxy_steps_write_shutdown(&out, line, bytes_str("::1"), /* worker_pid= */ 1);
     buf_deinit(&out);
     struct bytes binds = haproxy_ingress_find_binds(line);
 

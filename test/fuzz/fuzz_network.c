@@ -1,5 +1,6 @@
-/* The small parsers of private networks: published ports, ranges, resolv.conf and netlink attributes. */
+/* The small parsers of private networks: published ports, ranges, packets, resolv.conf and netlink attributes. */
 #include "core/network/network_range.h"
+#include "core/network/packet.h"
 #include "core/network/published_text.h"
 #include "workload/runtime/netlink.h"
 #include "workload/runtime/resolv_conf.h"
@@ -7,6 +8,20 @@
 #include <assert.h>
 
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size);
+
+static void copy_packet(struct bytes input)
+{
+    struct host_port to, again;
+    struct buf copy = {0};
+
+    if (!packet_read_destination(&to, input))
+        return;
+    packet_write_copy(&copy, input);
+    bool valid = packet_read_destination(&again, buf_bytes(&copy));
+
+    assert(valid && !host_port_compare(&to, &again));
+    buf_deinit(&copy);
+}
 
 static void read_port(struct bytes input)
 {
@@ -30,6 +45,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     uint32_t address;
 
     read_port(input);
+    copy_packet(input);
     if (ipv4_parse(&address, input))
         assert(bytes_equal_str(input, ipv4_text(address).s));
     if (range_parse(&range, input))

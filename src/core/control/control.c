@@ -25,6 +25,7 @@
 #include "core/control/host/preflight.h"
 #include "core/control/host/rebind.h"
 #include "core/control/network/path_report.h"
+#include "core/control/network/silent_hosts.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/requests/audit_requests.h"
@@ -295,6 +296,11 @@ kith_time control_watch_lost_hosts(struct control *c, struct turn *t)
         propagate_member_change(c, t, &id);
     }
     orphaned_reconcile(&c->endpoints, &c->context, &c->scheduler.lost_hosts, t, &at_us);
+    bool mesh_used = c->endpoints.discovery.mesh_used;
+
+    if ((mesh_used || c->context.catalog.uses_networks) &&
+        silent_hosts_watch(&c->scheduler.lost_hosts, &c->context, t, mesh_used, &at_us))
+        network_mark_dirty(&c->network, &c->context);
     return at_us;
 }
 
@@ -405,7 +411,6 @@ void control_on_check_result(struct control *c, struct turn *t, const struct eve
         if (!ulid_is_zero(&changed_node)) {
             c->scheduler.recheck_us = t->now_us;
             registrations_republish_node(&c->endpoints, &c->context, &changed_node);
-            network_mark_dirty(&c->network, ctx);
         }
         return;
     }

@@ -275,6 +275,7 @@ kith_control_sources = files(
     'network/network_planner.c',
     'network/port_claims.c',
     'network/service_addresses.c',
+    'network/silent_hosts.c',
     'network/flapping.c',
     'network/mesh_port_check.c',
     'network/path_report.c',

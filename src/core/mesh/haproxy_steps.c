@@ -4,6 +4,8 @@
 #include "core/mesh/haproxy_marks.h"
 #include "core/mesh/haproxy_tls.h"
 
+#include <string.h>
+
 /* The defaults of a server in the configuration. HAProxy 2.6 gives an added one no pool of idle connections, so each
  * request would open a connection, and make a TLS handshake with another host. */
 #define POOL " pool-max-conn -1 pool-purge-delay 5s"
@@ -148,6 +150,44 @@ void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m)
                 keep_serving(out, s, &s->servers[i], departs);
             drain_if_unwanted(out, s, &s->servers[i]);
         }
+    }
+}
+
+/* Removes the text up to the separator from *rest, and returns it. */
+static struct bytes take_until(struct bytes *rest, char separator)
+{
+    const uint8_t *end = memchr(rest->data, separator, rest->len);
+    struct bytes taken = bytes_of(rest->data, end ? (size_t)(end - rest->data) : rest->len);
+    size_t skipped = taken.len + (end != NULL);
+
+    *rest = bytes_of(rest->data + skipped, rest->len - skipped);
+    return taken;
+}
+
+/* The line is "  server=NAME (id=1) addr=ADDRESS:PORT". */
+static bool is_server_at(struct bytes line, struct bytes address)
+{
+    if (!bytes_starts(line, bytes_str("  server=")))
+        return false;
+    (void)take_until(&line, ')');
+    (void)take_until(&line, '=');
+    while (line.len && line.data[line.len - 1] != ':')
+        line.len--;
+    return line.len && bytes_equal(bytes_of(line.data, line.len - 1), address);
+}
+
+void haproxy_steps_write_shutdown(struct buf *out, struct bytes sessions, struct bytes address,
+                                  int worker_pid)
+{
+    struct bytes id = {0};
+
+    while (sessions.len) {
+        struct bytes line = take_until(&sessions, '\n');
+
+        if (bytes_starts(line, bytes_str("0x")))
+            id = take_until(&line, ':');
+        else if (id.len && is_server_at(line, address))
+            buf_printf(out, "@!%d shutdown session " BYTES_FMT "\n", worker_pid, BYTES_ARG(id));
     }
 }
 

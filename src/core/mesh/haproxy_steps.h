@@ -18,6 +18,11 @@ void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m);
  * configuration, so they are sent again before a server leaves. Otherwise all that remain could have a weight of 0. */
 void haproxy_steps_distrust_weights(struct mesh *m);
 
+/* Appends the commands for HAProxy's master that end one worker's sessions with the servers at an address. `sessions`
+ * is that worker's response to `show sess all`. A replaced worker refuses the simpler `shutdown sessions server`. */
+void haproxy_steps_write_shutdown(struct buf *out, struct bytes sessions, struct bytes address,
+                                  int worker_pid);
+
 /* The cursor of haproxy_delete_next_draining(), zeroed at the start. That function appends the command that deletes the
  * next draining server, or returns false at the end. HAProxy refuses the command while the server has connections.
  * On success call mesh_server_deleted(), and otherwise retry later. */

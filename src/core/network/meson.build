@@ -5,6 +5,7 @@ kith_network = static_library(
         'ipv6_edge.c',
         'network_names.c',
         'network_range.c',
+        'packet.c',
         'path_check.c',
         'published_text.c',
         'ruleset.c',

@@ -39,6 +39,14 @@ enum set {
     MAP_BOUND,
     MAP_BOUND_BACKENDS,
     MAP_BOUND_INSIDE,
+    /* The client tunnel: from a peer's block to its mark, and from that to its address and its conntrack zone. */
+    MAP_PEER_MARKS,
+    MAP_PEER_GATEWAYS,
+    MAP_PEER_ZONES,
+    /* The marks of the peers to which new connections take the client tunnel. */
+    SET_PEERS_READY,
+    /* The addresses of each peer. It would deliver the replies to them to itself. */
+    SET_PEER_ADDRESSES,
     SETS
 };
 
@@ -105,11 +113,38 @@ static const struct {
                           .type = "type ipv4_addr . inet_proto . inet_service : inet_service",
                           .key = "ann",
                           .value = "n"},
+    [MAP_PEER_MARKS] = {.name = "peer_marks",
+                        .type = "type ipv4_addr : mark",
+                        .key = "a",
+                        .value = "n"},
+    [MAP_PEER_GATEWAYS] = {.name = "peer_gateways",
+                           .type = "type mark : ipv4_addr",
+                           .key = "n",
+                           .value = "a"},
+    [MAP_PEER_ZONES] = {.name = "peer_zones",
+                        .type = "typeof meta mark : ct zone",
+                        .key = "n",
+                        .value = "n"},
+    [SET_PEERS_READY] = {.name = "peers_ready", .type = "type mark", .key = "n"},
+    [SET_PEER_ADDRESSES] = {.name = "peer_addresses", .type = "type mark . ipv4_addr", .key = "na"},
 };
 
-static const struct {
+/* In place of a port's number of backends. */
+#define BACKENDS_ASLEEP UINT32_MAX
+
+enum { HAS_CLIENT_TUNNEL = 1, HAS_SLEEPING_PORTS = 2 };
+
+struct chain {
     const char *name, *hook, *rules;
-} chains[] = {
+};
+
+static const struct chain chains[] = {
+    {"vacant", NULL, "ct mark set $vacant accept\n"},
+    {"asleep", NULL, "ct mark set $asleep accept\n"},
+    /* Resets the former clients of a port without backends before another firewall can drop their packets. */
+    {"unserved", "filter hook input priority -11",
+     "ct mark { $vacant, $asleep } tcp flags & (syn | rst) == 0 reject with tcp reset\n"
+     "ct mark $asleep drop\n"},
     /* DNAT. In all rules, kithv* are the containers' veth interfaces, and kithw* is the WireGuard tunnel. */
     {"translate", NULL,
      "ip daddr $resolver meta l4proto { tcp, udp } th dport 53 dnat to $gateway:$resolver_port\n"
@@ -165,6 +200,7 @@ static const struct {
      "iifname \"kithv*\" oifname != \"kithv*\" accept\n"
      "oifname != \"kithv*\" drop\n"
      "oifgroup . ip saddr @members accept\n"
+     "iifname \"kithc\" accept\n"
      "iifname \"kithw*\" ip saddr & 0.0.0.255 == 0.0.0.1 accept\n"
      "iifname \"kithw*\" ip daddr $probe udp dport $probe_port accept\n"
      "drop\n"},
@@ -175,12 +211,63 @@ static const struct {
     {"output", "filter hook output priority filter",
      "ct state new ip daddr $services goto refuse\n"
      "icmp type destination-unreachable ct original ip daddr $resolver drop\n"},
-    /* Other hosts accept only this host's block, so clients of a published port cross the tunnel as the gateway. */
+    /* Other hosts accept only this host's block, so clients outside the client tunnel appear as the gateway. */
     {"leaving", "nat hook postrouting priority srcnat",
      "ip saddr $range oifname != \"kith*\" oif != lo masquerade\n"
      "ip saddr . ip daddr @self snat to $gateway\n"
      "oifname \"kithw*\" ct original ip daddr != $range snat to $gateway\n"
      "oifname \"kith*\" ip saddr != $range fib saddr type local snat to $gateway\n"},
+};
+
+static const struct chain sleeping_chain = {
+    "waking", "filter hook input priority -12",
+    "ct mark != $asleep accept\n"
+    "tcp flags & (syn | ack) != syn accept\n"
+    "limit rate 1000/second burst 1000 packets log group " PORT_TEXT(RULESET_LOG_GROUP) "\n"};
+
+/* kithc is the client tunnel. A packet keeps its mark when it is wrapped or unwrapped. */
+static const struct chain client_tunnel_chains[] = {
+    /* Marks the packets that take the tunnel: replies to a client that came through it, and those of a client whose
+     * address was not translated. The first packet decides that. */
+    {"steer", NULL,
+     "ct direction reply ct mark $peers meta mark set ct mark accept\n"
+     "ct direction original ct status dnat ct reply ip daddr != $range "
+     "meta mark set ip daddr & 255.255.255.0 map @peer_marks\n"
+     "meta mark != $peers accept\n"
+     "ct status & (dnat | confirmed) != dnat accept\n"
+     "meta mark @peers_ready meta mark . ip saddr != @peer_addresses fib saddr type != local accept\n"
+     "meta mark set $seen\n"},
+    {"steer_arriving", "filter hook prerouting priority 1", "iifname != \"kithc\" goto steer\n"},
+    /* With net.ipv4.fwmark_reflect, an ICMP error has the mark of the packet that went the other way. */
+    {"steer_own", "route hook output priority 1",
+     "ip protocol icmp meta mark $peers meta mark set 0\n"
+     "ip protocol != icmp ct direction original fib saddr type local accept\n"
+     "goto steer\n"},
+    /* A program that could send outer packets could forge clients. */
+    {"wrap", "route hook output priority raw",
+     "ip daddr $any_peer udp dport $vxlan_port ip daddr set meta mark map @peer_gateways "
+     "meta mark set 0 notrack accept\n"
+     "ip daddr $range ip daddr & 0.0.0.255 == 0.0.0.1 udp dport $vxlan_port drop\n"},
+    /* WireGuard has verified the source. */
+    {"unwrap", "filter hook input priority -9",
+     "iifname \"kithc\" ct state != related drop\n"
+     "iifname \"kithw*\" ip saddr & 0.0.0.255 == 0.0.0.1 ip daddr $gateway udp dport $vxlan_port "
+     "meta mark set ip saddr & 255.255.255.0 map @peer_marks accept\n"
+     "udp dport $vxlan_port drop\n"},
+    /* A client can use one source port towards two hosts. The zone keeps these connections apart. */
+    {"unwrapped", "filter hook prerouting priority -299",
+     "iifname \"kithw*\" ip daddr $gateway udp dport $vxlan_port notrack\n"
+     "iifname != \"kithc\" accept\n"
+     "meta mark != $peers drop\n"
+     "ip daddr $range ip daddr != $gateway ct original zone set meta mark map @peer_zones\n"},
+    /* Apart from probes, only clients from outside the range open connections, and only to containers. */
+    {"remember", "filter hook prerouting priority -199",
+     "iifname != \"kithc\" accept\n"
+     "ct state != new accept\n"
+     "ip daddr & 255.255.255.0 != $block drop\n"
+     "ip daddr $gateway udp dport $probe_port ct mark set meta mark accept\n"
+     "ip saddr != $range ip daddr != $gateway ct mark set meta mark accept\n"
+     "drop\n"},
 };
 
 #define COUNT(array) (sizeof(array) / sizeof(*(array)))
@@ -211,13 +298,13 @@ static void add_port(struct buf *all, const struct plan_port *p)
 {
     uint32_t protocol = p->host_port.protocol == PORT_PROTOCOL_UDP ? 17 : 6,
              port = p->host_port.port;
-    uint32_t address = p->host_port.address, n = p->backends_n;
+    uint32_t address = p->host_port.address, n = p->asleep ? BACKENDS_ASLEEP : p->backends_n;
 
-    if (!n)
-        return;
-    add_element(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
     add_element(all, address ? (struct ruleset_element){MAP_BOUND, {address, protocol, port}, {n}}
                              : (struct ruleset_element){MAP_PORTS, {protocol, port}, {n}});
+    if (!n || p->asleep)
+        return;
+    add_element(all, (struct ruleset_element){address ? CHAIN_BOUND : CHAIN_PORT, {n}, {0}});
     add_element(all, address ? (struct ruleset_element){MAP_BOUND_INSIDE,
                                                         {address, protocol, port},
                                                         {p->container_port}}
@@ -269,6 +356,33 @@ static void add_tunneled_hosts(struct buf *all, const struct network_plan *p)
                              MAP_INBOUND, {block_gateway(p->block)}, {p->inbound_address}});
 }
 
+static void add_client_tunnel_peer(struct buf *all, const struct tunnel_peer *peer)
+{
+    uint32_t index = ruleset_peer_index(peer->block), mark = RULESET_PEER | index;
+
+    if (!peer->host_addresses_n) /* without the chain `wrap`, it lets any program send outer packets */
+        return;
+    add_element(all, (struct ruleset_element){MAP_PEER_MARKS, {peer->block}, {mark}});
+    add_element(all,
+                (struct ruleset_element){MAP_PEER_GATEWAYS, {mark}, {block_gateway(peer->block)}});
+    add_element(all, (struct ruleset_element){MAP_PEER_ZONES, {mark}, {index + 1}});
+    if (!peer->keeps_clients)
+        return;
+    add_element(all, (struct ruleset_element){SET_PEERS_READY, {mark}, {0}});
+    for (uint32_t i = 0; i < peer->host_addresses_n; i++)
+        add_element(all, (struct ruleset_element){
+                             SET_PEER_ADDRESSES, {mark, peer->host_addresses[i]}, {0}});
+}
+
+static uint32_t find_features(const struct network_plan *p)
+{
+    uint32_t features = p->client_tunnel ? HAS_CLIENT_TUNNEL : 0;
+
+    for (uint32_t i = 0; i < p->ports_n; i++)
+        features |= p->ports[i].asleep ? HAS_SLEEPING_PORTS : 0;
+    return features;
+}
+
 void ruleset_make(struct ruleset *r, const struct network_plan *p)
 {
     struct buf all = {0};
@@ -299,8 +413,13 @@ void ruleset_make(struct ruleset *r, const struct network_plan *p)
     for (uint32_t i = 0; i < p->ports_n; i++)
         add_port(&all, &p->ports[i]);
     add_tunneled_hosts(&all, p);
+    for (uint32_t i = 0; p->client_tunnel && i < p->peers_n; i++)
+        add_client_tunnel_peer(&all, &p->peers[i]);
     ruleset_deinit(r);
-    *r = (struct ruleset){.range = p->range, .block = p->block, .elements = (void *)all.data};
+    *r = (struct ruleset){.range = p->range,
+                          .block = p->block,
+                          .features = find_features(p),
+                          .elements = (void *)all.data};
     size_t n = all.len / sizeof(*r->elements);
 
     if (n > 1)
@@ -388,6 +507,10 @@ static void write_element(struct writer *w, const struct ruleset_element *e)
     if (!w->adds || !sets[e->set].value)
         return;
     buf_str(w->out, " : ");
+    if (sets[e->set].chain && (!e->value[0] || e->value[0] == BACKENDS_ASLEEP)) {
+        buf_str(w->out, e->value[0] ? "goto asleep" : "goto vacant");
+        return;
+    }
     if (sets[e->set].chain)
         buf_printf(w->out, "goto %s", sets[e->set].chain);
     write_tuple(w->out, sets[e->set].value, e->value);
@@ -430,22 +553,27 @@ static void write_variables(struct buf *out, const struct ruleset *r)
     buf_printf(out, "define resolver_port = %d\ndefine seen = %u\n", PORT_RESOLVER, RULESET_MARK);
     buf_printf(out, "define api_port = %d\ndefine private_api_port = %d\n", PORT_HTTP_API,
                PORT_PRIVATE_API);
+    buf_printf(out, "define vacant = %u\ndefine asleep = %u\n", RULESET_VACANT, RULESET_ASLEEP);
+    buf_printf(out, "define peers = %u-%u\n", RULESET_PEER, RULESET_PEER + RULESET_PEERS_MAX - 1);
+    buf_printf(out, "define any_peer = %s\n", ipv4_text(range_service_address(r->range, 0)).s);
+    buf_printf(out, "define block = %s\ndefine vxlan_port = %d\n", ipv4_text(r->block).s,
+               PORT_VXLAN);
 }
 
-static void write_chains(struct buf *out)
+static void write_chains(struct buf *out, const struct chain *list, size_t n)
 {
-    for (size_t i = 0; i < COUNT(chains); i++) {
-        struct bytes rest = bytes_str(chains[i].rules);
+    for (size_t i = 0; i < n; i++) {
+        struct bytes rest = bytes_str(list[i].rules);
 
-        buf_printf(out, "add chain " TABLE " %s", chains[i].name);
-        if (chains[i].hook)
-            buf_printf(out, " { type %s; }", chains[i].hook);
+        buf_printf(out, "add chain " TABLE " %s", list[i].name);
+        if (list[i].hook)
+            buf_printf(out, " { type %s; }", list[i].hook);
         buf_byte(out, '\n');
         while (rest.len) {
             size_t len =
                 (size_t)((const uint8_t *)memchr(rest.data, '\n', rest.len) - rest.data) + 1;
 
-            buf_printf(out, "add rule " TABLE " %s %.*s", chains[i].name, (int)len,
+            buf_printf(out, "add rule " TABLE " %s %.*s", list[i].name, (int)len,
                        (const char *)rest.data);
             rest = bytes_of(rest.data + len, rest.len - len);
         }
@@ -475,7 +603,11 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
         write_declaration(out, set);
         buf_printf(out, "flush %s " TABLE " %s\n", sets[set].value ? "map" : "set", sets[set].name);
     }
-    write_chains(out);
+    write_chains(out, chains, COUNT(chains));
+    if (r->features & HAS_SLEEPING_PORTS)
+        write_chains(out, &sleeping_chain, 1);
+    if (r->features & HAS_CLIENT_TUNNEL)
+        write_chains(out, client_tunnel_chains, COUNT(client_tunnel_chains));
     ruleset_write_closed(out, TABLE, no_forward, no_forward_n);
     write_missing(out, r, &(struct ruleset){0}, /* adds= */ true);
 }

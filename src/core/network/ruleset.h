@@ -24,12 +24,26 @@
 #define RULESET_DIRECT 0x4a0000u
 /* The UDP port to which path probes go. Nothing listens there. */
 #define RULESET_PROBE_PORT 5480
+/* The connection marks of clients whose published port has no backend. Packets with the second go to the log group. */
+#define RULESET_VACANT    0x4a0001u
+#define RULESET_ASLEEP    0x4a0002u
+#define RULESET_LOG_GROUP 5480
+/* Packet and connection marks of the client tunnel (daemon/network/client_tunnel.h). The other bits name the peer. */
+#define RULESET_PEER      (RULESET_MARK | 0x4c0000u)
+#define RULESET_PEERS_MAX 1024u
+#define RULESET_PEER_MASK (~(RULESET_PEERS_MAX - 1))
+
+static inline uint32_t ruleset_peer_index(uint32_t block)
+{
+    return (block >> 8) % RULESET_PEERS_MAX;
+}
 
 struct ruleset_element;
 
 struct ruleset { /* valid and empty when zeroed */
     struct network_range range;
     uint32_t block;
+    uint32_t features;                /* which optional chains it has */
     struct ruleset_element *elements; /* ordered by set and key */
     uint32_t elements_n;
 };
@@ -48,7 +62,8 @@ void ruleset_write(struct buf *out, const struct ruleset *r, const struct bytes 
 void ruleset_write_closed(struct buf *out, const char *table, const struct bytes *links,
                           uint32_t n);
 
-/* Writes the transaction that turns `from` into `to`; nothing if they are equal. Range and block must be the same. */
+/* Writes the transaction that turns `from` into `to`; nothing if they are equal. Range, block and features must be
+ * the same. */
 void ruleset_write_change(struct buf *out, const struct ruleset *from, const struct ruleset *to);
 
 #endif

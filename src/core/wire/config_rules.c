@@ -199,3 +199,12 @@ bool config_rules_check(const struct service_spec *spec, struct buf *why)
     return check_mesh(&spec->mesh, why) && config_rules_check_bus(spec, why) &&
            check_hosts(&spec->container, why);
 }
+
+bool config_rules_wakes_by_port(const struct service_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        if (!spec->network.publish[k].local)
+            return spec->scale.max && !spec->scale.min;
+    }
+    return false;
+}

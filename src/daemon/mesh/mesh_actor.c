@@ -14,6 +14,7 @@
 #include "daemon/mesh/ingress_ports.h"
 #include "daemon/mesh/load_poller.h"
 #include "daemon/mesh/proxy.h"
+#include "daemon/mesh/proxy_abort.h"
 #include "daemon/telemetry/telemetry.h"
 #include "lib/base/default_ports.h"
 #include "lib/base/mem.h"
@@ -471,6 +472,14 @@ static void update_tracing(struct mesh_actor *a)
     a->mesh.tracing = now;
 }
 
+static void abort_connections(struct mesh_actor *a, const struct effect_silent_host *host)
+{
+    reconcile_proxy(a, clock_now_us()); /* so that the retries go to other hosts */
+    log_line(LOG_INFO_, "mesh: node %s is silent, so connections to it are aborted",
+             ulid_text(&host->node).s);
+    proxy_abort_connections(a->proxy, host);
+}
+
 static void apply_effect(struct mesh_actor *a, const struct effect *e)
 {
     if (e->kind == EFFECT_MESH_TRUST)
@@ -481,6 +490,8 @@ static void apply_effect(struct mesh_actor *a, const struct effect *e)
     else if (e->kind == EFFECT_CERTIFICATES)
         a->mesh.needs_reload =
             haproxy_https_update(&a->mesh.https, &e->certificates) || a->mesh.needs_reload;
+    else if (e->kind == EFFECT_SILENT_HOST)
+        abort_connections(a, &e->silent_host);
     else if (e->kind == EFFECT_INGRESS)
         apply_ingress(a, &e->ingress);
     else

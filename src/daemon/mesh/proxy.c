@@ -52,6 +52,7 @@ struct proxy {
     zactor_t *procs;
     struct pollset_item reports;
     struct ulid instance; /* zero if HAProxy is not running */
+    uint32_t master_pid;
     bool stopping;
     kith_time kill_us; /* while it is stopping: when to send the next SIGKILL */
     bool starting;     /* the first worker has not responded yet */
@@ -98,8 +99,10 @@ static void adopt_running(struct proxy *p, struct procs *procs)
     struct arena mem = {0};
     struct procs_found found = procs_adopt_all(procs, &mem);
     for (uint32_t i = 0; i < found.count; i++)
-        if (found.items[i].running)
+        if (found.items[i].running) {
             p->instance = found.items[i].instance;
+            p->master_pid = found.items[i].pid;
+        }
     arena_deinit(&mem);
 }
 
@@ -163,6 +166,11 @@ struct proxy *proxy_new(const struct proxy_config *c)
 bool proxy_is_running(const struct proxy *p)
 {
     return !ulid_is_zero(&p->instance);
+}
+
+int proxy_master_pid(const struct proxy *p)
+{
+    return proxy_is_running(p) ? (int)p->master_pid : 0;
 }
 
 void proxy_free(struct proxy *p)
@@ -481,6 +489,8 @@ static void handle_process_event(struct proxy *p, const struct event *e, kith_ti
     struct effect clean = {.kind = EFFECT_CLEAN, .clean = p->instance};
     char file[RUNDIR_PATH_MAX];
     bool failed = e->kind == EVENT_STARTED && e->started.pid == 0 && !e->started.pulling;
+    if (e->kind == EVENT_STARTED)
+        p->master_pid = e->started.pid;
     if (e->kind != EVENT_EXITED && !failed)
         return;
     if (!p->stopping && !failed)

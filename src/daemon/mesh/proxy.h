@@ -47,6 +47,7 @@ struct proxy *proxy_new(const struct proxy_config *c); /* adopts a running HAPro
 void proxy_free(struct proxy *p);                      /* leaves HAProxy running */
 
 bool proxy_is_running(const struct proxy *p);
+int proxy_master_pid(const struct proxy *p); /* 0: not running */
 
 /* Writes the configuration and the files that it refers to, then starts or reloads HAProxy. Check proxy_may_load()
  * first. Returns the state as proxy_poll() does. The next turn may already find the load complete. */

@@ -2,6 +2,7 @@
 
 #include "core/network/ipv6_edge.h"
 #include "daemon/network/network_tool.h"
+#include "lib/base/default_ports.h"
 #include "lib/os/log.h"
 #include "workload/runtime/netdev.h"
 
@@ -70,7 +71,7 @@ int firewall_apply(struct firewall *f, const struct network_plan *plan,
     int status = 1;
 
     ruleset_make(&wanted, plan);
-    if (f->intact && f->loaded.block == plan->block) {
+    if (f->intact && f->loaded.block == plan->block && f->loaded.features == wanted.features) {
         ruleset_write_change(&text, &f->loaded, &wanted);
         status = text.len ? run_nft(&text, &output) : 0;
         if (status != 0)
@@ -157,6 +158,7 @@ static const char *const accept_rules[][8] = {
     {"FORWARD", "-o", NETDEV_PREFIX "+"},
     {"INPUT", "-i", NETDEV_VETH "+", "-m", "conntrack", "--ctstate", "DNAT"},   /* DNS, API, mesh */
     {"INPUT", "-i", NETDEV_TUNNEL "+", "-m", "conntrack", "--ctstate", "DNAT"}, /* other hosts */
+    {"INPUT", "-i", NETDEV_TUNNEL "+", "-p", "udp", "--dport", PORT_TEXT(PORT_VXLAN)},
 };
 
 #define ACCEPT_RULES  (sizeof accept_rules / sizeof *accept_rules)

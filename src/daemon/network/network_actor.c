@@ -3,12 +3,15 @@
 #include "core/network/network_range.h"
 #include "core/wire/text.h"
 #include "daemon/actor_message.h"
+#include "daemon/network/client_tunnel.h"
 #include "daemon/network/conntrack.h"
 #include "daemon/network/firewall.h"
 #include "daemon/network/held_ports.h"
 #include "daemon/network/ipv6_ports.h"
 #include "daemon/network/ipv6_routing.h"
 #include "daemon/network/path_prober.h"
+#include "daemon/network/port_demand.h"
+#include "daemon/network/raw_packets.h"
 #include "daemon/network/routing.h"
 #include "daemon/network/tunnel.h"
 #include "daemon/pollset.h"
@@ -18,8 +21,9 @@
 #include <string.h>
 #include <unistd.h>
 
-#define ETHERNET_MTU 1500u /* caps the uplink MTU, since other hosts may not support more */
-#define IPV6_MTU_MIN 1280u /* a link with less loses its IPv6 addresses */
+#define ETHERNET_MTU        1500u /* caps the uplink MTU, since other hosts may not support more */
+#define IPV6_MTU_MIN        1280u /* a link with less loses its IPv6 addresses */
+#define CHALLENGE_REPEAT_US (700 * KITH_MS) /* Linux responds to one challenge in 500 ms */
 
 struct network_actor {
     const struct network_actor_config *config;
@@ -34,6 +38,10 @@ struct network_actor {
     struct firewall firewall;
     struct tunnel tunnel;
     struct held_ports ports;
+    struct client_tunnel clients;
+    struct port_demand demand;
+    struct buf reported_loads; /* encoded */
+    struct buf challenges;     /* sent once more at challenge_at_us, in case one was lost */
     struct ipv6_routing ipv6;
     struct ipv6_ports ipv6_ports;
     struct buf ipv6_problem;
@@ -43,13 +51,19 @@ struct network_actor {
     struct path_check paths;
     struct path_prober prober;
     int prober_error;
-    kith_time apply_at_us, recheck_us, probe_at_us;
+    kith_time apply_at_us, recheck_us, probe_at_us, challenge_at_us;
 };
 
 static void stop_probing(struct network_actor *a)
 {
     path_prober_close(&a->prober, &a->routing.requests);
     a->probe_at_us = KITH_NEVER;
+}
+
+static void remove_client_tunnel(struct network_actor *a)
+{
+    client_tunnel_apply(&a->clients, &(struct network_plan){.range = a->routing.setup.range},
+                        /* mtu= */ 0, /* recheck= */ true);
 }
 
 static void remove_all(struct network_actor *a, const struct network_plan *plan)
@@ -64,8 +78,10 @@ static void remove_all(struct network_actor *a, const struct network_plan *plan)
     stop_probing(a);
     path_check_deinit(&a->paths);
     a->applied = (struct network_plan){0};
+    port_demand_update(&a->demand, &a->applied);
     if (!a->routing.setup.block)
         return;
+    remove_client_tunnel(a);
     routing_remove(&a->routing);
     ipv6_routing_remove(&a->ipv6);
     tunnel_forget(&a->tunnel);
@@ -90,19 +106,53 @@ static void check_host_routes(struct network_actor *a, const struct network_plan
     a->mtu = a->config->mtu ? a->config->mtu : uplink - TUNNEL_OVERHEAD;
 }
 
-/* The nftables table is loaded first, so that no packet is forwarded unfiltered. */
-static int apply_table(struct network_actor *a, const struct network_plan *plan, struct buf *why)
+/* A kernel that refuses the rules of the client tunnel still gets the others. */
+static int load_table(struct network_actor *a, struct network_plan *plan, struct buf *why)
 {
     const struct network_setup *setup = &a->routing.setup;
 
-    if (routing_record(&a->routing, plan, why) != 0)
+    if (firewall_apply(&a->firewall, plan, setup->non_forwarding, setup->non_forwarding_n, why) ==
+        0)
+        return 0;
+    if (!plan->client_tunnel)
         return 1;
-    tunnel_prune(&a->tunnel, plan);
+    buf_reset(why);
+    plan->client_tunnel = false;
     if (firewall_apply(&a->firewall, plan, setup->non_forwarding, setup->non_forwarding_n, why) !=
         0)
         return 1;
+    log_line(LOG_WARN_,
+             "published ports do not keep their clients' addresses across hosts, because nft "
+             "refused the rules; the kernel needs conntrack zones");
+    a->clients.refused = true;
+    remove_client_tunnel(a);
+    return 0;
+}
+
+static void sweep_connections(struct network_actor *a, const struct network_plan *plan)
+{
+    conntrack_sweep(plan, &a->challenges);
+    raw_packets_send(buf_bytes(&a->challenges));
+    if (a->challenges.len && a->challenge_at_us == KITH_NEVER)
+        a->challenge_at_us = clock_now_us() + CHALLENGE_REPEAT_US;
+}
+
+/* The nftables table is loaded first, so that no packet is forwarded unfiltered. */
+static int apply_table(struct network_actor *a, struct network_plan *plan, struct buf *why,
+                       struct arena *mem)
+{
+    if (a->routing.setup.block && !range_equal(a->routing.setup.range, plan->range))
+        remove_client_tunnel(a);
+    if (routing_record(&a->routing, plan, why) != 0)
+        return 1;
+    tunnel_prune(&a->tunnel, plan);
+    client_tunnel_apply(&a->clients, plan, path_check_mtu(&a->paths), a->needs_recheck);
+    client_tunnel_fill_plan(&a->clients, plan, mem);
+    if (load_table(a, plan, why) != 0)
+        return 1;
     if (conntrack_needs_sweep(&a->applied, plan))
-        conntrack_sweep(plan);
+        sweep_connections(a, plan);
+    port_demand_update(&a->demand, plan);
     arena_reset(&a->applied_mem);
     network_plan_copy(&a->applied_mem, &a->applied, plan);
     a->applied.secret = (struct key32){{0}};
@@ -166,7 +216,7 @@ static void set_up_network(struct network_actor *a, struct network_plan plan,
     status->mtu = a->config->mtu || mtu.route > IPV6_MTU_MIN ? mtu.route : IPV6_MTU_MIN;
     if (same_block || !a->collision.len) { /* a collision does not stop an existing setup */
         held_ports_update(&a->ports, &plan, status, mem);
-        if (apply_table(a, &plan, why) != 0 ||
+        if (apply_table(a, &plan, why, mem) != 0 ||
             (a->needs_recheck && routing_apply(&a->routing, why) != 0) ||
             a->config->serve_names(a->config->arg, &plan, why) != 0)
             return;
@@ -217,6 +267,8 @@ static void apply_plan(struct network_actor *a)
     else
         remove_all(a, plan);
     status.problem = wire_text_sanitize(&mem, buf_bytes(&why), NETWORK_STATUS_PROBLEM_MAX);
+    status.host_addresses = a->clients.addresses;
+    status.host_addresses_n = a->clients.addresses_n;
     status.ipv6 = a->ipv6.works;
     status.ipv6_problem =
         wire_text_sanitize(&mem, buf_bytes(&a->ipv6_problem), NETWORK_STATUS_IPV6_PROBLEM_MAX);
@@ -244,6 +296,46 @@ static void run_probe_round(struct network_actor *a)
                  path_check_mtu(&a->paths));
     path_prober_send_round(&a->prober, &a->paths);
     a->probe_at_us = clock_now_us() + PATH_CHECK_INTERVAL;
+}
+
+static void report_loads(struct network_actor *a, const struct port_loads *loads)
+{
+    struct buf encoded = {0};
+
+    port_loads_encode(&encoded, loads);
+    if (!bytes_equal(buf_bytes(&encoded), buf_bytes(&a->reported_loads))) {
+        struct report *r = report_new(EVENT_PORT_LOADS);
+
+        port_loads_copy(&r->mem, &r->event.port_loads, loads);
+        actor_msg_send(a->pipe, r);
+    }
+    buf_deinit(&a->reported_loads);
+    a->reported_loads = encoded;
+}
+
+static void poll_published_ports(struct network_actor *a)
+{
+    struct port_loads loads;
+    struct arena mem = {0};
+
+    if (port_demand_poll(&a->demand, &a->applied, &loads, &mem))
+        report_loads(a, &loads);
+    arena_deinit(&mem);
+    if (clock_now_us() >= a->clients.probe_at_us && client_tunnel_probe(&a->clients, &a->applied))
+        a->apply_at_us = 0;
+    if (clock_now_us() >= a->challenge_at_us) {
+        raw_packets_send(buf_bytes(&a->challenges));
+        buf_deinit(&a->challenges);
+        a->challenge_at_us = KITH_NEVER;
+    }
+}
+
+static kith_time next_deadline(const struct network_actor *a)
+{
+    kith_time at_us = kith_time_min(a->apply_at_us, ipv6_ports_deadline(&a->ipv6_ports));
+
+    at_us = kith_time_min(at_us, kith_time_min(a->probe_at_us, a->clients.probe_at_us));
+    return kith_time_min(at_us, kith_time_min(a->demand.measure_at_us, a->challenge_at_us));
 }
 
 static void receive_jobs(struct network_actor *a, bool *ret_end)
@@ -279,6 +371,7 @@ static void run_event_loop(struct network_actor *a)
     bool end = false;
 
     pollset_init(&set);
+    port_demand_init(&a->demand, &set);
     ipv6_ports_init(&a->ipv6_ports,
                     &(struct proxy_config){
                         .set = &set, .data = a->config->data, .kith_run = a->config->kith_run},
@@ -289,8 +382,7 @@ static void run_event_loop(struct network_actor *a)
     if (a->routing.watch.fd >= 0)
         pollset_add_fd(&set, &routes, a->routing.watch.fd, /* on_ready= */ NULL, /* arg= */ NULL);
     while (!end) {
-        pollset_wait(&set, kith_time_min(kith_time_min(a->apply_at_us, a->probe_at_us),
-                                         ipv6_ports_deadline(&a->ipv6_ports)));
+        pollset_wait(&set, next_deadline(a));
         if (ipv6_ports_poll(&a->ipv6_ports))
             a->apply_at_us = 0;
         handle_netlink_events(a, pollset_ready(&tables) != 0, pollset_ready(&routes) != 0);
@@ -299,18 +391,23 @@ static void run_event_loop(struct network_actor *a)
             apply_plan(a);
         if (a->job != NULL && clock_now_us() >= a->probe_at_us)
             run_probe_round(a);
+        poll_published_ports(a);
     }
     pollset_remove(&routes);
     pollset_remove(&tables);
     pollset_remove(&jobs);
     ipv6_ports_deinit(&a->ipv6_ports);
+    port_demand_deinit(&a->demand);
     pollset_deinit(&set);
 }
 
 static void run_actor(zsock_t *pipe, void *arg)
 {
-    struct network_actor a = {
-        .config = arg, .pipe = pipe, .apply_at_us = KITH_NEVER, .probe_at_us = KITH_NEVER};
+    struct network_actor a = {.config = arg,
+                              .pipe = pipe,
+                              .apply_at_us = KITH_NEVER,
+                              .probe_at_us = KITH_NEVER,
+                              .challenge_at_us = KITH_NEVER};
     const char *dir = arena_printf(&a.mem, "%s/network", a.config->data);
     struct buf ignored = {0};
 
@@ -319,12 +416,16 @@ static void run_actor(zsock_t *pipe, void *arg)
     firewall_init(&a.firewall);
     ipv6_routing_init(&a.ipv6, &a.routing, &a.firewall);
     tunnel_init(&a.tunnel, dir, &a.config->node);
+    client_tunnel_init(&a.clients, &a.routing.requests);
     run_event_loop(&a);
     (void)a.config->serve_names(a.config->arg, &(struct network_plan){0}, &ignored);
     held_ports_deinit(&a.ports);
     stop_probing(&a);
     path_check_deinit(&a.paths);
     tunnel_deinit(&a.tunnel);
+    client_tunnel_deinit(&a.clients);
+    buf_deinit(&a.challenges);
+    buf_deinit(&a.reported_loads);
     ipv6_routing_deinit(&a.ipv6);
     buf_deinit(&a.ipv6_problem);
     firewall_deinit(&a.firewall);

@@ -26,7 +26,7 @@
 
 /* ---- the namespace ---- */
 
-static int open_socket(int *ret_fd, uint32_t address)
+int path_prober_open_socket(int *ret_fd, uint32_t address)
 {
     struct sockaddr_in at = {.sin_family = AF_INET, .sin_addr = {htonl(address)}};
     int fd = *ret_fd = socket(AF_INET, SOCK_DGRAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
@@ -59,7 +59,7 @@ static int set_up_inner_end(struct path_prober *p, struct netlink *routes)
         error = netdev_set_up_namespace(block_probe_address(p->block), block_gateway(p->block));
     if (!error)
         error = netdev_sysctl("0", "ipv4/icmp_ratemask");
-    return error ? error : open_socket(&p->inner_fd, block_probe_address(p->block));
+    return error ? error : path_prober_open_socket(&p->inner_fd, block_probe_address(p->block));
 }
 
 static int create_namespace(struct path_prober *p, struct netlink *routes)
@@ -87,7 +87,7 @@ int path_prober_open(struct path_prober *p, struct netlink *routes, uint32_t blo
         snprintf(p->link, sizeof p->link, NETDEV_VETH "%08x", block_probe_address(block));
         error = create_namespace(p, routes);
         if (!error)
-            error = open_socket(&p->host_fd, block_gateway(block));
+            error = path_prober_open_socket(&p->host_fd, block_gateway(block));
     }
     if (!error)
         error =
@@ -118,11 +118,8 @@ static uint32_t target_address(const struct path_probe *probe)
 }
 
 /* The payload starts with the struct itself, which only this process reads again. */
-static void send_probe(void *arg, const struct path_probe *probe)
+void path_prober_send(int fd, const struct path_probe *probe)
 {
-    const struct path_prober *p = arg;
-    int fd = probe->kind == PATH_PROBE_FULL || probe->kind == PATH_PROBE_SMALL ? p->inner_fd
-                                                                               : p->host_fd;
     struct sockaddr_in to = {.sin_family = AF_INET,
                              .sin_port = htons(RULESET_PROBE_PORT),
                              .sin_addr = {htonl(target_address(probe))}};
@@ -135,6 +132,15 @@ static void send_probe(void *arg, const struct path_probe *probe)
         if (sendto(fd, payload, size, 0, (struct sockaddr *)&to, sizeof to) >= 0)
             break;
     mem_free(payload);
+}
+
+static void send_probe(void *arg, const struct path_probe *probe)
+{
+    const struct path_prober *p = arg;
+    int fd = probe->kind == PATH_PROBE_FULL || probe->kind == PATH_PROBE_SMALL ? p->inner_fd
+                                                                               : p->host_fd;
+
+    path_prober_send(fd, probe);
 }
 
 void path_prober_send_round(struct path_prober *p, struct path_check *check)
@@ -161,26 +167,28 @@ static bool is_reply(const struct cmsghdr *header, const struct path_probe *prob
            ntohl(report.sender.sin_addr.s_addr) == target_address(probe);
 }
 
-static void read_error_queue(int fd, struct path_check *check)
+bool path_prober_next_reply(int fd, struct path_probe *ret)
 {
     for (;;) {
         _Alignas(struct cmsghdr) char control[CMSG_SPACE(sizeof(struct icmp_report))];
-        struct path_probe probe = {0};
-        struct msghdr message = {.msg_iov = &(struct iovec){&probe, sizeof probe},
+        struct msghdr message = {.msg_iov = &(struct iovec){ret, sizeof *ret},
                                  .msg_iovlen = 1,
                                  .msg_control = control,
                                  .msg_controllen = sizeof control};
         ssize_t size = recvmsg(fd, &message, MSG_ERRQUEUE);
 
         if (size < 0)
-            return;
-        if ((size_t)size == sizeof probe && is_reply(CMSG_FIRSTHDR(&message), &probe))
-            path_check_on_reply(check, &probe);
+            return false;
+        if ((size_t)size == sizeof *ret && is_reply(CMSG_FIRSTHDR(&message), ret))
+            return true;
     }
 }
 
 void path_prober_read_replies(const struct path_prober *p, struct path_check *check)
 {
-    read_error_queue(p->inner_fd, check);
-    read_error_queue(p->host_fd, check);
+    struct path_probe probe;
+
+    while (path_prober_next_reply(p->inner_fd, &probe) ||
+           path_prober_next_reply(p->host_fd, &probe))
+        path_check_on_reply(check, &probe);
 }

@@ -26,4 +26,9 @@ void path_prober_close(struct path_prober *p, struct netlink *routes);
 void path_prober_send_round(struct path_prober *p, struct path_check *check);
 void path_prober_read_replies(const struct path_prober *p, struct path_check *check);
 
+/* Single probes, on a socket of the caller. Opening returns 0 or an errno; close *ret_fd unless it is negative. */
+int path_prober_open_socket(int *ret_fd, uint32_t address);
+void path_prober_send(int fd, const struct path_probe *probe);
+bool path_prober_next_reply(int fd, struct path_probe *ret); /* false: none is queued */
+
 #endif

@@ -11,6 +11,7 @@
 
 /* <netinet/tcp.h> defines these states, but also an older struct tcp_info, so it is not included. */
 #define STATE_ESTABLISHED 1
+#define STATE_UNCONNECTED 7
 #define STATE_LISTEN      10
 
 struct count {
@@ -93,11 +94,13 @@ uint32_t open_requests_count(const struct open_requests *query)
     if (netlink_open_at(&diag, NETLINK_SOCK_DIAG, query->pid) != 0)
         return 0;
     for (size_t i = 0; i < sizeof(families); i++) {
-        struct inet_diag_req_v2 request = {
-            .sdiag_family = families[i],
-            .sdiag_protocol = IPPROTO_TCP,
-            .idiag_ext = 1 << (INET_DIAG_INFO - 1),
-            .idiag_states = 1U << (query->listeners ? STATE_LISTEN : STATE_ESTABLISHED)};
+        struct inet_diag_req_v2 request = {.sdiag_family = families[i],
+                                           .sdiag_protocol = query->udp ? IPPROTO_UDP : IPPROTO_TCP,
+                                           .idiag_ext = 1 << (INET_DIAG_INFO - 1),
+                                           .idiag_states =
+                                               1U << (query->udp         ? STATE_UNCONNECTED
+                                                      : query->listeners ? STATE_LISTEN
+                                                                         : STATE_ESTABLISHED)};
 
         netlink_begin(&diag, SOCK_DIAG_BY_FAMILY, NLM_F_DUMP, &request, sizeof(request));
         (void)netlink_call(&diag, count_socket, &count);

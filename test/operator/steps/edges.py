@@ -44,3 +44,34 @@ def http_proxy(world: World, where: str) -> None:
     stop(world, server, signal.SIGTERM)
     server.flags = ["--proxy", f"http://{NETWORK}.254:3128", "--no-proxy", "registry.example"]
     start(world, [server])
+
+
+def hides_visitor(world: World, server: Server) -> bool:
+    """Whether no container has a connection from the visitor's own address."""
+    try:
+        with socket.create_connection((server.address, world.project.port), timeout=5) as connection:
+            visitor = "{}:{}".format(*connection.getsockname())
+            return bool(persists(lambda: not any(visitor in sh("nsenter", "-t", str(container.pid), "-n", "ss", "-tn")
+                                                 for container in world.running("web")), 2, 0.2))
+    except OSError:
+        return True
+
+
+@step("network", may_overlap=False)
+def client_address(world: World) -> None:
+    """The published port keeps a visitor's address at every server."""
+    require(not world.may_be_mixed and not world.recovering and not any(server.faults for server in world.servers))
+    require(world.running("web"))
+    demand(world, "no-effect", "client-address",
+           persists(lambda: [server.name for server in world.servers if hides_visitor(world, server)]))
+
+
+@step("network", SERVERS, may_overlap=False)
+def delete_client_tunnel(world: World, where: str) -> None:
+    """Another program deletes the link, and the daemon restores it."""
+    client_address(world)
+    require(len(world.servers) > 1)
+    world.disturb()
+    world.choose_server(where).shell("ip link delete kithc")
+    demand(world, "no-recovery", "client-address",
+           persists(lambda: [server.name for server in world.servers if hides_visitor(world, server)]))

@@ -205,10 +205,12 @@ static bool validate_scale(const struct service_spec *spec, struct validate_erro
         return set_error(
             err, spec->name,
             "scale.cpu: the instance count already scales by CPU: use by: requests, or set min equal to max");
-    if (!s->min && (s->metric == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
+    if (!s->min && (s->metric == SCALE_BY_CPU ||
+                    (spec->mesh.kind == MESH_KIND_NONE && !config_rules_wakes_by_port(spec))))
         return set_error(
             err, spec->name,
-            "scale.min 0 requires `mesh:` and by: requests, so that the mesh can detect incoming requests");
+            "scale.min 0 requires by: requests, and `mesh:` or a port that all hosts publish, so that a request "
+            "can start the service");
     if (s->metric == SCALE_BY_LATENCY && !spec->sla.latency_p95_ms)
         return set_error(err, spec->name,
                          "scaling by latency requires an objective: sla: {latency_p95: 200ms}");
@@ -397,6 +399,8 @@ bool validate_is_unsupported(const struct service_spec *spec, uint32_t feature, 
          FEATURE_DOCKER, "do not support pre_stop"},
         {config_rules_is_new_route(&spec->mesh), FEATURE_INGRESS,
          "do not route this ingress path or wildcard"},
+        {spec->mesh.kind == MESH_KIND_NONE && config_rules_wakes_by_port(spec), FEATURE_PORT_LOADS,
+         "do not start a service for a client of its published port"},
         {spec->strategy > STRATEGY_PACK, FEATURE_STRATEGY,
          "do not support the strategies cheap and adaptive"},
         {spec->partition != PARTITION_AVAILABLE, FEATURE_LEASES,

@@ -30,7 +30,7 @@ static const struct check_spec *get_liveness_spec(const struct local_instance *i
 
 static bool is_ready(const struct local_instance *i)
 {
-    return !i->in_startup &&
+    return !i->in_startup && !i->listening.gates &&
            (has_readiness_check(i) ? i->health.healthy : i->rebind != REBIND_LOST);
 }
 

@@ -1,15 +1,19 @@
 #include "core/control/host/listen_wait.h"
 
 #include "core/control/common/context.h"
+#include "core/control/host/health_probes.h"
 #include "core/control/host/local_instance.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/rebind.h"
+#include "core/wire/config_rules.h"
 
 /* The numbers that identify this module's check results. health_probes.c and request_drain.c use lower numbers. */
 #define CHECK_OWN_SOCKETS         (UINT64_C(2) << 56)
 #define CHECK_PREDECESSOR_SOCKETS (UINT64_C(3) << 56)
 
 #define TIMEOUT_MS 1000
+/* An instance that opens no port is ready after this time, as it would be without the wait. */
+#define GATE_MAX_US (30 * KITH_SEC)
 
 /* On the host's network, an instance's sockets can be identified only by its ports. */
 static bool has_known_sockets(const struct local_instance *i)
@@ -37,8 +41,24 @@ void listen_wait_begin(const struct local_instances *locals, struct local_instan
         i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
 
     i->listening = (struct listen_wait){0};
-    if (!has_checks && has_known_sockets(i) && find_predecessor(locals, i))
+    if (has_checks || !has_known_sockets(i))
+        return;
+    if (find_predecessor(locals, i)) {
         i->listening.next_us = i->min_up_at_us;
+    } else if (config_rules_wakes_by_port(i->spec)) {
+        i->listening =
+            (struct listen_wait){.next_us = i->health.began_us + LISTEN_WAIT_POLL, .gates = true};
+        i->state = INSTANCE_STATE_STARTING;
+    }
+}
+
+static bool publishes_tcp(const struct network_spec *spec)
+{
+    for (uint32_t k = 0; k < spec->publish_n; k++) {
+        if (spec->publish[k].protocol == PORT_PROTOCOL_TCP)
+            return true;
+    }
+    return false;
 }
 
 void listen_wait_expedite_check(struct local_instance *i, kith_time now_us)
@@ -60,11 +80,12 @@ static void poll_sockets(const struct context *c, struct turn *t, const struct l
     struct open_requests sockets = {.ports = target->ports,
                                     .ports_n = target->ports_n,
                                     .pid = net_attach_has_namespace(target->spec) ? target->pid : 0,
-                                    .listeners = true};
+                                    .listeners = true,
+                                    .udp = i->listening.gates && !publishes_tcp(&i->spec->network)};
 
     if (!sockets.pid)
         sockets.addr = rebind_local_addr(c, target);
-    else if (precedes_check(i))
+    else if (precedes_check(i) || sockets.udp)
         sockets.ports_n = 0; /* any port, but not on loopback, where temporary servers listen */
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
@@ -96,7 +117,13 @@ void listen_wait_on_check_result(const struct local_instances *locals, struct co
 {
     if (i->phase != PHASE_UP || !listen_wait_is_active(&i->listening))
         return;
-    if (e->number == CHECK_OWN_SOCKETS) {
+    if (e->number == CHECK_OWN_SOCKETS && i->listening.gates) {
+        if (!e->ok && t->now_us < i->health.began_us + GATE_MAX_US)
+            return;
+        end_wait(i, t->now_us);
+        local_instance_set_reason(i, "runs");
+        health_probes_update_state(c, t, i);
+    } else if (e->number == CHECK_OWN_SOCKETS) {
         const struct local_instance *other = e->ok ? NULL : find_predecessor(locals, i);
 
         if (other)

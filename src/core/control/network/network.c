@@ -296,11 +296,17 @@ static uint32_t claim_block(struct network *n, struct context *c, struct turn *t
                               .answers_probes = n->status.answers_probes,
                               .reaches_peers = n->status.reaches_peers,
                               .ipv6_problem = n->status.ipv6_problem,
+                              .host_addresses = n->status.host_addresses,
+                              .host_addresses_n = n->status.host_addresses_n,
                               .ports_in_use = n->status.ports_in_use,
                               .ports_in_use_n = n->status.ports_in_use_n};
     struct buf problem = {0};
 
     row.tunneled = tunnel_fallback_list(&n->fallback, mem, &row.tunneled_n);
+    if (own && !n->status.number) { /* the client tunnel outlives a restart of the daemon */
+        row.host_addresses = own->row.host_addresses;
+        row.host_addresses_n = own->row.host_addresses_n;
+    }
     if (own && own->valid && !conflict) {
         row.block = own->row.block;
         row.claimed_ms = own->row.claimed_ms;

@@ -68,18 +68,17 @@ static bool is_local_container(const struct builder *b, const struct container *
 /* ---- containers ---- */
 
 /* For an instance whose host is not alive: whether its process may still run. */
-static bool may_still_run(struct builder *b, const struct instance *i)
+static bool may_still_run(const struct builder *b, const struct instance *i)
 {
     struct network_planner *p = b->planner;
-    const struct member *host = members_get(b->catalog->members, instance_node(i));
     const struct lost_host *lost = lost_hosts_find(p->lost_hosts, instance_node(i));
 
-    if (!host || !lost || lost->address_reused)
+    if (!lost || lost->address_reused || lost->silent)
         return false;
-    if (p->turn->now_us >= lost->lost_us + DEAD_HOST_PROBE_US)
+    if (p->turn->now_us >= lost->lost_us + REPLACED_GRACE_US)
         return instance_is_placed(b->catalog, i);
-    return lost_hosts_probe_port(p->lost_hosts, p->turn, host, (struct bytes){0}, /* port= */ 0,
-                                 &p->replan_at_us) != REACH_NO_RESPONSE;
+    p->replan_at_us = kith_time_min(p->replan_at_us, lost->lost_us + REPLACED_GRACE_US);
+    return true;
 }
 
 static enum backend_rank rank_of(struct builder *b, const struct instance *i)
@@ -135,12 +134,13 @@ static void find_containers(struct builder *b)
 struct backends {
     uint32_t *addresses;
     uint32_t n;
+    bool ready; /* they are neither starting, unhealthy nor stopping */
 };
 
 static struct backends select_backends(struct builder *b, const struct container *list, uint32_t n,
                                        bool only_local)
 {
-    struct backends ret = {arena_array(b->planner->mem, n, sizeof(uint32_t)), 0};
+    struct backends ret = {.addresses = arena_array(b->planner->mem, n, sizeof(uint32_t))};
     enum backend_rank best = RANK_DAEMON_DOWN;
 
     for (uint32_t k = 0; k < n; k++) {
@@ -151,13 +151,14 @@ static struct backends select_backends(struct builder *b, const struct container
         ret.addresses[ret.n++] = list[k].row->network.address;
     }
     ipv4_sort(ret.addresses, ret.n);
+    ret.ready = ret.n && best != RANK_RUNNING && best != RANK_STOPPING;
     return ret;
 }
 
 /* The addresses are sorted, so those in this host's block are adjacent. */
 static struct backends prefer_local(const struct builder *b, struct backends all)
 {
-    struct backends here = {0};
+    struct backends here = {.ready = all.ready};
 
     for (uint32_t k = 0; k < all.n; k++) {
         if (block_of(all.addresses[k]) == b->plan->block && !here.n++)
@@ -176,12 +177,16 @@ struct ordered_port {
 static void add_published_ports(struct builder *b, const struct private_service *s,
                                 struct backends anywhere, struct backends here)
 {
-    if (!anywhere.n && !service_is_active(b->catalog, s->service))
+    bool active = service_is_active(b->catalog, s->service);
+    bool counted = active && s->spec->scale.max && s->spec->scale.metric != SCALE_BY_CPU;
+
+    if (!anywhere.n && !active)
         return; /* a stopped service frees its ports */
     for (uint32_t k = 0; k < s->spec->network.publish_n; k++) {
         const struct published_port *want = &s->spec->network.publish[k];
         struct backends to = want->local ? here : anywhere;
         uint32_t address = 0, first = s->ports[k];
+        bool asleep = counted && !s->spec->scale.min && !want->local && !to.ready;
 
         if (!first || (want->local && !here.n) ||
             (want->address.len && !ipv4_parse(&address, want->address)))
@@ -193,7 +198,9 @@ static void add_published_ports(struct builder *b, const struct private_service 
                 {.host_port = {address, want->protocol, (uint16_t)(first + j)},
                  .container_port = (uint16_t)(want->container_port + j),
                  .backends = to.addresses,
-                 .backends_n = to.n,
+                 .backends_n = asleep ? 0 : to.n,
+                 .scaled_service = counted ? s->service->id : (struct ulid){{0}},
+                 .asleep = asleep,
                  .ipv6 = port_uses_ipv6(want, s->spec)},
                 want->claimed_ms,
                 (uint32_t)(b->ports.len / sizeof(one))};
@@ -658,6 +665,8 @@ static struct tunnel_peer make_peer(const struct builder *b, const struct host_s
         .block = h->row.block,
         .host = m->row->host,
         .port = h->row.port,
+        .host_addresses = h->row.host_addresses,
+        .host_addresses_n = h->row.host_addresses_n,
         .probed = h->row.answers_probes && m->state == MEMBER_STATE_ALIVE,
         .tunneled = tunnel_fallback_is_used(&b->planner->context->network->fallback, &h->node) &&
                     !(lost && lost->address_reused),

@@ -6,7 +6,8 @@
  *
  * A service address is routed to the best class of instances that exists: serving, otherwise healthy, running (members
  * of a group need each other to become healthy), stopping, and last those whose kithd is down while their host still
- * responds. A published port prefers local backends, which see the client's address.
+ * responds. A published port prefers local backends. That of a service that scales to zero is asleep until a backend is
+ * ready.
  *
  * A container is included only while its address is in its host's subnet.
  */
@@ -15,8 +16,8 @@
 #include "core/control/network/host_subnets.h"
 #include "core/control/network/service_addresses.h"
 
-/* How long a host that was declared dead is probed, in case only its kithd is down. */
-#define DEAD_HOST_PROBE_US (60 * KITH_SEC)
+/* How long a container that was replaced stays reachable, if only the kithd of its host is down. */
+#define REPLACED_GRACE_US (60 * KITH_SEC)
 
 struct network_planner {
     struct context *context;

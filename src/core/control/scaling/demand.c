@@ -1,5 +1,6 @@
 #include "core/control/scaling/demand.h"
 
+#include "core/control/network/network.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/scaling/service_load.h"
 #include "lib/base/mem.h"
@@ -149,9 +150,9 @@ static const struct mesh_info *find_in_mesh(const struct mesh_status *mesh, stru
 }
 
 /* Returns false if this host has no measurements of the service. */
-static bool measure_service(const struct context *c, const struct alert_inputs *facts,
-                            const struct mesh_status *mesh, const struct service *s,
-                            struct demand_entry *ret)
+static bool measure_requests(const struct context *c, const struct alert_inputs *facts,
+                             const struct mesh_status *mesh, const struct service *s,
+                             struct demand_entry *ret)
 {
     const struct service_spec *spec = service_spec(&c->catalog, s);
     bool seen =
@@ -170,6 +171,36 @@ static bool measure_service(const struct context *c, const struct alert_inputs *
     ret->misses_slo = spec->scale.metric == SCALE_BY_LATENCY && info->load &&
                       info->p95_us > spec->sla.latency_p95_ms * UINT64_C(1000);
     return seen || info->load || info->requests;
+}
+
+/* Adds the connections to published ports, which bypass the mesh. Each counts as one request. */
+static bool measure_service(const struct context *c, const struct alert_inputs *facts,
+                            const struct mesh_status *mesh, const struct service *s,
+                            struct demand_entry *ret)
+{
+    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct port_loads *ports = &c->network->loads;
+    bool seen = measure_requests(c, facts, mesh, s, ret);
+
+    for (uint32_t i = 0; i < ports->items_n; i++) {
+        const struct port_load *port = &ports->items[i];
+
+        if (!ulid_equal(&port->service, &s->id))
+            continue;
+        uint64_t load = (uint64_t)port->connections * ONE_INSTANCE /
+                        (spec->scale.concurrency ? spec->scale.concurrency : 1);
+
+        /* An application's own reports include these requests. */
+        if (load && !(seen && spec->mesh.kind == MESH_KIND_NONE)) {
+            ret->load =
+                load + (ret->load_ceiling && ret->load_ceiling < ret->load ? ret->load_ceiling
+                                                                           : ret->load);
+            ret->load_ceiling = 0;
+        }
+        ret->load = ret->load ? ret->load : port->used;
+        return true;
+    }
+    return seen;
 }
 
 /* ---- reporting to the coordinator ---- */

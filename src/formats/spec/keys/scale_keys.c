@@ -1,5 +1,6 @@
 #include "formats/spec/keys/scale_keys.h"
 
+#include "core/wire/config_rules.h"
 #include "formats/spec/service_file.h"
 
 #include <inttypes.h>
@@ -83,10 +84,12 @@ void scale_check(struct schema_context *c, struct service_spec *spec,
         spec_error(c->errors, scale->at,
                    "scale.by: latency requires an SLO: write sla: {latency_p95: 200ms}");
     if (!spec->scale.min &&
-        (spec->scale.metric == SCALE_BY_CPU || spec->mesh.kind == MESH_KIND_NONE))
-        spec_error(c->errors, scale->at,
-                   "scale.min: 0 requires `mesh:` and by: requests, so that a request can start "
-                   "the service");
+        (spec->scale.metric == SCALE_BY_CPU ||
+         (spec->mesh.kind == MESH_KIND_NONE && !config_rules_wakes_by_port(spec))))
+        spec_error(
+            c->errors, scale->at,
+            "scale.min: 0 requires by: requests, and `mesh:` or a port that all hosts publish, "
+            "so that a request can start the service");
 }
 
 static void write_size(struct buf *out, uint64_t value, bool bytes)

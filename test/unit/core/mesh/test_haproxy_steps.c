@@ -358,9 +358,25 @@ static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
     mesh_deinit(&m);
 }
 
+static void only_sessions_with_that_address_are_ended(void **state)
+{
+    (void)state;
+    struct buf out = {0};
+
+    haproxy_steps_write_shutdown(
+        &out,
+        bytes_str("0xa0: [date] id=1\n  server=A (id=1) addr=10.0.0.30:80\n"
+                  "0xb0: [date] id=2\n  server=B (id=2) addr=10.0.0.3:5481\n"
+                  "0xc0: [date] id=3 source=10.0.0.3:9\n  server=<NONE> (id=-1)\n"),
+        bytes_str("10.0.0.3"), 7);
+    assert_string_equal(buf_cstr(&out), "@!7 shutdown session 0xb0\n");
+    buf_deinit(&out);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(only_sessions_with_that_address_are_ended),
         cmocka_unit_test(haproxy_reaches_the_desired_state_after_any_change),
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),

@@ -1,1 +1,1 @@
-unit_modules = ['network_range', 'path_check', 'published_text']
+unit_modules = ['network_range', 'packet', 'path_check', 'published_text']

@@ -193,6 +193,48 @@ static void first_request_scales_up_from_zero_immediately(void **state)
     world_free(w);
 }
 
+static void use_port(struct world *w, uint32_t connections, bool used, unsigned minutes)
+{
+    struct control *c = w->nodes[1].control;
+    struct port_load load = {catalog_find(&c->context.catalog, bytes_str("web"))->id, connections,
+                             used};
+    struct turn t = world_begin(&w->nodes[1]);
+
+    control_on_network_event(c, &t,
+                             &(struct event){.kind = EVENT_PORT_LOADS, .port_loads = {&load, 1}});
+    world_finish(&w->nodes[1], &t);
+    for (unsigned k = 0; k < 6 * minutes; k++)
+        measure(w, 0);
+}
+
+static uint32_t wanted_count(struct world *w)
+{
+    return world_service(w, 0, "web")->count.count;
+}
+
+static void published_ports_keep_a_service_awake(void **state)
+{
+    (void)state;
+    struct world *w = world_new(3);
+    struct service_spec spec = web(0, 3);
+
+    spec.count = 1;
+    spec.scale.metric = SCALE_BY_REQUESTS;
+    spec.scale.concurrency = 2000;
+    spec.mesh.kind = MESH_KIND_TCP;
+    world_apply(w, 0, &spec, 1);
+    world_until(w, world_healthy(w, 1, "web") == 1, 10 * KITH_SEC);
+    use_port(w, 1, /* used= */ true, 30);
+    assert_int_equal(wanted_count(w), 1);
+    use_port(w, 0, /* used= */ false, 12);
+    assert_int_equal(wanted_count(w), 0);
+    use_port(w, 0, /* used= */ true, 1);
+    assert_int_equal(wanted_count(w), 1);
+    use_port(w, 6000, /* used= */ true, 1);
+    assert_int_equal(wanted_count(w), 3);
+    world_free(w);
+}
+
 static void a_file_that_is_applied_again_leaves_the_count(void **state)
 {
     (void)state;
@@ -344,6 +386,7 @@ int main(void)
         cmocka_unit_test(scaling_continues_after_coordinator_loss),
         cmocka_unit_test(idle_service_stops_despite_coordinator_restarts),
         cmocka_unit_test(first_request_scales_up_from_zero_immediately),
+        cmocka_unit_test(published_ports_keep_a_service_awake),
         cmocka_unit_test(a_file_that_is_applied_again_leaves_the_count),
         cmocka_unit_test(why_reports_the_inputs_of_the_decision),
         cmocka_unit_test(instances_are_resized_to_their_usage),
