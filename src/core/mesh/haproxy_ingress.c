@@ -219,7 +219,7 @@ void haproxy_ingress_write_config(struct buf *out, struct mesh *m,
     write_binds(out, listeners);
     buf_str(out, UNANSWERED_FORMAT HEALTH NORMALIZE_HOST HAPROXY_DROP_ROUTE_HEADER);
     haproxy_https_write_challenge(out, &m->https);
-    haproxy_route_table_write_name(out);
+    haproxy_route_table_write_name(out, m);
     haproxy_forwarded_write_rules(out, m->ingress.trusted.len > 0);
     if (m->https.configured)
         haproxy_https_write_location(out, managed_port(listeners));

@@ -18,13 +18,24 @@
 #define REFUSE                                                                                     \
     "  http-request return status 400 content-type text/plain string \"ambiguous path\\n\" if guarded "
 
-/* A wildcard must not match user@admin.shop.example, which an application may read as another name. */
-void haproxy_route_table_write_name(struct buf *out)
+static bool has_protected_route(struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (haproxy_route_has_protected(s))
+            return true;
+    }
+    return false;
+}
+
+/* A wildcard must not match user@admin.shop.example, which an application may read as a protected name. */
+void haproxy_route_table_write_name(struct buf *out, struct mesh *m)
 {
     buf_str(out, "  acl known var(txn.site) -m found\n");
     buf_str(out, SET "(txn.site) var(txn.name),map_str(" NAMES_MAP ")\n");
-    buf_str(out,
-            SET "(txn.name) 'var(txn.name),regsub(\"^[-_a-z0-9]+[.]\",\"*.\")' unless known\n");
+    buf_printf(out, SET "(txn.name) 'var(txn.name),regsub(\"^%s+[.]\",\"*.\")' unless known\n",
+               has_protected_route(m) ? "[-_a-z0-9]" : "[^.]");
     buf_str(out, SET "(txn.site) var(txn.name),map_str(" NAMES_MAP ") unless known\n");
 }
 
@@ -67,15 +78,10 @@ static void write_guard(struct buf *out)
 
 void haproxy_route_table_write_path(struct buf *out, struct mesh *m)
 {
-    struct mesh_service *s;
-    bool any_protected = false;
-
-    TREE_FOREACH (s, mesh_services, &m->services)
-        any_protected = any_protected || haproxy_route_has_protected(s);
     buf_str(out, SET "(txn.path) path\n");
     buf_str(out, SET "(txn.route) var(txn.name),concat(:,txn.path,?),map_beg(" ROUTES_MAP
                      ") if known\n");
-    if (any_protected)
+    if (has_protected_route(m))
         write_guard(out);
     buf_str(out, "  use_backend %[var(txn.route)] if { var(txn.route) -m found }\n");
 }

@@ -12,7 +12,7 @@
 
 /* These write frontend rules. The first replaces txn.name with its wildcard if no route has that exact name. The second
  * selects the backend, if a route matches. */
-void haproxy_route_table_write_name(struct buf *out);
+void haproxy_route_table_write_name(struct buf *out, struct mesh *m);
 void haproxy_route_table_write_path(struct buf *out, struct mesh *m);
 
 #define HAPROXY_ROUTE_TABLE_FILES 3
