@@ -317,6 +317,7 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
         c->context.mesh_check_due = c->context.dirty = true;
     sealing_on_row(&c->secret_sealer, &c->context, t, row);
     storage_on_row(&c->storage, &c->context, t, row);
+    auto_update_on_row(&c->auto_update, &c->context, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.items_valid = false;
     if (bridges_on_row(&c->bridges, row, t->now_us))
@@ -526,6 +527,7 @@ void control_on_data_moved(struct control *c, struct turn *t, const struct event
     slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);
     preflight_on_result(&c->local_instances, &c->context, t, e);
     storage_on_result(&c->storage, &c->context, t, e);
+    auto_update_on_result(c, t, e);
     c->context.dirty = true;
 }
 

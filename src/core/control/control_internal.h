@@ -8,6 +8,7 @@
 #include "core/control/access/authorize.h"
 #include "core/control/alerts/alerts.h"
 #include "core/control/bus/bus_start.h"
+#include "core/control/commands/auto_update.h"
 #include "core/control/commands/cmd_tracker.h"
 #include "core/control/commands/executor.h"
 #include "core/control/commands/release_watch.h"
@@ -54,6 +55,7 @@ struct control {
     struct cmd_tracker cmd_tracker;
     struct executor executor;
     struct release_watch release_watch;
+    struct auto_update auto_update;
     struct host_queries pending_reads;
     struct control_metrics metrics;
     struct mesh_trust mesh_trust;

@@ -125,6 +125,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         add_deadline(ctx, failover_reconcile(&c->endpoints, ctx, t));
         maintenance_reconcile(&c->endpoints, ctx, t);
         add_deadline(ctx, release_watch_reconcile(c, t));
+        add_deadline(ctx, auto_update_reconcile(c, t));
         cmd_tracker_reconcile(&c->cmd_tracker, ctx, t);
         add_deadline(ctx, executor_reconcile(c, t));
         overdue = false;

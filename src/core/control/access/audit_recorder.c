@@ -7,11 +7,14 @@
 #include "core/wire/gen/batch.h"
 #include "core/wire/gen/bridge.h"
 #include "core/wire/gen/heal.h"
+#include "core/wire/gen/source.h"
 #include "core/wire/telemetry_rules.h"
 
 /* Objects that put_roles names, besides those of its permissions. */
 #define ROLE_OBJECTS_MAX  PUT_ROLES_ROLES_MAX_ITEMS
 #define EXTRA_OBJECTS_MAX 3 /* the same for other requests: a token's name, accessor and issuer */
+
+#define VARIABLE_NAMES_BYTES 256 /* the counts stand for further names */
 
 void audit_recorder_deinit(struct audit_recorder *r)
 {
@@ -322,6 +325,18 @@ static bool describe_exec(struct entry_builder *d, const struct exec *request)
     return request->command || request->argv_n || request->profile_ms;
 }
 
+static void describe_variables(struct entry_builder *d, const struct change_variables *request)
+{
+    buf_printf(&d->detail, "%u set, %u removed:", request->set_n, request->remove_n);
+    for (uint32_t i = 0;
+         i < request->set_n + request->remove_n && d->detail.len < VARIABLE_NAMES_BYTES; i++) {
+        struct bytes name =
+            i < request->set_n ? request->set[i].name : request->remove[i - request->set_n];
+
+        buf_printf(&d->detail, " " BYTES_FMT, BYTES_ARG(name));
+    }
+}
+
 /* Returns false if the request should not be logged. */
 static bool describe_by_kind(struct entry_builder *d, enum wire_kind kind, const void *request)
 {
@@ -329,6 +344,8 @@ static bool describe_by_kind(struct entry_builder *d, enum wire_kind kind, const
         describe_change(d, request);
     else if (kind == WIRE_APPLY)
         d->recorder->entry.command = ((const struct apply *)request)->id;
+    else if (kind == WIRE_CHANGE_VARIABLES)
+        describe_variables(d, request);
     else if (kind == WIRE_SUBMIT_BATCH)
         describe_batch(d, request);
     else if (kind == WIRE_SET_MAINTENANCE)

@@ -422,6 +422,16 @@ bool control_authorize(struct control *c, struct turn *t, struct incoming *in)
     return authorize_request(&adm);
 }
 
+bool authorizer_check_as(struct control *c, struct turn *t, struct incoming *in, struct bytes role)
+{
+    if (!c->authorizer.caller)
+        c->authorizer.caller = mem_alloc(sizeof(*c->authorizer.caller));
+    struct admission adm = {c, t, in, c->authorizer.caller, .uses_roles = true};
+
+    rolebook_make_subject(&c->context.rolebook, in->who.name, &role, 1, adm.caller);
+    return authorize_request(&adm);
+}
+
 bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming *ret)
 {
     return subscriptions_pop_revoked(&c->authorizer.subscriptions, &c->context.rolebook, t, ret);

@@ -40,4 +40,7 @@ void authorizer_start(struct control *c, const struct turn *t);
 /* Applies a changed row of one of the rolebook's tables. */
 void authorizer_on_row(struct control *c, const struct turn *t, const struct row *row);
 
+/* Authorizes and audits a request that this host makes itself, as if a token with this role had sent it. */
+bool authorizer_check_as(struct control *c, struct turn *t, struct incoming *in, struct bytes role);
+
 #endif

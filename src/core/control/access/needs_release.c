@@ -14,6 +14,8 @@ bool needs_is_release_request(uint16_t kind)
     case WIRE_CANCEL_RELEASE:
     case WIRE_GET_PLAN:
     case WIRE_GET_PUSHED:
+    case WIRE_GET_SOURCE:
+    case WIRE_GET_VARIABLES:
     case WIRE_INSPECT_MOUNTS:
     case WIRE_PUSH_IMAGE:
     case WIRE_PUT_BLOB:

@@ -12,6 +12,8 @@
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/attachment.h"
 #include "core/control/placement/slot_data.h"
+#include "core/control/stacks/sources.h"
+#include "core/control/stacks/stack_variables.h"
 #include "core/control/storage/pushed_tags.h"
 #include "core/pki/sealed.h"
 #include "core/wire/image_reference.h"
@@ -456,6 +458,76 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
            may_remove(&p->c->catalog, p->who, d->stack, p->deploy->orphans, p->mem, &p->err->text);
 }
 
+/* Returns the deployment with the values of its secret variables, or NULL if it is refused. */
+static const struct deployment *insert_variables(const struct prepare_args *p,
+                                                 const struct apply *request)
+{
+    struct deployment *d = arena_alloc(p->mem, sizeof(*d));
+    struct bundle *bundles = arena_array(p->mem, request->specs_n, sizeof(*bundles));
+    struct stack_variables known =
+        stack_variables_list(p->t->state, request->deployment->stack, p->mem);
+    const char *why = NULL;
+
+    *d = *request->deployment;
+    for (uint32_t k = 0; k < d->bundles_n && !why; k++) {
+        bundles[k] = d->bundles[k];
+        why = stack_variables_fill(&bundles[k], p->c, p->t->state, &known, d->stack, p->mem);
+        if (why)
+            (void)refuse_deploy(p, request->specs[k].name, "%s", why);
+    }
+    d->bundles = bundles;
+    return why ? NULL : d;
+}
+
+/* Keeps the present ciphertext of an unchanged source, so that its revision stays. */
+static struct sealed_bundle seal_source(const struct prepare_args *p, const struct deployment *d)
+{
+    const struct release_row *last = release_read_newest(p->t->state, d->stack, p->mem);
+    struct stack_row row;
+    struct bytes previous;
+
+    if (last && sources_get(&row, p->t->state, d->stack, &last->id, p->mem) &&
+        row.source.value.len &&
+        !bundles_open_bytes(&previous, p->c, p->t->state, d->stack, &row.source, p->mem) &&
+        bytes_equal(previous, d->source))
+        return row.source;
+    p->deploy->key = bundles_choose_key(p->c, p->t, &p->deploy->stacks[0], p->mem);
+    return bundles_seal_bytes(p->t, &p->deploy->key, d->stack, d->source, p->mem);
+}
+
+static bool prepare_source(const struct prepare_args *p, const struct apply *request)
+{
+    const struct deployment *d = request->deployment;
+    struct stack_row *source = &p->deploy->source;
+    struct bytes none = {0};
+
+    if (!ulid_is_zero(&d->repeats)) {
+        (void)sources_get(source, p->t->state, d->stack, &d->repeats, p->mem);
+        return true;
+    }
+    if (d->base.len && !bytes_equal(d->base, sources_revision(p->t->state, d->stack, p->mem)))
+        return refuse_deploy(p, none, "another release has come between: review it, and try again");
+    if (!stack_variables_are_current(p->t->state, d, p->mem))
+        return refuse_deploy(
+            p, none,
+            "the stack's stored variables have changed meanwhile, or this client is too old to use them: try again");
+    if ((!d->source.len && !d->variables_n) ||
+        members_feature_level(p->c->catalog.members) < FEATURE_RELEASES)
+        return !d->variables_n ||
+               refuse_deploy(
+                   p, none,
+                   "some hosts run a version without stored variables: upgrade them first");
+    *source = (struct stack_row){
+        .name = d->stack, .variables = d->variables, .variables_n = d->variables_n};
+    if (d->source.len)
+        source->source = seal_source(p, d);
+    if (d->variables_n || d->base.len)
+        d = insert_variables(p, request);
+    if (d)
+        p->deploy->request.deployment = d;
+    return d != NULL;
+}
+
 /* Searches depth first through depends_on, among the services of the request. visited[k] is 1 while service k is on
  * the search path, then 2. */
 static bool has_no_cycle(const struct prepare_args *p, const struct apply *request, uint32_t k,
@@ -493,8 +565,9 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
         !spec_ownership_validate(&c->catalog, request, err) ||
         !validate_listeners(&c->catalog, t->state, request, err) ||
         !validate_volumes(&c->catalog, request, err) || !validate_secrets(t->state, request, err) ||
-        (d && !prepare_deployment(&p, request)))
+        (d && !(prepare_deployment(&p, request) && prepare_source(&p, request))))
         return false;
+    d = ret->request.deployment;
     for (uint32_t k = 0; k < request->specs_n; k++) {
         specs[k] = request->specs[k];
         if (!has_no_cycle(&p, request, k, visited) ||
@@ -647,6 +720,7 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_d
     }
     if (!d->request.deployment)
         return;
+    release->source = d->source.name.len ? &d->source : NULL;
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
@@ -709,6 +783,16 @@ static bool has_volumes(const struct catalog *c, struct bytes stack)
     return false;
 }
 
+/* They may be the only copy of the stack's passwords, so they count as its data. */
+static void keep_or_drop_variables(struct cmd_txn *cmd, struct stack_variables all,
+                                   struct bytes stack, bool drop)
+{
+    for (uint32_t k = 0; drop && k < all.count; k++) {
+        (void)stack_variables_delete(cmd->turn, stack, all.items[k].name);
+        cmd->undo_log.why_irreversible = "it removed variables";
+    }
+}
+
 /* The stack's row stays while services are stopping or data remain. `kith down` repeats the request when the
  * services are gone. */
 static void take_stack_down(struct cmd_txn *cmd, const struct stack_row *stack, bool drop_volumes)
@@ -724,8 +808,13 @@ static void take_stack_down(struct cmd_txn *cmd, const struct stack_row *stack, 
     releases_delete_all(c, cmd->turn, stack->name);
     remove_services(cmd, services);
     uint32_t slots = count_or_drop_data(cmd, &stack->id, drop_volumes);
-    bool keeps_data = (slots && !drop_volumes) || has_volumes(&c->catalog, stack->name);
+    struct stack_variables variables =
+        stack_variables_list(cmd->turn->state, stack->name, &cmd->mem);
+    bool keeps_data =
+        ((slots || variables.count) && !drop_volumes) || has_volumes(&c->catalog, stack->name);
 
+    keep_or_drop_variables(cmd, variables, stack->name, drop_volumes);
+    (void)auto_update_configure(c, cmd->turn, stack->name, &(struct update_schedule){0}, &cmd->mem);
     if (drop_volumes && slots)
         cmd->undo_log.why_irreversible = "it removed data";
     if (!services.count) {

@@ -22,6 +22,7 @@ struct deploy {
     uint32_t stacks_n;
     /* Seals the deployment's bundles. Its name is empty if no key is needed. */
     struct stack_key key;
+    struct stack_row source;    /* For sources_put(). Its name is empty if there is none. */
     struct stack_names orphans; /* Full names of the stack's services that the deployment omits. */
 };
 

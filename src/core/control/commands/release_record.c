@@ -4,6 +4,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
+#include "core/control/commands/release_drift.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
@@ -128,11 +129,17 @@ static void adopt_running_stack(struct release_draft *d)
 {
     struct cmd_txn *cmd = d->cmd;
     struct release_row row = d->row;
+    struct stack_row source;
 
     row.id = cmd_txn_derive_id(&cmd->id, DERIVED_RELEASE, 0);
     row.description = bytes_str("found running");
     row.stage = RELEASE_STAGE_LIVE;
     store_release(d, &row);
+    if (d->predecessor &&
+        sources_get(&source, cmd->turn->state, row.stack, &d->predecessor->id, &cmd->mem)) {
+        source.inherited = true;
+        sources_put(&cmd->control->context, cmd->turn, &row.id, &source);
+    }
     d->row.fallback = d->row.number++;
     d->row.fallback_order = d->row.order++;
     for (uint32_t k = 0; k < row.services_n; k++)
@@ -374,6 +381,46 @@ static struct bytes describe_author(struct cmd_txn *cmd)
     return bytes_str(arena_printf(&cmd->mem, BYTES_FMT " (unverified)", BYTES_ARG(cmd->meta.user)));
 }
 
+/* An undo has the source of the newest release that the stack matches again. */
+static bool find_matching_source(const struct release_draft *d, struct stack_row *ret)
+{
+    const struct state *state = d->cmd->turn->state;
+    struct releases all = releases_read_protected(state, d->row.stack, &d->cmd->mem);
+
+    for (const struct release_row *r = all.items; r < all.items + all.count; r++) {
+        if (r->stage == RELEASE_STAGE_LIVE &&
+            sources_get(ret, state, r->stack, &r->id, &d->cmd->mem) &&
+            !release_drift_describe(catalog_of(d), state, r, ret, &d->cmd->mem))
+            return true;
+    }
+    return false;
+}
+
+static void store_source(const struct release_draft *d, const struct ulid *release)
+{
+    struct stack_row source;
+
+    if (d->source)
+        source = *d->source;
+    else if (d->request || !find_matching_source(d, &source))
+        return;
+    source.inherited = is_going_back(d);
+    if (!source.inherited) {
+        source.images = d->request->deployment->images;
+        source.images_n = d->request->deployment->images_n;
+    }
+    sources_put(&d->cmd->control->context, d->cmd->turn, release, &source);
+}
+
+static const char *describe_kind(const struct apply *request)
+{
+    if (!request)
+        return "undo";
+    if (!ulid_is_zero(&request->deployment->repeats))
+        return "image update";
+    return request->deployment->base.len ? "redeploy" : "deploy";
+}
+
 void release_draft_commit(struct release_draft *d)
 {
     struct cmd_txn *cmd = d->cmd;
@@ -395,7 +442,7 @@ void release_draft_commit(struct release_draft *d)
         row->fallback = 0;
     row->author = wire_text_clip(describe_author(cmd), RELEASE_ROW_AUTHOR_MAX);
     row->commit = d->request ? d->request->deployment->commit : (struct bytes){0};
-    row->description = bytes_str(d->request ? "deploy" : "undo");
+    row->description = bytes_str(describe_kind(d->request));
     if (cmd->meta.rollback_target.len)
         row->description = bytes_str(arena_printf(&cmd->mem, "rollback to " BYTES_FMT "%s",
                                                   BYTES_ARG(cmd->meta.rollback_target),
@@ -404,7 +451,10 @@ void release_draft_commit(struct release_draft *d)
         buf_printf(&cmd->text, "; warning: a stack of more than %u services has no releases",
                    RELEASE_ROW_SERVICES_MAX_ITEMS);
         releases_delete_all(&cmd->control->context, cmd->turn, row->stack);
-    } else if (!repeats_live_release(d)) {
+    } else if (repeats_live_release(d)) {
+        store_source(d, &d->predecessor->id);
+    } else {
+        store_source(d, &row->id);
         store_release(d, row);
         releases_prune(&cmd->control->context, cmd->turn, row->stack);
     }

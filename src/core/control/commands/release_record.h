@@ -15,6 +15,7 @@ struct release_draft {
     struct release_row row;                       /* its number is 0 if nothing will be recorded */
     struct release_service *services;             /* those of `row` */
     const struct release_row *predecessor, *live; /* may be NULL */
+    const struct stack_row *source;               /* stored with the release; may be NULL */
 };
 
 /* Call after validation, before the services are written. The draft is allocated in cmd->mem. `stack` is empty for a

@@ -319,6 +319,7 @@ static void plan_deployment(const struct planner *p)
                              .images = stack.images,
                              .images_n = stack.images_n,
                              .commit = p->target->commit,
+                             .repeats = p->target->id,
                              .user = p->request->user};
     for (uint32_t k = 0; k < names.count; k++) {
         const struct release_service *then = release_find_service(p->target, names.items[k]);

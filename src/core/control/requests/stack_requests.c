@@ -4,6 +4,7 @@
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/commands/auto_update.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/overcommit.h"
 #include "core/control/commands/resize.h"
@@ -363,7 +364,8 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
                                                ? volumes.count
                                                : STACK_INFO_VOLUMES_MAX_ITEMS,
                               .images = row->images,
-                              .images_n = l->detailed ? row->images_n : 0};
+                              .images_n = l->detailed ? row->images_n : 0,
+                              .updates = auto_update_describe(l->t, row->name, l->mem)};
 
     for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
         const struct service *s = catalog_find_current(&l->c->catalog, names.items[k]);

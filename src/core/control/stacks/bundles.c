@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+#define DAMAGED "it is damaged or belongs to another stack: deploy again"
+
 static const char *key_prefix(struct bytes stack, struct arena *mem)
 {
     return arena_printf(mem, "stack/%016llx/", (unsigned long long)hash64(stack));
@@ -78,45 +80,62 @@ static void derive_bundle_key(struct key32 *ret, const struct key32 *stack_key,
     keys_mac(ret, bytes_of(stack_key->b, sizeof(stack_key->b)), "kith bundle", ulid_bytes(nonce));
 }
 
+struct sealed_bundle bundles_seal_bytes(struct turn *t, const struct stack_key *key,
+                                        struct bytes stack, struct bytes plain, struct arena *mem)
+{
+    struct sealed_bundle sealed = {.key = key->name, .nonce = turn_ulid(t)};
+    struct key32 one_time_key;
+
+    derive_bundle_key(&one_time_key, &key->key, &sealed.nonce);
+    sealed.value = sealed_value_make(stack, plain, &one_time_key, mem);
+    keys_wipe(&one_time_key, sizeof(one_time_key));
+    return sealed;
+}
+
 bool bundles_seal(struct sealed_bundle *ret, struct turn *t, const struct stack_key *key,
                   struct bytes stack, const struct bundle *bundle, struct arena *mem)
 {
     struct buf plain = {0};
-    struct key32 one_time_key;
 
     bundle_encode(&plain, bundle);
     bool fits = plain.len <= SEALED_BUNDLE_MAX;
 
-    *ret = (struct sealed_bundle){.key = key->name, .nonce = turn_ulid(t)};
-    derive_bundle_key(&one_time_key, &key->key, &ret->nonce);
     if (fits)
-        ret->value = sealed_value_make(stack, buf_bytes(&plain), &one_time_key, mem);
-    keys_wipe(&one_time_key, sizeof(one_time_key));
+        *ret = bundles_seal_bytes(t, key, stack, buf_bytes(&plain), mem);
     keys_wipe(plain.data, plain.len);
     buf_deinit(&plain);
     return fits;
+}
+
+const char *bundles_open_bytes(struct bytes *ret, const struct context *c,
+                               const struct state *state, struct bytes stack,
+                               const struct sealed_bundle *sealed, struct arena *mem)
+{
+    struct key32 stack_key, one_time_key;
+
+    if (!read_key(&stack_key, c, state, sealed->key, mem))
+        return "this host does not have the stack's key yet: a host that has it must be up";
+    derive_bundle_key(&one_time_key, &stack_key, &sealed->nonce);
+    bool is_valid = sealed_value_open(ret, stack, sealed->value, &one_time_key, mem);
+
+    keys_wipe(&stack_key, sizeof(stack_key));
+    keys_wipe(&one_time_key, sizeof(one_time_key));
+    return is_valid ? NULL : DAMAGED;
 }
 
 const char *bundles_open_part(struct bundle *ret, const struct context *c,
                               const struct state *state, struct bytes stack,
                               const struct sealed_bundle *sealed, struct arena *mem)
 {
-    struct key32 stack_key, one_time_key;
     struct wire_error err;
     struct bytes plain;
 
     *ret = (struct bundle){0};
     if (!sealed->value.len)
         return NULL;
-    if (!read_key(&stack_key, c, state, sealed->key, mem))
-        return "this host does not have the stack's key yet: a host that has it must be up";
-    derive_bundle_key(&one_time_key, &stack_key, &sealed->nonce);
-    bool is_valid = sealed_value_open(&plain, stack, sealed->value, &one_time_key, mem) &&
-                    bundle_decode(ret, plain, mem, &err) == 0;
+    const char *why = bundles_open_bytes(&plain, c, state, stack, sealed, mem);
 
-    keys_wipe(&stack_key, sizeof(stack_key));
-    keys_wipe(&one_time_key, sizeof(one_time_key));
-    return is_valid ? NULL : "it is damaged or belongs to another stack: deploy again";
+    return why || bundle_decode(ret, plain, mem, &err) == 0 ? why : DAMAGED;
 }
 
 const char *bundles_open(struct bundle *ret, const struct context *c, const struct state *state,

@@ -41,4 +41,11 @@ const char *bundles_open_part(struct bundle *ret, const struct context *c,
 /* Overwrites the values of an opened bundle. */
 void bundles_wipe(const struct bundle *bundle);
 
+/* Seal and open other data of a stack, of 1 to SEALED_BUNDLE_MAX bytes. */
+struct sealed_bundle bundles_seal_bytes(struct turn *t, const struct stack_key *key,
+                                        struct bytes stack, struct bytes plain, struct arena *mem);
+const char *bundles_open_bytes(struct bytes *ret, const struct context *c,
+                               const struct state *state, struct bytes stack,
+                               const struct sealed_bundle *sealed, struct arena *mem);
+
 #endif

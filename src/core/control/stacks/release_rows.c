@@ -1,6 +1,7 @@
 #include "core/control/stacks/release_rows.h"
 
 #include "core/control/catalog/versions.h"
+#include "core/control/stacks/sources.h"
 
 #include <string.h>
 
@@ -310,6 +311,7 @@ static void delete_release(struct context *c, struct turn *t, const struct relea
 
     append_key(&key, r);
     (void)context_delete(c, t, TABLE_ID_RELEASE, buf_bytes(&key), TOMBSTONE_MAJOR);
+    sources_delete(c, t, r);
     buf_deinit(&key);
 }
 

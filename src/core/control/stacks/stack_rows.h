@@ -18,6 +18,10 @@ enum stack_row_kind {
     STACK_VOLUME = 'v',
     STACK_NETWORK = 'n',
     STACK_PUSHED_TAG = 'i', /* core/control/storage/pushed_tags.h */
+    STACK_SOURCE = 'c',     /* sources.h */
+    /* Two rows, so that a check never overwrites a user's edit (core/control/commands/auto_update.h). */
+    STACK_UPDATE_SCHEDULE = 'u',
+    STACK_UPDATE_STATUS = 'U',
 };
 
 /* Decodes the row into `mem`. Returns false if it is missing or malformed. */

@@ -27,20 +27,17 @@ void image_tags_deinit(struct image_tags *tags)
         remove_request(tags, &tags->requests);
 }
 
-/* Adds the registry logins without duplicates. All images of a registry use the same login. */
+/* Adds the registry logins with these names, without duplicates. All images of a registry use the same login. */
 static void add_logins(struct resolve_order *order, const struct context *c, struct turn *t,
-                       const struct incoming *in)
+                       const struct bytes *logins, uint32_t logins_n)
 {
-    const struct resolve_images *r = &order->request;
     struct arena *mem = &t->out->mem;
     struct bytes names[RESOLVE_ORDER_LOGINS_MAX_ITEMS];
     struct bytes *values = arena_array(mem, RESOLVE_ORDER_LOGINS_MAX_ITEMS, sizeof(*values));
 
     order->logins = values;
-    for (uint32_t i = 0; i < r->references_n && order->logins_n < RESOLVE_ORDER_LOGINS_MAX_ITEMS;
-         i++) {
-        struct bytes name = image_logins_choose(t, in, r->service.len ? r->service : r->stack,
-                                                r->references[i], mem);
+    for (uint32_t i = 0; i < logins_n && order->logins_n < RESOLVE_ORDER_LOGINS_MAX_ITEMS; i++) {
+        struct bytes name = logins[i];
         uint32_t k = 0;
 
         while (k < order->logins_n && !bytes_equal(names[k], name))
@@ -50,26 +47,50 @@ static void add_logins(struct resolve_order *order, const struct context *c, str
     }
 }
 
-static void start_resolve(struct image_tags *tags, struct context *c, struct turn *t,
-                          const struct incoming *in, const struct resolve_images *request)
+static uint64_t start_task(struct context *c, struct turn *t, const struct resolve_images *request,
+                           const struct bytes *logins, uint32_t logins_n)
 {
     struct image_host hosts[RESOLVE_ORDER_HOSTS_MAX_ITEMS];
     struct resolve_order order = {.request = *request, .hosts = hosts};
-    struct tag_request *r = mem_alloc(sizeof(*r));
+    uint64_t id = ++c->last_transfer_id;
     struct buf encoded = {0};
 
-    *r = (struct tag_request){tags->requests, ++c->last_transfer_id, waiter_of(in)};
-    tags->requests = r;
-    tags->count++;
     order.hosts_n = image_catalog_list_peers(c, hosts, RESOLVE_ORDER_HOSTS_MAX_ITEMS);
-    add_logins(&order, c, t, in);
+    add_logins(&order, c, t, logins, logins_n);
     resolve_order_encode(&encoded, &order);
     effects_add(t->out, &(struct effect){.kind = EFFECT_IMAGES,
-                                         .images = {.number = r->task_id,
+                                         .images = {.number = id,
                                                     .task = IMAGES_TASK_RESOLVE,
                                                     .cluster = t->post->cluster,
                                                     .order = buf_bytes(&encoded)}});
     buf_deinit(&encoded);
+    return id;
+}
+
+uint64_t image_tags_resolve_for(struct context *c, struct turn *t,
+                                const struct resolve_images *request,
+                                const struct service_spec *specs, uint32_t specs_n)
+{
+    struct bytes *logins = arena_array(&t->out->mem, specs_n, sizeof(*logins));
+
+    for (uint32_t i = 0; i < specs_n; i++)
+        logins[i] = specs[i].container.login;
+    return start_task(c, t, request, logins, specs_n);
+}
+
+static void start_resolve(struct image_tags *tags, struct context *c, struct turn *t,
+                          const struct incoming *in, const struct resolve_images *request)
+{
+    struct bytes owner = request->service.len ? request->service : request->stack;
+    struct bytes *logins = arena_array(&t->out->mem, request->references_n, sizeof(*logins));
+    struct tag_request *r = mem_alloc(sizeof(*r));
+
+    for (uint32_t i = 0; i < request->references_n; i++)
+        logins[i] = image_logins_choose(t, in, owner, request->references[i], &t->out->mem);
+    *r = (struct tag_request){
+        tags->requests, start_task(c, t, request, logins, request->references_n), waiter_of(in)};
+    tags->requests = r;
+    tags->count++;
 }
 
 static void send_empty_response(struct turn *t, const struct incoming *in)

@@ -1,0 +1,83 @@
+#include "core/control/commands/release_drift.h"
+
+#include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/new_version.h"
+#include "core/control/stacks/stack_variables.h"
+
+static bool has_digest(const struct stack_row *source, struct bytes digest)
+{
+    for (uint32_t k = 0; k < source->images_n; k++) {
+        if (bytes_equal(source->images[k].digest, digest))
+            return true;
+    }
+    return !digest.len;
+}
+
+static bool runs_version(const struct catalog *c, const struct state *state,
+                         const struct release_service *e, const struct service *s,
+                         struct arena *mem)
+{
+    const struct service_spec *released = version_spec(state, &e->id, &e->version, mem);
+    struct service_spec expected;
+
+    if (!released)
+        return false;
+    expected = *released;
+    (void)new_version_keep_protection(c, &expected, service_spec(c, s), mem);
+    return new_version_specs_equal(&expected, service_spec(c, s));
+}
+
+const char *release_drift_describe(const struct catalog *c, const struct state *state,
+                                   const struct release_row *r, const struct stack_row *source,
+                                   struct arena *mem)
+{
+    for (uint32_t k = 0; k < r->services_n; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service *s = catalog_find_current(c, e->name);
+        bool is_untouched = e->role == RELEASE_ROLE_UNTOUCHED;
+        const char *how = NULL;
+
+        /* A rollback leaves untouched what it keeps, and a deploy what is not in its source. */
+        if (e->role == RELEASE_ROLE_REMOVED || (s && s->row.migrates_for) ||
+            (is_untouched && (!source->inherited || e->was_stopped)))
+            continue;
+        if (!s || !service_exists(c, s))
+            how = "was removed";
+        else if (s->row.desired == DESIRED_STOPPED)
+            how = "was stopped";
+        else if (!runs_version(c, state, e, s, mem))
+            how = "runs another version";
+        else if (!has_digest(source, service_spec(c, s)->container.digest))
+            how = "has kept a later image";
+        if (how)
+            return arena_printf(mem, "the stack differs from release %u: " BYTES_FMT " %s",
+                                r->number, BYTES_ARG(e->name), how);
+    }
+    return NULL;
+}
+
+const char *release_drift_describe_variables(const struct state *state,
+                                             const struct stack_row *source, struct arena *mem)
+{
+    struct stack_variables stored = stack_variables_list(state, source->name, mem);
+    struct releases all =
+        stored.count ? releases_read(state, source->name, mem) : (struct releases){0};
+    struct stack_row other;
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct release_row *r = &all.items[k];
+
+        if ((!source->inherited && !release_is_withdrawn(r)) ||
+            !sources_get(&other, state, r->stack, &r->id, mem))
+            continue;
+        for (const struct variable_info *v = stored.items; v < stored.items + stored.count; v++) {
+            if (sources_has_variable(&other, v->stamp) && !sources_has_variable(source, v->stamp))
+                return arena_printf(mem,
+                                    "the stored value of " BYTES_FMT
+                                    " was taken back with release %u, and has not been set again",
+                                    BYTES_ARG(v->name), r->number);
+        }
+    }
+    return NULL;
+}

@@ -1,0 +1,18 @@
+#ifndef KITH_CONTROL_RELEASE_DRIFT_H
+#define KITH_CONTROL_RELEASE_DRIFT_H
+/* How the services of a stack differ from a release, so that repeating the release would undo somebody's decision. */
+#include "core/control/stacks/sources.h"
+
+/* Describes the first service that is removed, stopped, on another version than in `r`, or on another image than in
+ * its `source`. Returns NULL if there is none. Counts, and added backups and copies, are no drift here, because a
+ * redeploy keeps them. */
+const char *release_drift_describe(const struct catalog *c, const struct state *state,
+                                   const struct release_row *r, const struct stack_row *source,
+                                   struct arena *mem);
+
+/* Describes the first stored variable whose value a failure or a rollback has taken back, or returns NULL. Such a
+ * value may be the tag of the bad image. */
+const char *release_drift_describe_variables(const struct state *state,
+                                             const struct stack_row *source, struct arena *mem);
+
+#endif
