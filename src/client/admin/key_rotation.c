@@ -228,8 +228,9 @@ static int send_keys(struct connection *conn, const struct cluster_keys *keys,
     if (!rotation_encode_news(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
                               &keys->latest_ring_secret, to))
         status = kith_failed("the host has no key to encrypt the new keys to");
-    else if (connection_request(conn, WIRE_PUT_ROTATION, &(struct put_rotation){buf_bytes(&news)},
-                                WIRE_DONE, &status))
+    else if (connection_request(conn, WIRE_PUT_ROTATION,
+                                &(struct put_rotation){.notice = buf_bytes(&news)}, WIRE_DONE,
+                                &status))
         status = KITH_DONE;
     buf_deinit(&news);
     return status;

@@ -15,6 +15,7 @@ struct state;
 struct first_start;
 struct journal;
 struct loads;
+struct signed_part;
 struct authority_subject;
 
 /* The authenticated sender of a frame, determined before any part receives the frame. */
@@ -43,13 +44,15 @@ struct incoming {
 /* The keys with which a member proves its cluster's identity. All zero before the host is a member, and in a cluster
  * without keys. */
 struct ring_keys {
-    struct key32 issuer; /* public */
-    struct key32 secret; /* of the ring key, the CURVE pair that all members share */
-    /* `issuer` and `secret` are the original keys, and never change. After a rotation, this is the public key that
-     * hosts present; before that it is zero. */
-    struct key32 latest;
+    struct key32 issuer; /* public; the original one, or that of the latest recovery */
+    /* The keys of the message bus and of bridges derive from it. It is the original secret of the ring key, the CURVE
+     * pair that all members share, until a rotation replaces it (core/pki/rotation.h). */
+    struct key32 secret;
+    struct key32 latest;        /* the public ring key; zero before the first rotation */
     struct key32 latest_issuer; /* public; zero before the first rotation */
     uint32_t rotations;
+    uint32_t recovery;               /* number of the latest rotation that is a recovery, or 0 */
+    const struct signed_part *chain; /* all rotations */
 };
 
 struct turn {

@@ -29,6 +29,9 @@ struct authorizer { /* zero-initialize before use */
     struct subscriptions subscriptions;
     struct bus_tokens bus_tokens;
     bool has_suspended_tokens; /* some instance tokens are suspended (orphan_tokens.h) */
+    struct buf user_name;      /* of the current request, if the socket's owner gave one */
+    bool revocations_applied;  /* no key, token or revocation has changed since */
+    uint32_t rotations_seen;
     struct audit_recorder recorder;
     kith_time next_log_us;   /* invalid tokens are not logged before this time */
     uint64_t unlogged_count; /* invalid tokens since the last log line */

@@ -101,6 +101,8 @@ struct bus_users { /* zero-initialize before use */
         struct bytes name, permissions, mqtt_permissions; /* set by bus_user_describe() */
     } * items;
     uint32_t count;
+    uint64_t key_id;     /* identifies the bus's root key; 0 for the original one */
+    uint32_t generation; /* of the operator's key: each revocation of a person replaces it */
 };
 
 struct catalog {

@@ -61,7 +61,7 @@ static enum wire_kind put(struct cluster *c, const struct operator_dir *f, size_
     enum wire_kind kind;
 
     tell(&news, c, f, at);
-    put_rotation_encode(&payload, &(struct put_rotation){buf_bytes(&news)});
+    put_rotation_encode(&payload, &(struct put_rotation){.notice = buf_bytes(&news)});
     node_ask(c, at, WIRE_PUT_ROTATION, buf_bytes(&payload), &kind);
     buf_deinit(&news);
     buf_deinit(&payload);
