@@ -2,13 +2,17 @@
 
 #include "core/control/catalog/service_names.h"
 #include "core/control/placement/scheduler.h"
+#include "core/control/placement/slot_data.h"
 #include "core/control/services/edge_history.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/state/journal.h"
+#include "lib/base/hlc.h"
 #include "lib/base/plant.h"
 
 #include <string.h>
+
+#define START_REPORT_WAIT (5 * KITH_SEC)
 
 struct pending_delete {
     struct pending_delete *next;
@@ -146,6 +150,31 @@ static void restore_stack_membership(struct context *c, struct turn *t, const st
         stack_row_put(c, t, STACK_SERVICE, s->row.name, &owner);
 }
 
+/* Whether a host may have started an instance that it has not reported yet. A purge that follows the removal would
+ * miss its data. */
+static bool awaits_start_report(struct scheduler *scheduler, const struct catalog *c,
+                                const struct turn *t, const struct service *s)
+{
+    const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
+    kith_time age_us = row ? t->wall_us - hlc_wall_us(row->version.minor) : START_REPORT_WAIT;
+    struct placement *p;
+
+    if (age_us <= -START_REPORT_WAIT || age_us >= START_REPORT_WAIT || !service_has_spec(s) ||
+        !slot_data_is_tracked(service_spec(c, s)))
+        return false;
+    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    {
+        const struct instance *i = catalog_placed_instance(c, p);
+
+        if (node_is_alive(c, &p->row.node) && (!i || i->state == INSTANCE_STATE_PENDING)) {
+            scheduler->recheck_us =
+                kith_time_min(scheduler->recheck_us, t->now_us + START_REPORT_WAIT - age_us);
+            return true;
+        }
+    }
+    return false;
+}
+
 bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                        struct service *s)
 {
@@ -163,7 +192,8 @@ bool removal_reconcile(struct scheduler *scheduler, struct context *c, struct tu
     }
     if (state_is_clock_ahead(t->state)) /* nothing can be deleted yet */
         scheduler->recheck_us = kith_time_min(scheduler->recheck_us, t->now_us + SCHEDULER_RETRY);
-    else if (!service_count_running(&c->catalog, s))
+    else if (!service_count_running(&c->catalog, s) &&
+             !awaits_start_report(scheduler, &c->catalog, t, s))
         finish_removal(c, t, s);
     else if (s->row.desired != DESIRED_REMOVED)
         mark_removed(c, t, s);

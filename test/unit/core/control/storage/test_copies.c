@@ -559,6 +559,37 @@ static void test_a_host_that_returns_does_not_disturb_the_writer(void **state)
     }
 }
 
+static void test_a_removal_waits_for_an_unreported_start(void **state)
+{
+    (void)state;
+    unsigned unreported = 0;
+
+    for (unsigned round = 0; round < 24; round++) {
+        struct world *w = cluster_new(3);
+        unsigned muted = round % 3, asked = (muted + 1) % 3;
+
+        world_pass(w, round * KITH_MS);
+        for (unsigned k = 0; k < 3; k++)
+            w->nodes[muted].cut_from[k] = k != muted;
+        apply(w, asked, "0", 0, /* manual= */ false);
+        world_pass(w, 200 * KITH_MS);
+        if (world_running_on(w, muted, "db")) {
+            const struct catalog *c = &w->nodes[asked].control->context.catalog;
+
+            unreported += service_first_placement(catalog_find(c, bytes_str("db"))) != NULL;
+            assert_non_null(world_question(
+                w, asked, WIRE_CHANGE,
+                &(struct change){.kind = COMMAND_KIND_RM, .service = bytes_str("db")}));
+            world_pass(w, 200 * KITH_MS);
+            assert_non_null(catalog_find(c, bytes_str("db")));
+            cluster_heal(w);
+            world_until(w, !catalog_find(c, bytes_str("db")), 10 * KITH_SEC);
+        }
+        cluster_free(w);
+    }
+    assert_true(unreported > 0);
+}
+
 static void test_a_disk_that_recovers_in_time_keeps_its_writer(void **state)
 {
     (void)state;
@@ -1389,6 +1420,7 @@ int main(void)
         cmocka_unit_test(test_a_failed_or_hung_disk_causes_a_failover),
         cmocka_unit_test(test_a_move_to_a_hung_disk_is_cancelled),
         cmocka_unit_test(test_a_host_that_returns_does_not_disturb_the_writer),
+        cmocka_unit_test(test_a_removal_waits_for_an_unreported_start),
         cmocka_unit_test(test_a_disk_that_recovers_in_time_keeps_its_writer),
         cmocka_unit_test(test_with_manual_failover_an_operator_leaves_a_failed_disk),
         cmocka_unit_test(test_a_promoted_copy_that_cannot_be_opened_passes_to_the_next),
