@@ -123,6 +123,7 @@ def start_errors_hide_passwords(cluster):
     p = Project(cluster, "typo", """services:
   files: {<<: *base, volumes: ["nas:/nas"]}
   line: {<<: *base, command: ["server --password ${PW}"]}
+  user: {<<: *base, user: "nobody\\nforged"}
   option: {<<: *base, command: ["-p${PW}"]}
   variable: {<<: *base, command: "PW=${PW} server", init: true}
 volumes:
@@ -130,7 +131,7 @@ volumes:
 """, PW="hunter2")
     p.kith("deploy", "--detach", "--empty")
     for name, reason in (("files", "cannot mount the nosuchfs volume at /nas: no such device"), ("line", "server...: No such file"),
-                         ("option", " ...: No such file"), ("variable", "PW...: No such file")):
+                         ("option", " ...: No such file"), ("variable", "PW...: No such file"), ("user", "nobody forged")):
         wait(reason, lambda: reason in p.kith("why", "typo-" + name), 60)
     shown = p.kith("events") + p.kith("ps") + "".join(pathlib.Path(peer.log).read_text() for peer in cluster.peers)
     expect("lines with the password", [line for line in shown.splitlines() if "hunter2" in line], [])

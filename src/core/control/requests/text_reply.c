@@ -20,6 +20,11 @@ void text_reply_add(struct text_reply *l, const char *format, ...)
     va_start(args, format);
     buf_vprintf(&text, format, args);
     va_end(args);
+    /* A quoted command or user name must not forge a line of its own. */
+    for (size_t k = 0; k < text.len; k++) {
+        if (text.data[k] == '\n')
+            text.data[k] = ' ';
+    }
     l->lines[l->count++] = wire_text_sanitize(&l->mem, buf_bytes(&text), WHY_LINES_MAX);
     buf_deinit(&text);
 }
