@@ -132,6 +132,9 @@ def run_passes_its_streams(cluster):
 
     with start(p, "run", "db", "--", "sh", "-c", "echo ready; exec sleep 1000", stdin=subprocess.PIPE, stdout=subprocess.PIPE) as kith:
         expect("its output", kith.stdout.readline(), b"ready\n")
+        wait("the earlier ones to go", lambda: len(p.states()) == 2, 60)
+        shown = [p.kith("service", name, "-o", "json") for name in p.states() if "-run-" in name]
+        expect("its stored arguments", {("<sealed command>" in text, "echo ready" in text) for text in shown}, {(True, False)})
         kith.send_signal(signal.SIGINT)
         expect("its status after Ctrl-C", kith.wait(120), 130)
     wait("the one-off containers to go", lambda: list(p.states()) == ["db"], 60)

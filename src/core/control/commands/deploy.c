@@ -160,6 +160,60 @@ static bool seal_bundle(const struct prepare_args *p, struct service_spec *spec,
                      current ? &current->mesh.route_secrets : NULL, &routes);
 }
 
+/* Reverses compose_escape(). Returns false if the text has a variable, which a sealed argument cannot expand. */
+static bool unescape_argument(struct bytes *ret, struct bytes text, struct arena *mem)
+{
+    struct bytes dollar = bytes_str("${$}");
+    uint8_t *plain = arena_alloc(mem, text.len + 1);
+
+    *ret = bytes_of(plain, 0);
+    for (size_t at = 0; at < text.len; at++) {
+        struct bytes rest = bytes_of(text.data + at, text.len - at);
+
+        plain[ret->len++] = text.data[at];
+        if (bytes_starts(rest, dollar))
+            at += dollar.len - 1;
+        else if (bytes_starts(rest, bytes_str("${")))
+            return false;
+    }
+    return true;
+}
+
+/* The arguments of `kith run` may hold passwords as `command` does, so they take its place in the bundle. The host
+ * does this, because the client cannot open the bundle. */
+static bool seal_run_arguments(const struct prepare_args *p, struct service_spec *spec)
+{
+    uint32_t first = spec->argv_n && bytes_equal_str(spec->argv[0], SEALED_ENTRYPOINT),
+             count = spec->argv_n - first;
+    struct bytes *words = arena_array(p->mem, count, sizeof(*words)),
+                 *argv = arena_array(p->mem, 2, sizeof(*argv));
+    struct bundle opened, bundle;
+    bool is_literal = count > 0 && count <= BUNDLE_COMMAND_MAX_ITEMS;
+
+    for (uint32_t k = 0; is_literal && k < count; k++)
+        is_literal = unescape_argument(&words[k], spec->argv[first + k], p->mem) &&
+                     !bytes_equal_str(words[k], SEALED_COMMAND) &&
+                     words[k].len <= BUNDLE_COMMAND_MAX;
+    if (!is_literal)
+        return true;
+    const char *why =
+        bundles_open_part(&opened, p->c, p->t->state, spec->stack.name, &spec->sealed, p->mem);
+
+    if (why)
+        return refuse_deploy(p, spec->name, "cannot decrypt its environment: %s", why);
+    bundle = opened;
+    bundle.command = words;
+    bundle.command_n = count;
+    argv[0] = spec->argv[0];
+    argv[first] = bytes_str(SEALED_COMMAND);
+    spec->argv = argv;
+    spec->argv_n = first + 1;
+    bool is_sealed = seal_part(p, spec, &spec->sealed, /* current= */ NULL, &bundle);
+
+    bundles_wipe(&opened);
+    return is_sealed;
+}
+
 static bool fits_in_row(const struct wire_struct *type, const void *value)
 {
     struct buf encoded = {0};
@@ -216,6 +270,9 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
     spec->stack.private_meta |= !bundle && current && current->stack.private_meta;
     choose_defaults(&p->c->catalog, spec, current, p->mem);
     if (bundle && !seal_bundle(p, spec, current, bundle))
+        return false;
+    if (!bundle && !current && spec->container.attached && stack == p->deploy->stacks &&
+        !seal_run_arguments(p, spec))
         return false;
     if (!bundle && current && !spec->sealed.value.len) /* a service file cannot state the bundle */
         wire_copy(p->mem, &sealed_bundle_struct, &spec->sealed, &current->sealed);
