@@ -4070,6 +4070,34 @@ paths:
       security:
       - token: []
       - consul: []
+  /stacks/{stack}/auto-update:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    put:
+      operationId: putUpdateSchedule
+      tags: [services]
+      summary: Schedule image updates. An empty object turns them off.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/UpdateSchedule'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /stacks/{stack}/cancel:
     parameters:
     - name: stack
@@ -4089,6 +4117,41 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /stacks/{stack}/redeploy:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: redeploy
+      tags: [services]
+      summary: Deploy the stored source with the stored variables, optionally with one Compose file edited. It does not wait.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/ack'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: false
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Redeploy'}
+      responses:
+        '200':
+          description: The plan of a dry run.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Deploy'}
+        '202':
+          description: The command is stored.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Deploy'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -4176,6 +4239,73 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /stacks/{stack}/source:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: source
+      tags: [services]
+      summary: Show the stored Compose files of the release that should run. It needs `run` on the stack.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Source'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /stacks/{stack}/variables:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: variables
+      tags: [services]
+      summary: List the stored variables of a stack. Only plain ones have a value.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Variables'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+    post:
+      operationId: changeVariables
+      tags: [services]
+      summary: Set and remove stored variables. The next deploy or redeploy releases them.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/VariableChanges'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -6238,6 +6368,71 @@ components:
               digest: {type: string}
               replicas: {type: integer}
               drift: {type: string}
+    Variables:
+      type: object
+      properties:
+        revision: {type: string, description: It changes with every edit.}
+        variables:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              plain: {type: boolean}
+              value: {type: [string, 'null'], description: It is null for a secret.}
+              set: {type: string, format: date-time}
+              by: {type: string}
+              pending: {type: boolean, description: The release that should run was made without this value.}
+              conflict: {type: boolean, description: It has replaced a concurrent edit on another host.}
+            required: [name, plain, pending, conflict]
+      required: [revision, variables]
+    VariableChanges:
+      type: object
+      properties:
+        set:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              value: {type: string}
+              plain: {type: boolean, description: 'It is no secret, and may be used anywhere in the file.'}
+            required: [name]
+        remove: {type: array, items: {type: string}}
+        revision: {type: string, description: The response is 409 unless the variables still have this revision.}
+    Source:
+      type: object
+      properties:
+        release: {type: integer}
+        revision: {type: string, description: For the redeploy of an edited file.}
+        drift: {type: string, description: What a redeploy would undo. Empty if nothing.}
+        files:
+          type: array
+          description: The Compose files in the order of merging.
+          items:
+            type: object
+            properties:
+              path: {type: string}
+              compose: {type: string}
+            required: [path, compose]
+      required: [release, revision, drift, files]
+    Redeploy:
+      type: object
+      properties:
+        compose: {type: string, description: The new text of one Compose file. It needs `revision`.}
+        path: {type: string, description: Which file that is. The default is the first.}
+        revision: {type: string, description: The response is 409 unless the source still has this revision.}
+        pull: {type: boolean, description: Resolve the tags of registries again.}
+        force: {type: boolean, description: Deploy despite `drift`.}
+        remove_orphans: {type: boolean}
+        dry_run: {type: boolean, description: 'Return the plan, and change nothing.'}
+      additionalProperties: false
+    UpdateSchedule:
+      type: object
+      properties:
+        cron: {type: string, description: A crontab schedule in UTC.}
+        every_ms: {type: integer}
+        services: {type: array, items: {type: string}, description: Only the images of these services. The default is all.}
     ReleaseRollback:
       type: object
       properties:
@@ -6255,6 +6450,14 @@ components:
         deployed: {type: string, format: date-time}
         by: {type: string, description: Who deployed it last.}
         release: {type: integer, description: The number of its newest release. 0 if it has none.}
+        auto_update:
+          type: [object, 'null']
+          description: Its scheduled image updates.
+          properties:
+            schedule: {$ref: '#/components/schemas/UpdateSchedule'}
+            checked: {type: [string, 'null'], format: date-time}
+            next: {type: [string, 'null'], format: date-time}
+            problem: {type: string, description: Why the last check has left an image as it is.}
         origin: {type: string, description: The repository or directory that it was deployed from.}
         volumes: {type: array, items: {type: string}, description: The named volumes that it owns.}
         services:

@@ -1330,6 +1330,71 @@ components:
               digest: {type: string}
               replicas: {type: integer}
               drift: {type: string}
+    Variables:
+      type: object
+      properties:
+        revision: {type: string, description: It changes with every edit.}
+        variables:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              plain: {type: boolean}
+              value: {type: [string, 'null'], description: It is null for a secret.}
+              set: {type: string, format: date-time}
+              by: {type: string}
+              pending: {type: boolean, description: The release that should run was made without this value.}
+              conflict: {type: boolean, description: It has replaced a concurrent edit on another host.}
+            required: [name, plain, pending, conflict]
+      required: [revision, variables]
+    VariableChanges:
+      type: object
+      properties:
+        set:
+          type: array
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              value: {type: string}
+              plain: {type: boolean, description: 'It is no secret, and may be used anywhere in the file.'}
+            required: [name]
+        remove: {type: array, items: {type: string}}
+        revision: {type: string, description: The response is 409 unless the variables still have this revision.}
+    Source:
+      type: object
+      properties:
+        release: {type: integer}
+        revision: {type: string, description: For the redeploy of an edited file.}
+        drift: {type: string, description: What a redeploy would undo. Empty if nothing.}
+        files:
+          type: array
+          description: The Compose files in the order of merging.
+          items:
+            type: object
+            properties:
+              path: {type: string}
+              compose: {type: string}
+            required: [path, compose]
+      required: [release, revision, drift, files]
+    Redeploy:
+      type: object
+      properties:
+        compose: {type: string, description: The new text of one Compose file. It needs `revision`.}
+        path: {type: string, description: Which file that is. The default is the first.}
+        revision: {type: string, description: The response is 409 unless the source still has this revision.}
+        pull: {type: boolean, description: Resolve the tags of registries again.}
+        force: {type: boolean, description: Deploy despite `drift`.}
+        remove_orphans: {type: boolean}
+        dry_run: {type: boolean, description: 'Return the plan, and change nothing.'}
+      additionalProperties: false
+    UpdateSchedule:
+      type: object
+      properties:
+        cron: {type: string, description: A crontab schedule in UTC.}
+        every_ms: {type: integer}
+        services: {type: array, items: {type: string}, description: Only the images of these services. The default is all.}
     ReleaseRollback:
       type: object
       properties:
@@ -1347,6 +1412,14 @@ components:
         deployed: {type: string, format: date-time}
         by: {type: string, description: Who deployed it last.}
         release: {type: integer, description: The number of its newest release. 0 if it has none.}
+        auto_update:
+          type: [object, 'null']
+          description: Its scheduled image updates.
+          properties:
+            schedule: {$ref: '#/components/schemas/UpdateSchedule'}
+            checked: {type: [string, 'null'], format: date-time}
+            next: {type: [string, 'null'], format: date-time}
+            problem: {type: string, description: Why the last check has left an image as it is.}
         origin: {type: string, description: The repository or directory that it was deployed from.}
         volumes: {type: array, items: {type: string}, description: The named volumes that it owns.}
         services:

@@ -64,6 +64,7 @@ kith_files = files(
     'kith/deploy/change.c',
     'kith/deploy/deploy.c',
     'kith/deploy/diff.c',
+    'kith/deploy/env.c',
     'kith/deploy/flags.c',
     'kith/deploy/flags_report.c',
     'kith/deploy/import.c',

@@ -233,6 +233,7 @@ BODIES = [
      POST /api/v1/registry/collect, POST /api/v1/registry/migrate, POST /api/v1/conflicts/:/undo, POST /api/v1/alerts/:/ack,
      POST /api/v1/certs/retry, POST /api/v1/https, POST /api/v1/https/dns, PUT /api/v1/telemetry,
      POST /api/v1/ingress, POST /api/v1/images/prune, POST /api/v1/stacks/:/rollback, POST /api/v1/stacks/:/cancel,
+     POST /api/v1/stacks/:/variables, POST /api/v1/stacks/:/redeploy, PUT /api/v1/stacks/:/auto-update,
      POST /api/v1/backups/secrets, POST /api/v1/backups/:/run, POST /api/v1/backups/:/restore,
      POST /api/v1/backups/holds, POST /api/v1/backups/:/actions,
      POST /api/v1/silences, POST /api/v1/heals/on, POST /api/v1/heals/off, POST /api/v1/figures, POST /api/v1/backup, POST /api/v1/join,

@@ -57,6 +57,7 @@ def the_original_is_backed_up(lab):
     host.kith("cluster", "rotate")
     host.kith("backups", "init")
     host.kith("secret", "set", "password", text="s3cret")
+    host.kith("env", "set", "-p", "shop", "--plain", "WORD", text="kept\n")
     host.kith("apply", "--wait", "-", text=SERVICE % "db" + "backup: %s\n" % lab.directory)
     host.kith("apply", "--wait", "-", text=SERVICE % "lost")
     await_starts(host, "db", 1)
@@ -82,6 +83,7 @@ def data_and_secrets_come_back(lab):
     invitation = lab.founder.kith("setup", "--restore", lab.backup)
     lab.heir.kith(*re.search(r"^  kith (setup .*)$", invitation, re.M)[1].split())
     await_starts(lab.heir, "db", 2)
+    expect_in("the stored variables", "kept", lab.founder.kith("env", "ls", "-p", "shop").split())
     wait("the missing data to be reported", lambda: re.search("not on this host|missing", lab.heir.run("kith", "why", "lost").stdout), 90)
     for host in (lab.founder, lab.heir):
         expect("the starts without data", host.run("cat", DATA + "/lost/0/starts").stdout, "")

@@ -735,6 +735,10 @@ def stacks_are_listed_and_removed(cluster):
     expect("one of them", call(peer, "GET", "/stacks/blog/releases/1")[0], 404)
     for action in ("rollback", "cancel"):
         expect("a %s without a release" % action, call(peer, "POST", "/stacks/blog/" + action)[0], 409)
+    expect("a variable is set", call(peer, "POST", "/stacks/blog/variables", {"set": [{"name": "A", "value": "b"}]})[0], 200)
+    expect("its variables", [(v["name"], v["value"]) for v in get(peer, "/stacks/blog/variables")["variables"]], [("A", None)])
+    expect("its source", (call(peer, "GET", "/stacks/blog/source")[0], call(peer, "POST", "/stacks/blog/redeploy")[0]), (404, 404))
+    expect("updates without a release", call(peer, "PUT", "/stacks/blog/auto-update", {"cron": "0 4 * * *"})[0], 409)
     expect("its services are removed", call(peer, "DELETE", "/stacks/blog")[0], 202)
     wait("them to go", lambda: not get(peer, "/stacks/blog")["services"], 30)
     expect("it is removed", call(peer, "DELETE", "/stacks/blog?volumes=true")[0], 202)

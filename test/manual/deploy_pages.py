@@ -177,6 +177,18 @@ def traefik(page, lab):
     page.run("curl", shows="example/web:1", retry_s=60)
 
 
+@scenario("docs/guides/deploy/variables.md")
+def variables(page, lab):
+    lab.provide_images("example/web:1")
+    enter(page, "shop", page.block("services:"))
+    page.do("printf 'TAG=1\\nPASSWORD=secret\\n' > .env")
+    page.run("kith deploy")
+    page.do("cd")
+    page.run("kith env ls", shows="GREETING")
+    page.run("kith redeploy", shows="unchanged")
+    page.run("kith auto-update off", shows="are off")
+
+
 @scenario("docs/guides/deploy/volumes.md")
 def volumes(page, lab):
     lab.provide_images("wordpress:6")

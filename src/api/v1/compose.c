@@ -1,8 +1,8 @@
 /*
  * API routes for Compose files. A worker thread (api/http/worker.h) parses the file and resolves its images.
  *
- * A deploy has the same steps as `kith deploy`: get_stacks for the digests in use, loading in the worker, get_pushed,
- * resolving in the worker, get_plan, and apply.
+ * A deploy has the same steps as `kith deploy`: get_stacks for the digests in use, get_variables, loading in the
+ * worker, get_pushed, resolving in the worker, get_plan, and apply. A redeploy begins with get_source.
  */
 #include "api/http/http_auth.h"
 #include "api/http/worker.h"
@@ -14,6 +14,7 @@
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/model_json.h"
+#include "formats/compose/replay.h"
 #include "lib/base/name_syntax.h"
 #include "lib/os/clock.h"
 #include "workload/image/image_inspect.h"
@@ -29,6 +30,9 @@ struct compose_job {
     char *model; /* the JSON output of `compose config`; from malloc() */
 
     struct stack_list deployed;
+    struct variable_list variables;
+    struct recording *recording;
+    struct replay *replay;  /* NULL unless it is a redeploy */
     uint32_t next_deployed; /* the service whose specification is requested next */
     struct translated services;
     struct get_pushed lookup;
@@ -49,14 +53,14 @@ static void destroy_job(void *data)
 }
 
 /* Returns NULL after responding with an error. */
-static struct compose_job *create_job(struct exchange *x, bool is_deploy)
+static struct compose_job *create_job(struct exchange *x, enum compose_request_kind kind)
 {
     struct compose_job *job = worker_reserve(x, sizeof(*job), destroy_job);
 
     if (!job)
         return NULL;
     job->c.mem = &job->mem;
-    return compose_request_read(&job->request, x, is_deploy, &job->mem) ? job : NULL;
+    return compose_request_read(&job->request, x, kind, &job->mem) ? job : NULL;
 }
 
 /* Returns NULL while the worker runs, or after responding with the job's errors. */
@@ -87,7 +91,7 @@ static void render_config(void *data)
 void native_compose_config(struct exchange *x)
 {
     if (!x->worker) {
-        if (create_job(x, /* is_deploy= */ false))
+        if (create_job(x, COMPOSE_REQUEST_CONFIG))
             worker_start(x, render_config);
         return;
     }
@@ -108,12 +112,25 @@ static bool inspect_images(void *arg, struct image_metadata *images, uint32_t co
     return image_inspect(images, count, COMPOSE_INSPECT_TIMEOUT_S, mem, why);
 }
 
+static bool load_project(struct compose_job *job)
+{
+    struct compose_request *r = &job->request;
+
+    if (job->replay)
+        return replay_load(job->replay, r->file.name, &job->variables, &job->project,
+                           &job->services, &r->options);
+    struct compose_options options = compose_prepare_standalone(&job->c, &r->file);
+
+    job->recording = recording_new(&job->c, &options);
+    recording_use_variables(job->recording, &job->variables);
+    return recording_load(job->recording, &job->project, &job->services, &r->options);
+}
+
 static void load_services(void *data)
 {
     struct compose_job *job = data;
 
-    if (!compose_load_standalone(&job->project, &job->c, &job->request.file) ||
-        !compose_translate(&job->services, &job->c, &job->project, &job->request.options))
+    if (!load_project(job))
         return;
     job->lookup = (struct get_pushed){.names = compose_image_names(&job->services, &job->mem),
                                       .names_n = job->services.count,
@@ -133,9 +150,12 @@ static void build_deployment(void *data)
                                         .now_ms = clock_wall_us() / KITH_MS,
                                         .pull = job->request.pull};
 
-    if (!compose_resolve(&job->services, &job->c, &job->project, options, &resolver) ||
-        !compose_build_request(&job->plan, &job->c, &job->project, &job->services, options))
-        return;
+    if (job->replay)
+        (void)replay_build_request(job->replay, &job->plan, &job->project, &job->services, options,
+                                   resolver);
+    else if (compose_resolve(&job->services, &job->c, &job->project, options, &resolver) &&
+             compose_build_request(&job->plan, &job->c, &job->project, &job->services, options))
+        recording_finish(job->recording, &job->project, &job->services, options, &job->plan);
     if (resolver.deployed)
         job->plan.deployment.origin = resolver.deployed->origin;
     job->plan.deployment.adopt = true;
@@ -156,7 +176,7 @@ static void read_deployed_services(struct exchange *x, struct compose_job *job)
     while (mounts->stack && job->next_deployed < mounts->stack->services_n) {
         struct bytes name = mounts->stack->services[job->next_deployed++].service;
 
-        if (compose_has_mounts(&job->services, name)) {
+        if (compose_needs_deployed(&job->services, name)) {
             native_request(x, WIRE_GET_SERVICES, &(struct get_services){.service = name},
                            on_deployed_service);
             return;
@@ -182,6 +202,18 @@ static void on_deployed_service(struct exchange *x, enum wire_kind kind, struct 
     read_deployed_services(x, job);
 }
 
+static void on_variables(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    struct wire_error err;
+
+    if (kind != WIRE_VARIABLE_LIST ||
+        variable_list_decode(&job->variables, arena_bytes(&job->mem, payload), &job->mem, &err))
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
+    else
+        worker_start(x, load_services);
+}
+
 static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct compose_job *job = worker_data(x);
@@ -191,7 +223,47 @@ static void on_stack(struct exchange *x, enum wire_kind kind, struct bytes paylo
         stack_list_decode(&job->deployed, arena_bytes(&job->mem, payload), &job->mem, &err))
         response_error(x, 500, "internal", "cannot parse the daemon's response");
     else
-        worker_start(x, load_services);
+        native_request(x, WIRE_GET_VARIABLES,
+                       &(struct get_variables){bytes_str(job->request.file.name)}, on_variables);
+}
+
+/* Returns false after responding with an error. */
+static bool open_source(struct exchange *x, struct replay *ret, struct compose_context *c,
+                        enum wire_kind kind, struct bytes payload)
+{
+    struct release_source release;
+    struct wire_error err;
+
+    if (kind != WIRE_RELEASE_SOURCE || release_source_decode(&release, payload, c->mem, &err))
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
+    else if (!replay_open(ret, c, &release))
+        response_error(x, 409, "rejected", "%s", buf_cstr(&c->errors));
+    else
+        return true;
+    return false;
+}
+
+static void on_source(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    const struct compose_request *r = &job->request;
+
+    job->replay = arena_alloc(&job->mem, sizeof(*job->replay));
+    compose_limit_for_daemon(&job->c);
+    if (!open_source(x, job->replay, &job->c, kind, payload))
+        return;
+    if (r->revision && !bytes_equal_str(job->replay->release.revision, r->revision))
+        response_error(
+            x, 409, "rejected",
+            "another release has come between: load the source again, and repeat the edit");
+    else if (job->replay->release.drift.len && !r->force)
+        response_error(x, 409, "rejected",
+                       BYTES_FMT ". A redeploy would undo that: correct it, or use `force`",
+                       BYTES_ARG(job->replay->release.drift));
+    else if (r->file.text.data && !replay_edit(job->replay, r->path, r->file.text))
+        response_error(x, 400, "bad_request", "%s", buf_cstr(&job->c.errors));
+    else
+        native_request(x, WIRE_GET_STACKS, &(struct get_stacks){bytes_str(r->file.name)}, on_stack);
 }
 
 static void on_pushed(struct exchange *x, enum wire_kind kind, struct bytes payload)
@@ -304,7 +376,7 @@ static bool read_query(struct exchange *x, struct apply *ret)
 
 /* The peer checks all permissions later. This early check keeps unauthorized callers from making the host contact
  * image registries. */
-static void begin_deploy(struct exchange *x)
+static void begin_deploy(struct exchange *x, enum compose_request_kind kind)
 {
     struct bytes stack = x->match.args[0];
 
@@ -317,18 +389,21 @@ static void begin_deploy(struct exchange *x)
     if (!(who && authority_only_releases(who, stack)) &&
         !http_auth_require(x, ACCESS_PERMISSION_RUN, authority_object(OBJECT_KIND_STACK, stack)))
         return;
-    struct compose_job *job = create_job(x, /* is_deploy= */ true);
+    struct compose_job *job = create_job(x, kind);
 
     if (!job || !read_query(x, &job->apply))
         return;
     job->request.file.name = arena_str(&job->mem, stack);
-    native_request(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
+    if (kind == COMPOSE_REQUEST_REDEPLOY)
+        native_request(x, WIRE_GET_SOURCE, &(struct get_source){stack}, on_source);
+    else
+        native_request(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
 }
 
-void native_deploy(struct exchange *x)
+static void advance_deploy(struct exchange *x, enum compose_request_kind kind)
 {
     if (!x->worker) {
-        begin_deploy(x);
+        begin_deploy(x, kind);
         return;
     }
     const struct compose_job *job = get_finished_job(x);
@@ -337,4 +412,52 @@ void native_deploy(struct exchange *x)
         native_request(x, WIRE_GET_PUSHED, &job->lookup, on_pushed);
     else if (job)
         native_request(x, WIRE_GET_PLAN, &job->plan, on_plan);
+}
+
+void native_deploy(struct exchange *x)
+{
+    advance_deploy(x, COMPOSE_REQUEST_DEPLOY);
+}
+
+void native_redeploy(struct exchange *x)
+{
+    advance_deploy(x, COMPOSE_REQUEST_REDEPLOY);
+}
+
+/* ---- the stored source ---- */
+
+static const char *valid_text(struct bytes raw, struct arena *mem)
+{
+    return arena_str(mem, wire_text_sanitize(mem, raw, 3 * raw.len));
+}
+
+static void respond_with_source(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_context c = {.mem = &x->mem};
+    struct replay r;
+
+    if (open_source(x, &r, &c, kind, payload)) {
+        json_t *files = json_array();
+        size_t bytes = 0;
+
+        /* The bound only matters if a path is repeated. */
+        for (uint32_t i = 0; i < r.source.paths_n && bytes < STANDALONE_MAX_TEXT_BYTES; i++) {
+            struct pair file = replay_show_file(&r, i);
+
+            bytes += file.value.len;
+            json_array_append_new(files,
+                                  json_pack("{s:s, s:s}", "path", valid_text(file.key, c.mem),
+                                            "compose", valid_text(file.value, c.mem)));
+        }
+        native_respond(x, 200,
+                       json_pack("{s:I, s:s, s:s, s:o}", "release", (json_int_t)r.release.release,
+                                 "revision", arena_str(c.mem, r.release.revision), "drift",
+                                 arena_str(c.mem, r.release.drift), "files", files));
+    }
+    compose_context_deinit(&c);
+}
+
+void native_show_source(struct exchange *x)
+{
+    native_request(x, WIRE_GET_SOURCE, &(struct get_source){x->match.args[0]}, respond_with_source);
 }

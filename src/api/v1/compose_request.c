@@ -70,8 +70,23 @@ static const char *read_option(struct compose_request *r, const char *key, json_
            "remove_orphans and dry_run";
 }
 
-bool compose_request_read(struct compose_request *ret, struct exchange *x, bool is_deploy,
-                          struct arena *mem)
+static const char *read_redeploy_option(struct compose_request *r, const char *key, json_t *value,
+                                        struct arena *mem)
+{
+    if (strcmp(key, "path") == 0)
+        return read_text(&r->path, value, mem);
+    if (strcmp(key, "revision") == 0)
+        return read_text(&r->revision, value, mem);
+    if (strcmp(key, "force") == 0)
+        return read_switch(&r->force, value);
+    if (strcmp(key, "pull") == 0 || strcmp(key, "remove_orphans") == 0 ||
+        strcmp(key, "dry_run") == 0)
+        return read_option(r, key, value, mem);
+    return "omitted: the keys are compose, path, revision, pull, force, remove_orphans and dry_run";
+}
+
+bool compose_request_read(struct compose_request *ret, struct exchange *x,
+                          enum compose_request_kind kind, struct arena *mem)
 {
     json_t *body = native_parse_body(x), *value;
     const char *key, *text = NULL, *expected = NULL;
@@ -83,11 +98,13 @@ bool compose_request_read(struct compose_request *ret, struct exchange *x, bool 
     {
         if (strcmp(key, "compose") == 0)
             expected = read_text(&text, value, mem);
+        else if (kind == COMPOSE_REQUEST_REDEPLOY)
+            expected = read_redeploy_option(ret, key, value, mem);
         else if (strcmp(key, "variables") == 0)
             expected = read_variables(&ret->file.variables, value, mem);
         else if (strcmp(key, "profiles") == 0)
             expected = read_list(&ret->file.profiles, value, mem);
-        else if (is_deploy)
+        else if (kind == COMPOSE_REQUEST_DEPLOY)
             expected = read_option(ret, key, value, mem);
         else if (strcmp(key, "name") == 0)
             expected = read_text(&ret->file.name, value, mem);
@@ -96,14 +113,20 @@ bool compose_request_read(struct compose_request *ret, struct exchange *x, bool 
         if (expected)
             break;
     }
+    if (!expected && kind == COMPOSE_REQUEST_REDEPLOY && text && !ret->revision) {
+        key = "revision";
+        expected = "that of the source which was edited";
+    }
+    bool lacks_text = !text && (kind != COMPOSE_REQUEST_REDEPLOY || ret->path);
+
     if (expected)
         response_error(x, 400, "bad_request", "\"%s\" must be %s", key, expected);
-    else if (!text)
+    else if (lacks_text)
         response_error(
             x, 400, "bad_request",
             "the body must be a JSON object with the text of the file under \"compose\"");
-    else
+    else if (text)
         ret->file.text = bytes_str(text);
     json_decref(body);
-    return text && !expected;
+    return !lacks_text && !expected;
 }

@@ -7,15 +7,23 @@
 
 #define COMPOSE_REQUEST_LIST_MAX 32u /* profiles, ignored keys, or rules for ports */
 
+enum compose_request_kind {
+    COMPOSE_REQUEST_CONFIG,
+    COMPOSE_REQUEST_DEPLOY,
+    COMPOSE_REQUEST_REDEPLOY
+};
+
 struct compose_request {
     struct standalone_file file;
     struct translate_options options;
     bool pull, remove_orphans, dry_run;
+    /* Only for a redeploy, whose `file` has no text unless it is edited. The strings may be NULL. */
+    const char *path, *revision;
+    bool force;
 };
 
-/* With `is_deploy`, the body may have deploy options; otherwise it may have `name`. Allocates in `mem`. Returns
- * false after responding with an error. */
-bool compose_request_read(struct compose_request *ret, struct exchange *x, bool is_deploy,
-                          struct arena *mem);
+/* Allocates in `mem`. Returns false after responding with an error. */
+bool compose_request_read(struct compose_request *ret, struct exchange *x,
+                          enum compose_request_kind kind, struct arena *mem);
 
 #endif

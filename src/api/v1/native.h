@@ -97,6 +97,8 @@ void native_heal_off(struct exchange *x);
 void native_put_heal_flows(struct exchange *x); /* body: a file as for `kith heal flows` */
 void native_check_heal_flows(struct exchange *x);
 void native_deploy(struct exchange *x); /* the body has a Compose file: compose_request.h */
+void native_redeploy(struct exchange *x);
+void native_show_source(struct exchange *x);
 void native_compose_config(struct exchange *x);
 
 void native_audit(struct exchange *x);

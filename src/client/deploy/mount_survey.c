@@ -44,7 +44,7 @@ int mount_survey_read_deployed(struct connection *conn, const struct stack_info 
     for (uint32_t i = 0; i < copy->services_n; i++) {
         struct get_services request = {.service = copy->services[i].service};
 
-        if (!compose_has_mounts(services, request.service))
+        if (!compose_needs_deployed(services, request.service))
             continue;
         const struct services *found =
             connection_request(conn, WIRE_GET_SERVICES, &request, WIRE_SERVICES, &status);

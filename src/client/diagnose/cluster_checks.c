@@ -4,8 +4,10 @@
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/https.h"
 #include "core/wire/gen/ingress.h"
+#include "core/wire/gen/stack.h"
 #include "core/wire/gen/telemetry.h"
 #include "core/wire/gen/volume.h"
+#include "lib/base/duration.h"
 
 #define EXPORT_GRACE_MS 60000 /* longer than a restart of the receiver */
 
@@ -302,6 +304,36 @@ static void check_telemetry(struct findings *f, const void *response, int64_t no
         findings_add(f, FINDING_OK, "telemetry", NULL, "no export is failing");
 }
 
+static void check_updates(struct findings *f, const void *response, int64_t now_ms)
+{
+    const struct stack_list *all = response;
+    struct buf left = {0};
+
+    for (uint32_t i = 0; i < all->stacks_n; i++) {
+        const struct update_status *u = all->stacks[i].updates;
+        const char *name = arena_str(&f->mem, all->stacks[i].name);
+
+        if (!u)
+            continue;
+        buf_reset(&left);
+        buf_str(&left, !u->next_ms ? "never" : u->next_ms > now_ms ? "in " : "due");
+        if (u->next_ms > now_ms)
+            duration_print_ms(&left, (uint64_t)(u->next_ms - now_ms + 999) / 1000 * 1000);
+        if (u->problem.len)
+            findings_add(
+                f, FINDING_WARNING, "updates",
+                arena_printf(
+                    &f->mem,
+                    "See `kith releases %s`. `kith redeploy -p %s --pull` updates by hand.", name,
+                    name),
+                "%s: " BYTES_FMT, name, BYTES_ARG(u->problem));
+        else
+            findings_add(f, FINDING_OK, "updates", NULL, "%s: the next check for new images is %s",
+                         name, buf_cstr(&left));
+    }
+    buf_deinit(&left);
+}
+
 static void check_alerts(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -329,6 +361,7 @@ static const struct get_backups backups_request;
 static const struct get_ingress ingress_request;
 static const struct get_certificates certificates_request;
 static const struct get_telemetry telemetry_request;
+static const struct get_stacks stacks_request;
 static const struct get_alerts alerts_request;
 
 const struct cluster_check cluster_checks[] = {
@@ -341,6 +374,8 @@ const struct cluster_check cluster_checks[] = {
      check_certificates, NULL},
     {"telemetry", WIRE_GET_TELEMETRY, WIRE_TELEMETRY_INFO, &telemetry_request, check_telemetry,
      "telemetry.sinks"},
+    {"updates", WIRE_GET_STACKS, WIRE_STACK_LIST, &stacks_request, check_updates,
+     "updates.resolving"},
     {"alerts", WIRE_GET_ALERTS, WIRE_ALERT_LIST, &alerts_request, check_alerts, NULL},
 };
 const size_t cluster_checks_n = sizeof(cluster_checks) / sizeof(*cluster_checks);

@@ -32,6 +32,7 @@ static const struct alias {
     {"service show", "service", false},
     {"session ls", "sessions", true},
     {"session rm", "end session", true},
+    {"env ls", "env list", true},
     {"release ls", "releases", false},
     {"stack ls", "stacks", false},
     {"stack rm", "down", false},

@@ -122,6 +122,8 @@ enum flag_id {
     FLAG_UNTAG,
     FLAG_DETACH,
     FLAG_WITH_DATA,
+    FLAG_PLAIN,
+    FLAG_STAGE,
     FLAG_KEEP,
     FLAG_DOWNGRADE,
     FLAG_RESTORE,

@@ -15,8 +15,8 @@ const size_t everyday_groups_n = sizeof(everyday_groups) / sizeof(*everyday_grou
 const struct verb_group verb_groups[] = {
     {"apps",
      "Stacks, Compose files and images",
-     {"deploy", "releases", "release *", "stacks", "ps", "down", "compose *", "push", "images",
-      "images *"}},
+     {"deploy", "redeploy", "env *", "releases", "release *", "auto-update *", "stacks", "ps",
+      "down", "compose *", "push", "images", "images *"}},
     {"workloads",
      "Services and jobs",
      {"apply", "diff", "validate", "schema", "import compose", "services", "service", "instances",

@@ -122,6 +122,8 @@ static int kith_compose_keys(struct kith *k)
     return kith_print(k);
 }
 
+#define ENV_FLAGS (COMPOSE_FLAGS | F(STAGE) | F(DETACH) | F(FORCE))
+
 static const struct verb verbs[] = {
     {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(DEPLOY_ONLY) | F(ENV) | F(BY) |
@@ -151,6 +153,32 @@ static const struct verb verbs[] = {
     {"release cancel", "", 0, 0, COMPOSE_FLAGS, "end the release that is in progress",
      "The stack returns to the live release. A running migration is stopped, and may be left half done.\n",
      "kith release cancel -p shop", kith_release_cancel},
+    {"redeploy", "", 0, 0, COMPOSE_FLAGS | F(PULL) | F(DRY_RUN) | F(DETACH) | F(FORCE),
+     "deploy a stack's stored source with its stored variables",
+     "It needs no project, and builds and uploads nothing. Images keep their digests without --pull.\n"
+     "It needs --force to undo a rollback or another change since the release.\n",
+     "kith redeploy -p shop --pull", kith_redeploy},
+    {"env set", "NAME=VALUE... | NAME", 1, ARGS_WORDS_MAX, ENV_FLAGS | F(PLAIN),
+     "store variables of a stack, and redeploy it",
+     "A value is secret, unless the variable is plain already or --plain is given. A single NAME reads its\n"
+     "value from a prompt or standard input, which keeps it out of the shell's history.\n",
+     "kith env set -p shop --plain LOG_LEVEL=debug", kith_env_set},
+    {"env import", "FILE [NAME...]", 1, ARGS_WORDS_MAX, ENV_FLAGS | F(PLAIN),
+     "store the variables of a .env file, and redeploy the stack",
+     "With names, it stores only those. Other stored variables stay. FILE may be - for standard input.\n",
+     "kith env import -p shop .env", kith_env_import},
+    {"env list", "", 0, 0, COMPOSE_FLAGS, "list the stored variables of a stack", NULL,
+     "kith env ls -p shop", kith_env_list},
+    {"env rm", "NAME...", 1, ARGS_WORDS_MAX, ENV_FLAGS,
+     "remove stored variables, and redeploy the stack", NULL, "kith env rm -p shop LOG_LEVEL",
+     kith_env_rm},
+    {"auto-update on", "SCHEDULE [SERVICE...]", 1, ARGS_WORDS_MAX, COMPOSE_FLAGS,
+     "release the new images of a stack's tags on a schedule",
+     "SCHEDULE is an interval, or a crontab line in UTC. With services, only their images are updated.\n"
+     "A failed update is rolled back, and its digest is skipped. `kith status` shows the last result.\n",
+     "kith auto-update on -p shop 6h", kith_auto_update},
+    {"auto-update off", "", 0, 0, COMPOSE_FLAGS, "end the scheduled image updates of a stack", NULL,
+     "kith auto-update off -p shop", kith_auto_update},
     {"push", "IMAGE", 1, 1, F(STACK) | F(SERVICE) | F(AS) | F(BUILDER) | F(UNTAG),
      "send a local image to the cluster, without a registry",
      "IMAGE is an image of docker, podman or buildah, oci:PATH[:NAME], or docker-archive:PATH[:NAME]. Only\n"

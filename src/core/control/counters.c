@@ -3,7 +3,7 @@
 #include "core/control/placement/data_risks.h"
 
 /* The most entries that control_add_counters() (control.h) adds. Checked by the static assertion below. */
-#define COUNTERS_MAX 36
+#define COUNTERS_MAX 37
 
 /* Appends one of the control plane's counters and gauges to the response of `kith info`. */
 static void add_counter(struct info *info, struct counter *counters, const char *name,
@@ -83,6 +83,8 @@ void control_add_counters(const struct control *c, const struct turn *t, struct 
         add_counter(ret, counters, "https.first_expiry_seconds",
                     c->https.totals.first_expiry_ms / 1000);
     }
+    if (c->auto_update.deadline_us != KITH_NEVER)
+        add_counter(ret, counters, "updates.resolving", c->auto_update.task_id != 0);
     if (c->telemetry.enabled)
         add_counter(ret, counters, "telemetry.sinks", c->telemetry.status.exports_n);
 #define CONTROL_COUNT_SHOWN(field, name)                                                           \
@@ -90,6 +92,6 @@ void control_add_counters(const struct control *c, const struct turn *t, struct 
     CONTROL_COUNTS(CONTROL_COUNT_SHOWN)
 #undef CONTROL_COUNT_SHOWN
 #define CONTROL_COUNT_ONE(field, name) +1
-    _Static_assert(21 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
+    _Static_assert(22 + (0 CONTROL_COUNTS(CONTROL_COUNT_ONE)) <= COUNTERS_MAX, "room for all");
 #undef CONTROL_COUNT_ONE
 }

@@ -26,11 +26,11 @@ const struct bytes *compose_image_names(const struct translated *services, struc
     return names;
 }
 
-bool compose_has_mounts(const struct translated *services, struct bytes name)
+bool compose_needs_deployed(const struct translated *services, struct bytes name)
 {
     for (uint32_t i = 0; i < services->count; i++) {
         if (bytes_equal(services->specs[i].name, name))
-            return services->specs[i].container.mounts_n > 0;
+            return services->is_replay || services->specs[i].container.mounts_n > 0;
     }
     return false;
 }
@@ -66,6 +66,10 @@ static const struct image_metadata *choose_image(struct compose_context *c,
     bool has_registry =
         tree_get(model, "image") && policy.kind != PULL_NEVER && !image_reference_is_pushed(name);
 
+    if (r->is_replay && deployed)
+        return r->pull && has_registry && !deployed->pushed.len && !image_reference_is_layout(name)
+                   ? NULL
+                   : deployed;
     if (image_reference_is_layout(name)) /* a local OCI layout is always read again */
         return NULL;
     if (has_registry && policy.kind == PULL_REFRESH && !is_built(services, name)) {
@@ -179,12 +183,22 @@ static const struct rollback_policy *list_policies(const struct compose_project 
     return policies;
 }
 
+bool compose_request_fits(const struct get_plan *request)
+{
+    struct buf encoded = {0};
+
+    wire_encode_unchecked(&encoded, &get_plan_struct, request);
+    bool fits = encoded.len + ENVELOPE_RESERVE <= FRAME_MAX_BYTES;
+
+    buf_deinit(&encoded);
+    return fits;
+}
+
 bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                            const struct compose_project *project, const struct translated *services,
                            const struct translate_options *options)
 {
     struct bytes *inactive = arena_array(c->mem, project->inactive->count, sizeof(*inactive));
-    struct buf encoded = {0};
 
     for (uint32_t i = 0; i < project->inactive->count; i++)
         inactive[i] = bytes_str(project->inactive->items[i]->key);
@@ -199,12 +213,10 @@ bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                                             .images_n = options->images_n,
                                             .policies = list_policies(project, c->mem),
                                             .policies_n = services->count}};
-    wire_encode_unchecked(&encoded, &get_plan_struct, ret);
-    bool fits = encoded.len + ENVELOPE_RESERVE <= FRAME_MAX_BYTES;
+    bool fits = compose_request_fits(ret);
 
     if (!fits)
         compose_error(c, (struct compose_at){0}, "the stack's settings exceed %u MiB: split it",
                       FRAME_MAX_BYTES >> 20);
-    buf_deinit(&encoded);
     return fits;
 }

@@ -23,13 +23,15 @@ struct compose_resolver {
     const struct image_metadata *pushed;
     int64_t now_ms; /* wall clock */
     bool pull;
+    bool
+        is_replay; /* deployed digests win over pushed images and pull_policy; only `pull` replaces them */
 };
 
 /* The name of each service's image, after a translation without images. */
 const struct bytes *compose_image_names(const struct translated *services, struct arena *mem);
 
-/* Whether the service with this full name has mounts, so that its translation depends on its deployed version. */
-bool compose_has_mounts(const struct translated *services, struct bytes name);
+/* Whether the service with this full name depends on its deployed version: it has mounts, or is replayed. */
+bool compose_needs_deployed(const struct translated *services, struct bytes name);
 
 /*
  * Sets the images of *options, and replaces *services by a translation that uses them. A name resolves to the pushed
@@ -46,5 +48,7 @@ bool compose_resolve(struct translated *services, struct compose_context *c,
 bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                            const struct compose_project *project, const struct translated *services,
                            const struct translate_options *options);
+
+bool compose_request_fits(const struct get_plan *request);
 
 #endif

@@ -167,6 +167,14 @@ void dotenv_read(struct compose_context *c, const char *path, struct bytes text,
             tree_set(c, into, name, tree_scalar(c, TREE_TEXT, value, r.at));
         else if (assigned)
             break;
+        else if (scope && scope->is_strict)
+            compose_error(c, r.at, "this line has no value: write NAME=VALUE");
     }
     buf_deinit(&r.value);
+}
+
+void dotenv_read_alone(struct compose_context *c, const char *path, struct bytes text,
+                       struct tree *into)
+{
+    dotenv_read(c, path, text, /* raw= */ false, &(struct compose_scope){.is_strict = true}, into);
 }

@@ -12,4 +12,9 @@
 void dotenv_read(struct compose_context *c, const char *path, struct bytes text, bool raw,
                  const struct compose_scope *scope, struct tree *into);
 
+/* Reads a file without an environment. A name without a value is an error, and so is a reference to an unset variable,
+ * which is usually a password with an unquoted dollar sign. */
+void dotenv_read_alone(struct compose_context *c, const char *path, struct bytes text,
+                       struct tree *into);
+
 #endif

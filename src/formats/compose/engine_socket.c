@@ -10,7 +10,7 @@ static const struct {
     {{"nginx-proxy", "docker-gen", "acme-companion", "caddy"},
      "`x-kith: {ingress: NAME}` and `kith certs enable` replace it"},
     {{"watchtower", "ouroboros", "diun", "shepherd", "getwud"},
-     "a scheduled `kith deploy --pull` replaces it"},
+     "the schedule of `kith auto-update on` replaces it"},
     {{"portainer", "dockge", "yacht", "swarmpit", "visualizer", "komodo"},
      "Kith's dashboard at /ui/ replaces it"},
     {{"dozzle", "promtail", "logspout", "filebeat", "fluent", "timberio/vector", "alloy"},

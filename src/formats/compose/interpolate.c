@@ -72,6 +72,12 @@ static const char *closing_brace(const struct expansion *x, const char *p, const
 
 static bool put_value(struct expansion *x, const char *name, const char *value)
 {
+    if (!value && x->scope->is_strict) {
+        compose_error(
+            x->c, x->at,
+            "this value refers to a variable that the file does not set: put it in single quotes to keep its dollar signs");
+        return false;
+    }
     if (!value && !tree_get(x->scope->unset, name)) {
         tree_put(x->c, x->scope->unset, name, TREE_NULL, "");
         compose_warn(x->c, x->at, "the variable %s is not set; using an empty string", name);

@@ -18,6 +18,7 @@ struct compose_scope {
     const struct compose_scope *next;
     struct tree *unset; /* names already warned about; used only in the first scope */
     const struct compose_variables *overrides; /* may be NULL */
+    bool is_strict; /* in the first scope: an unset variable is an error, which does not name it */
 };
 
 /* NULL: the variable is not set. */

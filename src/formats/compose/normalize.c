@@ -91,23 +91,41 @@ static void select_services(struct compose_context *c, struct compose_project *p
 
 /* ---- one service ---- */
 
+static void overlay_stored(struct compose_context *c, const struct tree *stored,
+                           struct tree *values)
+{
+    const struct tree *item;
+
+    TREE_EACH (item, stored) {
+        if (!tree_is_scalar(item))
+            tree_remove(values, item->key);
+        else if (compose_charge_text(c, values->at, strlen(item->text)))
+            tree_put(c, values, item->key, TREE_TEXT, item->text);
+    }
+}
+
 /* Merges the variables of `files` into the service's map `key`. Values that are already in that map win. */
 static void read_variable_files(struct compose_context *c, const struct compose_project *p,
                                 struct tree *service, const struct tree *files, const char *key)
 {
     struct compose_scope own = {.values = tree_get(service, key)};
-    struct compose_scope scope = {p->scope.values, &own, p->scope.unset, p->scope.overrides};
+    struct compose_scope scope = {p->scope.values, &own, p->scope.unset,
+                                  .overrides = p->scope.overrides};
     struct tree *values = tree_new(c, TREE_MAP, service->at), *item;
     struct bytes text;
 
     TREE_EACH (item, files) {
         const char *path = item->kind == TREE_MAP ? tree_text(item, "path") : item->text;
+        bool is_overlaid = p->stored && strcmp(key, "environment") == 0 &&
+                           strcmp(path, scalars_join_path(c->mem, p->directory, ".env")) == 0;
+        bool is_omitted = (is_overlaid && p->files.standalone) ||
+                          ((is_overlaid || tree_is(item, "required", "false")) &&
+                           p->files.type(p->files.arg, path) == COMPOSE_ABSENT);
 
-        if (tree_is(item, "required", "false") &&
-            p->files.type(p->files.arg, path) == COMPOSE_ABSENT)
-            continue;
-        if (compose_read(c, &p->files, path, /* as_text= */ true, item->at, &text))
+        if (!is_omitted && compose_read(c, &p->files, path, /* as_text= */ true, item->at, &text))
             dotenv_read(c, path, text, tree_is(item, "format", "raw"), &scope, values);
+        if (is_overlaid)
+            overlay_stored(c, p->stored, values);
     }
     TREE_EACH (item, own.values)
         tree_set(c, values, item->key, item);

@@ -6,6 +6,7 @@
 #include "formats/compose/normalize.h"
 #include "formats/compose/parse.h"
 #include "formats/compose/scalars.h"
+#include "formats/compose/secret_use.h"
 #include "formats/spec/encoding.h"
 
 #include <ctype.h>
@@ -47,6 +48,8 @@ bool compose_read(struct compose_context *c, const struct compose_files *files, 
         compose_error(c, at, "%s is larger than %u MiB", path, COMPOSE_FILE_MAX_BYTES >> 20);
     else if (result && files->standalone)
         compose_error(c, at, COMPOSE_NOT_STANDALONE);
+    else if (result == -ENODATA)
+        compose_error(c, at, "%s " COMPOSE_NOT_STORED, path);
     else if (result)
         compose_error(c, at, "cannot read %s: %s", path, strerror(-result));
     if (as_text)
@@ -135,7 +138,8 @@ static struct tree *absolute_paths(const struct loader *l, struct tree *list)
 /* ---- variables ---- */
 
 /* The scope `outer`, extended by the given files or else by .env in `directory`. The outer values win. */
-static struct compose_scope *read_variables(struct loader *l, const struct compose_scope *outer,
+static struct compose_scope *read_variables(struct loader *l, const struct compose_files *files,
+                                            const struct compose_scope *outer,
                                             const struct tree *paths, const char *directory)
 {
     struct compose_scope *scope = arena_alloc(l->c->mem, sizeof(*scope));
@@ -150,8 +154,7 @@ static struct compose_scope *read_variables(struct loader *l, const struct compo
         paths = implicit;
     }
     TREE_EACH (item, paths) {
-        if (compose_read(l->c, &l->options->files, item->text, /* as_text= */ true, item->at,
-                         &text))
+        if (compose_read(l->c, files, item->text, /* as_text= */ true, item->at, &text))
             dotenv_read(l->c, item->text, text, /* raw= */ false, outer, values);
     }
     TREE_EACH (item, outer->values)
@@ -211,6 +214,8 @@ static bool prepare_document(struct loader *l, const struct unit *unit, struct t
                              const char *directory)
 {
     interpolate_tree(l->c, unit->scope, document);
+    if (l->options->stored)
+        secret_use_check_tree(l->c, document);
     if (!l->c->errors_n)
         canonical_convert(l->c, document, directory, unit->scope);
     return !l->c->errors_n;
@@ -283,7 +288,8 @@ static void load_include(struct loader *l, const struct unit *parent, const stru
     }
     if (!*unit.directory)
         unit.directory = scalars_directory_of(l->c->mem, paths->items[0]->text);
-    unit.scope = read_variables(l, parent->scope, tree_get(include, "env_file"), unit.directory);
+    unit.scope = read_variables(l, &l->options->files, parent->scope, tree_get(include, "env_file"),
+                                unit.directory);
     TREE_EACH (path, paths) {
         struct trail trail = {.name = path->text, .from = from};
 
@@ -394,8 +400,11 @@ static struct tree *find_files(struct loader *l, struct compose_project *ret)
                                            interpolate_lookup(&process, "COMPOSE_ENV_FILES"), ','));
     struct tree *paths = absolute_paths(l, list_from_option(l->c, o->paths, NULL, ':'));
     const char *first = directory_of_files(l, paths);
+    struct compose_files files = o->files;
 
-    ret->scope = *read_variables(l, &process, env_files, first);
+    if (files.read_variables)
+        files.read = files.read_variables;
+    ret->scope = *read_variables(l, &files, &process, env_files, first);
     const char *separator = interpolate_lookup(&ret->scope, "COMPOSE_PATH_SEPARATOR");
 
     paths = absolute_paths(l, list_from_option(l->c, o->paths,
@@ -405,7 +414,7 @@ static struct tree *find_files(struct loader *l, struct compose_project *ret)
         add_default_files(l, paths);
     ret->directory = directory_of_files(l, paths);
     if (!env_files->count && strcmp(ret->directory, first) != 0)
-        ret->scope = *read_variables(l, &ret->scope, NULL, ret->directory);
+        ret->scope = *read_variables(l, &files, &ret->scope, NULL, ret->directory);
     return paths;
 }
 
@@ -415,8 +424,8 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
     struct loader l = {.c = c, .options = options};
     struct tree *files = tree_new(c, TREE_LIST, no_position), *path;
 
-    *ret = (struct compose_project){.files = options->files};
-    const struct tree *paths = find_files(&l, ret);
+    *ret = (struct compose_project){.files = options->files, .stored = options->stored};
+    const struct tree *paths = ret->paths = find_files(&l, ret);
 
     TREE_EACH (path, paths) {
         struct tree *documents = parse_file(&l, path->text, no_position);
@@ -444,5 +453,7 @@ bool compose_load(struct compose_project *ret, struct compose_context *c,
                                            interpolate_lookup(&ret->scope, "COMPOSE_PROFILES"),
                                            ','),
                           options->services);
+    if (!c->errors_n && options->stored)
+        secret_use_check_tree(c, ret->model);
     return !c->errors_n;
 }

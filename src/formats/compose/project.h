@@ -16,6 +16,7 @@
 
 #define COMPOSE_NOT_STANDALONE                                                                     \
     "a Compose file that is sent over HTTP cannot use local files: use `kith deploy`"
+#define COMPOSE_NOT_STORED "is not in the stored source: use `kith deploy`"
 
 enum compose_file_type { COMPOSE_ABSENT, COMPOSE_REGULAR, COMPOSE_DIRECTORY, COMPOSE_SPECIAL };
 
@@ -27,13 +28,15 @@ struct compose_file_info {
 
 /* The caller's file access. Paths are absolute, except for "-", which is standard input. */
 struct compose_files {
-    /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno. */
+    /* Appends at most COMPOSE_FILE_MAX_BYTES. Returns 0 or -errno, with -ENODATA for COMPOSE_NOT_STORED. */
     int (*read)(void *arg, const char *path, struct buf *ret);
     enum compose_file_type (*type)(void *arg, const char *path);
     void *arg;
     bool standalone; /* there is only the Compose file: see standalone.h */
     /* Describes a regular file, or returns false. May be NULL. */
     bool (*describe)(void *arg, const char *path, struct compose_file_info *ret);
+    /* Replaces `read` for the project's .env and --env-file. May be NULL. */
+    int (*read_variables)(void *arg, const char *path, struct buf *ret);
 };
 
 struct compose_list {
@@ -52,12 +55,16 @@ struct compose_options {
     struct compose_list profiles;  /* --profile; default: COMPOSE_PROFILES */
     struct compose_list services;  /* only these and their dependencies are active; default: all */
     const char *name;              /* -p, or NULL */
+    /* The stack's stored variables, which overlay `env_file: .env`. A null value removes a name. May be NULL. */
+    const struct tree *stored;
 };
 
 struct compose_project {
     const char *name;
     bool named; /* false: the name is that of the directory */
     const char *directory;
+    const struct tree *paths;   /* of its Compose files */
+    const struct tree *stored;  /* as in the options */
     struct tree *model;         /* canonical, with the active services and their resources */
     struct tree *inactive;      /* the other services, by name */
     const struct tree *enabled; /* the services of the active profiles, whether named or not */

@@ -53,26 +53,41 @@ static void refuse_paths(struct compose_context *c, const struct tree *model)
     }
 }
 
-bool compose_load_standalone(struct compose_project *ret, struct compose_context *c,
-                             const struct standalone_file *file)
+void compose_limit_for_daemon(struct compose_context *c)
+{
+    c->max_nodes = STANDALONE_MAX_NODES;
+    c->max_text_bytes = STANDALONE_MAX_TEXT_BYTES;
+}
+
+struct compose_options compose_prepare_standalone(struct compose_context *c,
+                                                  const struct standalone_file *file)
 {
     static const char *const paths[] = {FILE_PATH};
     struct source *source = arena_alloc(c->mem, sizeof(*source));
-    struct compose_options options = {
+
+    source->text = file->text;
+    compose_limit_for_daemon(c);
+    return (struct compose_options){
         .files = {.read = read_once, .type = unknown_type, .arg = source, .standalone = true},
         .working_directory = DIRECTORY,
         .environment = file->variables,
         .paths = {paths, 1},
         .profiles = file->profiles,
         .name = file->name};
+}
 
-    source->text = file->text;
-    c->max_nodes = STANDALONE_MAX_NODES;
-    c->max_text_bytes = STANDALONE_MAX_TEXT_BYTES;
-    if (!compose_load(ret, c, &options))
-        return false;
-    if (!ret->named)
+bool compose_check_standalone(const struct compose_project *project, struct compose_context *c)
+{
+    if (!project->named)
         compose_error(c, (struct compose_at){0}, "the project has no name: set `name`");
-    refuse_paths(c, ret->model);
+    refuse_paths(c, project->model);
     return !c->errors_n;
+}
+
+bool compose_load_standalone(struct compose_project *ret, struct compose_context *c,
+                             const struct standalone_file *file)
+{
+    struct compose_options options = compose_prepare_standalone(c, file);
+
+    return compose_load(ret, c, &options) && compose_check_standalone(ret, c);
 }

@@ -22,4 +22,11 @@ struct standalone_file {
 bool compose_load_standalone(struct compose_project *ret, struct compose_context *c,
                              const struct standalone_file *file);
 
+/* Its steps before and after compose_load(). */
+struct compose_options compose_prepare_standalone(struct compose_context *c,
+                                                  const struct standalone_file *file);
+bool compose_check_standalone(const struct compose_project *project, struct compose_context *c);
+/* Only sets the limits. */
+void compose_limit_for_daemon(struct compose_context *c);
+
 #endif

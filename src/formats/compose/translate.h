@@ -47,6 +47,7 @@ struct local_mount {
     const char *path;
     const struct service_spec *owner;
     struct local_mount *next;
+    const char *project_path; /* the same as `path`, until the caller points that to a copy */
 };
 
 struct translated {
@@ -58,6 +59,7 @@ struct translated {
     struct compose_build *builds;
     const struct tree *notes;       /* a map whose keys are lines for the plan */
     struct pair *ingress_positions; /* one for each service: see routes_position() */
+    bool is_replay;                 /* set by replay_load() */
 };
 
 /* Returns false with the reasons in c->errors. The result is allocated in c->mem. */

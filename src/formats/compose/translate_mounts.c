@@ -38,7 +38,7 @@ static void add_local_mount(struct translation *t, struct mount_spec *mount, con
 {
     struct local_mount *local = arena_alloc(t->mem, sizeof(*local));
 
-    *local = (struct local_mount){mount, path, t->spec, t->result->local};
+    *local = (struct local_mount){mount, path, t->spec, t->result->local, path};
     t->result->local = local;
 }
 

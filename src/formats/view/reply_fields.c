@@ -420,6 +420,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_ROTATION_INFO, .columns = &rotation_columns},
     {.kind = WIRE_STACK_LIST, .list_field = "stacks", .columns = &stack_columns},
     {.kind = WIRE_RELEASE_LIST, .list_field = "releases", .columns = &release_columns},
+    {.kind = WIRE_VARIABLE_LIST, .columns = &variable_list_columns},
     {.kind = WIRE_DEPLOY_PLAN, .list_field = "steps", .columns = &plan_step_columns},
     {.kind = WIRE_SECRET_LIST, .list_field = "secrets", .columns = &secret_columns},
     {.kind = WIRE_VOLUME_LIST, .list_field = "volumes", .columns = &volume_columns},

@@ -1,6 +1,7 @@
 #include "formats/view/stack_fields.h"
 
 #include "core/wire/gen/release.h"
+#include "core/wire/gen/source.h"
 #include "core/wire/gen/stack.h"
 #include "core/wire/text.h"
 
@@ -84,6 +85,21 @@ static json_t *volume_count(const void *item)
     return json_integer(((const struct stack_info *)item)->volumes_n);
 }
 
+static const struct column update_status_items[] = {
+    {.name = "schedule", .field = "schedule"},
+    {.name = "checked", .field = "checked_ms", .as = COLUMN_TIME},
+    {.name = "next", .field = "next_ms", .as = COLUMN_TIME},
+    {.name = "problem", .field = "problem"},
+};
+static COLUMNS(update_status, update_status);
+
+static json_t *describe_updates(const void *item)
+{
+    const struct stack_info *stack = item;
+
+    return stack->updates ? columns_to_json(&update_status_columns, stack->updates) : json_null();
+}
+
 static const struct column stack_items[] = {
     {.name = "name", .title = "STACK", .field = "name"},
     {.name = "id", .title = "ID", .field = "id", .wide = true},
@@ -96,6 +112,7 @@ static const struct column stack_items[] = {
     {.name = "origin", .title = "ORIGIN", .field = "origin"},
     {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &stack_service_columns},
     {.name = "volumes", .field = "volumes"},
+    {.name = "auto_update", .as = COLUMN_COMPUTED, .make = describe_updates},
 };
 COLUMNS(stack, stack_info);
 
@@ -162,3 +179,44 @@ static const struct column release_items[] = {
     {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &release_service_columns},
 };
 COLUMNS(release, release_info);
+
+static json_t *show_plain_value(const void *item)
+{
+    const struct variable_info *v = item;
+
+    return v->plain ? json_stringn(v->value.len ? (const char *)v->value.data : "", v->value.len)
+                    : json_null();
+}
+
+static json_t *show_masked_value(const void *item)
+{
+    return ((const struct variable_info *)item)->plain ? show_plain_value(item)
+                                                       : json_string("(secret)");
+}
+
+static json_t *describe_variable_state(const void *item)
+{
+    const struct variable_info *v = item;
+
+    return json_sprintf("%s%s", v->pending ? "pending" : "released",
+                        v->conflict ? "; replaced a concurrent edit" : "");
+}
+
+static const struct column variable_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "plain", .field = "plain"},
+    {.name = "value", .as = COLUMN_COMPUTED, .make = show_plain_value},
+    {.title = "VALUE", .as = COLUMN_COMPUTED, .make = show_masked_value},
+    {.name = "set", .title = "SET", .field = "set_ms", .as = COLUMN_TIME},
+    {.name = "by", .title = "BY", .field = "set_by"},
+    {.title = "STATE", .as = COLUMN_COMPUTED, .make = describe_variable_state},
+    {.name = "pending", .field = "pending"},
+    {.name = "conflict", .field = "conflict"},
+};
+COLUMNS(variable, variable_info);
+
+static const struct column variable_list_items[] = {
+    {.name = "revision", .title = "REVISION", .field = "revision"},
+    {.name = "variables", .field = "variables", .as = COLUMN_ROWS, .rows = &variable_columns},
+};
+COLUMNS(variable_list, variable_list);

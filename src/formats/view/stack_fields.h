@@ -6,5 +6,6 @@
 
 extern const struct columns stack_columns, stack_service_columns, plan_step_columns;
 extern const struct columns release_columns, release_service_columns;
+extern const struct columns variable_columns, variable_list_columns;
 
 #endif

@@ -12,7 +12,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import ROOT, expect, expect_in, finish, on, story  # noqa: E402
+from cluster import ROOT, expect, expect_in, finish, on, story, wait  # noqa: E402
 from copy_lab import CopyCluster  # noqa: E402
 from fetch import from_conda  # noqa: E402
 
@@ -58,6 +58,21 @@ def an_administrator_approves_by_deploying(lab):
     expect("its images", [image["services"] for image in json.loads(as_ci(lab, "-o", "json", "images")[1])], [["shop-db", "shop-web"]])
 
 
+def a_clean_checkout_needs_no_env_file(lab):
+    """The token deploys and redeploys with the stored variables, and cannot change them."""
+    lab.services["web"].update(env_file=".env", environment={"URL": "db://${PASSWORD:?}"})
+    lab.services["db"].pop("environment")
+    for words, password in ((["deploy", *write_project(lab, lab.services)], "first-s3cret"), (["redeploy", "-p", "shop"], "next-s3cret")):
+        lab.run("env", "set", "-p", "shop", "--stage", "PASSWORD=" + password)
+        status, said = as_ci(lab, *words)
+        expect(said, (status, "s3cret" in said), (0, False))
+        wait("the variables", lambda password=password: lab.run("exec", "shop-web", "--", "sh", "-c", "echo $PASSWORD $URL").split() == [
+            password, "db://" + password], 60)
+    for words in (["env", "set", "PASSWORD=mine"], ["env", "rm", "PASSWORD"], ["auto-update", "on", "1h"]):
+        expect_denied(lab, "stack:shop", *words, "-p", "shop")
+    del lab.services["web"]["env_file"], lab.services["web"]["environment"]
+
+
 def it_cannot_weaken_or_widen(lab):
     """Each such edit is refused with its reason."""
     edits = [("backups", lambda db: db["x-kith"].pop("backup")), ("backups", lambda db: db["x-kith"]["backup"].update(keep={"last": 1})),
@@ -100,7 +115,8 @@ def the_workflow_passes_actionlint():
 def main():
     with CopyCluster(2) as lab:
         lab.start().wait_alive(60)
-        return story(*on(lab, an_administrator_approves_by_deploying, it_cannot_weaken_or_widen, it_cannot_delete_or_replace_data),
+        return story(*on(lab, an_administrator_approves_by_deploying, a_clean_checkout_needs_no_env_file, it_cannot_weaken_or_widen,
+                         it_cannot_delete_or_replace_data),
                      the_workflow_passes_actionlint)
 
 

@@ -88,6 +88,21 @@ def stored(peer, owner, pattern):
 
 # ---- build ----
 
+def a_redeploy_keeps_the_released_build(cluster):
+    """After a rollback, the tag still names the newest build. A redeploy builds nothing, and does not follow it."""
+    need_buildah()
+    w = Workstation(cluster, "again")
+    compose(w, build=".", environment=["WORD"])
+    for version in (b"good", b"bad"):
+        w.write({"base.tar": images.layer({}), "version": version, "Dockerfile": DOCKERFILE})
+        w.kith("deploy")
+    w.kith("release", "rollback")
+    w.kith("env", "set", "--stage", "WORD=new")
+    has(w.kith("redeploy", "--pull"), "update")
+    runs(cluster, "again-web", b"good")
+    w.kith("down", "--volumes")
+
+
 def deploy_ships_the_current_source(cluster):
     """A deploy builds with the file's options. An unchanged build changes and sends nothing; a changed layer costs its size."""
     need_buildah()
@@ -306,7 +321,7 @@ def main():
         cluster.start("--image-size", "64MiB").wait_alive(60)
         steps = [deploy_ships_the_current_source, failed_builds_change_nothing, pushed_images_need_no_registry,
                  buildah_accepts_what_docker_does, bad_images_are_refused, refused_lookups_are_explained,
-                 new_services_get_the_defaults_of_their_image, standby_copies_follow_the_placement]
+                 new_services_get_the_defaults_of_their_image, standby_copies_follow_the_placement, a_redeploy_keeps_the_released_build]
         return story(*on(cluster, *(step for step in steps if step.__name__ in sys.argv[1:] or not sys.argv[1:])))
 
 

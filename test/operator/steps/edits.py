@@ -37,6 +37,22 @@ def variable(world: World) -> None:
     edit(world, greeting=f'grüß "dich" $HOME #{next(world.numbers)}')
 
 
+@step("code", changes_stack=True, may_overlap=False)
+def stored_variable(world: World) -> None:
+    """A stored greeting is released from the stored source, under a schedule of updates. Then .env takes over again."""
+    require(world.in_effect and has_releases(world) and not world.may_be_mixed and not world.recovering)
+    if not deploy(world, world.project):
+        return
+    stack, stored = ("-p", world.checkout.stack), replace(world.project, greeting=f'"stored" $HOME #{next(world.numbers)}')
+    world.in_effect = False
+    world.kith("auto-update on", *stack, "1h")
+    world.kith("env set", *stack, "--stage", f"GREETING={stored.greeting}")
+    world.expect_effect("redeploy", world.kith("redeploy", *stack), lambda: differences(world, stored))
+    world.kith("env rm", *stack, "--stage", "GREETING")
+    world.kith("auto-update off", *stack)
+    deploy(world, world.project)
+
+
 @step("code", changes_stack=True)
 def archive(world: World) -> None:
     """Deploys an edit as an archive. The stack must keep its origin, and the volumes of its bind mounts."""

@@ -76,6 +76,21 @@ static int read_value(struct value *ret, const struct kith *k)
     return status;
 }
 
+int secrets_read_text(struct kith *k, struct bytes *ret)
+{
+    struct value value = {0};
+    int status = read_value(&value, k);
+    size_t len = value.len;
+
+    if (len && len < sizeof(value.data) && value.data[len - 1] == '\n')
+        len -= len > 1 && value.data[len - 2] == '\r' ? 2 : 1;
+    *ret = arena_bytes(&k->mem, bytes_of(value.data, len));
+    keys_wipe(&value, sizeof(value));
+    if (status == KITH_DONE && !len)
+        return kith_failed("the value is empty: write NAME= if that is meant");
+    return status;
+}
+
 static int set_secret(struct kith *k, struct bytes name, struct bytes value)
 {
     int status;

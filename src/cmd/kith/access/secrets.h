@@ -7,4 +7,8 @@
  * exit status. */
 int secrets_set_password(struct kith *k, struct bytes name, const char *head);
 
+/* Reads a value into k->mem, from a prompt or from standard input without its last line ending. Returns an exit
+ * status. */
+int secrets_read_text(struct kith *k, struct bytes *ret);
+
 #endif

@@ -1,4 +1,5 @@
-/* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait. */
+/* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait.
+ * `kith redeploy` does the same with the stored source. */
 #include "client/admin/omitted_data.h"
 #include "client/admin/recovery.h"
 #include "client/admin/stack_clone.h"
@@ -20,6 +21,8 @@
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/origin.h"
+#include "formats/compose/replay.h"
+#include "lib/base/name_syntax.h"
 
 #include <string.h>
 
@@ -34,7 +37,56 @@ struct deploy_state {
     struct deploy_images images;
     struct get_plan request;
     struct archive_deploy *archive; /* NULL without --archive */
+    struct recording *recording;
+    struct replay *replay; /* NULL unless it is a redeploy */
 };
+
+static void report_variables(const struct variable_list *stored)
+{
+    struct buf pending = {0};
+
+    for (uint32_t i = 0; i < stored->variables_n; i++) {
+        const struct variable_info *v = &stored->variables[i];
+
+        if (v->pending)
+            buf_printf(&pending, "%s" BYTES_FMT, pending.len ? ", " : "", BYTES_ARG(v->name));
+        if (v->conflict)
+            kith_progress(
+                "warning: " BYTES_FMT
+                " was edited on two hosts at once: see `kith conflicts`, and set it again",
+                BYTES_ARG(v->name));
+    }
+    if (pending.len)
+        kith_progress("note: pending variables: %s", buf_cstr(&pending));
+    buf_deinit(&pending);
+}
+
+/* A failed request is no error here, because an old host refuses it. No host accepts a deploy that has missed its
+ * stack's variables. */
+static int reload_with_variables(struct kith *k, struct deploy_state *d)
+{
+    struct get_variables request = {bytes_str(d->project.name ? d->project.name : "")};
+    int status = KITH_DONE;
+
+    if (!stack_name_is_valid(request.stack) ||
+        (d->c.errors_n && !recording_needs_variables(d->recording)))
+        return KITH_DONE;
+    struct conn_result res =
+        cli_request_once(k, WIRE_GET_VARIABLES, &request, cli_timeout_ms(k, CONN_TIMEOUT_MS));
+    const struct variable_list *stored =
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_VARIABLE_LIST ? res.response : NULL;
+
+    if (conn_result_is_busy(&res))
+        stored = cli_request(k, WIRE_GET_VARIABLES, &request, WIRE_VARIABLE_LIST, &status);
+    else if (res.result != KITH_CLIENT_OK)
+        cli_disconnect(k);
+    if (stored && stored->variables_n) {
+        report_variables(stored);
+        recording_use_variables(d->recording, stored);
+        (void)recording_load(d->recording, &d->project, &d->services, &d->options);
+    }
+    return status;
+}
 
 /* Everything that needs neither a registry nor a cluster comes first, so that errors in the files are reported
  * quickly. */
@@ -57,8 +109,36 @@ static int load_project(struct kith *k, struct deploy_state *d)
     d->options.building = args_has(&k->args, FLAG_BUILD)      ? BUILDING_ALWAYS
                           : args_has(&k->args, FLAG_NO_BUILD) ? BUILDING_NEVER
                                                               : BUILDING_BY_POLICY;
-    if (compose_load(&d->project, &d->c, &options))
-        (void)compose_translate(&d->services, &d->c, &d->project, &d->options);
+    d->recording = recording_new(&d->c, &options);
+    (void)recording_load(d->recording, &d->project, &d->services, &d->options);
+    int status = reload_with_variables(k, d);
+
+    return local_project_report(&d->c, NOT_DEPLOYED) ? KITH_FAILED : status;
+}
+
+static int load_stored_project(struct kith *k, struct deploy_state *d)
+{
+    int status;
+    const struct stack_info *stack = stacks_require(k, /* name= */ NULL, &status);
+    const struct release_source *release =
+        stack ? cli_request(k, WIRE_GET_SOURCE, &(struct get_source){stack->name},
+                            WIRE_RELEASE_SOURCE, &status)
+              : NULL;
+    const struct variable_list *stored =
+        release ? cli_request(k, WIRE_GET_VARIABLES, &(struct get_variables){stack->name},
+                              WIRE_VARIABLE_LIST, &status)
+                : NULL;
+
+    if (!stored)
+        return status;
+    if (release->drift.len && !args_has(&k->args, FLAG_FORCE))
+        return kith_failed(BYTES_FMT ". A redeploy would undo that: correct it, or use --force",
+                           BYTES_ARG(release->drift));
+    kith_progress("using the source of release %u", release->release);
+    report_variables(stored);
+    if (replay_open(d->replay, &d->c, release))
+        (void)replay_load(d->replay, arena_str(&d->mem, stack->name), stored, &d->project,
+                          &d->services, &d->options);
     return local_project_report(&d->c, NOT_DEPLOYED);
 }
 
@@ -136,10 +216,18 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
     if (mount_survey_read_deployed(&k->conn, resolver.deployed, &d->services, &d->options.mounts,
                                    &d->mem))
         return KITH_FAILED;
+    if (d->replay) {
+        (void)replay_build_request(d->replay, &d->request, &d->project, &d->services, &d->options,
+                                   resolver);
+        deployment->user = kith_login_name(&d->mem, DEPLOYMENT_USER_MAX);
+        return local_project_report(&d->c, NOT_DEPLOYED);
+    }
     (void)compose_resolve(&d->services, &d->c, &d->project, &d->options, &resolver);
     if (local_project_report(&d->c, NOT_DEPLOYED) || pack_local_files(k, d))
         return KITH_FAILED;
-    (void)compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options);
+    /* Before describe_source() reads git's configuration, which may hold a password. */
+    if (compose_build_request(&d->request, &d->c, &d->project, &d->services, &d->options))
+        recording_finish(d->recording, &d->project, &d->services, &d->options, &d->request);
     describe_source(k, d);
     deployment->adopt = d->project.named || args_has(&k->args, FLAG_ADOPT);
     deployment->remove_orphans = args_has(&k->args, FLAG_REMOVE_ORPHANS);
@@ -385,7 +473,7 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
 
 static int run_deploy(struct kith *k, struct deploy_state *d)
 {
-    int status = load_project(k, d);
+    int status = d->replay ? load_stored_project(k, d) : load_project(k, d);
 
     k->uploads.can_sync = true;
     if (status == KITH_DONE && d->archive)
@@ -403,7 +491,7 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
                         args_has(&k->args, FLAG_DRY_RUN), d->services.specs, d->services.count);
     else if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
         status = check_restorable(k, d);
-    else if (status == KITH_DONE && !args_has(&k->args, FLAG_EMPTY))
+    else if (status == KITH_DONE && !d->replay && !args_has(&k->args, FLAG_EMPTY))
         status = handle_docker_volumes(k, d);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))
         status = commit_deployment(k, d);
@@ -421,6 +509,16 @@ int kith_deploy(struct kith *k)
 
     if (archive_begin_deploy(k, &d.c, &d.archive, &status))
         status = run_deploy(k, &d);
+    image_work_deinit(&d.images.work);
+    arena_deinit(&d.mem);
+    return status;
+}
+
+int kith_redeploy(struct kith *k)
+{
+    struct deploy_state d = {.c.mem = &d.mem, .replay = &(struct replay){0}};
+    int status = run_deploy(k, &d);
+
     image_work_deinit(&d.images.work);
     arena_deinit(&d.mem);
     return status;

@@ -1,8 +1,10 @@
-/* `kith releases` and `kith release show|rollback|cancel`. */
+/* `kith releases`, `kith release show|rollback|cancel` and `kith auto-update`. */
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "core/wire/gen/release.h"
+#include "core/wire/gen/source.h"
+#include "formats/spec/units.h"
 #include "formats/view/stack_fields.h"
 #include "formats/view/view_table.h"
 
@@ -126,5 +128,31 @@ int kith_release_cancel(struct kith *k)
     return stack ? cli_request_show(k, WIRE_CANCEL_RELEASE,
                                     &(struct cancel_release){connection_new_id(), stack->name},
                                     WIRE_CHANGED, VIEW_ONE)
+                 : status;
+}
+
+/* Without a schedule, it turns the updates off. */
+int kith_auto_update(struct kith *k)
+{
+    struct bytes *services = arena_array(&k->mem, (size_t)k->args.words_n, sizeof(*services));
+    struct update_schedule schedule = {.services = services};
+    const char *when = kith_word(k, 0);
+    int64_t every_us;
+    int status;
+
+    if (when && units_parse_duration_us(bytes_str(when), &every_us) == 0)
+        schedule.every_ms = (uint64_t)(every_us / KITH_MS);
+    else if (when)
+        schedule.cron = bytes_str(when);
+    if (when && !schedule.every_ms && !schedule.cron.len)
+        return kith_usage(
+            k, "a schedule is an interval such as 6h, or a crontab line such as '0 4 * * *'");
+    for (; schedule.services_n + 1 < (uint32_t)k->args.words_n; schedule.services_n++)
+        services[schedule.services_n] = bytes_str(k->args.words[schedule.services_n + 1]);
+    const struct stack_info *stack = require_releases(k, /* name= */ NULL, &status);
+
+    return stack ? cli_request_show(k, WIRE_PUT_UPDATE_SCHEDULE,
+                                    &(struct put_update_schedule){stack->name, schedule}, WIRE_DONE,
+                                    VIEW_ONE)
                  : status;
 }

@@ -34,6 +34,12 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack);
 int stacks_await_release(struct kith *k, struct deploy_watch watch);
 
 int kith_deploy(struct kith *k);
+int kith_redeploy(struct kith *k);
+int kith_env_set(struct kith *k);
+int kith_env_import(struct kith *k);
+int kith_env_list(struct kith *k);
+int kith_env_rm(struct kith *k);
+int kith_auto_update(struct kith *k);
 int kith_releases(struct kith *k);
 int kith_release_show(struct kith *k);
 int kith_release_rollback(struct kith *k);

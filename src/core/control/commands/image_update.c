@@ -87,13 +87,18 @@ static const char *submit_release(struct image_update *u, const struct apply *re
     struct buf payload = {0};
     const char *why = NULL;
 
-    /* Decoding checks the bounds. */
+    /* The authorizer decodes it, and so checks its bounds. */
     wire_encode_unchecked(&payload, &apply_struct, request);
     in.payload = buf_bytes(&payload);
-    if (authorizer_check_as(
-            u->control, u->turn, &in,
-            bytes_str(arena_printf(u->mem, ROLEBOOK_DEPLOY BYTES_FMT, BYTES_ARG(stack)))))
-        command_apply(u->control, u->turn, &in);
+    bool is_allowed = authorizer_check_as(
+        u->control, u->turn, &in,
+        bytes_str(arena_printf(u->mem, ROLEBOOK_DEPLOY BYTES_FMT, BYTES_ARG(stack))));
+
+    /* Like the step of a batch, it keeps the isolation, claims and logins that its first author was given. */
+    in.permissions = NULL;
+    in.payload = (struct bytes){0};
+    if (is_allowed)
+        command_run_apply(u->control, u->turn, &in, request, &(struct command_meta){0});
     else
         why = "a deploy token may not release it";
     if (!why && !release_read(u->turn->state, stack, &request->id, u->mem))

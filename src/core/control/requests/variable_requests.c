@@ -34,6 +34,7 @@ static void list_variables(const struct context *c, struct turn *t, const struct
             turn_fail(t, in, FAIL_CODE_NOT_READY, "%s", why);
             return;
         }
+        v->name = opened.name;
         v->plain = opened.plain;
         v->empty = !opened.value.len;
         v->pending = !sources_has_variable(&source, v->stamp);
@@ -57,6 +58,8 @@ void variable_requests_list(struct control *c, struct turn *t, const struct inco
 
     if (get_variables_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
+    else if (!stack_name_is_valid(request.stack))
+        turn_fail(t, in, FAIL_CODE_REJECTED, STACK_NAME_RULE);
     else
         list_variables(&c->context, t, in, request.stack, &mem);
     arena_deinit(&mem);
@@ -97,11 +100,11 @@ static const char *check_limits(const struct context *c, const struct turn *t,
     for (uint32_t k = 0; k < request->set_n; k++)
         bytes += request->set[k].value.len;
     for (uint32_t k = 0; request->set_n && k < all.count; k++) {
-        if (count_mentions(request, all.items[k].name))
-            continue;
         (void)stack_variables_open(&opened, c, t->state, request->stack, all.items[k].name, mem);
-        count++;
-        bytes += opened.value.len;
+        if (!count_mentions(request, opened.name)) {
+            count++;
+            bytes += opened.value.len;
+        }
         stack_variables_wipe(&opened);
     }
     if (count <= VARIABLES_MAX && bytes <= VARIABLES_BYTES_MAX)
@@ -127,6 +130,8 @@ static const char *check_change(const struct context *c, const struct turn *t,
 
         if (!is_valid_name(v->name))
             return "a variable's name consists of letters, digits, `_`, `.` and `-`";
+        if (v->name.len + v->value.len > VARIABLE_BYTES_MAX)
+            return arena_printf(mem, BYTES_FMT " and its value exceed 32 KiB", BYTES_ARG(v->name));
         if (count_mentions(request, v->name) > 1)
             return arena_printf(mem, BYTES_FMT " is given twice", BYTES_ARG(v->name));
     }

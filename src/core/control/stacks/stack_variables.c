@@ -9,12 +9,34 @@
 
 #define FILLED_BYTES_MAX (4u << 20) /* bounds the memory that one request can demand */
 
-/* The first byte of the secret. The value follows. */
+/* The parts of a secret's name, which has at most 64 bytes. */
+#define STACK_PART_MAX 24u
+#define NAME_PART_MAX  35u
+#define HASH_BYTES     10u
+
+/* The first byte of the secret. NAME=VALUE follows. */
 enum { MARK_PLAIN = 'p', MARK_SECRET = 's' };
+
+/* Replaces the end of a long name by `~` and a hash. The hash is cryptographic, because it separates teams. */
+static const char *shorten_name(struct bytes name, size_t max, struct arena *mem)
+{
+    struct key32 hash;
+
+    if (name.len <= max)
+        return arena_str(mem, name);
+    const char *text = arena_printf(mem, "%.*s~", (int)(max - 1 - (size_t)2 * HASH_BYTES),
+                                    (const char *)name.data);
+
+    keys_mac(&hash, bytes_str("kith: the name of a stored value"), "kith variable name", name);
+    for (size_t k = 0; k < HASH_BYTES; k++)
+        text = arena_printf(mem, "%s%02x", text, hash.b[k]);
+    return text;
+}
 
 static struct bytes secret_name(struct bytes stack, struct bytes name, struct arena *mem)
 {
-    return bytes_str(arena_printf(mem, "env/%s/%s", arena_str(mem, stack), arena_str(mem, name)));
+    return bytes_str(arena_printf(mem, "env/%s/%s", shorten_name(stack, STACK_PART_MAX, mem),
+                                  shorten_name(name, NAME_PART_MAX, mem)));
 }
 
 /* A write after the conflict has settled it. */
@@ -68,13 +90,16 @@ const char *stack_variables_open(struct variable_value *ret, const struct contex
 {
     struct bytes marked;
     const char *why = sealing_open(&marked, c, state, secret_name(stack, name, mem), mem);
+    const uint8_t *equals =
+        why || !marked.len ? NULL : memchr(marked.data + 1, '=', marked.len - 1);
 
     *ret = (struct variable_value){.name = name};
-    if (why || !marked.len)
+    if (!equals)
         return arena_printf(mem, "the variable " BYTES_FMT " %s", BYTES_ARG(name),
                             why ? why : "is damaged");
     ret->plain = marked.data[0] == MARK_PLAIN;
-    ret->value = bytes_of(marked.data + 1, marked.len - 1);
+    ret->name = bytes_of(marked.data + 1, (size_t)(equals - marked.data) - 1);
+    ret->value = bytes_of(equals + 1, marked.len - ret->name.len - 2);
     return NULL;
 }
 
@@ -93,7 +118,8 @@ bool stack_variables_put(const struct context *c, struct turn *t, struct bytes s
     struct buf marked = {0};
     struct key32 key;
 
-    buf_byte(&marked, variable->plain ? MARK_PLAIN : MARK_SECRET);
+    buf_printf(&marked, "%c" BYTES_FMT "=", variable->plain ? MARK_PLAIN : MARK_SECRET,
+               BYTES_ARG(variable->name));
     buf_append(&marked, variable->value.data, variable->value.len);
     keys_mac(&key, bytes_of(c->host_key_pair.secret.b, sizeof(c->host_key_pair.secret.b)),
              "kith variable", ulid_bytes(&nonce));
@@ -145,8 +171,9 @@ static struct bytes look_up_value(struct filler *f, struct bytes name)
 {
     struct variable_info *v = f->known->items, *end = v + f->known->count;
     struct variable_value opened;
+    const char *listed = shorten_name(name, NAME_PART_MAX, f->mem);
 
-    while (v < end && !bytes_equal(v->name, name))
+    while (v < end && !bytes_equal_str(v->name, listed))
         v++;
     if (v < end && v->value.data)
         return v->value;

@@ -7,6 +7,7 @@
 #include "core/control/common/context.h"
 #include "core/wire/gen/source.h"
 
+#define VARIABLE_BYTES_MAX  32766u /* of a name and its value */
 #define VARIABLES_MAX       512u
 #define VARIABLES_BYTES_MAX (256u << 10) /* of all values of a stack */
 
@@ -16,7 +17,8 @@ struct stack_variables {
     size_t filled_bytes; /* what stack_variables_fill() has inserted so far */
 };
 
-/* Decrypts nothing, so `plain`, `value`, `empty` and `pending` are not set. The result is allocated in `mem`. */
+/* Decrypts nothing, so `plain`, `value`, `empty` and `pending` are not set, and a long name is abbreviated. The
+ * other functions accept that form, and stack_variables_open() returns the full name. Allocates in `mem`. */
 struct stack_variables stack_variables_list(const struct state *state, struct bytes stack,
                                             struct arena *mem);
 /* Decrypts a variable into `mem`. Returns an error message, or NULL. */

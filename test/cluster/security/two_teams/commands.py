@@ -40,6 +40,18 @@ def commands_on_b(teams):
     expect("a clone of B's volume: %s" % body, status, 403)
 
 
+def variables_stay_with_their_team(teams):
+    """A neither reads nor changes B's variables, source and schedule."""
+    teams.must(None, "env", "set", "-p", "b", "--stage", "--plain", "WORD=OF-B")
+    for method, path, body in (("GET", "variables", None), ("POST", "variables", {"remove": ["WORD"]}), ("GET", "source", None),
+                               ("POST", "redeploy", {}), ("PUT", "auto-update", {"every_ms": 60000})):
+        status, answer = teams.request(method, "/stacks/b/" + path, body)
+        expect("%s %s: %s" % (method, path, answer), status, 403)
+    denied(teams, "stack:b", "env", "ls", "-p", "b")
+    expect_not_in("A's variables", "WORD", teams.must("a", "env", "ls", "-p", "a"))
+    teams.must(None, "env", "rm", "-p", "b", "--stage", "WORD")
+
+
 def logs_stay_with_their_team(teams):
     """A reads the output of its own removed service. It finds none of B's, by whichever name it asks."""
     for team in "ab":
@@ -218,4 +230,4 @@ def artifacts_reach_no_local_port(teams):
 
 STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
          needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team,
-         logs_stay_with_their_team, backups_stay_with_their_team]
+         variables_stay_with_their_team, logs_stay_with_their_team, backups_stay_with_their_team]

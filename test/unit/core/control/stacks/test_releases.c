@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_inputs.h"
 #include "core/control/endpoints/discovery_mesh.h"
+#include "core/wire/gen/source.h"
 
 #include "copy_cluster.h"
 #include "shop.h"
@@ -212,6 +213,53 @@ static void cancel_ends_a_migration_that_hangs(void **state)
                 !world_running(w, "shop-migrate"));
     ask(w, 1, WIRE_CANCEL_RELEASE, &cancel);
     assert_true(world_refused(w, "no release is in progress"));
+    world_free(w);
+}
+
+static void set_variable(struct world *w, unsigned host, const char *name, const char *value)
+{
+    ask(w, host, WIRE_CHANGE_VARIABLES,
+        &(struct change_variables){
+            .stack = bytes_str("shop"),
+            .set = &(struct variable_value){bytes_str(name), bytes_str(value), true},
+            .set_n = 1});
+    world_pass(w, KITH_SEC);
+}
+
+/* Such as "A=1 B=2! ", where B has a conflict. */
+static const char *list_variables(struct world *w, unsigned host)
+{
+    const struct variable_list *all =
+        world_question(w, host, WIRE_GET_VARIABLES, &(struct get_variables){bytes_str("shop")});
+    const char *text = "";
+
+    for (uint32_t k = 0; k < all->variables_n; k++)
+        text = arena_printf(&w->kept, "%s" BYTES_FMT "=" BYTES_FMT "%s ", text,
+                            BYTES_ARG(all->variables[k].name), BYTES_ARG(all->variables[k].value),
+                            all->variables[k].conflict ? "!" : "");
+    return text;
+}
+
+static void variables_of_a_partition_merge_or_conflict(void **state)
+{
+    (void)state;
+    struct world *w = start(3, SHOP(.web = 1));
+
+    /* This world has no admissions to seal keys by. */
+    for (unsigned k = 1; k < 3; k++)
+        w->nodes[k].control->context.host_key_pair = w->nodes[0].control->context.host_key_pair;
+    world_isolate(w, 2);
+    set_variable(w, 0, "A", "left");
+    set_variable(w, 0, "C", "left");
+    set_variable(w, 2, "B", "right");
+    set_variable(w, 2, "C", "right");
+    heal_partition(w);
+    world_pass(w, 2 * SOON);
+    assert_string_equal(list_variables(w, 0), "A=left B=right C=right! ");
+    set_variable(w, 1, "C", "agreed");
+    assert_string_equal(list_variables(w, 0), "A=left B=right C=agreed ");
+    shop_send(w, 0, SHOP(.web = 2));
+    assert_true(world_refused(w, "too old to use them"));
     world_free(w);
 }
 
@@ -891,6 +939,7 @@ int main(void)
         cmocka_unit_test(a_database_is_downgraded_only_on_request),
         cmocka_unit_test(an_undo_skips_the_migration),
         cmocka_unit_test(cancel_ends_a_migration_that_hangs),
+        cmocka_unit_test(variables_of_a_partition_merge_or_conflict),
         cmocka_unit_test(the_later_of_two_deploys_in_a_partition_wins_whole),
         cmocka_unit_test(one_of_two_hosts_migrates_and_one_of_three_needs_force),
         cmocka_unit_test(what_runs_after_an_upgrade_becomes_release_1),
