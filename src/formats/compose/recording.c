@@ -199,6 +199,7 @@ static void report_shadowed(const struct recording *r, const struct compose_proj
         const char *name = arena_str(r->c->mem, v->name);
         const char *given = tree_get(r->asked, name) ? find_in_environment(&r->given, name) : NULL;
         const struct tree *local = tree_get(project->scope.values, name);
+        bool differs_locally = local && (!v->plain || !bytes_equal_str(v->value, local->text));
 
         if (strcmp(name, "COMPOSE_PROJECT_NAME") == 0)
             continue;
@@ -210,7 +211,7 @@ static void report_shadowed(const struct recording *r, const struct compose_proj
                 r->c, no_position,
                 "%s is stored with another value than the environment has: unset it, or use `kith env set` or `kith env rm`",
                 name);
-        else if (v->plain ? local && !bytes_equal_str(v->value, local->text) : given || local)
+        else if (differs_locally || (given && !v->plain))
             buf_printf(&names, "%s%s", names.len ? ", " : "", name);
     }
     if (names.len)
