@@ -176,5 +176,11 @@ void dotenv_read(struct compose_context *c, const char *path, struct bytes text,
 void dotenv_read_alone(struct compose_context *c, const char *path, struct bytes text,
                        struct tree *into)
 {
+    /* Compose takes such a file for one line, and a stored secret would never show that mistake. */
+    if (text.len && memchr(text.data, '\r', text.len) && !memchr(text.data, '\n', text.len)) {
+        compose_error(c, (struct compose_at){0}, "%s has CR line endings: save it with LF or CRLF",
+                      path);
+        return;
+    }
     dotenv_read(c, path, text, /* raw= */ false, &(struct compose_scope){.is_strict = true}, into);
 }
