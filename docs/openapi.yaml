@@ -4510,6 +4510,52 @@ paths:
       security:
       - token: []
       - consul: []
+  /user-keys:
+    get:
+      operationId: userKeys
+      tags: [access]
+      summary: List the keys of people and applications.
+      parameters:
+      - name: all
+        in: query
+        description: Also list revoked keys.
+        schema: {type: boolean}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/UserKey'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /user-keys/{name}:
+    parameters:
+    - name: name
+      in: path
+      description: The name of the role.
+      schema: {type: string}
+      required: true
+    delete:
+      operationId: revokeUserKey
+      tags: [access]
+      summary: Revoke a key, the API tokens that it created, and all existing join tokens.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /validate:
     post:
       operationId: validate
@@ -6312,6 +6358,17 @@ components:
         drill: {type: string, description: The result of the last failover test.}
         drilled: {type: [string, 'null'], format: date-time, description: When that test started.}
       required: [name, state, with, equal, since, services, keys, queues, why, auto, drill, drilled]
+    UserKey:
+      type: object
+      description: The key of a person or an application.
+      properties:
+        name: {type: string}
+        id: {$ref: '#/components/schemas/Ulid'}
+        kind: {type: string, enum: [operator, client]}
+        first_used: {type: [string, 'null'], format: date-time}
+        revoked: {type: boolean}
+        join_token: {$ref: '#/components/schemas/Ulid'}
+      required: [name, id, kind, first_used, revoked, join_token]
     Rotation:
       type: object
       description: The state of the cluster's keys.

@@ -1274,6 +1274,17 @@ components:
         drill: {type: string, description: The result of the last failover test.}
         drilled: {type: [string, 'null'], format: date-time, description: When that test started.}
       required: [name, state, with, equal, since, services, keys, queues, why, auto, drill, drilled]
+    UserKey:
+      type: object
+      description: The key of a person or an application.
+      properties:
+        name: {type: string}
+        id: {$ref: '#/components/schemas/Ulid'}
+        kind: {type: string, enum: [operator, client]}
+        first_used: {type: [string, 'null'], format: date-time}
+        revoked: {type: boolean}
+        join_token: {$ref: '#/components/schemas/Ulid'}
+      required: [name, id, kind, first_used, revoked, join_token]
     Rotation:
       type: object
       description: The state of the cluster's keys.

@@ -683,6 +683,7 @@ def roles_and_tokens(cluster):
     expect("revoked", call(peer, "DELETE", "/tokens/two")[0], 200)
     expect("none is left", get(peer, "/tokens"), [])
     expect("removed", call(peer, "DELETE", "/roles/ci")[0], 200)
+    expect("no keys of people", (get(peer, "/user-keys?all=true"), call(peer, "DELETE", "/user-keys/ada")[0]), ([], 404))
     expect("no issuer", (get(peer, "/issuers"), get(peer, "/login"), call(peer, "DELETE", "/issuers/company")[0]), ([], [], 404))
     expect("so no login", call(peer, "POST", "/login", {"id_token": "a.b.c"})[0], 403)
     expect("nor a place to log in", call(peer, "GET", "/login/company")[0], 403)

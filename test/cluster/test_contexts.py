@@ -126,6 +126,14 @@ def streams(lab):
             forward.kill()
 
 
+def authors(lab):
+    """The audit log names the person behind ssh, and that name revokes the tokens that they created"""
+    lab.cli("audit", "on")
+    lab.cli("token", "create", "of-ada", "--role", "viewer", USER="ada")
+    wait("her name", lambda: b"ada (unverified)" in lab.cli("audit", "h1"), 60)
+    expect_in("the revocation", b"API tokens revoked: of-ada", lab.cli("key", "revoke", "ada", USER="bob"))
+
+
 def next_host(lab):
     """A context uses the next host when one is down, and refuses commands that are about one host"""
     lab.cli("context", "create", "one", "ssh://h1", "ssh://h2", "--force")
@@ -142,7 +150,7 @@ def main():
     with Lab() as lab:
         lab.start().wait_alive(60)
         lab.start_ssh()
-        return story(*on(lab, contexts, keys, bad_addresses, streams, next_host))
+        return story(*on(lab, contexts, keys, bad_addresses, streams, authors, next_host))
 
 
 if __name__ == "__main__":

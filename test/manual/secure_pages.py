@@ -71,6 +71,21 @@ def ci_token(page, lab):
     page.execute(Command("kith -o json -a a.example.com deploy -p shop"), status=1, shows='"not_allowed"')
 
 
+@scenario("docs/guides/secure/lost-laptop.md", servers=4)
+def lost_laptop(page, lab):
+    page.apply(PROCESS % "web")
+    before = {instance["pid"] for instance in page.query("instances web")}
+    page.do("kith join-token create --kind operator --out ada.token && kith --dir ada key create ada.token --name ada")
+    page.do("kith --dir ada -a a whoami && USER=ada kith token create over-ssh --role admin")
+    page.run("kith key ls", shows="ada", retry_s=30)
+    page.run("kith key revoke", shows="over-ssh")
+    page.do("mv .config/kith lost")
+    page.run("kith setup")
+    page.await_output("kith -a d --key .config/kith/contexts/recovered/operator.key whoami", "grant on *")
+    page.do("kith -a a --key lost/contexts/*/operator.key whoami", status=1)
+    expect("the processes", {instance["pid"] for instance in page.query("instances web")}, before)
+
+
 @scenario("docs/guides/secure/oidc.md")
 def oidc(page, lab):
     first = lab.terminal("a")

@@ -29,7 +29,7 @@ static struct bytes owner_name(struct key_options options)
     return bytes_str(options.name ? options.name : name);
 }
 
-static int check_name(struct key_options options)
+int credentials_check_name(struct key_options options)
 {
     return owner_name(options).len > NAME_MAX_BYTES
                ? kith_usage_error("--name: at most %d bytes", NAME_MAX_BYTES)
@@ -166,16 +166,17 @@ static int write_key(struct connection *conn, const struct token *token, const s
     return status;
 }
 
-static int write_own_key(struct connection *conn, const struct cluster_keys *keys,
-                         struct key_options options)
+int credentials_create_own_key(struct connection *conn, const struct cluster_keys *keys,
+                               struct key_options options)
 {
     struct buf encoded = {0};
     struct token token;
     struct grant grant;
 
-    credentials_issue_token(
-        &encoded, keys,
-        (struct token_request){.kind = PRINCIPAL_KIND_OPERATOR, .expires_ms = OWN_TOKEN_MS});
+    credentials_issue_token(&encoded, keys,
+                            (struct token_request){.kind = PRINCIPAL_KIND_OPERATOR,
+                                                   .expires_ms = OWN_TOKEN_MS,
+                                                   .single_key = true});
     int problem =
         token_open(&token, &grant, buf_bytes(&encoded), clock_wall_us() / KITH_MS, conn->mem);
     int status = problem ? kith_failed("%s", token_problem_text(problem))
@@ -208,7 +209,7 @@ static int check_no_key_exists(struct connection *conn, struct key_options optio
 int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn,
                                struct key_options options)
 {
-    int status = check_name(options);
+    int status = credentials_check_name(options);
 
     *ret = (struct cluster_keys){.cluster = connection_new_id(),
                                  .issuer_seed = random_key(),
@@ -218,7 +219,7 @@ int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn
         status = check_no_key_exists(conn, options);
     if (status == KITH_DONE)
         status = write_cluster(conn, ret, options);
-    return status == KITH_DONE ? write_own_key(conn, ret, options) : status;
+    return status == KITH_DONE ? credentials_create_own_key(conn, ret, options) : status;
 }
 
 static int redeem_token(struct connection *conn, struct bytes text, const char *path,
@@ -249,7 +250,7 @@ int credentials_create_key(struct connection *conn, const char *token_path,
                            struct key_options options)
 {
     struct buf text = {0};
-    int status = check_name(options);
+    int status = credentials_check_name(options);
 
     if (status == KITH_DONE)
         status = check_no_key_exists(conn, options);

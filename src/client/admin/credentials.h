@@ -17,6 +17,10 @@ struct key_options {
 /* Creates cluster.keys, and an operator.key for that cluster. */
 int credentials_create_cluster(struct cluster_keys *ret, struct connection *conn,
                                struct key_options options);
+/* Creates operator.key for these keys. The options must have passed credentials_check_name(). */
+int credentials_create_own_key(struct connection *conn, const struct cluster_keys *keys,
+                               struct key_options options);
+int credentials_check_name(struct key_options options);
 /* Creates operator.key from the join token in a file. */
 int credentials_create_key(struct connection *conn, const char *token_path,
                            struct key_options options);

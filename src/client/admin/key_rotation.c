@@ -3,7 +3,7 @@
 #include "client/admin/credentials.h"
 #include "core/pki/armor.h"
 #include "core/pki/certificate.h"
-#include "core/pki/rotation.h"
+#include "core/state/members.h"
 #include "daemon/store/identity.h"
 #include "lib/os/file.h"
 
@@ -129,7 +129,8 @@ int key_rotation_renew(struct connection *conn, const char *notice_path)
 
 /* ---- the cluster's keys ---- */
 
-static void add_rotation(struct cluster_keys *keys, struct arena *mem)
+void key_rotation_append(struct cluster_keys *keys, const struct key32 *addon_secret,
+                         bool is_recovery, struct arena *mem)
 {
     struct signed_part *all = arena_array(mem, keys->rotations_n + 1, sizeof(*all));
     struct sign_pair previous, next;
@@ -143,13 +144,19 @@ static void add_rotation(struct cluster_keys *keys, struct arena *mem)
     identity_random(&keys->latest_ring_secret, sizeof(keys->latest_ring_secret));
     keys_make_sign_pair(&next, &keys->latest_issuer_seed);
     keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
-    all[keys->rotations_n] =
-        rotation_sign(&(struct rotation){.cluster = keys->cluster,
-                                         .number = keys->rotations_n + 1,
-                                         .issuer = next.public_key,
-                                         .ring_public = ring.public_key,
-                                         .created_ms = clock_wall_us() / KITH_MS},
-                      &previous, mem);
+    struct rotation rotation = {.cluster = keys->cluster,
+                                .number = keys->rotations_n + 1,
+                                .issuer = next.public_key,
+                                .ring_public = ring.public_key,
+                                .created_ms = clock_wall_us() / KITH_MS};
+
+    if (addon_secret)
+        rotation_set_addon_secret(&rotation, addon_secret, mem);
+    if (is_recovery) {
+        rotation.recovers = rotation_hash_chain(rotations_of(keys));
+        keys->issuer_seed = keys->latest_issuer_seed;
+    }
+    all[keys->rotations_n] = rotation_sign(&rotation, is_recovery ? &next : &previous, mem);
     keys->rotations = all;
     keys->rotations_n++;
     keys->unconfirmed = true;
@@ -158,8 +165,22 @@ static void add_rotation(struct cluster_keys *keys, struct arena *mem)
     keys_wipe(&ring, sizeof(ring));
 }
 
-static int write_keys(const struct connection *conn, const struct cluster_keys *keys,
-                      struct arena *mem)
+static void add_rotation(struct cluster_keys *keys, bool addons, struct arena *mem)
+{
+    struct curve_pair ring;
+    struct key32 secret;
+
+    keys_curve_pair_from_secret(&ring, &keys->latest_ring_secret);
+    identity_random(&secret, sizeof(secret));
+    bool has_secret = addons || rotation_open_addon_secret(&secret, rotations_of(keys), &ring);
+
+    key_rotation_append(keys, has_secret ? &secret : NULL, /* is_recovery= */ false, mem);
+    keys_wipe(&ring, sizeof(ring));
+    keys_wipe(&secret, sizeof(secret));
+}
+
+int key_rotation_store(const struct connection *conn, const struct cluster_keys *keys,
+                       struct arena *mem)
 {
     struct buf text = {0};
 
@@ -203,7 +224,8 @@ static int renew_own_key(const struct connection *conn, const struct cluster_key
 }
 
 /* Returns why the keys cannot be rotated in this cluster, or NULL. */
-static const char *find_obstacle(const struct cluster_keys *keys, const struct rotation_info *peer)
+static const char *find_obstacle(const struct cluster_keys *keys, const struct rotation_info *peer,
+                                 bool addons)
 {
     struct key32 ring = rotation_at(rotations_of(keys), peer->number).ring_public;
 
@@ -212,46 +234,71 @@ static const char *find_obstacle(const struct cluster_keys *keys, const struct r
     if (peer->number && !keys_equal(&ring, &peer->ring_public))
         return "the cluster's keys were rotated with another copy of the operator's directory: "
                "use that one";
-    if (!peer->supported)
+    if (keys->unconfirmed && rotation_find_recovery(rotations_of(keys)) == keys->rotations_n)
+        return "a recovery is unfinished: run `kith cluster recover --force`";
+    if (keys->unconfirmed && addons &&
+        rotation_find_addon_change(rotations_of(keys)) != keys->rotations_n)
+        return "a rotation without --all is unfinished: run `kith cluster rotate` first";
+    if (!peer->supported || (addons && peer->feature_level < FEATURE_RECOVERY))
         return "hosts with an earlier version of Kith would be locked out: upgrade them first";
     if (!keys->unconfirmed && keys->rotations_n == ROTATION_NOTICE_ROTATIONS_MAX_ITEMS)
         return "the cluster's keys have been rotated 120 times, which is the limit";
     return NULL;
 }
 
-static int send_keys(struct connection *conn, const struct cluster_keys *keys,
-                     const struct key32 *to)
+int key_rotation_send(struct connection *conn, const struct cluster_keys *keys,
+                      struct approvals approvals, const struct key32 *to, bool force)
 {
     struct buf news = {0};
     int status = KITH_DONE;
 
-    if (!rotation_encode_news(&news, rotations_of(keys), /* revoked= */ (struct bytes){0},
-                              &keys->latest_ring_secret, to))
+    if (!rotation_encode_news(&news, rotations_of(keys), approvals,
+                              /* revoked= */ (struct bytes){0}, &keys->latest_ring_secret, to))
         status = kith_failed("the host has no key to encrypt the new keys to");
     else if (connection_request(conn, WIRE_PUT_ROTATION,
-                                &(struct put_rotation){.notice = buf_bytes(&news)}, WIRE_DONE,
-                                &status))
+                                &(struct put_rotation){.notice = buf_bytes(&news), .force = force},
+                                WIRE_DONE, &status))
         status = KITH_DONE;
     buf_deinit(&news);
     return status;
 }
 
-static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
-                       struct rotation_info peer, struct arena *mem)
+static int check_majority(struct connection *conn)
 {
-    const char *obstacle = find_obstacle(keys, &peer);
+    struct conn_result res =
+        connection_try(conn, WIRE_PREPARE_ROTATION, &(struct prepare_rotation){0},
+                       connection_timeout_ms(conn, CONN_TIMEOUT_MS));
+    const struct failed *refusal = res.response;
+
+    if (res.result != KITH_CLIENT_OK)
+        return kith_failed("%s", kith_client_why(conn->client));
+    if (res.kind != WIRE_FAILED)
+        return KITH_DONE;
+    if (refusal->code != FAIL_CODE_UNCONFIRMED)
+        return kith_failed(BYTES_FMT, BYTES_ARG(refusal->text));
+    return kith_failed(
+        "no majority of the hosts responds, and the others could get different keys: bring them back, or use --force");
+}
+
+static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
+                       struct rotation_info peer, struct rotation_options options,
+                       struct arena *mem)
+{
+    const char *obstacle = find_obstacle(keys, &peer, options.addons);
 
     if (obstacle)
         return kith_failed("%s", obstacle);
+    if (!options.force && peer.feature_level && check_majority(conn) != KITH_DONE)
+        return KITH_FAILED;
     if (!keys->unconfirmed)
-        add_rotation(keys, mem);
-    int status = write_keys(conn, keys, mem);
+        add_rotation(keys, options.addons, mem);
+    int status = key_rotation_store(conn, keys, mem);
 
     if (status == KITH_DONE)
         status = write_notice(conn, keys, mem);
     if (status != KITH_DONE)
         return status;
-    status = send_keys(conn, keys, &peer.seal_to);
+    status = key_rotation_send(conn, keys, (struct approvals){0}, &peer.seal_to, options.force);
     if (status != KITH_DONE) {
         kith_progress(
             "the new keys are in the operator's directory, but the cluster may not have "
@@ -262,10 +309,11 @@ static int rotate_keys(struct connection *conn, struct cluster_keys *keys,
     }
     keys->unconfirmed = false;
     status = renew_own_key(conn, keys, mem);
-    return status == KITH_DONE ? write_keys(conn, keys, mem) : status;
+    return status == KITH_DONE ? key_rotation_store(conn, keys, mem) : status;
 }
 
-int key_rotation_run(struct connection *conn, const char **ret_notice)
+int key_rotation_run(struct connection *conn, struct rotation_options options,
+                     const char **ret_notice)
 {
     struct cluster_keys keys;
     struct arena mem = {0};
@@ -277,7 +325,7 @@ int key_rotation_run(struct connection *conn, const char **ret_notice)
         return status;
     status = operator_dir_read_cluster(conn, &keys);
     if (status == KITH_DONE)
-        status = rotate_keys(conn, &keys, *peer, &mem);
+        status = rotate_keys(conn, &keys, *peer, options, &mem);
     *ret_notice = make_operator_path(conn, NOTICE_FILE, conn->mem);
     keys_wipe(&keys, sizeof(keys));
     arena_deinit(&mem);

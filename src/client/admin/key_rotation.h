@@ -9,12 +9,29 @@
  * cluster's keys, even after an interrupted rotation, and the next attempt sends the same keys.
  */
 #include "client/connection/connection.h"
+#include "core/pki/rotation.h"
+
+struct rotation_options {
+    bool addons; /* also replace the keys of the message bus and of bridges */
+    bool force;  /* proceed without a majority of the hosts */
+};
 
 /* Also renews the operator's own key. *ret_notice is the path of the public file for other users, in conn->mem. */
-int key_rotation_run(struct connection *conn, const char **ret_notice);
+int key_rotation_run(struct connection *conn, struct rotation_options options,
+                     const char **ret_notice);
 
 /* Updates the connection's key file from the public file of key_rotation_run(), after checking its signatures. No
  * host is contacted. */
 int key_rotation_renew(struct connection *conn, const char *notice_path);
+
+/* Appends an unconfirmed rotation with new random keys, in `mem`. `addon_secret` is NULL for the original one. */
+void key_rotation_append(struct cluster_keys *keys, const struct key32 *addon_secret,
+                         bool is_recovery, struct arena *mem);
+/* Replaces cluster.keys. */
+int key_rotation_store(const struct connection *conn, const struct cluster_keys *keys,
+                       struct arena *mem);
+/* Sends the latest keys to the connection's host, whose CURVE key is `to`. */
+int key_rotation_send(struct connection *conn, const struct cluster_keys *keys,
+                      struct approvals approvals, const struct key32 *to, bool force);
 
 #endif

@@ -14,6 +14,7 @@ kith_admin = static_library(
         'host_config.c',
         'host_report.c',
         'host_setup.c',
+        'key_recovery.c',
         'key_rotation.c',
         'log_feed.c',
         'log_printer.c',

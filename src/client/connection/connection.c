@@ -64,6 +64,8 @@ enum kith_client_result connection_open_address(struct connection *conn, const c
             .token = operator_dir_read_token(conn, &token) ? buf_cstr(&token) : NULL,
         },
         conn->tunnel ? address : NULL, &r);
+    if (conn->tunnel)
+        client_set_user(conn->client, bytes_str(conn->options.user));
     keys_wipe(key.data, key.len);
     keys_wipe(token.data, token.len);
     buf_deinit(&key);

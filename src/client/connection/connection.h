@@ -12,6 +12,7 @@
  * failure on stderr (formats/view/diagnostics.h).
  */
 #include "client/remote/contexts.h"
+#include "core/wire/gen/access.h"
 #include "core/wire/wire.h"
 #include "formats/view/diagnostics.h"
 #include "kith/client.h"
@@ -30,8 +31,9 @@ struct connection_options {
     const char *directory; /* the operator's directory */
     const char *key_file;  /* replaces the operator's key, and any token except `token` */
     const char *token;     /* replaces $KITH_TOKEN and the stored login */
-    bool insecure;         /* use no key */
-    bool has_timeout;      /* timeout_ms replaces the default of every request */
+    char user[BEARER_REQUEST_USER_MAX + 1]; /* the author of requests through ssh */
+    bool insecure;                          /* use no key */
+    bool has_timeout;                       /* timeout_ms replaces the default of every request */
     int timeout_ms;
 };
 

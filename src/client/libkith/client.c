@@ -34,6 +34,7 @@ struct kith_client {
     struct envelope envelope; /* template for outgoing frames */
     struct identity identity; /* zero without a key */
     struct bytes token;       /* in mem; empty: none */
+    struct bytes user;        /* in mem; see client_set_user() */
     struct buf frame;         /* scratch */
     struct arena mem;         /* holds the identity and the token */
     char *why;
@@ -263,10 +264,11 @@ static uint64_t send_frame(struct kith_client *c, enum wire_kind kind, struct by
     struct buf wrapped = {0};
 
     /* A `bearer_request` message wraps the request together with the bearer token. */
-    if (c->token.len && kind != WIRE_HELLO) {
-        wire_encode_unchecked(&wrapped, &bearer_request_struct,
-                              &(struct bearer_request){
-                                  .kind = (uint16_t)kind, .payload = payload, .token = c->token});
+    if ((c->token.len || c->user.len) && kind != WIRE_HELLO) {
+        wire_encode_unchecked(
+            &wrapped, &bearer_request_struct,
+            &(struct bearer_request){
+                .kind = (uint16_t)kind, .payload = payload, .token = c->token, .user = c->user});
         kind = WIRE_BEARER_REQUEST;
         payload = buf_bytes(&wrapped);
     }
@@ -403,6 +405,11 @@ struct client_status client_get_status(const struct kith_client *c)
 void client_set_trace(struct kith_client *c, const struct ulid *id)
 {
     c->envelope.trace = *id;
+}
+
+void client_set_user(struct kith_client *c, struct bytes name)
+{
+    c->user = arena_bytes(&c->mem, name);
 }
 
 static void save_link_history(struct kith_client *c)

@@ -31,6 +31,8 @@ struct kith_client *client_open_named(const struct kith_client_options *options,
 struct kith_client *client_new_failed(const char *why);
 
 struct client_status client_get_status(const struct kith_client *client);
+/* Names the person behind later requests. Only for a daemon's own socket; at most BEARER_REQUEST_USER_MAX bytes. */
+void client_set_user(struct kith_client *client, struct bytes name);
 /* Sets the trace id of later requests. Zero clears it. */
 void client_set_trace(struct kith_client *client, const struct ulid *id);
 

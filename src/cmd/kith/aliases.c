@@ -23,6 +23,7 @@ static const struct alias {
     {"job ls", "jobs", false},
     {"join-token create", "token new", true},
     {"key create", "key new", true},
+    {"key ls", "key list", true},
     {"queue create", "queue new", true},
     {"queue show", "queue", false},
     {"role ls", "role list", true},

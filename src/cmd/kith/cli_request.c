@@ -104,6 +104,10 @@ int cli_configure(struct kith *k)
         .report_not_found = report_not_found,
         .user = k,
     };
+    struct bytes user = kith_login_name(&k->mem, BEARER_REQUEST_USER_MAX);
+
+    if (user.len)
+        memcpy(k->conn.options.user, user.data, user.len);
     return load_context(k);
 }
 

@@ -210,6 +210,9 @@ int kith_show_identity(struct kith *k, const struct identity_response *who);
 int kith_can(struct kith *k);
 int kith_key_new(struct kith *k);
 int kith_key_renew(struct kith *k);
+int kith_key_list(struct kith *k);
+int kith_key_revoke(struct kith *k);
+int kith_cluster_recover(struct kith *k);
 int kith_cluster_rotate(struct kith *k);
 int kith_cluster_keys(struct kith *k);
 

@@ -154,11 +154,24 @@ static const struct verb verbs[] = {
      "It needs no cluster. It writes operator.key into the operator's directory, and `kith -a ADDR` uses\n"
      "that from then on.\n",
      "kith key create ada.token", kith_key_new},
-    {"cluster rotate", "", 0, 0, 0, "rotate the cluster's keys, without downtime",
+    {"cluster rotate", "", 0, 0, F(ALL) | F(FORCE), "rotate the cluster's keys, without downtime",
      "It needs and changes the directory that `kith cluster init` has written. Hosts get the new keys\n"
      "automatically, also those that are down now. Existing join tokens become invalid. People with their\n"
-     "own key need the file `rotations` from that directory, for `kith key renew`.\n",
+     "own key need the file `rotations` from that directory, for `kith key renew`.\n"
+     "--all also replaces the keys of bridges and of the message bus, whose servers and users restart.\n"
+     "A majority of the hosts must respond, unless you give --force.\n",
      "kith cluster rotate", kith_cluster_rotate},
+    {"cluster recover", "", 0, 0, F(NAME) | F(FORCE), "replace a lost operator's directory",
+     "It needs a context with root access by ssh to a majority of the hosts. It revokes all keys of people,\n"
+     "join tokens and API tokens. Services keep running. See docs/guides/secure/lost-laptop.md.\n",
+     "kith cluster recover", kith_cluster_recover},
+    {"key list", "", 0, 0, F(ALL), "list the keys of people and applications",
+     "A key is listed from its first use with `kith -a HOST`. --all adds revoked keys.\n",
+     "kith key ls", kith_key_list},
+    {"key revoke", "NAME|ID", 1, 1, F(ACK), "revoke a person's key and API tokens",
+     "It also revokes the API tokens that NAME has created over ssh. All existing join tokens become\n"
+     "invalid, because the person may have any of them. See docs/guides/secure/lost-laptop.md.\n",
+     "kith key revoke ada --ack all", kith_key_revoke},
     {"cluster keys", "", 0, 0, 0, "list the hosts that lack the latest keys", NULL,
      "kith cluster keys", kith_cluster_keys},
     {"key renew", "FILE", 1, 1, 0, "update your key after a rotation", NULL,

@@ -320,6 +320,8 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
     auto_update_on_row(&c->auto_update, &c->context, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.items_valid = false;
+    if (row->table == TABLE_ID_ADMISSION || row->table == TABLE_ID_ROTATION)
+        authorizer_on_key_row(c, row);
     if (bridges_on_row(&c->bridges, row, t->now_us))
         c->context.deadline_us = t->now_us;
     if (before)

@@ -27,7 +27,6 @@
  * kv_forward_expire() are independent of each other: each only advances or expires its own pending requests. Between
  * parts that communicate only through rows, the order determines in which round a change is seen.
  */
-#include "core/auth/bus_keys.h"
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/failover.h"
@@ -66,8 +65,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
     struct context *ctx = &c->context;
 
     catalog_trim_cache(&ctx->catalog);
-    if (t->ring && key32_is_zero(&ctx->bus_key) && !key32_is_zero(&t->ring->secret))
-        bus_keys_derive(&ctx->bus_key, &t->ring->secret);
+    authorizer_reconcile_keys(c, t);
     context_update_token_origin(ctx, t);
     voter_reconfig_poll_stage(&c->kv, ctx);
     bool overdue = t->now_us >= ctx->deadline_us;

@@ -38,8 +38,9 @@ static void write_founder_rotations(struct buf *out, const struct token_request 
     if (r->rotations.n == 0 || key32_is_zero(&r->ring_secret))
         return;
     keys_curve_pair_from_secret(&to, &r->seed);
-    (void)rotation_encode_news(out, r->rotations, /* revoked= */ (struct bytes){0},
-                               &r->latest_ring_secret, &to.public_key);
+    (void)rotation_encode_news(out, r->rotations, (struct approvals){0},
+                               /* revoked= */ (struct bytes){0}, &r->latest_ring_secret,
+                               &to.public_key);
     keys_wipe(&to, sizeof(to));
 }
 
@@ -61,6 +62,7 @@ void token_make(struct buf *out, const struct token_request *r)
                             .issued_ms = r->issued_ms,
                             .expires_ms = r->expires_ms,
                             .allows_older = r->allows_older,
+                            .single_key = r->single_key,
                         });
     keys_sign(signature, TOKEN_GRANT_CONTEXT, buf_bytes(&body), r->issuer);
     if (r->rotations.n)

@@ -48,6 +48,7 @@ struct token_request {
     const struct sign_pair *latest_issuer;
     struct key32 latest_ring_secret;
     bool allows_older; /* see struct grant */
+    bool single_key;   /* likewise */
 };
 
 /* Appends the encoded token. The request is trusted input, so its bounds are asserted. */

@@ -18,6 +18,7 @@ kith_state = static_library(
         'owners.c',
         'record_view.c',
         'restore.c',
+        'revoked_keys.c',
         'signature.c',
         'state.c',
         'state_merge.c',

@@ -124,3 +124,13 @@ static const struct column rotation_items[] = {
     {.name = "behind", .title = "BEHIND", .field = "behind"},
 };
 COLUMNS(rotation, rotation_info);
+
+static const struct column user_key_items[] = {
+    {.name = "name", .title = "NAME", .field = "name"},
+    {.name = "id", .title = "ID", .field = "id"},
+    {.name = "kind", .title = "KIND", .field = "kind"},
+    {.name = "first_used", .title = "FIRST USED", .field = "admitted_ms", .as = COLUMN_TIME},
+    {.name = "revoked", .title = "REVOKED", .field = "revoked"},
+    {.name = "join_token", .title = "JOIN TOKEN", .wide = true, .field = "grant"},
+};
+COLUMNS(user_key, user_key);

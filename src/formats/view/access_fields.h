@@ -6,6 +6,6 @@
 
 /* permission_response is the result of a permission check, and identity_response is the caller's identity. */
 extern const struct columns role_columns, access_token_columns, permission_response_columns,
-    identity_response_columns, issuer_columns, secret_columns, rotation_columns;
+    identity_response_columns, issuer_columns, secret_columns, rotation_columns, user_key_columns;
 
 #endif

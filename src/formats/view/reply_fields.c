@@ -443,6 +443,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_RESIDENCY, .list_field = "rules", .columns = &residency_columns},
     {.kind = WIRE_ROLE_LIST, .list_field = "roles", .columns = &role_columns},
     {.kind = WIRE_TOKEN_LIST, .list_field = "tokens", .columns = &access_token_columns},
+    {.kind = WIRE_USER_KEY_LIST, .list_field = "keys", .columns = &user_key_columns},
     {.kind = WIRE_LOGIN_LIST, .list_field = "logins", .columns = &issuer_columns},
     {.kind = WIRE_PERMISSION_RESPONSE,
      .columns = &permission_response_columns,

@@ -2,6 +2,7 @@
 """Two clusters of which only the gateways reach each other: what one has is called by the other through both."""
 import json
 import os
+import pathlib
 import socket
 import ssl
 import subprocess
@@ -207,12 +208,26 @@ def a_dead_cluster_does_not_answer(lab):
     wait("it answers again", lambda: curl(lab, lab.web)[0] == 200, FOUND_S)
 
 
+def calls_resume_after_a_rotation(lab):
+    """the calling cluster replaces its keys, and the other one's gateway trusts the new CA"""
+    def read_cas():
+        try:
+            return {path.read_text() for path in pathlib.Path(lab.eu.peers[0].data, "mesh").rglob("relay-0*.crt")}
+        except FileNotFoundError:  # a reload is replacing the files
+            return set()
+
+    before = wait("the first CA", read_cas, FOUND_S)
+    wait("the rotation", lambda: lab.us.peers[0].kith("cluster", "rotate", "--all", "--timeout", "25s"), 90)
+    wait("the new CA", lambda: read_cas() - before, 90)
+    wait("a call", lambda: curl(lab, lab.web)[0] == 200, 90)
+
+
 def main():
     with Bridged() as lab:
         lab.join("eu", "us")
         return story(*on(lab, calls_go_through_both_gateways, a_gateway_hands_on_nothing_for_strangers,
                          both_sides_tell_what_they_reach, another_cluster_answers_in_its_place,
-                         a_new_daemon_cuts_no_stream, a_dead_cluster_does_not_answer))
+                         a_new_daemon_cuts_no_stream, a_dead_cluster_does_not_answer, calls_resume_after_a_rotation))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 /* The commands about the keys of a cluster and of its users, and `kith token new`. The ring key is the server key
  * that all hosts share. Only the token of a founder, one of the cluster's first hosts, contains its secret. */
 #include "client/admin/credentials.h"
+#include "client/admin/key_recovery.h"
 #include "client/admin/key_rotation.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/object.h"
@@ -43,7 +44,9 @@ int kith_cluster_init(struct kith *k)
 int kith_cluster_rotate(struct kith *k)
 {
     const char *notice;
-    int status = key_rotation_run(&k->conn, &notice);
+    struct rotation_options options = {.addons = args_has(&k->args, FLAG_ALL),
+                                       .force = args_has(&k->args, FLAG_FORCE)};
+    int status = key_rotation_run(&k->conn, options, &notice);
 
     if (status != KITH_DONE)
         return status;
@@ -54,9 +57,24 @@ int kith_cluster_rotate(struct kith *k)
             "and existing join tokens are invalid. Back up the operator's directory again, "
             "and give %s to every user who has their own key, for `kith key renew`. Existing "
             "API tokens no longer work with `kith -a`: create them again, and restart "
-            "services that use theirs that way",
-            notice))};
+            "services that use theirs that way. People keep their access until `kith key revoke`. %s",
+            notice,
+            options.addons ? "The message bus and its users restart, and bridges reconnect"
+                           : "The message bus and bridges keep their keys, unless you add --all"))};
 
+    view_response(&k->out, WIRE_DONE, &done, kith_style(k, VIEW_LIST));
+    return kith_print(k);
+}
+
+int kith_cluster_recover(struct kith *k)
+{
+    int status = key_recovery_run(&k->conn, key_options_of(k));
+    struct done done = {
+        .text = bytes_str(
+            "the cluster has new keys: back up the operator's directory. All earlier keys, join tokens and API tokens are revoked. The lost directory still opens backups until `kith backups rotate`, the message bus until `kith cluster rotate --all`, and bridges until you create them again. Check `kith members` for hosts that are not yours")};
+
+    if (status != KITH_DONE)
+        return status;
     view_response(&k->out, WIRE_DONE, &done, kith_style(k, VIEW_LIST));
     return kith_print(k);
 }
@@ -75,6 +93,22 @@ int kith_key_new(struct kith *k)
 int kith_key_renew(struct kith *k)
 {
     return key_rotation_renew(&k->conn, kith_word(k, 0));
+}
+
+int kith_key_list(struct kith *k)
+{
+    return cli_request_show(k, WIRE_GET_USER_KEYS,
+                            &(struct get_user_keys){.all = args_has(&k->args, FLAG_ALL)},
+                            WIRE_USER_KEY_LIST, VIEW_LIST);
+}
+
+int kith_key_revoke(struct kith *k)
+{
+    struct revoke_user_key request = {.key = bytes_str(kith_word(k, 0))};
+    int status = cli_parse_ack(k, &request.ack);
+
+    return status ? status
+                  : cli_request_show(k, WIRE_REVOKE_USER_KEY, &request, WIRE_DONE, VIEW_LIST);
 }
 
 /* ---- token new ---- */

@@ -2,6 +2,7 @@
 
 #include "core/auth/access_text.h"
 #include "core/control/access/bus_tokens.h"
+#include "core/control/access/user_keys.h"
 #include "core/control/common/reply.h"
 #include "core/control/federation/bridge_permissions.h"
 #include "core/control/secrets/sealing.h"
@@ -284,6 +285,23 @@ static void handle_get_client_secret(struct access_call *a, const void *request)
         keys_wipe((void *)(uintptr_t)response.value.data, response.value.len);
 }
 
+/* ---- key rotation ---- */
+
+/* The member list lags behind a partition, so a majority has to confirm a row. Any row serves. */
+static void handle_prepare_rotation(struct access_call *a, const void *request)
+{
+    struct confirm_rows rows = {0};
+    struct buf out = {0};
+
+    (void)request;
+    confirm_add_prefix(&rows, a->turn, TABLE_ID_VOTERS, (struct bytes){0});
+    done_encode(&out, &(struct done){0});
+    confirm_respond(a->context, a->turn, a->in, &(struct ack){.kind = ACK_KIND_MAJORITY}, &rows,
+                    WIRE_DONE, buf_bytes(&out));
+    confirm_rows_deinit(&rows);
+    buf_deinit(&out);
+}
+
 /* ---- dispatch ---- */
 
 /* A request with `needs_cluster` is refused until this host has joined a cluster whose members all support roles. */
@@ -300,6 +318,9 @@ static const struct {
     {WIRE_GET_TOKENS, false, tokens_get},
     {WIRE_PUT_TOKEN, true, tokens_put},
     {WIRE_REVOKE_TOKEN, false, tokens_revoke},
+    {WIRE_GET_USER_KEYS, false, user_keys_get},
+    {WIRE_REVOKE_USER_KEY, true, user_keys_revoke},
+    {WIRE_PREPARE_ROTATION, true, handle_prepare_rotation},
     {WIRE_GET_BUS_KEY, true, bus_tokens_get_key},
     {WIRE_GET_LOGINS, false, handle_get_logins},
     {WIRE_PUT_LOGIN, true, handle_put_login},

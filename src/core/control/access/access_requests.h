@@ -47,6 +47,8 @@ void tokens_get(struct access_call *a, const void *request);
 /* Returns whether the token is valid and has the `grant` permission, given the role definitions in `roles`. */
 bool token_can_grant(const struct token_row *token, const struct rolebook *roles,
                      kith_time wall_us);
+/* Returns false if the token was revoked already, or the change cannot be stored. */
+bool token_mark_revoked(struct access_call *a, const struct rolebook_entry *e);
 /* Revokes the tokens that were issued through a login, and returns their number. */
 uint32_t tokens_revoke_login(struct access_call *a, struct bytes login);
 /* Removes the role from the tokens that have it. Returns the number of valid tokens affected. */

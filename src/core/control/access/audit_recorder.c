@@ -7,6 +7,7 @@
 #include "core/wire/gen/batch.h"
 #include "core/wire/gen/bridge.h"
 #include "core/wire/gen/heal.h"
+#include "core/wire/gen/rotation.h"
 #include "core/wire/gen/source.h"
 #include "core/wire/telemetry_rules.h"
 
@@ -362,6 +363,8 @@ static bool describe_by_kind(struct entry_builder *d, enum wire_kind kind, const
         describe_token(d, request);
     else if (kind == WIRE_REVOKE_TOKEN)
         describe_revocation(d, request);
+    else if (kind == WIRE_REVOKE_USER_KEY)
+        add_named_object(d, "person", ((const struct revoke_user_key *)request)->key);
     else if (kind == WIRE_PUT_LOGIN)
         describe_login(d, request);
     else if (kind == WIRE_FORGET)

@@ -1,12 +1,16 @@
 #include "core/control/access/authorize.h"
 
 #include "core/auth/access_text.h"
+#include "core/auth/bus_keys.h"
 #include "core/auth/response_filter.h"
 #include "core/control/access/quotas.h"
 #include "core/control/access/required_permissions.h"
+#include "core/control/access/user_keys.h"
 #include "core/control/audit/audit.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
+#include "core/pki/rotation.h"
+#include "core/state/revoked_keys.h"
 #include "core/wire/frame.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
@@ -25,6 +29,7 @@ struct admission {
 void authorizer_deinit(struct authorizer *auth)
 {
     mem_free(auth->caller);
+    buf_deinit(&auth->user_name);
     subscriptions_deinit(&auth->subscriptions);
     audit_recorder_deinit(&auth->recorder);
 }
@@ -48,6 +53,45 @@ void authorizer_on_row(struct control *c, const struct turn *t, const struct row
     keyfeed_mark_changed(&c->kv.keyfeed, row->table, row->key);
     subscriptions_recheck(&c->authorizer.subscriptions);
     bus_tokens_on_row(&c->authorizer.bus_tokens, &c->context, t, row);
+    if (row->table == TABLE_ID_TOKEN)
+        c->authorizer.revocations_applied = false;
+}
+
+void authorizer_on_key_row(struct control *c, const struct row *row)
+{
+    struct admission_row admission;
+    struct arena mem = {0};
+    struct wire_error err;
+
+    c->authorizer.revocations_applied = false;
+    if (row->table == TABLE_ID_ADMISSION &&
+        admission_row_decode(&admission, row->value, &mem, &err) == 0 && admission.revoked)
+        subscriptions_expire(&c->authorizer.subscriptions, &admission.id);
+    arena_deinit(&mem);
+}
+
+void authorizer_reconcile_keys(struct control *c, struct turn *t)
+{
+    struct authorizer *auth = &c->authorizer;
+    struct context *ctx = &c->context;
+    struct bus_users *users = &ctx->catalog.bus_users;
+
+    if (t->ring && !key32_is_zero(&t->ring->secret) &&
+        (key32_is_zero(&ctx->bus_key) || auth->rotations_seen != t->ring->rotations)) {
+        bus_keys_derive(&ctx->bus_key, &t->ring->secret);
+        users->key_id =
+            rotation_find_addon_change((struct rotations){t->ring->chain, t->ring->rotations});
+        auth->rotations_seen = t->ring->rotations;
+        auth->revocations_applied = false;
+        ctx->dirty = ctx->dirty || t->ring->rotations;
+    }
+    if (auth->revocations_applied)
+        return;
+    uint32_t generation = user_keys_enforce(ctx, t);
+
+    auth->revocations_applied = true;
+    ctx->dirty = ctx->dirty || generation != users->generation;
+    users->generation = generation;
 }
 
 /* ---- recording decisions ---- */
@@ -238,6 +282,11 @@ static bool unwrap_request(struct admission *adm)
     adm->via_http = local && (b.anonymous || !key32_is_zero(&b.token_hash));
     adm->uses_roles = !local || adm->via_http || b.token.len > 0;
     if (!adm->uses_roles) {
+        if (b.user.len) {
+            buf_reset(&auth->user_name);
+            buf_printf(&auth->user_name, BYTES_FMT NAME_UNVERIFIED, BYTES_ARG(b.user));
+            in->who.name = buf_bytes(&auth->user_name);
+        }
         authenticate_key(adm);
         return true;
     }
@@ -388,7 +437,8 @@ static bool authorize_request(struct admission *adm)
     bool allowed = (admin && !must_examine) || check_permissions(adm, &n, is_mutating);
 
     arena_deinit(&n.mem);
-    if (allowed && adm->uses_roles && !adm->via_http && in->envelope->kind == WIRE_SUBSCRIBE &&
+    if (allowed && in->who.kind != PRINCIPAL_KIND_LOCAL && !adm->via_http &&
+        in->envelope->kind == WIRE_SUBSCRIBE &&
         !subscriptions_track(&adm->control->authorizer.subscriptions, in, &adm->token_hash,
                              adm->turn->now_us))
         return refuse_request(adm, FAIL_CODE_BUSY, "this host has too many subscriptions",

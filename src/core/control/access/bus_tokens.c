@@ -76,7 +76,7 @@ static void rebuild_users(struct bus_tokens *h, struct context *c, const struct 
     for (struct row row = {0}; state_walk(t->state, TABLE_ID_BUS_HOLDER, &row);)
         capacity++;
     arena_deinit(&users->mem);
-    *users = (struct bus_users){0};
+    *users = (struct bus_users){.key_id = users->key_id, .generation = users->generation};
     *h = (struct bus_tokens){.up_to_date = true};
     if (!capacity)
         return;

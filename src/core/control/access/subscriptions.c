@@ -58,6 +58,15 @@ void subscriptions_recheck(struct subscriptions *s)
     s->unchecked_n = s->count;
 }
 
+void subscriptions_expire(struct subscriptions *s, const struct ulid *client)
+{
+    for (uint32_t i = 0; i < s->count; i++) {
+        if (ulid_equal(&s->items[i].client, client))
+            s->items[i].expires_us = 0;
+    }
+    subscriptions_recheck(s);
+}
+
 static bool is_allowed(const struct subscription *sub, struct rolebook *rolebook, kith_time wall_us)
 {
     struct authority_subject who;
@@ -79,7 +88,8 @@ bool subscriptions_pop_revoked(struct subscriptions *s, struct rolebook *roleboo
     while (s->unchecked_n > 0) {
         struct subscription *sub = &s->items[--s->unchecked_n];
 
-        if (t->now_us < sub->expires_us && is_allowed(sub, rolebook, t->wall_us))
+        if (t->now_us < sub->expires_us &&
+            (key32_is_zero(&sub->token_hash) || is_allowed(sub, rolebook, t->wall_us)))
             continue;
         s->envelope = (struct envelope){
             .sender = sub->client, .lane = WIRE_LANE_CLIENT, .kind = WIRE_UNSUBSCRIBE};

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_SUBSCRIPTIONS_H
 #define KITH_CONTROL_SUBSCRIPTIONS_H
 /*
- * Tracks the pub/sub subscriptions that were made with a token, in order to end them when the token loses its
+ * Tracks the pub/sub subscriptions that were made with a token or key, in order to end them when it loses its
  * permission. A subscriber keeps receiving messages until its lease expires, without sending a request that could be
  * refused. So these subscriptions are authorized again whenever a role or token changes, and once a second for tokens
  * that expire.
@@ -24,9 +24,11 @@ struct subscriptions { /* zero-initialize before use */
 };
 
 void subscriptions_deinit(struct subscriptions *s);
-/* Tracks a `subscribe` request that the token with this hash was allowed. Returns false if the table is full. */
+/* Tracks a permitted `subscribe` request. `hash` is its token's, or zero. Returns false if the table is full. */
 bool subscriptions_track(struct subscriptions *s, const struct incoming *in,
                          const struct key32 *hash, kith_time now_us);
+/* Ends the subscriptions of a revoked key. */
+void subscriptions_expire(struct subscriptions *s, const struct ulid *client);
 /* Marks all subscriptions to be authorized again. */
 void subscriptions_recheck(struct subscriptions *s);
 /* Produces an `unsubscribe` request for a subscription that has expired or is no longer permitted. *ret is valid

@@ -1,5 +1,6 @@
 /* Handles the requests that create, change, revoke and list tokens. A token's accessor is its public identifier. */
 #include "core/control/access/access_requests.h"
+#include "core/control/access/user_keys.h"
 #include "core/control/common/reply.h"
 #include "core/wire/text.h"
 
@@ -79,6 +80,7 @@ static const char *build_new_token(struct access_call *a, const struct put_token
     *ret = r->token;
     ret->created_ms = ret->changed_ms = now_ms;
     ret->created_by = wire_text_clip(a->in->who.name, TOKEN_ROW_CREATED_BY_MAX);
+    ret->creator = user_keys_identify_creator(a);
     ret->revoked_ms = 0;
     if (r->ttl_ms)
         ret->expires_ms = now_ms + (int64_t)r->ttl_ms;
@@ -162,7 +164,7 @@ uint32_t tokens_remove_role(struct access_call *a, struct bytes role)
 
 /* ---- revoke ---- */
 
-static bool mark_revoked(struct access_call *a, const struct rolebook_entry *e)
+bool token_mark_revoked(struct access_call *a, const struct rolebook_entry *e)
 {
     struct token_row token = e->token;
 
@@ -176,7 +178,7 @@ uint32_t tokens_revoke_login(struct access_call *a, struct bytes login)
 
     for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
          e = rolebook_next(e))
-        n += bytes_equal(e->token.login, login) && mark_revoked(a, e);
+        n += bytes_equal(e->token.login, login) && token_mark_revoked(a, e);
     return n;
 }
 
@@ -208,7 +210,7 @@ void tokens_revoke(struct access_call *a, const void *request)
         if (by_accessor ? e == by_accessor : bytes_equal(e->token.name, target)) {
             found++;
             had_grant = had_grant || token_can_grant(&e->token, rolebook, a->turn->wall_us);
-            n += mark_revoked(a, e);
+            n += token_mark_revoked(a, e);
         } else {
             others_grant = others_grant || token_can_grant(&e->token, rolebook, a->turn->wall_us);
         }

@@ -102,8 +102,11 @@ void bus_send_details(const struct context *c, struct turn *t, const struct inco
                            .revision = revision};
 
     if (user.len && !key32_is_zero(&c->bus_key)) {
-        bus_keys_print_seed(&key, &c->bus_key, user);
-        bus_keys_print_password(&password, &c->bus_key, user);
+        struct key32 root = bus_user_root_key(&c->catalog, &c->bus_key, user);
+
+        bus_keys_print_seed(&key, &root, user);
+        bus_keys_print_password(&password, &root, user);
+        keys_wipe(&root, sizeof(root));
         bus_keys_print_ca(&ca, &c->bus_key);
     }
     response.problem = describe_problem(c, s, response.servers_n);

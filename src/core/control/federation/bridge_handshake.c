@@ -1,6 +1,7 @@
 #include "core/control/federation/bridge_handshake.h"
 
 #include "core/control/common/context.h"
+#include "core/control/federation/bridge_rotation.h"
 #include "core/control/federation/gateways.h"
 #include "core/control/federation/residency.h"
 #include "core/control/kv/bridge_grant.h"
@@ -60,6 +61,12 @@ bool bridge_handshake_start(struct bridges *b, struct context *c, struct turn *t
     struct residency_row residency;
 
     if (ready) {
+        struct rotations chain = bridge_rotation_get_chain(t);
+
+        hello.rotations = chain.all;
+        hello.rotations_n = chain.n;
+        if (chain.n)
+            hello.membership = bridge_rotation_sign(t, &c->self, &b->curve, &mem);
         residency_read(t, &residency, &mem);
         hello.location = residency.location;
         hello.relay_ca = relays_make_ca(b, t, &mem);
@@ -166,14 +173,16 @@ static bool find_bridge(struct turn *t, const struct event_frame *e,
     return !why;
 }
 
-static bool has_valid_certificate(const struct event_frame *e, const struct envelope *from,
-                                  const struct bridge_hello *hello, const struct key32 *issuer,
-                                  struct arena *mem)
+static bool is_remote_member(const struct event_frame *e, const struct envelope *from,
+                             const struct bridge_hello *hello, const struct bridge_row *row,
+                             struct arena *mem)
 {
     struct certificate_trust trust = {
-        .cluster = from->cluster, .issuers = {*issuer}, .issuers_n = 1};
+        .cluster = from->cluster, .issuers = {row->issuer}, .issuers_n = 1};
     struct certificate_facts facts;
 
+    if (bridge_rotation_needs_proof(row))
+        return bridge_rotation_verify(row, hello->membership, &from->sender, &e->key);
     return certificate_verify(&facts, hello->certificate, &trust, CERTIFICATE_ANY_TIME, mem) == 0 &&
            facts.body.kind == PRINCIPAL_KIND_NODE && keys_equal(&facts.curve, &e->key) &&
            ulid_equal(&facts.body.id, &from->sender);
@@ -233,7 +242,8 @@ static void accept_link(struct bridges *b, struct context *c, struct turn *t,
                         const struct event_frame *e, const struct envelope *from,
                         const struct bridge *bridge, struct arena *mem)
 {
-    struct bridge_welcome msg = {0};
+    struct rotations chain = bridge_rotation_get_chain(t);
+    struct bridge_welcome msg = {.rotations = chain.all, .rotations_n = chain.n};
     struct buf out = {0};
     char *name = arena_str(mem, bridge->name);
 
@@ -249,6 +259,7 @@ static void accept_link(struct bridges *b, struct context *c, struct turn *t,
     link->source_addr = bytes_to_str(e->from);
     link->route = e->route;
     link->key = e->key;
+    link->gateway_key = bridge->row.gateway;
     link->up = true;
     link->created_us = link->received_us = t->now_us;
     msg.gateways_n = list_own_gateways(c, bridge, &msg.gateways, mem);
@@ -305,8 +316,12 @@ void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struc
     else if (find_bridge(t, e, &hello, &from->cluster, &bridge, &mem)) {
         bool is_joining = ulid_is_zero(&bridge.row.cluster);
 
-        if (!has_valid_certificate(e, from, &hello, is_joining ? &hello.issuer : &bridge.row.issuer,
-                                   &mem)) {
+        bridge.row.cluster = from->cluster;
+        /* Pinned at the join, so that no single node can change its cluster's issuer later. */
+        if (is_joining)
+            bridge.row.issuer = hello.issuer;
+        bridge_rotation_follow(&bridge.row, (struct rotations){hello.rotations, hello.rotations_n});
+        if (!is_remote_member(e, from, &hello, &bridge.row, &mem)) {
             bridge_handshake_refuse(
                 t, e, /* final= */ false, /* ended= */ false,
                 "the certificate was not issued by that cluster, or does not match the sender's key");
@@ -314,10 +329,6 @@ void bridge_handshake_on_hello(struct bridges *b, struct key_store *store, struc
             bridge_handshake_refuse(t, e, /* final= */ false, /* ended= */ false,
                                     "this host's key was revoked by its cluster");
         } else {
-            bridge.row.cluster = from->cluster;
-            /* Pinned at the join, so that no single node can change its cluster's issuer later. */
-            if (is_joining)
-                bridge.row.issuer = hello.issuer;
             bridge.row.gateway = hello.gateway;
             bridge.row.relay_ca = validate_relay_ca(hello.relay_ca, &from->cluster);
             bridge.row.location =
@@ -352,6 +363,7 @@ void bridge_handshake_on_welcome(struct context *c, struct turn *t, struct bridg
         link->heartbeat_us = 0;
         b.row.secret = (struct key32){{0}};
         b.row.why = (struct bytes){0};
+        bridge_rotation_follow(&b.row, (struct rotations){msg.rotations, msg.rotations_n});
         b.row.relay_ca = validate_relay_ca(msg.relay_ca, &link->cluster);
         b.row.location =
             residency_verify_location(msg.location, &b.row.cluster, &b.row.issuer, &mem);

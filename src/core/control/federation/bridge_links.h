@@ -17,7 +17,7 @@ struct bridge_link {
     char *source_addr;              /* Incoming link: the source address. Otherwise NULL. */
     uint64_t route;                 /* Incoming link: the route for replies. */
     struct key32 key;               /* Incoming link: the sender's key. */
-    struct key32 gateway_key;       /* Outgoing link: the remote CURVE public key. */
+    struct key32 gateway_key;       /* The remote gateways' CURVE public key. */
     bool up;                        /* The handshake is complete. */
     bool refusal_logged;            /* A refusal was logged. */
     kith_time created_us;

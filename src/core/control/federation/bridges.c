@@ -185,7 +185,7 @@ static void dial_gateway(struct bridges *b, struct bridge_sync *sync_state, stru
 }
 
 /* Drops the bridge's links that timed out, were refused, lead to a different cluster than the bridge now does, or
- * whose node was revoked. */
+ * whose node was revoked or has outdated keys. */
 static void drop_dead_links(struct bridge_links *l, const struct turn *t,
                             const struct bridge *bridge)
 {
@@ -195,6 +195,7 @@ static void drop_dead_links(struct bridge_links *l, const struct turn *t,
         if (bytes_equal_str(bridge->name, link->name) &&
             (t->now_us >= link_expiry_us(link) ||
              !ulid_equal(&link->cluster, &bridge->row.cluster) ||
+             !keys_equal(&link->gateway_key, &bridge->row.gateway) ||
              revocations_has(bridge, &link->node) || bridge_rows_is_refused(t, bridge)))
             bridge_links_drop(l, link);
     }
@@ -328,6 +329,17 @@ static void set_listening(struct bridges *b, struct turn *t, bool enable)
     b->listening = enable;
 }
 
+/* The other side learns the new gateway key from this side's next hello. */
+static void reconnect_if_rotated(struct bridges *b, const struct context *c)
+{
+    if (b->rotations == c->catalog.bus_users.key_id)
+        return;
+    b->rotations = (uint32_t)c->catalog.bus_users.key_id;
+    b->listening = false; /* so that set_listening() binds with the new key */
+    while (b->links->count)
+        bridge_links_drop(b->links, &b->links->items[b->links->count - 1]);
+}
+
 static bool has_bridge_rows(const struct turn *t)
 {
     struct row row = {0};
@@ -343,6 +355,7 @@ kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct k
     bool must_listen = false, stale = b->exports_stale;
     uint32_t n = 0;
 
+    b->dirty = b->dirty || (b->links && b->rotations != c->catalog.bus_users.key_id);
     if (!b->dirty && (!b->links || t->now_us < b->deadline_us))
         return b->links ? b->deadline_us : KITH_NEVER;
     b->dirty = false;
@@ -353,6 +366,7 @@ kith_time bridges_reconcile(struct bridges *b, struct endpoint_set *ep, struct k
     b->store = store;
     drop_removed_links(b, c, t);
     reconnect_if_relocated(b, t);
+    reconnect_if_rotated(b, c);
     b->deadline_us = KITH_NEVER;
     b->exports_stale = false;
     /* A copy, because rows change below. */

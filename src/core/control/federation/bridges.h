@@ -44,7 +44,7 @@ struct bridges {                  /* A zeroed struct is valid and empty. */
     /* Shared by this cluster's gateways; derived from `ring_secret`. */
     struct curve_pair gateway_keys;
     struct key32 ring_secret;
-    uint32_t rotations;     /* The number of key rotations that was sent in handshakes. */
+    uint32_t rotations;     /* The rotation that the keys in use come from. */
     uint64_t location_hash; /* Hash of the location that was sent in handshakes. */
     bool listening;         /* The gateway socket is listening. */
     bool dirty;             /* bridges_reconcile() must run. */

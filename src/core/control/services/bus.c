@@ -368,6 +368,38 @@ static void print_token_user(struct buf *out, const struct key32 *bus, const str
     buf_printf(out, BYTES_FMT "}\n", BYTES_ARG(u->mqtt_permissions));
 }
 
+struct key32 bus_user_root_key(const struct catalog *c, const struct key32 *bus, struct bytes user)
+{
+    struct key32 key = *bus;
+    struct buf generation = {0};
+
+    if (!c->bus_users.generation || !bytes_equal_str(user, BUS_OPERATOR))
+        return key;
+    buf_printf(&generation, "%u", (unsigned)c->bus_users.generation);
+    keys_mac(&key, bytes_of(bus->b, sizeof(bus->b)), "kith bus operator", buf_bytes(&generation));
+    buf_deinit(&generation);
+    return key;
+}
+
+static void print_operator(struct buf *out, const struct catalog *c, const struct key32 *bus,
+                           bool mqtt)
+{
+    struct bytes name = bytes_str(BUS_OPERATOR);
+    struct key32 key = {{0}};
+
+    if (bus)
+        key = bus_user_root_key(c, bus, name);
+    else if (c->bus_users.generation)
+        buf_printf(out, "%u", (unsigned)c->bus_users.generation);
+    print_user(out, bus ? &key : NULL, name);
+    buf_str(out, "}\n");
+    if (mqtt) {
+        print_mqtt_user(out, bus ? &key : NULL, name);
+        buf_str(out, "}\n");
+    }
+    keys_wipe(&key, sizeof(key));
+}
+
 /*
  * The system account is not configured, so servers use their built-in one. On each reload, nats-server 2.9.10
  * replaces all configured accounts, but keeps registering its own subscriptions in the previous system account. A
@@ -382,12 +414,7 @@ static void print_accounts(struct buf *out, const struct catalog *c, const struc
     struct buf why = {0};
 
     buf_str(out, "accounts {\n  APP: {jetstream: enabled, users: [\n");
-    print_user(out, bus, bytes_str(BUS_OPERATOR));
-    buf_str(out, "}\n");
-    if (mqtt) {
-        print_mqtt_user(out, bus, bytes_str(BUS_OPERATOR));
-        buf_str(out, "}\n");
-    }
+    print_operator(out, c, bus, mqtt);
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec = user_spec(c, s);

@@ -46,6 +46,10 @@ struct bytes bus_user_describe(struct bus_user *u, const struct bus_permissions 
  * Appends the reason to `why`. */
 bool bus_is_excluded(const struct catalog *c, const struct service *s, struct buf *why);
 
+/* The key from which a user's credentials derive. It is `bus`, except for BUS_OPERATOR once a person was revoked:
+ * all administrators share that user. */
+struct key32 bus_user_root_key(const struct catalog *c, const struct key32 *bus, struct bytes user);
+
 /* Whether the specification may use ${messages.WHAT}. */
 bool bus_value_is_allowed(const struct service_spec *spec, struct bytes what);
 void bus_value_print(struct buf *out, const struct spec_vars *v, struct bytes what);

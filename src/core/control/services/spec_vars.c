@@ -272,6 +272,9 @@ static uint64_t hash_values(const struct catalog *c, const struct service_spec *
     struct variable_walk w = {.catalog = c, .spec = spec, .out = &text, .files_only = files};
 
     walk_spec(&w, spec);
+    /* Programs read their keys for the bus only when they start, even from a file. */
+    if (spec->bus.enabled && c->bus_users.key_id)
+        buf_printf(&text, "bus %llu\n", (unsigned long long)c->bus_users.key_id);
     uint64_t hash = text.len ? hash64(buf_bytes(&text)) : 0;
 
     buf_deinit(&text);

@@ -92,6 +92,7 @@ void admit_set_ring(struct admit *a, const struct key32 *ring_public,
     a->hello.ring_public = *ring_public;
     a->hello.ring_secret = *ring_secret;
     a->ring.secret = *ring_secret;
+    (void)admit_ring_keys(a); /* the current step must already see the stored rotations */
 }
 
 const struct ring_keys *admit_ring_keys(struct admit *a)
@@ -99,6 +100,12 @@ const struct ring_keys *admit_ring_keys(struct admit *a)
     a->ring.latest = a->hello.keyring->ring.public_key;
     a->ring.latest_issuer = a->hello.keyring->issuer;
     a->ring.rotations = a->hello.keyring->chain.n;
+    a->ring.chain = a->hello.keyring->chain.all;
+    a->ring.recovery = a->hello.keyring->recovery;
+    if (a->ring.recovery)
+        a->ring.issuer = a->hello.keyring->root;
+    if (!key32_is_zero(&a->hello.keyring->addon_secret))
+        a->ring.secret = a->hello.keyring->addon_secret;
     return &a->ring;
 }
 
@@ -319,6 +326,9 @@ static bool identify_by_key(struct admit *a, struct turn *t, const struct event_
     if (k->revoked) {
         refusal_log_record(refusal_log, t, REFUSAL_REVOKED, f->from,
                            "sends with the revoked key of %s (%s)", k->name, text.s);
+        if (k->kind != PRINCIPAL_KIND_NODE && e->lane == WIRE_LANE_CLIENT)
+            turn_fail(t, &(struct incoming){.envelope = e, .route = f->route},
+                      FAIL_CODE_NOT_ALLOWED, "this key was revoked");
         return false;
     }
     if (!ulid_equal(&k->id, &e->sender)) {

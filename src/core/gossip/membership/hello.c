@@ -2,6 +2,7 @@
 
 #include "core/gossip/membership/admit.h"
 #include "core/gossip/membership/first_start.h"
+#include "core/state/revoked_keys.h"
 #include "lib/base/mem.h"
 
 #define RELEASE_TABLE_LEVEL 5 /* the first feature level that has table release */
@@ -129,6 +130,14 @@ static bool is_too_old(const struct hello_context *h, const struct turn *t,
     return state_first(t->state, TABLE_ID_RELEASE, (struct bytes){0}) != NULL;
 }
 
+static bool is_token_revoked(const struct turn *t, const struct hello *hello, struct arena *mem)
+{
+    struct grant grant = revoked_keys_read_grant(hello->certificate, mem);
+
+    return revoked_keys_cover_grant(revoked_keys_load(t->state, mem), &grant,
+                                    /* used_ms= */ INT64_MAX);
+}
+
 static void verify_hello(struct hello_context *h, const struct hello_sender *sender, struct turn *t,
                          const struct incoming *in, const struct hello *hello, struct arena *mem)
 {
@@ -137,6 +146,11 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
     struct certificate_trust trust = h->trust;
     if (!sender->admitted)
         trust.endorser = h->keyring->issuer;
+    /* A host that joined after a recovery does not know the issuer of those that were admitted before it. */
+    if (h->keyring->recovery)
+        trust.issuers[0] = sender->admitted
+                               ? revoked_keys_read_grant(hello->certificate, mem).issuer
+                               : h->keyring->root;
     int64_t at = sender->admitted ? CERTIFICATE_ANY_TIME : t->wall_us / KITH_MS;
     int problem = certificate_verify(&facts, hello->certificate, &trust, at, mem);
     if (problem != 0)
@@ -146,6 +160,11 @@ static void verify_hello(struct hello_context *h, const struct hello_sender *sen
         refuse_hello(h, t, in, "the certificate does not belong to the key that sent it", true);
     else if (sender->admitted)
         send_hello_ok(h, t, in, &sender->key, facts.body.kind == PRINCIPAL_KIND_NODE);
+    else if (is_token_revoked(t, hello, mem))
+        refuse_hello(
+            h, t, in,
+            "the join token was created before a key was revoked: create a new one with `kith join-token create`",
+            true);
     else if (is_too_old(h, t, hello, &facts))
         refuse_hello(
             h, t, in,
@@ -187,9 +206,10 @@ void hello_receive(struct hello_context *h, const struct hello_sender *sender, s
     else if (h->core->insecure)
         send_hello_ok(h, t, in, &sender->key, /* node= */ true);
     else if (sender->revoked)
-        refuse_hello(h, t, in,
-                     "this key was revoked: the host needs an empty data directory and a new token",
-                     true);
+        refuse_hello(
+            h, t, in,
+            "this key was revoked: its owner needs a new join token, and a host also an empty data directory",
+            true);
     else
         verify_hello(h, sender, t, in, &hello, &mem);
     arena_deinit(&mem);

@@ -26,6 +26,15 @@ uint32_t peer_keyring_stored_count(const struct event_start *start)
     return n;
 }
 
+static struct approvals copy_approvals(struct approvals from, struct arena *mem)
+{
+    struct host_approval *all = arena_array(mem, from.n + 1, sizeof(*all));
+
+    for (uint32_t i = 0; i < from.n; i++)
+        all[i] = (struct host_approval){from.all[i].host, arena_bytes(mem, from.all[i].signature)};
+    return (struct approvals){all, from.n};
+}
+
 static bool adopt_rotations(struct peer_keyring *r, const struct rotation_notice *news,
                             const struct curve_pair *recipient)
 {
@@ -33,7 +42,8 @@ static bool adopt_rotations(struct peer_keyring *r, const struct rotation_notice
 
     if (!rotation_unseal_ring_key(&ring, news, recipient))
         return false;
-    arena_deinit(&r->mem);
+    uint32_t previous_recovery = r->recovery;
+    /* The previous chain is not freed, because the current step still borrows it (struct ring_keys). */
     struct signed_part *all = arena_array(&r->mem, news->rotations_n, sizeof(*all));
 
     for (uint32_t i = 0; i < news->rotations_n; i++)
@@ -43,21 +53,26 @@ static bool adopt_rotations(struct peer_keyring *r, const struct rotation_notice
     r->revoked = arena_bytes(&r->mem, news->revoked);
     r->issuer = rotation_at(r->chain, r->chain.n).issuer;
     r->ring = ring;
+    r->recovery = rotation_find_recovery(r->chain);
+    r->root = rotation_at(r->chain, r->recovery).issuer;
+    (void)rotation_open_addon_secret(&r->addon_secret, r->chain, &ring);
+    if (r->recovery != previous_recovery)
+        r->approvals =
+            copy_approvals((struct approvals){news->approvals, news->approvals_n}, &r->mem);
     keys_wipe(&ring, sizeof(ring));
     return true;
 }
 
 void peer_keyring_load(struct peer_keyring *r, const struct event_start *start)
 {
-    struct sign_pair identity = {0};
     struct arena mem = {0};
     struct rotation_notice news;
 
     if (start->insecure)
         return;
-    memcpy(identity.secret, start->sign_secret, sizeof(identity.secret));
-    keys_make_curve_pair(&r->host_pair, &identity);
-    keys_wipe(&identity, sizeof(identity));
+    r->identity.public_key = start->sign_public;
+    memcpy(r->identity.secret, start->sign_secret, sizeof(r->identity.secret));
+    keys_make_curve_pair(&r->host_pair, &r->identity);
     if (read_stored(&news, start, &mem))
         (void)adopt_rotations(r, &news, &r->host_pair);
     arena_deinit(&mem);
@@ -70,10 +85,10 @@ void peer_keyring_deinit(struct peer_keyring *r)
 }
 
 int peer_keyring_apply(struct peer_keyring *r, struct turn *t, const struct rotation_notice *news,
-                       const struct key32 *first_issuer, const struct curve_pair *recipient)
+                       const struct key32 *root, const struct curve_pair *recipient)
 {
     struct rotations received = {news->rotations, news->rotations_n};
-    int problem = rotation_check(received, r->chain, &t->post->cluster, first_issuer);
+    int problem = rotation_check(received, r->chain, &t->post->cluster, root);
     struct buf value = {0};
 
     if (problem != 0)
@@ -131,7 +146,8 @@ bool peer_keyring_serialize(struct buf *out, const struct peer_keyring *r,
     struct buf revoked = {0};
 
     list_revoked(&revoked, r, state);
-    bool encoded = rotation_encode_news(out, r->chain, buf_bytes(&revoked), &r->ring.secret, host);
+    bool encoded = rotation_encode_news(out, r->chain, r->approvals, buf_bytes(&revoked),
+                                        &r->ring.secret, host);
 
     buf_deinit(&revoked);
     return encoded;

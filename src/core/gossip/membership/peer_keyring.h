@@ -18,6 +18,11 @@ struct peer_keyring {            /* valid when zeroed: no rotation yet */
     struct curve_pair ring;      /* the latest ring key */
     struct key32 issuer;         /* the latest issuer key */
     struct curve_pair host_pair; /* this host's key pair */
+    struct sign_pair identity;   /* the same, for signatures */
+    uint32_t recovery;           /* number of the latest recovery, or 0 */
+    struct key32 root;           /* its issuer */
+    struct approvals approvals;  /* its approvals, in `mem` */
+    struct key32 addon_secret;   /* zero while the original ring secret applies */
     struct arena mem;
 };
 
@@ -34,7 +39,7 @@ enum {
 /* Verifies and stores the new rotations in `news`, the message that announces them. `recipient` unseals the ring's
  * secret. Returns 0, an enum rotation_problem, or PEER_KEYRING_UNDECRYPTABLE. */
 int peer_keyring_apply(struct peer_keyring *r, struct turn *t, const struct rotation_notice *news,
-                       const struct key32 *first_issuer, const struct curve_pair *recipient);
+                       const struct key32 *root, const struct curve_pair *recipient);
 
 /* Whether the host's key is in the `revoked` list. */
 bool peer_keyring_is_revoked(const struct peer_keyring *r, const struct key32 *host);

@@ -8,6 +8,8 @@
 /* a peer that has received nothing for this long is isolated */
 #define ISOLATED_AFTER (3 * KITH_SEC)
 
+#define OLDER_HOSTS "hosts with an earlier version of Kith would be locked out: upgrade them first"
+
 /* Any sender may announce a rotation, and each announcement costs a signature check. */
 static const struct token_rate verify_rate = {20, 40};
 
@@ -15,6 +17,7 @@ struct rekey {
     struct gossip_ctx *core;
     struct peer_keyring keyring;
     struct key32 first_issuer, first_ring; /* the original public keys */
+    struct key32 first_secret;             /* of the ring */
     uint32_t active_rotation;              /* number of the rotation whose key the sockets use */
     kith_time switch_at_us, push_at_us;
     struct token_bucket verify_budget;
@@ -32,6 +35,7 @@ struct rekey *rekey_new(struct gossip_ctx *core)
 void rekey_free(struct rekey *r)
 {
     peer_keyring_deinit(&r->keyring);
+    keys_wipe(&r->first_secret, sizeof(r->first_secret));
     mem_free(r);
 }
 
@@ -80,7 +84,7 @@ static void publish_active_rotation(const struct rekey *r, struct turn *t)
 /* An iterator over the members that may have the ring's secret, including this peer. */
 struct host_iter {
     struct row row; /* cursor; zeroed at the start */
-    struct key32 key;
+    struct key32 key, sign_key;
     const struct member *member;
 };
 
@@ -89,6 +93,7 @@ static bool next_host(struct host_iter *h, const struct rekey *r, const struct t
     struct admission_row admission;
 
     while (peer_keyring_walk_hosts(t->state, &h->row, &h->key, &admission)) {
+        h->sign_key = admission.key;
         h->member = members_get(r->core->members, &admission.id);
         if (h->member && h->member->row && !h->member->forgotten && !admission.revoked &&
             !peer_keyring_is_revoked(&r->keyring, &h->key))
@@ -100,6 +105,42 @@ static bool next_host(struct host_iter *h, const struct rekey *r, const struct t
 static bool is_lagging(const struct host_iter *h, const struct rekey *r, const struct turn *t)
 {
     return rotation_number_of(t, &h->member->id) < r->keyring.chain.n;
+}
+
+/* ---- majorities ---- */
+
+/* Like next_host(), without the members that have left. */
+static bool next_counted_host(struct host_iter *h, const struct rekey *r, const struct turn *t)
+{
+    while (next_host(h, r, t)) {
+        if (h->member->state != MEMBER_STATE_LEFT)
+            return true;
+    }
+    return false;
+}
+
+static bool is_majority_alive(const struct rekey *r, const struct turn *t)
+{
+    uint32_t hosts = 0, alive = 0;
+
+    for (struct host_iter h = {0}; next_counted_host(&h, r, t); hosts++)
+        alive += h.member->state == MEMBER_STATE_ALIVE;
+    return alive > hosts / 2;
+}
+
+/* Returns the issuer from which the notice is verified, or zero if it has a new recovery without a majority. A member
+ * must not fall back to its first issuer, because a thief of that key could then declare a recovery. */
+static struct key32 choose_root(const struct rekey *r, const struct turn *t,
+                                const struct rotation_notice *news)
+{
+    struct rotations chain = {news->rotations, news->rotations_n};
+    uint32_t recovery = rotation_find_recovery(chain), hosts = 0, approvals = 0;
+
+    if (recovery <= r->keyring.chain.n || !r->core->is_member)
+        return r->first_issuer;
+    for (struct host_iter h = {0}; next_counted_host(&h, r, t); hosts++)
+        approvals += rotation_is_approved_by(news, chain.all[recovery - 1].body, &h.sign_key);
+    return approvals > hosts / 2 ? rotation_at(chain, recovery).issuer : (struct key32){{0}};
 }
 
 /* ---- switching keys ---- */
@@ -126,6 +167,7 @@ void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *fi
     struct curve_pair derived;
 
     r->first_ring = first->public_key;
+    r->first_secret = first->secret;
     r->active_rotation = r->keyring.chain.n;
     emit_ring_keys(t, r->active_rotation ? &r->keyring.ring : first, wait);
     if (!r->active_rotation)
@@ -189,7 +231,11 @@ static bool has_live_peers(const struct rekey *r, const struct turn *t)
 static int apply_rotation(struct rekey *r, struct turn *t, const struct rotation_notice *news,
                           const struct curve_pair *recipient, bool in_registry)
 {
-    int problem = peer_keyring_apply(&r->keyring, t, news, &r->first_issuer,
+    struct key32 root = choose_root(r, t, news);
+
+    if (key32_is_zero(&root))
+        return ROTATION_FORGED;
+    int problem = peer_keyring_apply(&r->keyring, t, news, &root,
                                      recipient ? recipient : &r->keyring.host_pair);
 
     if (problem != 0 || !r->core->is_member)
@@ -340,6 +386,7 @@ static void handle_get_rotation(const struct rekey *r, struct turn *t, const str
         .pending_hosts = names,
         .seal_to = r->keyring.host_pair.public_key,
         .supported = members_feature_level(r->core->members) >= FEATURE_ROTATION,
+        .feature_level = members_feature_level(r->core->members),
     };
     struct buf out = {0};
 
@@ -367,7 +414,9 @@ static const char *try_put_rotation(struct rekey *r, struct turn *t, const struc
         rotation_notice_decode(&news, request.notice, mem, &err) != 0)
         return "the rotation cannot be read";
     if (members_feature_level(r->core->members) < FEATURE_ROTATION)
-        return "hosts with an earlier version of Kith would be locked out: upgrade them first";
+        return OLDER_HOSTS;
+    if (!request.force && news.rotations_n > r->keyring.chain.n && !is_majority_alive(r, t))
+        return "this host sees no majority of the hosts, and the others could get different keys: bring them back, or use --force";
     int problem = apply_rotation(r, t, &news, /* recipient= */ NULL, /* in_registry= */ true);
 
     if (problem == 0)
@@ -376,7 +425,7 @@ static const char *try_put_rotation(struct rekey *r, struct turn *t, const struc
         return "the new keys were encrypted for another host: run the command again";
     return problem == 0 || problem == ROTATION_KNOWN
                ? NULL
-               : "this rotation is not signed with the cluster's latest keys";
+               : "this rotation is not signed with the cluster's latest keys, nor approved by a majority of its hosts";
 }
 
 static void handle_put_rotation(struct rekey *r, struct turn *t, const struct incoming *in)
@@ -394,11 +443,56 @@ static void handle_put_rotation(struct rekey *r, struct turn *t, const struct in
     arena_deinit(&mem);
 }
 
+/* Only the owner of the daemon's socket gets here, and it can read this host's keys anyway. */
+static void handle_approve_recovery(const struct rekey *r, struct turn *t,
+                                    const struct incoming *in)
+{
+    struct approve_recovery request;
+    struct wire_error err;
+
+    if (approve_recovery_decode(&request, in->payload, /* mem= */ NULL, &err) != 0) {
+        turn_fail(t, in, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+        return;
+    }
+    if (members_feature_level(r->core->members) < FEATURE_RECOVERY) {
+        turn_fail(t, in, FAIL_CODE_REJECTED, OLDER_HOSTS);
+        return;
+    }
+    struct arena mem = {0};
+    struct buf out = {0};
+    struct bytes *names = arena_array(&mem, RECOVERY_INFO_HOSTS_MAX_ITEMS, sizeof(*names));
+    struct host_approval approval;
+    struct recovery_info info = {
+        .cluster = t->post->cluster,
+        .rotations = r->keyring.chain.all,
+        .rotations_n = r->keyring.chain.n,
+        .addon_secret =
+            key32_is_zero(&r->keyring.addon_secret) ? r->first_secret : r->keyring.addon_secret,
+        .hosts = names,
+    };
+
+    for (struct host_iter h = {0};
+         info.hosts_n < RECOVERY_INFO_HOSTS_MAX_ITEMS && next_counted_host(&h, r, t);)
+        names[info.hosts_n++] = h.member->row->name;
+    if (request.rotation.len) {
+        approval = rotation_approve(request.rotation, &r->keyring.identity, &mem);
+        info.approval = &approval;
+        effect_log(t->out, LOG_INFO_, "approved a recovery of the cluster's keys");
+    }
+    recovery_info_encode(&out, &info);
+    turn_reply(t, in, WIRE_RECOVERY_INFO, buf_bytes(&out), /* wait= */ 0);
+    keys_wipe(&info, sizeof(info));
+    keys_wipe(out.data, out.len);
+    buf_deinit(&out);
+    arena_deinit(&mem);
+}
+
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in)
 {
     uint32_t kind = in->envelope->kind;
 
-    if (kind != WIRE_ROTATION_NOTICE && kind != WIRE_GET_ROTATION && kind != WIRE_PUT_ROTATION)
+    if (kind != WIRE_ROTATION_NOTICE && kind != WIRE_GET_ROTATION && kind != WIRE_PUT_ROTATION &&
+        kind != WIRE_APPROVE_RECOVERY)
         return false;
     if (kind == WIRE_ROTATION_NOTICE)
         handle_ring_news(r, t, in);
@@ -406,6 +500,8 @@ bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in)
         turn_fail(t, in, FAIL_CODE_REJECTED, "this cluster runs with --insecure and has no keys");
     else if (!r->core->is_member)
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host has not joined its cluster yet");
+    else if (kind == WIRE_APPROVE_RECOVERY)
+        handle_approve_recovery(r, t, in);
     else if (kind == WIRE_GET_ROTATION)
         handle_get_rotation(r, t, in);
     else

@@ -14,6 +14,8 @@
  * such a connection, since anyone with that key may be at its other end. If the lagging member has live peers, as
  * behind a partition, it passes the rotation on through the registry, so that its side switches together.
  *
+ * Each member verifies a recovery against its own member list, so a member that was away needs to trust no sender.
+ *
  * A host that cannot be reached in this way, because its address changed or it was forgotten, needs a new token
  * (joiner.h).
  */
@@ -45,7 +47,7 @@ void rekey_apply_rotations(struct rekey *r, struct turn *t, struct bytes news,
  * latest keys once the batch `wait` is stored. */
 void rekey_activate(struct rekey *r, struct turn *t, const struct curve_pair *first, uint64_t wait);
 
-/* Handles rotation_notice, get_rotation and put_rotation. Returns false for other message kinds. */
+/* Handles rotation_notice, get_rotation, put_rotation and approve_recovery. Returns false for other kinds. */
 bool rekey_receive(struct rekey *r, struct turn *t, const struct incoming *in);
 /* Call it for every changed row. */
 void rekey_on_row(struct rekey *r, struct turn *t, const struct row *row);

@@ -35,6 +35,9 @@ def commands_on_b(teams):
         expect("the refusal of `kith %s`: %s" % (" ".join(words), output), status != 0, True)
     for flags in ([], ["--force"]):
         denied(teams, "lacks run on stack:", "volume", "promote", "b_data", *flags)
+    denied(teams, "lacks read on access", "key", "ls")
+    denied(teams, "lacks grant on access", "key", "revoke", "operator")
+    denied(teams, "cannot be made with a token", "cluster", "recover")
     expect("A's file", own.read_text(), "of A")
     status, body = teams.request("PUT", "/volumes/a_clone", {"stack": "a", "from": "b_data"})
     expect("a clone of B's volume: %s" % body, status, 403)

@@ -60,12 +60,12 @@ static void an_interrupted_rotation_is_repeated_with_the_same_keys(void **state)
     const char *notice;
 
     accepts_keys = false;
-    assert_int_equal(key_rotation_run(conn, &notice), KITH_FAILED);
+    assert_int_equal(key_rotation_run(conn, (struct rotation_options){0}, &notice), KITH_FAILED);
     assert_int_equal(operator_dir_read_cluster(conn, &first), KITH_DONE);
     assert_true(first.unconfirmed);
     assert_int_equal(read_own_key(conn).rotation, 0);
     accepts_keys = true;
-    assert_int_equal(key_rotation_run(conn, &notice), KITH_DONE);
+    assert_int_equal(key_rotation_run(conn, (struct rotation_options){0}, &notice), KITH_DONE);
     assert_int_equal(operator_dir_read_cluster(conn, &second), KITH_DONE);
     assert_false(second.unconfirmed);
     assert_int_equal(second.rotations_n, 1);
@@ -88,7 +88,7 @@ static void a_key_follows_only_the_rotations_of_its_cluster(void **state)
 
     assert_true(operator_dir_read_key(conn, &key));
     assert_int_equal(file_write(copy, buf_bytes(&key), 0600), 0);
-    assert_int_equal(key_rotation_run(conn, &notice), KITH_DONE);
+    assert_int_equal(key_rotation_run(conn, (struct rotation_options){0}, &notice), KITH_DONE);
     conn->options.key_file = copy;
     assert_int_equal(key_rotation_renew(conn, notice), KITH_DONE);
     assert_int_equal(read_own_key(conn).rotation, 1);

@@ -38,6 +38,7 @@ unit_modules = [
     'endpoints/mesh_canaries',
     'endpoints/queries',
     'endpoints/registration',
+    'federation/bridge_rotation',
     'federation/gateways',
     'flags/flag_rollouts',
     'healing/heal_plan',

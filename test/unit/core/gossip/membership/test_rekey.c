@@ -18,6 +18,10 @@ struct operator_dir {
     uint32_t n;
     struct sign_pair issuer;
     struct curve_pair ring;
+    struct host_approval approvals[HOSTS];
+    uint32_t approvals_n;
+    struct sign_pair root;
+    bool force;
     struct arena mem;
 };
 
@@ -31,7 +35,7 @@ static struct key32 draw(struct cluster *c)
 
 static struct operator_dir operator_dir_of(const struct cluster *c)
 {
-    return (struct operator_dir){.issuer = c->issuer, .ring = c->ring};
+    return (struct operator_dir){.root = c->issuer, .issuer = c->issuer, .ring = c->ring};
 }
 
 static void make_next(struct cluster *c, struct operator_dir *f)
@@ -51,8 +55,9 @@ static void make_next(struct cluster *c, struct operator_dir *f)
 
 static void tell(struct buf *out, const struct cluster *c, const struct operator_dir *f, size_t to)
 {
-    assert_true(rotation_encode_news(out, (struct rotations){f->all, f->n}, (struct bytes){0},
-                                     &f->ring.secret, &c->nodes[to]->curve.public_key));
+    assert_true(rotation_encode_news(
+        out, (struct rotations){f->all, f->n}, (struct approvals){f->approvals, f->approvals_n},
+        (struct bytes){0}, &f->ring.secret, &c->nodes[to]->curve.public_key));
 }
 
 static enum wire_kind put(struct cluster *c, const struct operator_dir *f, size_t at)
@@ -61,7 +66,8 @@ static enum wire_kind put(struct cluster *c, const struct operator_dir *f, size_
     enum wire_kind kind;
 
     tell(&news, c, f, at);
-    put_rotation_encode(&payload, &(struct put_rotation){.notice = buf_bytes(&news)});
+    put_rotation_encode(&payload,
+                        &(struct put_rotation){.notice = buf_bytes(&news), .force = f->force});
     node_ask(c, at, WIRE_PUT_ROTATION, buf_bytes(&payload), &kind);
     buf_deinit(&news);
     buf_deinit(&payload);
@@ -78,7 +84,7 @@ static void make_token(struct buf *out, struct cluster *c, const struct operator
                        bool founder)
 {
     token_make(
-        out, &(struct token_request){.issuer = &c->issuer,
+        out, &(struct token_request){.issuer = &f->root,
                                      .cluster = c->cluster,
                                      .seed = draw(c),
                                      .kind = PRINCIPAL_KIND_NODE,
@@ -306,6 +312,98 @@ static void values_derived_from_the_first_keys_are_stable(void **unused)
     end(c, &f);
 }
 
+static void minority_rotates_only_by_force(void **unused)
+{
+    struct cluster *c = begin(3, 5);
+    struct operator_dir f = operator_dir_of(c);
+
+    (void)unused;
+    node_kill(c, 1);
+    node_kill(c, 2);
+    cluster_run(c, KITH_MIN);
+    make_next(c, &f);
+    assert_int_equal(put(c, &f, 0), WIRE_FAILED);
+    f.force = true;
+    assert_int_equal(put(c, &f, 0), WIRE_DONE);
+    end(c, &f);
+}
+
+/* ---- recovery ---- */
+
+/* Turns the latest rotation into a recovery by f->issuer. */
+static void make_recovery(struct operator_dir *f)
+{
+    struct rotation rotation = rotation_at((struct rotations){f->all, f->n}, f->n);
+
+    rotation.issuer = f->issuer.public_key;
+    rotation.recovers = rotation_hash_chain((struct rotations){f->all, f->n - 1});
+    f->all[f->n - 1] = rotation_sign(&rotation, &f->issuer, &f->mem);
+    f->root = f->issuer;
+}
+
+static void approve(struct cluster *c, struct operator_dir *f, size_t at)
+{
+    struct recovery_info info;
+    struct buf payload = {0};
+    struct wire_error err;
+    enum wire_kind kind;
+
+    approve_recovery_encode(&payload, &(struct approve_recovery){f->all[f->n - 1].body});
+    struct bytes response = node_ask(c, at, WIRE_APPROVE_RECOVERY, buf_bytes(&payload), &kind);
+
+    assert_int_equal(recovery_info_decode(&info, arena_bytes(&f->mem, response), &f->mem, &err), 0);
+    f->approvals[f->approvals_n++] = *info.approval;
+    buf_deinit(&payload);
+}
+
+static void recovery_needs_a_majority_and_reaches_every_host(void **unused)
+{
+    struct cluster *c = begin(HOSTS, 6);
+    struct operator_dir f = operator_dir_of(c), lost = f;
+
+    (void)unused;
+    cluster_run(c, 3 * KITH_SEC); /* until every host has stored the member list */
+    node_kill(c, 4);
+    assert_true(cluster_sees(c, 4, MEMBER_STATE_DEAD, 10 * KITH_SEC) >= 0);
+    make_next(c, &f);
+    make_recovery(&f);
+    approve(c, &f, 0);
+    approve(c, &f, 1);
+    approve(c, &f, 1);
+    f.approvals[f.approvals_n++] = rotation_approve(f.all[0].body, &c->operator_pair, &f.mem);
+    assert_int_equal(put(c, &f, 0), WIRE_FAILED);
+    approve(c, &f, 2);
+    assert_int_equal(put(c, &f, 0), WIRE_DONE);
+    cluster_run(c, 100 * KITH_MS);
+    assert_int_equal(let_in(c, &lost, 4), 0);
+    assert_true(comes_together(c, &f));
+    f.approvals_n = 0; /* only the hosts keep them */
+    rotate(c, &f, 1);
+    assert_true(comes_together(c, &f));
+    give_token(c, &f, LATE, /* founder= */ false);
+    node_start(c, LATE);
+    node_start(c, 4);
+    assert_true(comes_together(c, &f));
+    assert_int_equal(let_in(c, &lost, HOSTS), 0);
+    assert_int_equal(let_in(c, &f, HOSTS), HOSTS);
+    end(c, &f);
+}
+
+static void first_issuer_cannot_declare_a_recovery(void **unused)
+{
+    struct cluster *c = begin(3, 7);
+    struct operator_dir f = operator_dir_of(c);
+
+    (void)unused;
+    rotate(c, &f, 0);
+    assert_true(comes_together(c, &f));
+    make_next(c, &f);
+    f.issuer = c->issuer;
+    make_recovery(&f);
+    assert_int_equal(put(c, &f, 0), WIRE_FAILED);
+    end(c, &f);
+}
+
 /* ---- seeds ---- */
 
 /* Mostly short, so that things happen in the middle of each other. */
@@ -343,6 +441,7 @@ static const char *story(struct cluster *c, struct operator_dir *f)
     size_t at = rng_below(&c->rng, HOSTS), away = (at + 1 + rng_below(&c->rng, HOSTS - 1)) % HOSTS;
     struct operator_dir before = *f;
 
+    f->force = true; /* the host may be in a minority */
     node_kill(c, away);
     node_kill(c, STOLEN);
     while (node_sees(c, at, STOLEN) == MEMBER_STATE_ALIVE)
@@ -398,6 +497,9 @@ int main(void)
         cmocka_unit_test(signatures_of_a_previous_issuer_are_rejected),
         cmocka_unit_test(forgotten_host_rejoins_with_a_new_token),
         cmocka_unit_test(values_derived_from_the_first_keys_are_stable),
+        cmocka_unit_test(minority_rotates_only_by_force),
+        cmocka_unit_test(recovery_needs_a_majority_and_reaches_every_host),
+        cmocka_unit_test(first_issuer_cannot_declare_a_recovery),
         cmocka_unit_test(random_scenarios),
     };
 
