@@ -37,7 +37,7 @@ def expect_denied(lab, reason, *words):
 def an_administrator_approves_by_deploying(lab):
     """The token is refused before that. Afterwards it releases both services, and rolls back."""
     web = {"image": lab.image, "command": ["sleep", "1000"], "network_mode": "none", "init": True, "volumes": ["/usr:/usr:ro"]}
-    lab.services = {"web": web, "db": {**web, "volumes": ["/usr:/usr:ro", "rows:/data"], "x-kith": {
+    lab.services = {"web": {**web, "network_mode": "host"}, "db": {**web, "volumes": ["/usr:/usr:ro", "rows:/data"], "x-kith": {
         "data": {"copies": 1, "snapshots": 2}, "backup": {"to": os.path.join(lab.folder, "backups"), "every": "24h"}}}}
     os.mkdir(os.path.join(lab.folder, "backups"))
     lab.run("backups", "init")
@@ -48,6 +48,8 @@ def an_administrator_approves_by_deploying(lab):
     lab.token_text = pathlib.Path(lab.folder, "ci.token").read_text().strip()
     expect_denied(lab, "node:*", "deploy", *write_project(lab, lab.services))
     lab.run("deploy", *write_project(lab, lab.services))
+    plan = ["deploy", "--dry-run", *write_project(lab, lab.services)]
+    expect_in("the plan of the same file", lab.run(*plan), as_ci(lab, *plan)[1])
     for service in lab.services.values():
         service["environment"] = {"VERSION": "2"}
     for words, version in ((["deploy", *write_project(lab, lab.services)], "2"), (["release", "rollback", "-p", "shop"], "")):
