@@ -60,6 +60,7 @@ def good_and_bad_backups(cluster, backups):
     backups.refusal("has not become healthy on the restored data", "restore", "shop-db", "--drill", "--timeout", "12s")
     output = cluster.run("restore", "--drill", "-p", "shop", "db", "--snapshot", good)
     expect_in("the result", "drill passed: restored snapshot " + good, output)
+    expect("failed changes", [c for c in cluster.peers[0].ask("commands") if c["state"] == "failed" and "-drill-" in str(c)], [])
     backups.refusal("there is no repository", "restore", "--drill", "shop-db", "--from", "shop-gone")
     nothing_is_left(cluster)
 

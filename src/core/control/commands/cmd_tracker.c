@@ -1,6 +1,7 @@
 #include "core/control/commands/cmd_tracker.h"
 
 #include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/cmd_txn.h"
 #include "core/control/commands/command_history.h"
@@ -213,6 +214,8 @@ static bool was_reverted(const struct context *c, const struct state *state,
     for (uint32_t k = 0; cmd->kind == COMMAND_KIND_APPLY && k < cmd->services_n && !reverted; k++) {
         const struct service *s = catalog_get(&c->catalog, &cmd->services[k]);
 
+        if (s && s->has_row && restore_drill_origin(service_spec(&c->catalog, s)).len)
+            continue; /* a drill stops its scratch service on purpose, before that is ready */
         if (!s || !s->has_row) {
             reverted = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&cmd->services[k]));
         } else if (!ulid_equal(&s->row.command, &cmd->id) &&
