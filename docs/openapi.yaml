@@ -1863,6 +1863,61 @@ paths:
       security:
       - token: []
       - consul: []
+  /instances/{instance}/exec:
+    parameters:
+    - name: instance
+      in: path
+      description: The ID of the instance.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: exec
+      tags: [services]
+      summary: Run a program in an instance, or exchange input and output with it. It needs `run` on the service.
+      description: The first request has `argv`. Later ones have `session` and `node` of its response, and are safe to repeat. A new request ends the wait of the previous one. The program is killed after 30 s without a request.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                argv:
+                  type: array
+                  items: {type: string}
+                session: {$ref: '#/components/schemas/Ulid'}
+                node: {$ref: '#/components/schemas/Ulid'}
+                rows: {type: integer, description: 'The height of the terminal. Without it, the program gets pipes.'}
+                columns: {type: integer}
+                input: {type: string, description: 'At most 32 KiB, in base64.'}
+                input_from: {type: integer, description: The last `input_taken`.}
+                input_ends: {type: boolean}
+                output_from: {type: integer, description: The number of bytes of `output` received so far.}
+                errors_from: {type: integer}
+                wait_ms: {type: integer, description: How long to wait for output. At most 5000.}
+                end: {type: boolean, description: 'Kill the program, and free the session.'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: object
+                required: [session, input_taken, output, errors, ended]
+                properties:
+                  session: {$ref: '#/components/schemas/Ulid'}
+                  node: {$ref: '#/components/schemas/Ulid'}
+                  input_taken: {type: integer, description: The total number of input bytes accepted. Send the rest again.}
+                  output: {type: string, description: In base64.}
+                  errors: {type: string, description: In base64.}
+                  ended: {type: boolean}
+                  status: {type: integer, description: 'The exit status, or 128 plus the signal.'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /instances/{instance}/logs:
     parameters:
     - name: instance

@@ -21,7 +21,7 @@ TYPES = {
     ".txt": "text/plain; charset=utf-8",
 }
 APP = "app.js"  # what the page begins with
-RARE = ("chart.js", "chart-licence.txt")  # not kept by browsers before they are wanted
+RARE = ("chart.js", "chart-licence.txt", "xterm.js", "xterm.css", "xterm-licence.txt")  # not kept by browsers before they are wanted
 LINE = 24  # bytes of a line of C
 
 
@@ -47,7 +47,7 @@ def hash_of(files: dict[str, bytes]) -> str:
 
 def without_comments(name: str, data: bytes) -> bytes:
     """Of our own scripts the lines that are comments, and what lines begin with: nobody reads them there. Texts keep theirs."""
-    if not name.endswith((".js", ".css")) or b"@license" in data or name.startswith("chart"):
+    if not name.endswith((".js", ".css")) or b"@license" in data or name in RARE:
         return data
     text = re.sub(r"^[ \t]*/\*(?:(?!\*/).)*\*/[ \t]*\n", "", data.decode(), flags=re.M | re.S)
     lines, in_text = [], False

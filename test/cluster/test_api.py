@@ -310,6 +310,20 @@ def logs_come_from_wherever_they_are(cluster):
     expect("a search", [(line["stream"], line["text"]) for line in page["lines"]], [("stdout", "started")])
 
 
+def a_program_is_run(cluster):
+    """Any host relays a program's binary input and output, and its exit status. Repeated input is taken once."""
+    path = "/instances/%s/exec" % cluster.peers[0].ask("instances", "db")[0]["id"]
+    for peer in cluster.peers:
+        first = call(peer, "POST", path, {"argv": ["sh", "-c", "cat; exit 3"]})[2]
+        poll = {"session": first["session"], "node": first["node"], "input": "AP8K", "wait_ms": 1000}
+        wait("the output", lambda: call(peer, "POST", path, poll)[2]["output"] == "AP8K", 60)
+        poll.update(input_ends=True, output_from=3)
+        last = wait("the exit", lambda: (answer := call(peer, "POST", path, poll)[2])["ended"] and answer, 60)
+        expect("the last response", (last["status"], last["output"], last["input_taken"]), (3, "", 3))
+    for body in ({}, {"argv": ["cat"], "input": "?"}, {"connect": 80}):
+        expect(str(body), call(cluster.peers[0], "POST", path, body)[0], 400)
+
+
 def checks_are_run_at_once(cluster):
     """A check of an instance, and those of a service, are run from any peer; what has none says so."""
     instance = cluster.peers[0].ask("instances", "db")[0]["id"]
@@ -860,6 +874,7 @@ def main():
             a_service_file_is_applied_by_put,
             reads_are_what_kith_prints,
             logs_come_from_wherever_they_are,
+            a_program_is_run,
             checks_are_run_at_once,
             changes_are_those_of_kith,
             endpoints_are_registered_and_report,

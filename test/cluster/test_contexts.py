@@ -7,6 +7,7 @@ import shutil
 import socket
 import subprocess
 import sys
+import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
@@ -134,6 +135,24 @@ def authors(lab):
     expect_in("the revocation", b"API tokens revoked: of-ada", lab.cli("key", "revoke", "ada", USER="bob"))
 
 
+def dashboard(lab):
+    """`kith dashboard` signs in through a tunnel, or without one on the host, and revokes its token"""
+    for flags in ([], ["-a", lab.peers[0].socket]):
+        with subprocess.Popen([lab.program("kith"), *flags, "dashboard", str(lab.http_port)], stderr=subprocess.PIPE, text=True,
+                              env={**lab.environment, "BROWSER": "true", "USER": "ann"}) as command:
+            try:
+                expect_in("the first line", "signs you in", command.stderr.readline())
+                page, ticket = command.stderr.readline().split("#token=")
+                expect("it is the host's own port", ":%d/" % lab.http_port in page, bool(flags))
+                with urllib.request.urlopen(page + "session", ticket.encode(), 60) as response:
+                    expect("the host", json.load(response)["name"], "h1")
+                expect("the tokens", [token["name"] for token in lab.peers[0].ask("token", "list")], ["ann"])
+            finally:
+                command.terminate()
+            expect_in("the end", "signed out", command.stderr.read())
+        expect("the tokens afterwards", lab.peers[0].ask("token", "list"), [])
+
+
 def next_host(lab):
     """A context uses the next host when one is down, and refuses commands that are about one host"""
     lab.cli("context", "create", "one", "ssh://h1", "ssh://h2", "--force")
@@ -148,9 +167,13 @@ def main():
     if not shutil.which("ssh") or os.getuid() or subprocess.run(["unshare", "--mount", "true"], check=False).returncode:
         raise Skipped("it needs openssh-client, root and mount namespaces")
     with Lab() as lab:
-        lab.start().wait_alive(60)
+        with socket.create_server(("127.0.0.1", 0)) as free:
+            lab.http_port = free.getsockname()[1]
+        lab.peers[0].start("--http", "127.0.0.1:%d" % lab.http_port)
+        lab.peers[1].start()
+        lab.wait_alive(60)
         lab.start_ssh()
-        return story(*on(lab, contexts, keys, bad_addresses, streams, authors, next_host))
+        return story(*on(lab, contexts, keys, bad_addresses, streams, dashboard, authors, next_host))
 
 
 if __name__ == "__main__":

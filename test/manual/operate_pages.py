@@ -80,8 +80,7 @@ def patroni(page, _lab):
 
 @scenario("docs/guides/operate/dashboard.md")
 def dashboard(page, lab):
-    page.replacements["HOST"] = "a sleep 600"  # in place of the reader's session
-    tunnel = page.start("ssh -L")
+    tunnel = page.start("kith dashboard").await_output("Ctrl-C")
     page.await_output("curl --compressed http://127.0.0.1:5486/ui/", "<html")
     token = page.run("sudo cat", on=lab.terminal("a", "admin")).strip()
     page.await_output("curl -H 'Authorization: Bearer %s' http://127.0.0.1:5486/api/v1/whoami" % token, "admin")

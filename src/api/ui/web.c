@@ -4,12 +4,16 @@
 #include "api/http/http_auth.h"
 #include "api/http/session.h"
 #include "api/ui/files.h"
+#include "api/ui/tickets.h"
+#include "daemon/store/identity.h"
+#include "lib/base/ascii.h"
 #include "lib/base/json_writer.h"
 #include "lib/os/clock.h"
 
 #include <string.h>
 
-#define TOKEN_FILE "http.token"
+#define TOKEN_FILE    "http.token"
+#define TICKET_PREFIX "ticket-"
 
 /* Forbids other origins, inline code, strings used as markup (Trusted Types) and framing. */
 #define POLICY                                                                                      \
@@ -78,6 +82,8 @@ static void redirect_to_ui(struct exchange *x)
 
 /* ---- signing in ---- */
 
+static _Thread_local struct tickets tickets; /* each server has one thread */
+
 /* `key` is empty except in the response to signing in. */
 static void write_session(struct exchange *x, struct bytes key)
 {
@@ -130,12 +136,9 @@ static struct bytes token_of(const struct exchange *x)
     return token;
 }
 
-static void sign_in(struct exchange *x)
+/* These two return false after responding with an error. */
+static bool accept_token(struct exchange *x)
 {
-    struct buf value = {0}, key = {0};
-
-    if (!http_auth_may_sign_in(x))
-        return;
     enum bearer_problem problem = http_auth_sign_in(x, token_of(x));
 
     if (problem && (x->hub->token.len || !x->non_kith_token)) {
@@ -144,8 +147,52 @@ static void sign_in(struct exchange *x)
             response_error(x, 403, "not_allowed",
                            "this is neither a token of this cluster nor the token of this host, "
                            "which is in " TOKEN_FILE " in the data directory of kithd");
+        return false;
+    }
+    return true;
+}
+
+static bool accept_ticket(struct exchange *x)
+{
+    struct bytes text = token_of(x);
+    size_t skip = strlen(TICKET_PREFIX);
+    struct key32 secret;
+
+    if (ascii_read_hex(bytes_of(text.data + skip, text.len - skip), secret.b, sizeof(secret.b)) &&
+        tickets_redeem(&tickets, &x->token_hash, &secret, x->hub->now_us)) {
+        x->identity = EXCHANGE_API_TOKEN;
+        return true;
+    }
+    http_auth_refuse_login(
+        x, "this link was already used, or has expired: run `kith dashboard` again");
+    return false;
+}
+
+static void issue_ticket(struct exchange *x)
+{
+    struct key32 secret;
+
+    if (!http_auth_may_sign_in(x) || !accept_token(x))
+        return;
+    if (x->identity != EXCHANGE_API_TOKEN) {
+        response_error(x, 400, "bad_request", "a ticket needs a token from `kith token create`");
         return;
     }
+    identity_random(&secret, sizeof(secret));
+    tickets_add(&tickets, &secret, &x->token_hash, x->hub->now_us);
+    buf_str(response_json(x), "{\"ticket\":\"" TICKET_PREFIX);
+    ascii_print_hex(&x->response.body, bytes_of(secret.b, sizeof(secret.b)));
+    buf_str(&x->response.body, "\"}");
+    x->response.headers = no_store_headers;
+}
+
+static void sign_in(struct exchange *x)
+{
+    bool has_ticket = bytes_starts(token_of(x), bytes_str(TICKET_PREFIX));
+    struct buf value = {0}, key = {0};
+
+    if (!http_auth_may_sign_in(x) || !(has_ticket ? accept_ticket(x) : accept_token(x)))
+        return;
     if (x->identity == EXCHANGE_API_TOKEN)
         session_write_api_cookie(&value, &x->token_hash, x->hub->token,
                                  clock_wall_us() + SESSION_US);
@@ -173,6 +220,7 @@ static const struct route routes[] = {
     {METHOD_GET, ROUTE_OPEN, "/ui/session", show_session, ROUTE_ADMIN},
     {METHOD_POST, ROUTE_OPEN, "/ui/session", sign_in, ROUTE_ADMIN},
     {METHOD_DELETE, ROUTE_OPEN, "/ui/session", sign_out, ROUTE_ADMIN},
+    {METHOD_POST, ROUTE_OPEN, "/ui/ticket", issue_ticket, ROUTE_ADMIN},
     {METHOD_GET, ROUTE_OPEN, "/ui/*", show_file, ROUTE_ADMIN},
 };
 

@@ -8,6 +8,7 @@ kith_api_v1_sources = files(
     'changes.c',
     'compose.c',
     'compose_request.c',
+    'exec.c',
     'flag_values.c',
     'flags.c',
     'history.c',

@@ -133,6 +133,7 @@ void native_undo(struct exchange *x);
  * if a check fails. */
 void native_check_service(struct exchange *x);
 void native_check_instance(struct exchange *x);
+void native_exec(struct exchange *x);
 void native_register(struct exchange *x);
 void native_register_any(struct exchange *x); /* one registration, or a list applied atomically */
 void native_end_session(struct exchange *x);

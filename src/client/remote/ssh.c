@@ -169,14 +169,14 @@ const char *ssh_resolve_ipv4(const struct ssh_target *t, struct arena *mem)
     return ipaddr_scope(bytes_str(text)) >= IPADDR_PRIVATE ? arena_str(mem, bytes_str(text)) : NULL;
 }
 
-static struct command_line session_options(struct ssh_target *t)
+static struct command_line session_options(struct ssh_target *t, bool listens)
 {
     struct command_line c = {{"ssh", "-T", "-x"}, 3};
 
     if (!t->has_config)
         read_config(t);
     add_option(&c, "-o", "RemoteCommand=none");
-    add_option(&c, "-o", "ClearAllForwardings=yes");
+    add_option(&c, "-o", listens ? "ClearAllForwardings=no" : "ClearAllForwardings=yes");
     if (!t->has_timeout)
         add_option(&c, "-o", "ConnectTimeout=5");
     if (!t->has_keepalive)
@@ -190,14 +190,14 @@ static struct command_line session_options(struct ssh_target *t)
 
 struct ssh_session ssh_start(struct ssh_target *t, const char *command, int input)
 {
-    struct command_line c = session_options(t);
+    struct command_line c = session_options(t, /* listens= */ false);
 
     return spawn_session(&c, t, command, input);
 }
 
 int ssh_forward(struct ssh_target *t, const char *host, const char *port)
 {
-    struct command_line c = session_options(t);
+    struct command_line c = session_options(t, /* listens= */ false);
     struct buf address = {0};
 
     hostport_print(&address, bytes_str(host), (uint32_t)strtoul(port, NULL, 10));
@@ -210,6 +210,26 @@ int ssh_forward(struct ssh_target *t, const char *host, const char *port)
     if (s.fd >= 0)
         fcntl(s.fd, F_SETFL, O_NONBLOCK);
     return s.fd;
+}
+
+bool ssh_listen(struct ssh_session *ret, struct ssh_target *t, uint16_t local, uint16_t remote,
+                struct buf *why)
+{
+    struct command_line c = session_options(t, /* listens= */ true);
+    char ports[sizeof("127.0.0.1:65535:127.0.0.1:65535")];
+
+    snprintf(ports, sizeof(ports), "127.0.0.1:%u:127.0.0.1:%u", local, remote);
+    add_option(&c, "-L", ports);
+    add_option(&c, "-o", "ExitOnForwardFailure=yes");
+    add_option(&c, "-S", "none"); /* a shared connection would keep listening afterwards */
+    struct ssh_session s = spawn_session(&c, t, "echo kith-listening; read line", -1);
+
+    if (!ssh_read_until(&s, "kith-listening", SSH_LOGIN_US)) {
+        ssh_abort(&s, why);
+        return false;
+    }
+    *ret = s;
+    return true;
 }
 
 void ssh_disconnect(struct ssh_target *t)

@@ -12,7 +12,8 @@
 
 #include <sys/types.h>
 
-#define SSH_SCHEME "ssh://"
+#define SSH_SCHEME   "ssh://"
+#define SSH_LOGIN_US (120 * KITH_SEC) /* long enough to type a password */
 
 enum { SSH_NO_PROGRAM = 127, SSH_FAILED = 255 }; /* exit statuses */
 
@@ -47,6 +48,11 @@ struct ssh_session ssh_start(struct ssh_target *t, const char *command, int inpu
 /* Returns a non-blocking socket to a TCP address, forwarded through the target, or -1. ssh exits when the socket is
  * closed. */
 int ssh_forward(struct ssh_target *t, const char *host, const char *port);
+
+/* Forwards a port of this machine's loopback address to one of the target's, until ssh_abort() or the end of this
+ * process. Returns false, with the cause in *why and *ret unchanged, if ssh cannot log in or listen. */
+bool ssh_listen(struct ssh_session *ret, struct ssh_target *t, uint16_t local, uint16_t remote,
+                struct buf *why);
 
 void ssh_send(const struct ssh_session *s, struct bytes data);
 void ssh_send_end(const struct ssh_session *s);

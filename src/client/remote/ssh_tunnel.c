@@ -14,8 +14,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
-#define READY    "kith-tunnel-1"
-#define LOGIN_US (120 * KITH_SEC) /* long enough to type a password */
+#define READY "kith-tunnel-1"
 
 struct flow {
     int from, to;
@@ -151,7 +150,7 @@ struct ssh_tunnel *ssh_tunnel_open(struct ssh_target *target, struct buf *why)
     struct ssh_tunnel *t = mem_alloc(sizeof(*t));
 
     t->session = ssh_start(target, "kith remote dial", -1);
-    if (!ssh_read_until(&t->session, READY, LOGIN_US))
+    if (!ssh_read_until(&t->session, READY, SSH_LOGIN_US))
         explain_failure(&t->session, target, why);
     else if (start_relay(t))
         return t;

@@ -203,6 +203,7 @@ int kith_role_list(struct kith *k);
 int kith_role_show(struct kith *k);
 int kith_role_rm(struct kith *k);
 int kith_login(struct kith *k);
+int kith_dashboard(struct kith *k);
 int kith_logout(struct kith *k);
 int kith_whoami(struct kith *k);
 /* Prints like `kith whoami`. */

@@ -517,10 +517,11 @@ def a_stalled_response_does_not_freeze_the_page(cluster, b):
 
 
 def services_are_grouped_by_stack(cluster, b):
-    """The page Stacks lists a stack's services by their short names, and links to them."""
+    """A stack's page lists its services by their short names, and links to them."""
     peer = cluster.peers[0]
     apply(peer, "service: My_Worker\nstack: blog\nrun: {exec: [sleep, '1000']}\nmin_up: 100ms")
     b.open(ui(peer, "stacks"))
+    b.click("link", "blog")
     b.sees("1 of 1")
     b.click("link", "My_Worker")
     b.sees("blog-my-worker")

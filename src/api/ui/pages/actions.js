@@ -27,6 +27,14 @@ export async function run(method, path, body) {
     return command;
 }
 
+/**
+ * For work that has no form to show its error in.
+ * @param {Promise<unknown>} work
+ */
+export function reportingErrors(work) {
+    work.catch((error) => note("bad", said(error.message, "lines")));
+}
+
 /** @param {string} id @param {string} text @param {number} key */
 async function follow(id, text, key) {
     const to = link("changes/" + id, "see");

@@ -5,7 +5,8 @@ import {overview} from "./overview.js";
 import {button, icon, link as linkTo, said} from "./parts.js";
 import {services} from "./services.js";
 import {leave, openSignIn, signInByIssuer, signInByLink} from "./sign.js";
-import {allowed, draw, identity, lapse, link, refreshes, session, start, touchAll} from "./state.js";
+import {stacksPage} from "./stacks.js";
+import {allowed, draw, identity, lapse, link, refreshes, session, start, touchAll, use} from "./state.js";
 import {h, render} from "./view.js";
 import {span} from "./words.js";
 
@@ -13,8 +14,8 @@ import {span} from "./words.js";
 
 const PLACES = [
     {path: "", name: "Overview", icon: "overview", key: "o"},
-    {path: "services", name: "Services", icon: "services", key: "s"},
     {path: "stacks", name: "Stacks", icon: "stacks", key: "p"},
+    {path: "services", name: "Services", icon: "services", key: "s"},
     {path: "data", name: "Data", icon: "data", key: "d"},
     {path: "hosts", name: "Hosts", icon: "hosts", key: "h"},
     {path: "alerts", name: "Alerts", icon: "alerts", key: "a", needs: "cluster"},
@@ -22,19 +23,20 @@ const PLACES = [
     {path: "logs", name: "Logs", icon: "logs", key: "l"},
     {path: "graph", name: "Graph", icon: "graph", key: "r"},
     {path: "keys", name: "Keys", icon: "keys", key: "k"},
-    {path: "earnings", name: "Earnings", icon: "earnings", key: "e"},
-    {path: "messages", name: "Messages", icon: "messages", key: "m"},
+    {path: "earnings", name: "Earnings", icon: "earnings", key: "e", service: "kith-earn"},
+    {path: "messages", name: "Messages", icon: "messages", key: "m", service: "kith-nats"},
     {path: "settings", name: "Settings", icon: "settings", key: "t"},
 ];
 
 /**
- * Pages beside the first two are fetched when they are opened.
+ * Pages beside the first three are fetched when they are opened.
  * @type {Record<string, () => Promise<{page: Page}>>}
  */
 const MORE = {
     service: () => import("./service.js"),
     instance: () => import("./instance.js"),
-    stacks: () => import("./stacks.js"),
+    stack: () => import("./stack.js"),
+    deploy: () => import("./deploy.js"),
     data: () => import("./data.js"),
     hosts: () => import("./hosts.js"),
     alerts: () => import("./alerts-page.js"),
@@ -48,7 +50,7 @@ const MORE = {
 };
 
 /** @type {Record<string, Page>} */
-const pages = {"": overview, services};
+const pages = {"": overview, services, stacks: stacksPage};
 /** @type {Set<string>} */
 const fetched = new Set();
 
@@ -87,14 +89,24 @@ function banner() {
         `This host does not respond. What you see is ${span(Date.now() - link.since)} old.`);
 }
 
+/**
+ * An add-on is in the menu while its service exists. Its address and its keys always work.
+ * @param {typeof PLACES[0]} p
+ */
+function inMenu(p) {
+    if (p.service && p.path !== place().name)
+        return use("/services", (e) => e.subject === p.service).data?.some((/** @type {{name: string}} */ s) => s.name === p.service);
+    return !p.needs || allowed("see", p.needs);
+}
+
 function drawSide() {
     const {name} = place();
     const open = waiting();
     render(side, [
         linkTo("", [h("span", {class: "mark", "aria-hidden": "true"}), h("strong", null, "Kith")], {class: "brand"}),
-        h("nav", {"aria-label": "Pages"}, PLACES.filter((p) => !p.needs || allowed("see", p.needs)).map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
+        h("nav", {"aria-label": "Pages"}, PLACES.filter(inMenu).map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
             p.path === "alerts" && open ? h("span", {class: "badge", "aria-label": `${open} open`}, open > 99 ? "99+" : open) : null],
-            {"aria-current": p.path === name ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
+            {key: p.path, "aria-current": p.path === name ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
         h("div", {class: "who"},
             h("span", {class: "peer"}, "seen by ", said(session.name || "this host")),
             identity() ? h("span", {class: "peer"}, "as ", said(identity().name || identity().accessor)) : null,
@@ -109,7 +121,7 @@ let shown = "";
 
 function drawPage() {
     const {name, rest} = place();
-    const which = name === "services" && rest.length ? rest.length > 1 ? "instance" : "service" : name;
+    const which = name === "services" && rest.length ? rest.length > 1 ? "instance" : "service" : name === "stacks" && rest.length ? "stack" : name;
     const known = which in pages || which in MORE;
     let title = "Not found";
     /** @type {import("./view.js").Child[]} */

@@ -1,6 +1,7 @@
 /* What was changed, by whom and why; what followed from it; and the way back. */
 import {drain, rollBack, run, start, stop, undrain, confirm} from "./actions.js";
 import {get} from "./api.js";
+import {changeTitles} from "./change-titles.js";
 import {note} from "./dialog.js";
 import {authorOf, commandState, saidOf} from "./health.js";
 import {button, empty, heading, link, missing, panel, said, state, when} from "./parts.js";
@@ -104,6 +105,7 @@ function followers(commands) {
 
 /** @param {Command[]} commands those that are shown @param {Map<string, Command>} next */
 function list(commands, next) {
+    const titled = changeTitles(commands.slice(0, SHOWN));
     let day = "";
     return h("ol", {class: "timeline"}, commands.slice(0, SHOWN).map((c) => {
         const date = clock(Date.parse(c.at)).split(",")[0];
@@ -111,7 +113,7 @@ function list(commands, next) {
         day = date;
         return [head, h("li", {key: c.id, class: "change"},
             h("span", {class: "quiet hour"}, clock(Date.parse(c.at)).split(", ")[1]),
-            h("span", {class: "told"}, link("changes/" + c.id, said(saidOf(c))), h("span", {class: "quiet"}, " by ", said(authorOf(c)))),
+            h("span", {class: "told"}, link("changes/" + c.id, said(titled(c).title)), h("span", {class: "quiet"}, " by ", said(titled(c).author))),
             h("span", {class: "buttons"}, c.state === "done" ? null : state(commandState(c).tone, c.state), undo(c, next.get(c.id))))];
     }));
 }

@@ -1,5 +1,6 @@
 /* Volumes and backups, with the age of each standby copy and backup. */
 import {empty, heading, hostLink, missing, said, serviceLink, sheet, state, when} from "./parts.js";
+import {backupActions} from "./restore.js";
 import {openSignIn} from "./sign.js";
 import {use} from "./state.js";
 import {h} from "./view.js";
@@ -9,7 +10,8 @@ import {size, span} from "./words.js";
  * @typedef {{host: string, up: boolean, time: string | null, age_ms: number | null}} Copy
  * @typedef {{name: string, host: string, state: string, bytes: number, backup: string | null, copies: Copy[], copies_wanted: number,
  *     failover: string, aside: string[], services: string[], problem: string, note: string}} Volume
- * @typedef {{service: string, slot: string, host: string, state: string, saved: string | null, message: string}} Backup
+ * @typedef {{service: string, slot: string, host: string, state: string, saved: string | null, message: string,
+ *     outcome: string, result: string}} Backup
  */
 
 const EVERY_MS = 5000;
@@ -27,7 +29,7 @@ function copy(c) {
 }
 
 /** @param {Volume[]} all */
-function volumes(all) {
+export function volumesTable(all) {
     return sheet("Volumes", all, {
         Volume: (/** @type {Volume} */ v) => said(v.name),
         State: (v) => explained(v.state === "ready" && v.problem ? "degraded" : v.state, [v.problem, v.note]),
@@ -42,12 +44,13 @@ function volumes(all) {
 }
 
 /** @param {Backup[]} all */
-function backups(all) {
+export function backupsTable(all) {
     return sheet("Backups", all, {
         Service: (/** @type {Backup} */ b) => [serviceLink(b.service), b.slot ? ["/", said(b.slot)] : null],
-        State: (b) => explained(b.state, [b.message]),
+        State: (b) => explained(b.state, [b.message, b.outcome && `Last request: ${b.outcome}`, b.result === b.message ? "" : b.result]),
         Host: (b) => b.host ? hostLink(b.host) : "–",
         "Last backup": (b) => b.saved ? when(b.saved) : "none",
+        Actions: backupActions,
     });
 }
 
@@ -59,6 +62,6 @@ export function page() {
     return {
         title: "Data",
         content: [heading("Data"), none ? empty("There are no volumes and no backups yet.")
-            : [stored.data ? volumes(stored.data) : missing(stored, openSignIn), saved.data ? backups(saved.data) : missing(saved, openSignIn)]],
+            : [stored.data ? volumesTable(stored.data) : missing(stored, openSignIn), saved.data ? backupsTable(saved.data) : missing(saved, openSignIn)]],
     };
 }

@@ -21,7 +21,7 @@ export function openDialog(title, content) {
         before?.focus();
     });
     dialog.addEventListener("click", (event) => {
-        if (event.target === dialog)
+        if (event.target === dialog && !dialog.querySelector("input, textarea")) /* a stray click must not discard typed text */
             dialog.close();
     });
     document.body.append(dialog);
@@ -38,11 +38,11 @@ let last = 0;
 function drawToasts() {
     const place = /** @type {HTMLElement} */ (document.getElementById("toasts"));
     render(place, toasts.map((t) => h("div", {key: t.key, class: "toast " + t.tone}, h("div", null, t.text),
-        button("×", () => drop(t.key), {"aria-label": "Close this note", class: "plain"}))));
+        button("×", () => closeNote(t.key), {"aria-label": "Close this note", class: "plain"}))));
 }
 
 /** @param {number} key */
-function drop(key) {
+export function closeNote(key) {
     toasts = toasts.filter((t) => t.key !== key);
     drawToasts();
 }
@@ -62,7 +62,7 @@ export function note(tone, text, key) {
     toast.text = text;
     clearTimeout(toast.timer);
     if (tone === "good")
-        toast.timer = window.setTimeout(() => drop(toast.key), 8000);
+        toast.timer = window.setTimeout(() => closeNote(toast.key), 8000);
     drawToasts();
     return toast.key;
 }

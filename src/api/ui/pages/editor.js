@@ -5,6 +5,8 @@ import {openSignIn} from "./sign.js";
 import {session} from "./state.js";
 import {h} from "./view.js";
 
+const CONTEXT_LINES = 2;
+
 /**
  * Differences, line by line: the longest part that both have stays.
  * @param {string} from @param {string} to
@@ -37,11 +39,13 @@ export function difference(from, to) {
 }
 
 /** @param {string} from @param {string} to */
-function shownDifference(from, to) {
+export function shownDifference(from, to) {
     const lines = difference(from, to);
     if (lines.every((l) => l.sign === " "))
         return h("p", {class: "quiet"}, "Nothing is changed yet.");
-    return h("pre", {class: "difference", tabindex: "0", "aria-label": "Differences"}, lines.map(({sign, line}) =>
+    const nearChange = lines.map((_, at) => lines.slice(Math.max(0, at - CONTEXT_LINES), at + CONTEXT_LINES + 1).some((l) => l.sign !== " "));
+    const shown = lines.flatMap((l, at) => nearChange[at] ? [l] : nearChange[at - 1] ? [{sign: " ", line: "…"}] : []);
+    return h("pre", {class: "difference", tabindex: "0", "aria-label": "Differences"}, shown.map(({sign, line}) =>
         h(sign === "-" ? "del" : sign === "+" ? "ins" : "span", {class: "line"}, `${sign} ${line}\n`)));
 }
 

@@ -1,10 +1,12 @@
 /* The first page: whether all is well, what is not, and what to do about it. */
 import {forget, restart, rollBack, runNow, scale, undrain} from "./actions.js";
 import {advised, alerts} from "./alerts.js";
-import {authorOf, commandState, cutOff, hostState, saidOf, serviceState} from "./health.js";
+import {changeTitles} from "./change-titles.js";
+import {commandState, cutOff, hostState, serviceState} from "./health.js";
 import {ending, useServices} from "./jobs.js";
 import {button, empty, hostLink, icon, link, missing, panel, said, serviceLink, state, when} from "./parts.js";
 import {openSignIn} from "./sign.js";
+import {stacksPanel} from "./stacks.js";
 import {allowed, session, use} from "./state.js";
 import {h} from "./view.js";
 import {count, list} from "./words.js";
@@ -125,7 +127,7 @@ function tile(title, to, states) {
     }
     const all = [...by.values()].sort((a, b) => b.n - a.n);
     return link(to, [
-        h("span", {class: "number"}, states.length.toLocaleString("en-GB")), h("span", {class: "title"}, title),
+        h("span", {class: "number"}, states.length.toLocaleString("en-GB")), h("span", {class: "title"}, states.length === 1 ? title : title + "s"),
         h("span", {class: "bar", "aria-hidden": "true"}, all.map((s) => h("span", {key: s.word, class: s.tone, style: {"flex-grow": String(s.n)}}))),
         h("span", {class: "split"}, list(all.map((s) => `${s.n} ${s.word}`))),
     ], {class: "tile"});
@@ -134,10 +136,12 @@ function tile(title, to, states) {
 /** @param {Command[]} commands */
 function lastChanges(commands) {
     if (!commands.length)
-        return empty("No changes yet. Start with ", h("code", null, "kith apply FILE"), ".");
-    return h("ul", {class: "last"}, commands.slice(0, 8).map((c) => h("li", {key: c.id},
-        h("span", null, commandState(c).tone === "bad" ? [state("bad", c.state), " "] : null, link("changes/" + c.id, said(saidOf(c)))),
-        h("span", {class: "quiet"}, "by ", said(authorOf(c)), ", ", when(c.at)))));
+        return empty("No changes yet.");
+    const newest = commands.slice(0, 8);
+    const titled = changeTitles(newest);
+    return h("ul", {class: "last"}, newest.map((c) => h("li", {key: c.id},
+        h("span", null, commandState(c).tone === "bad" ? [state("bad", c.state), " "] : null, link("changes/" + c.id, said(titled(c).title))),
+        h("span", {class: "quiet"}, "by ", said(titled(c).author), ", ", when(c.at)))));
 }
 
 /** @type {import("./app.js").Page} */
@@ -163,9 +167,10 @@ export function overview() {
             partitionBanner(members.data),
             problems.length ? h("ul", {class: "problems", "aria-label": "Problems"}, problems.map(card)) : null,
             findings.length > SHOWN ? h("p", null, h("code", null, "kith status"), ` lists ${findings.length - SHOWN} more.`) : null,
+            stacksPanel(),
             h("div", {class: "tiles"},
-                tile("services", "services", all.map(serviceState)),
-                tile("hosts", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
+                tile("service", "services", all.map(serviceState)),
+                tile("host", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
             alerts(),
             commands.error?.status === 403 ? null : panel("Last changes", lastChanges(done), link("changes", "All changes")),
         ],

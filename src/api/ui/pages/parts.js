@@ -95,12 +95,46 @@ export function panel(title, content, beside, kind) {
  * @param {any[]} items
  * @param {Record<string, (item: any) => Child>} columns
  * @param {Child} [above]
+ * @param {Child} [beside] the title
  */
-export function sheet(title, items, columns, above) {
-    const cells = Object.values(columns);
+export function sheet(title, items, columns, above, beside) {
+    const cells = Object.entries(columns);
     return !items.length ? null : panel(title, [above, h("div", {class: "wide-table", tabindex: "0", role: "group", "aria-label": title}, h("table", {class: "sheet"},
         h("thead", null, h("tr", null, Object.keys(columns).map((name) => h("th", {scope: "col"}, name)))),
-        h("tbody", null, items.map((item) => h("tr", null, cells.map((cell, at) => h(at ? "td" : "th", {scope: at ? undefined : "row"}, cell(item))))))))]);
+        h("tbody", null, items.map((item) => h("tr", null, cells.map(([name, cell], at) =>
+            h(at ? "td" : "th", {scope: at ? undefined : "row", "data-label": name}, h("div", null, cell(item)))))))))], beside);
+}
+
+/**
+ * Keeps a field's property in model[key].
+ * @param {string} property @param {any} model @param {string} key @param {() => void} [changed]
+ */
+function bound(property, model, key, changed) {
+    const store = (/** @type {any} */ event) => {
+        model[key] = event.target[property];
+        changed?.();
+    };
+    return {[property]: model[key], oninput: store};
+}
+
+/**
+ * With `rows`, it has several lines.
+ * @param {string} label @param {object} model @param {string} key @param {Record<string, any>} props @param {() => void} [changed]
+ */
+export function textField(label, model, key, props, changed) {
+    return h("label", {class: "labelled"}, label, h(props.rows ? "textarea" : "input",
+        {autocomplete: "off", autocapitalize: "none", spellcheck: "false", ...props, ...bound("value", model, key, changed)}));
+}
+
+/** @param {string} label @param {object} model @param {string} key @param {string[][]} choices values and names @param {() => void} [changed] */
+export function choiceField(label, model, key, choices, changed) {
+    return h("label", {class: "labelled"}, label,
+        h("select", {"aria-label": label, ...bound("value", model, key, changed)}, choices.map(([value, name]) => h("option", {key: value, value}, name))));
+}
+
+/** @param {string} label @param {object} model @param {string} key @param {() => void} changed */
+export function checkbox(label, model, key, changed) {
+    return h("label", {class: "check option"}, h("input", {type: "checkbox", ...bound("checked", model, key, changed)}), label);
 }
 
 /**

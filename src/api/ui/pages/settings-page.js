@@ -75,8 +75,8 @@ export function page() {
         content: [
             heading("Settings"),
             panel("More pages", h("div", {class: "buttons"}, link("keys", "Keys", {class: "button"}), link("earnings", "Earnings", {class: "button"}),
-                link("messages", "Messages", {class: "button"}), link("stacks", "Stacks", {class: "button"}),
-                link("data", "Data", {class: "button"})), null, "on-phones"),
+                link("messages", "Messages", {class: "button"}), link("graph", "Graph", {class: "button"}), link("logs", "Logs", {class: "button"}),
+                link("data", "Data", {class: "button"}))),
             panel("Appearance", [
                 choice("theme", "Colours", [["", "System"], ["light", "Light"], ["dark", "Dark"]]),
                 choice("density", "Rows", [["", "Comfortable"], ["compact", "Compact"]]),

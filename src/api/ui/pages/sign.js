@@ -43,9 +43,8 @@ export function openSignIn(then, problem = "") {
         if (!session.possible) {
             return h("div", null,
                 h("p", null, "Signing in from another host requires TLS, so that the token does not cross the network unencrypted."),
-                h("p", null, "Either start kithd with a certificate (", h("code", null, "--http https://ADDR:PORT"), "), or use SSH:"),
-                h("pre", null, `ssh -L 5486:127.0.0.1:5486 ${location.hostname}`),
-                h("p", null, "and open ", h("code", null, "http://127.0.0.1:5486/ui/"), " here."),
+                h("p", null, "Either start kithd with a certificate (", h("code", null, "--http https://ADDR:PORT"), "), or run this on your machine:"),
+                h("pre", null, `kith -a ssh://${location.hostname} dashboard`),
                 h("div", {class: "buttons"}, button("Close", close)));
         }
         return h("form", {
@@ -70,7 +69,7 @@ export function openSignIn(then, problem = "") {
         },
         h("div", {class: "menu"}, issuers.map((issuer) =>
             button(`Sign in with ${issuer.name}`, () => void beginLogin(issuer).catch(fail), {key: issuer.name, class: "main"}))),
-        h("p", null, issuers.length ? "Or sign in" : "Sign in", " with your own token from ", h("code", null, "kith token create"), ", or with the token of this host, which has all permissions. To print it, run this on the host:"),
+        h("p", null, "Run ", h("code", null, "kith dashboard"), ", or sign in with your own token from ", h("code", null, "kith token create"), ", or with the token of this host, which has all permissions. To print it, run this on the host:"),
         h("pre", null, "sudo cat /var/lib/kith/http.token"),
         h("label", {for: "token"}, "Token"),
         h("input", {

@@ -164,14 +164,17 @@ export function use(path, about, lasts) {
 const RIGHTS_MS = 60000;
 
 /**
- * Whether some rule lets who has signed in change some key; which ones shows when it is tried.
- * @returns {boolean}
+ * Whether the user has one of these permissions on some object of a kind. The host decides on which.
+ * @param {string[]} permissions @param {string} prefix
  */
-export function writesKeys() {
+function hasSomeRule(permissions, prefix) {
     /** @type {{may: string, on: string}[]} */
-    const rules = session.by_roles ? (identity()?.roles || []).flatMap((/** @type {any} */ role) => role.rules) : [{may: "write", on: "*"}];
-    return rules.some((rule) => ["write", "run", "grant"].includes(rule.may) && (rule.on === "*" || rule.on.startsWith("key:")));
+    const rules = (identity()?.roles || []).flatMap((/** @type {any} */ role) => role.rules);
+    return !session.by_roles || rules.some((rule) => permissions.includes(rule.may) && (rule.on === "*" || rule.on.startsWith(prefix)));
 }
+
+export const writesKeys = () => hasSomeRule(["write", "run", "grant"], "key:");
+export const deploysStacks = () => hasSomeRule(["run", "grant"], "stack:");
 
 /**
  * Whether to offer something: the peer is asked what the roles of who has signed in allow. Who goes by none is offered all, and asked to sign in.

@@ -5,7 +5,7 @@
 const PAGES = "kith-pages-@HASH@";
 const FILES = "@FILES@".split(" ");
 const STATE = "kith-state";
-const KEPT = /^\/api\/v1\/(status|members|services|jobs|instances|commands|graph|conflicts|info)$/;
+const KEPT = /^\/api\/v1\/(status|members|stacks|services|jobs|instances|commands|graph|conflicts|info)$/;
 
 /** @type {any} */
 const worker = self;

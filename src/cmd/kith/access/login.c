@@ -1,11 +1,14 @@
-/* `kith login` and `kith logout`. */
+/* `kith login`, `kith logout` and `kith dashboard`. */
 #include "api/oidc/browser_login.h"
 #include "api/oidc/fetch.h"
+#include "client/admin/browser.h"
 #include "client/admin/credentials.h"
+#include "client/admin/dashboard_session.h"
 #include "client/connection/operator_dir.h"
+#include "client/connection/port_forward.h"
 #include "cmd/kith/cli_request.h"
 #include "core/wire/gen/access.h"
-#include "lib/os/spawn.h"
+#include "lib/base/default_ports.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -133,14 +136,8 @@ static int exchange_for_token(struct kith *k, const char *url, const json_t *req
 
 static void open_browser(const char *url)
 {
-    const char *chosen = getenv("BROWSER");
-    const char *argv[] = {chosen && *chosen ? chosen : "xdg-open", url, NULL};
-    pid_t pid;
-
     kith_progress("log in with your browser; if none opens, go to\n%s", url);
-    (void)spawn_start(&pid, &(struct spawn_plan){.argv = argv,
-                                                 .fds = {SPAWN_NULL, SPAWN_NULL, SPAWN_NULL},
-                                                 .fds_n = 3});
+    browser_open(url);
 }
 
 static json_t *log_in_with_browser(struct kith *k, const json_t *issuer)
@@ -194,6 +191,19 @@ int kith_login(struct kith *k)
     keys_wipe(token.data, token.len);
     buf_deinit(&token);
     return status;
+}
+
+/* ---- dashboard ---- */
+
+int kith_dashboard(struct kith *k)
+{
+    const char *where = kith_word(k, 0) ? kith_word(k, 0) : PORT_TEXT(PORT_HTTP_API);
+    struct dashboard_options options = {.url = strstr(where, "://") ? where : NULL,
+                                        .person = kith_login_name(k->conn.mem, TOKEN_ROW_NAME_MAX)};
+
+    if (!options.url && !port_forward_parse(where, &options.local_port, &options.remote_port))
+        return kith_usage(k, "expected PORT, LOCAL:PORT or the https:// URL of a host");
+    return dashboard_session_run(&k->conn, &options);
 }
 
 /* ---- logout ---- */

@@ -1,4 +1,5 @@
 unit_modules = [
+    'tickets',
     'web',
 ]
 unit_sources = files('../http/stand.c')
