@@ -37,7 +37,8 @@ def push_and_deploy(world: World, checkout: Checkout, project: Project, *flags: 
     if "--archive" in flags:
         with tarfile.open(flags[flags.index("--archive") + 1], "w") as archive:
             archive.add(checkout.directory, ".", filter=lambda member: None if member.name == f"./{checkout.layout.name}" else member)
-    return world.kith("deploy", "-f", str(checkout.file), "--remove-orphans", *flags, kill_after_s=kill_after_s, may_fail=may_fail, token=token)
+    return world.kith("deploy", "-f", str(checkout.file), "--remove-orphans", *flags, kill_after_s=kill_after_s, may_fail=may_fail,
+                      token=token)
 
 
 def unfinished_migration(world: World, project: Project) -> str:
