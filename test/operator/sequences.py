@@ -20,7 +20,8 @@ from steps import KINDS, Kind
 START = {"hosts": "3", "disks": "1", "database": "stand-in", "notes": "volume", "migrate": "no", "copies": "off", "docker": "no",
          "plain": "0"}  # so many hosts run with --plain-pool
 DRAWN = [kind for kind in KINDS.values() if kind.family]
-FAMILIES = sorted({kind.family for kind in DRAWN})
+FAMILY_SIZES = collections.Counter(kind.family for kind in DRAWN)
+FAMILIES = sorted(FAMILY_SIZES)
 COMPARED_WITH_DOCKER = ("code", "shape", "services")
 PAIR_WINDOW = 3  # two steps are a pair if the second is among the next three
 LENGTH = 10
@@ -67,7 +68,8 @@ class Coverage:
                     self.families[first.family, second.family] += 1
 
     def weight(self, earlier: list[Kind], kind: Kind) -> int:
-        return 1 + sum(2 * (not self.kinds[first.name, kind.name]) + 60 * (not self.families[first.family, kind.family])
+        bonus = 2000 // FAMILY_SIZES[kind.family]  # shared, so that a small family is not crowded out as others grow
+        return 1 + sum(2 * (not self.kinds[first.name, kind.name]) + bonus * (not self.families[first.family, kind.family])
                        for first in earlier[-PAIR_WINDOW:])
 
     def report(self) -> str:
