@@ -1357,6 +1357,7 @@ components:
               by: {type: string}
               pending: {type: boolean, description: The release that should run was made without this value.}
               conflict: {type: boolean, description: It has replaced a concurrent edit on another host.}
+              reverted_release: {type: integer, description: A release with this value that has failed or was rolled back; or 0.}
             required: [name, plain, pending, conflict]
       required: [revision, variables]
     VariableChanges:

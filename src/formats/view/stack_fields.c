@@ -198,7 +198,8 @@ static json_t *describe_variable_state(const void *item)
 {
     const struct variable_info *v = item;
 
-    return json_sprintf("%s%s", v->pending ? "pending" : "released",
+    return json_sprintf("%s%s%s", v->pending ? "pending" : "released",
+                        v->reverted_release ? "; was rolled back" : "",
                         v->conflict ? "; replaced a concurrent edit" : "");
 }
 
@@ -212,6 +213,7 @@ static const struct column variable_items[] = {
     {.title = "STATE", .as = COLUMN_COMPUTED, .make = describe_variable_state},
     {.name = "pending", .field = "pending"},
     {.name = "conflict", .field = "conflict"},
+    {.name = "reverted_release", .field = "reverted_release"},
 };
 COLUMNS(variable, variable_info);
 

@@ -111,6 +111,8 @@ def a_rollback_stays_in_effect(cluster):
     has(p.kith("redeploy", status=1), "shop-web runs another version", "--force")
     p.kith("release", "rollback", "--downgrade", releases(p)[1]["release"])
     has(p.kith("env", "set", "WORD=b", status=1), "TAG was taken back", "stays stored")
+    has(p.kith("env", "ls"), "pending; was rolled back")
+    has(cluster.peers[0].kith("redeploy", "-p", "shop", "--force", "--dry-run", check=False).stderr, "restores the value of TAG")
     p.kith("env", "set", "TAG=1")
     sees(p, "echo $WORD $(cat /version)", "b one")
 
@@ -195,6 +197,19 @@ def a_rotation_keeps_variables_and_source(cluster):
     sees(p, "echo $WORD $(cat /version)", "b first")
 
 
+def a_minority_does_not_redeploy(cluster):
+    """Its source may be outdated, and would replace the majority's release once the partition heals."""
+    p = cluster.blog
+    await_live(p)
+    cluster.peers[1].kill()
+    cluster.wait_alive(90)
+    before = len(releases(p))
+    has(p.kith("env", "set", "WORD=c", status=1), "no majority", "--force")
+    expect("the releases", len(releases(p)), before)
+    p.kith("redeploy", "--force", "--detach")
+    expect("and with --force", len(releases(p)), before + 1)
+
+
 def main():
     images.need()
     with Cluster(2) as cluster:
@@ -210,7 +225,7 @@ def main():
             cluster.tokens = {role: cluster.peers[0].ask("token", "create", role, "--role", role)["token"] for role in ("admin", "reader")}
             return story(*on(cluster, bad_input_changes_nothing, variables_replace_the_env_file, a_redeploy_needs_no_project,
                              a_rollback_stays_in_effect, edits_over_http_are_not_lost, images_are_updated_on_a_schedule,
-                             a_rotation_keeps_variables_and_source))
+                             a_rotation_keeps_variables_and_source, a_minority_does_not_redeploy))
         finally:
             cluster.registry.stop()
 

@@ -50,6 +50,10 @@ static void report_variables(const struct variable_list *stored)
 
         if (v->pending)
             buf_printf(&pending, "%s" BYTES_FMT, pending.len ? ", " : "", BYTES_ARG(v->name));
+        if (v->reverted_release)
+            kith_progress("warning: this restores the value of " BYTES_FMT
+                          " that was rolled back with release %u",
+                          BYTES_ARG(v->name), v->reverted_release);
         if (v->conflict)
             kith_progress(
                 "warning: " BYTES_FMT

@@ -72,7 +72,7 @@ static int change_and_release(struct kith *k, const struct env_target *target,
     status = kith_redeploy(k);
     if (status != KITH_DONE)
         kith_progress(
-            "the change stays stored: `kith env ls` shows what is pending, and `kith redeploy` releases it");
+            "the change stays stored: `kith env ls` shows what is pending, and the next release includes it");
     return status;
 }
 

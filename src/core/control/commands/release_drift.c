@@ -3,7 +3,6 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/new_version.h"
-#include "core/control/stacks/stack_variables.h"
 
 static bool has_digest(const struct stack_row *source, struct bytes digest)
 {
@@ -57,12 +56,11 @@ const char *release_drift_describe(const struct catalog *c, const struct state *
     return NULL;
 }
 
-const char *release_drift_describe_variables(const struct state *state,
-                                             const struct stack_row *source, struct arena *mem)
+void release_drift_mark_variables(struct stack_variables stored, const struct state *state,
+                                  const struct stack_row *source, struct arena *mem)
 {
-    struct stack_variables stored = stack_variables_list(state, source->name, mem);
-    struct releases all =
-        stored.count ? releases_read(state, source->name, mem) : (struct releases){0};
+    struct releases all = stored.count && source->name.len ? releases_read(state, source->name, mem)
+                                                           : (struct releases){0};
     struct stack_row other;
 
     for (uint32_t k = 0; k < all.count; k++) {
@@ -71,13 +69,26 @@ const char *release_drift_describe_variables(const struct state *state,
         if ((!source->inherited && !release_is_withdrawn(r)) ||
             !sources_get(&other, state, r->stack, &r->id, mem))
             continue;
-        for (const struct variable_info *v = stored.items; v < stored.items + stored.count; v++) {
-            if (sources_has_variable(&other, v->stamp) && !sources_has_variable(source, v->stamp))
-                return arena_printf(mem,
-                                    "the stored value of " BYTES_FMT
-                                    " was taken back with release %u, and has not been set again",
-                                    BYTES_ARG(v->name), r->number);
+        for (struct variable_info *v = stored.items; v < stored.items + stored.count; v++) {
+            if (!v->reverted_release && sources_has_variable(&other, v->stamp) &&
+                !sources_has_variable(source, v->stamp))
+                v->reverted_release = r->number;
         }
+    }
+}
+
+const char *release_drift_describe_variables(const struct state *state,
+                                             const struct stack_row *source, struct arena *mem)
+{
+    struct stack_variables stored = stack_variables_list(state, source->name, mem);
+
+    release_drift_mark_variables(stored, state, source, mem);
+    for (const struct variable_info *v = stored.items; v < stored.items + stored.count; v++) {
+        if (v->reverted_release)
+            return arena_printf(mem,
+                                "the stored value of " BYTES_FMT
+                                " was taken back with release %u, and has not been set again",
+                                BYTES_ARG(v->name), v->reverted_release);
     }
     return NULL;
 }

@@ -6,6 +6,16 @@
 #include "core/wire/gen/request_handlers.h"
 #include "core/wire/gen/source.h"
 
+/* The later of two concurrent releases wins, so one from an outdated source would undo the other side's. */
+static const char *describe_minority(const struct catalog *c)
+{
+    struct quorum voters = quorum_of(c);
+
+    return voters.bootstrapping || quorum_has_majority(voters)
+               ? NULL
+               : "this host reaches no majority, and the others may have made a later release";
+}
+
 static void send_source(const struct context *c, struct turn *t, const struct incoming *in,
                         struct bytes stack, struct arena *mem)
 {
@@ -24,8 +34,10 @@ static void send_source(const struct context *c, struct turn *t, const struct in
                   "release %u has failed, and is being taken back: try again", r->number);
         return;
     }
-    const char *drift = release_drift_describe(&c->catalog, t->state, r, &row, mem);
+    const char *drift = describe_minority(&c->catalog);
 
+    if (!drift)
+        drift = release_drift_describe(&c->catalog, t->state, r, &row, mem);
     if (!drift)
         drift = release_drift_describe_variables(t->state, &row, mem);
     struct release_source response = {.revision = sources_revision(t->state, stack, mem),

@@ -1,4 +1,5 @@
 /* The requests of `kith env`. No response contains a secret value. */
+#include "core/control/commands/release_drift.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/stacks/sources.h"
@@ -25,6 +26,7 @@ static void list_variables(const struct context *c, struct turn *t, const struct
 
     if (target)
         (void)sources_get(&source, t->state, stack, &target->id, mem);
+    release_drift_mark_variables(all, t->state, &source, mem);
     for (uint32_t k = 0; k < all.count; k++) {
         struct variable_info *v = &all.items[k];
         struct variable_value opened;
