@@ -14,6 +14,8 @@
 #define BLOCKED_US (10 * KITH_SEC)
 /* How long the outcome of a release may lag behind the failure of its service. */
 #define OUTCOME_US (3 * KITH_SEC)
+/* Longer than a reload of HAProxy may take (PROXY_LOAD_TIMEOUT). */
+#define ROUTES_US (30 * KITH_SEC)
 
 struct service_progress {
     struct ulid instance; /* `initial_exits` is its exit count when first seen */
@@ -30,6 +32,7 @@ struct wait_state {
     const struct release_info *release; /* of the last poll; NULL if the deploy has none */
     kith_time failing_since_us;
     const struct stack_info *settled;
+    kith_time routes_deadline_us; /* 0 until the services have settled */
 };
 
 static bool is_crash_looping(struct service_progress *w, const struct stack_service *s)
@@ -211,6 +214,22 @@ static int fail_at_timeout(const struct wait_state *w, const struct stack_servic
         "these services are ready, but the release still waits for a migration, a standby copy or an earlier update: see `kith ps`");
 }
 
+/* A timeout is no failure of this deploy, because the routes that the host cannot load may be another stack's. */
+static bool should_await_routes(struct wait_state *w, const struct stack_info *stack,
+                                kith_time deadline_us)
+{
+    if (!stack->stale_ingress.len)
+        return false;
+    if (!w->routes_deadline_us)
+        w->routes_deadline_us = kith_time_min(clock_now_us() + ROUTES_US, deadline_us);
+    if (clock_now_us() < w->routes_deadline_us)
+        return true;
+    kith_progress("warning: the host " BYTES_FMT
+                  " may still serve earlier routes and passwords: run `kith doctor` there",
+                  BYTES_ARG(stack->stale_ingress));
+    return false;
+}
+
 static int poll_until_settled(struct connection *conn, struct wait_state *w)
 {
     kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, TIMEOUT_MS) * KITH_MS;
@@ -232,6 +251,8 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
         if ((w->release && check_release(w)) || check_services(w, all->stacks, &pending))
             return KITH_FAILED;
         if (!pending && (!w->release || w->release->stage == RELEASE_STAGE_LIVE)) {
+            if (should_await_routes(w, all->stacks, deadline_us))
+                continue;
             w->settled = all->stacks;
             return fail_if_reverted(conn, &w->watch->command);
         }

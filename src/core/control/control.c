@@ -149,7 +149,7 @@ static void load_rows(struct control *c, struct turn *t)
 
 static void update_ingress(struct control *c, struct turn *t)
 {
-    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, c->mesh_report.status.ingress_problem,
+    ingress_tick(&c->ingress, &c->endpoints, &c->context, t, &c->mesh_report.status,
                  path_report_is_cut_off(&c->context, t));
 }
 

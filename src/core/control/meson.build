@@ -144,6 +144,7 @@ kith_control_sources = files(
     'endpoints/checktarget.c',
     'endpoints/failover.c',
     'endpoints/ingress.c',
+    'endpoints/loaded_routes.c',
     'endpoints/route_passwords.c',
     'endpoints/discovery.c',
     'endpoints/discovery_mesh.c',

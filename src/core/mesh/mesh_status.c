@@ -65,6 +65,8 @@ static void fill_service_info(struct mesh_info *ret, const struct mesh_service *
         .withdrawn_canaries = stats->withdrawn,
         .canary_healthy = canaries_is_healthy(s),
     };
+    if (s->loaded)
+        ret->loaded_version = stats->rollout.version;
     if (s->per_instance) {
         struct concurrency_load load = concurrency_load(s->concurrency, s->per_instance, now_ms);
 

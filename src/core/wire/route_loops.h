@@ -11,7 +11,4 @@ typedef const struct mesh_spec *route_loops_lookup(const void *arg, struct bytes
 struct route_problem route_loops_check(const struct mesh_spec *mesh, route_loops_lookup *lookup,
                                        const void *arg);
 
-/* How specific the service's best route for a request is; 0 if it has none. */
-size_t route_loops_rank(const struct mesh_spec *mesh, struct bytes name, struct bytes path);
-
 #endif

@@ -3,12 +3,15 @@
 #include "core/wire/placeholder.h"
 
 #include <fnmatch.h>
+#include <stdio.h>
 #include <string.h>
 
 /* Extensions are only read through aliases, whose copies are checked where they are used. */
 static const char *const sealed_paths[] = {
     "/services/*/@(environment|command|entrypoint|pre_stop)",
     "/services/*/healthcheck/test",
+    "/services/*/x-kith/ingress/basic_auth/users",
+    "/services/*/x-kith/ingress//basic_auth/users",
     "/configs/*/content",
     "/x-!(kith)",
     "/services/*/x-!(kith)",
@@ -33,6 +36,18 @@ static void check_text(struct compose_context *c, struct compose_at at, struct b
             (int)(end - name), name);
 }
 
+/* The translation moves the value of this label into the bundle. If it stays a label, the service is refused. */
+static bool is_traefik_users(const struct tree *parent, const struct tree *item)
+{
+    const char *text = parent->kind == TREE_MAP  ? item->key
+                       : item->kind == TREE_TEXT ? item->text
+                                                 : "";
+    int end = 0;
+
+    (void)sscanf(text, "traefik.http.middlewares.%*[^.=].basic%*1[aA]uth.users%n", &end);
+    return end && (!text[end] || text[end] == '=');
+}
+
 static void check_node(struct compose_context *c, const struct tree *node, struct buf *path)
 {
     const struct tree *item;
@@ -45,6 +60,8 @@ static void check_node(struct compose_context *c, const struct tree *node, struc
     if (node->kind == TREE_TEXT)
         check_text(c, node->at, bytes_str(node->text));
     TREE_EACH (item, node) {
+        if (is_traefik_users(node, item))
+            continue;
         /* Only the beginning of a key matters, and the cost of matching grows with its length. */
         buf_printf(path, "/%.16s", node->kind == TREE_MAP ? item->key : "");
         check_node(c, item, path);
@@ -69,8 +86,6 @@ void secret_use_check_services(struct compose_context *c, const struct translate
         buf_reset(&encoded);
         wire_encode_unchecked(&encoded, &service_spec_struct, &services->specs[i]);
         check_text(c, nowhere, buf_bytes(&encoded));
-        for (uint32_t k = 0; k < services->bundles[i].passwords_n; k++)
-            check_text(c, nowhere, services->bundles[i].passwords[k].value);
     }
     for (const struct compose_build *b = services->builds; b; b = b->next) {
         for (const struct build_option *o = b->options; o; o = o->next)

@@ -3,9 +3,13 @@
 
 #include "core/wire/htpasswd.h"
 #include "core/wire/ingress_names.h"
+#include "core/wire/placeholder.h"
+#include "core/wire/route_lookup.h"
 #include "core/wire/route_loops.h"
 #include "formats/spec/keys/route_keys.h"
 #include "lib/base/name_syntax.h"
+
+#include <string.h>
 
 /* Adds the file to `files`, the bundle's passwords, unless it is there. Returns its name. */
 static struct bytes add_passwords(struct translation *t, struct bundle_entry *files,
@@ -14,7 +18,8 @@ static struct bytes add_passwords(struct translation *t, struct bundle_entry *fi
     struct buf why = {0};
     uint32_t i = 0;
 
-    if (!htpasswd_check(text, &why))
+    /* Only the host can check the value of a secret variable. */
+    if (!strstr(arena_str(t->mem, text), PLACEHOLDER_PREFIX) && !htpasswd_check(text, &why))
         compose_error(t->c, source->at, "%s: the users of basic_auth: %s", t->service->key,
                       buf_cstr(&why));
     buf_deinit(&why);
@@ -143,7 +148,7 @@ static const struct mesh_spec *find_best_service(const void *arg, struct bytes n
     size_t best_rank = 0;
 
     for (uint32_t i = 0; i < all->count; i++) {
-        size_t rank = route_loops_rank(&all->specs[i].mesh, name, path);
+        size_t rank = route_lookup(&all->specs[i].mesh, name, path).rank;
 
         if (rank > best_rank) {
             best = &all->specs[i].mesh;

@@ -9,9 +9,11 @@ import json
 import os
 import pathlib
 import re
+import signal
 import socket
 import subprocess
 import sys
+import threading
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
@@ -319,10 +321,14 @@ def listeners(lab):
     return set(re.findall(r"pid=(\d+)", run_in(lab.host(lab.peers[0]), "ss", "-Hltnp", "sport = 80")))
 
 
-def deploy(lab, password):
+def describe_container(lab):
     libraries = ["%s:%s:ro" % (path, path) for path in ("/usr", "/lib", "/lib64", lab.application) if os.path.exists(path)]
-    box = {"image": lab.probe_image(), "entrypoint": ["/usr/bin/python3", "-S", lab.application, "0.0.0.0", "8000", "9000"],
-           "expose": [8000, 9000], "volumes": libraries, "stop_signal": "SIGKILL"}
+    return {"image": lab.probe_image(), "entrypoint": ["/usr/bin/python3", "-S", lab.application, "0.0.0.0", "8000", "9000"],
+            "expose": [8000, 9000], "volumes": libraries, "stop_signal": "SIGKILL"}
+
+
+def deploy(lab, password):
+    box = describe_container(lab)
     routes = [{"host": "box.example", "port": 8000, "forward_auth": {"service": "sso", "port": 8000, "path": "/verify"}},
               {"host": "box.example", "path": "/admin", "port": 9000, "basic_auth": "users"}]
     project = {"name": "box", "services": {"web": {**box, "x-kith": {"ingress": routes}}, "sso": box},
@@ -341,6 +347,47 @@ def a_compose_project(lab):
     expect_not_in("the service", "$apr1$", lab.peers[0].kith("-o", "json", "service", "box-web"))
     lab.peers[0].kith("release", "rollback", "-p", "box", timeout=300)
     gives(lab, "box.example/admin", {"status": 200}, login("ann", "first"))
+
+
+@contextlib.contextmanager
+def delayed_reload(lab):
+    """Stops the master process of the first host's HAProxy for some seconds. Its worker keeps serving."""
+    worker, = wait("one worker", lambda: len(found := listeners(lab)) == 1 and found, PATIENCE_S)
+    master = int(re.search(r"PPid:\s+(\d+)", pathlib.Path("/proc", worker, "status").read_text())[1])
+    resume = threading.Timer(5, os.kill, (master, signal.SIGCONT))
+    os.kill(master, signal.SIGSTOP)
+    resume.start()
+    try:
+        yield
+    finally:
+        resume.join()
+
+
+def a_password_from_a_secret_variable(lab):
+    """It is in effect when the deploy returns. A plan and a rollback say that they remove it."""
+    def kith(*words, check=True):
+        done = lab.peers[1].kith(*words, "-p", "wiki", timeout=300, check=False)
+        expect(done.stderr, done.returncode == 0, check)
+        return done.stdout + done.stderr
+
+    def project(*labels):
+        web = {**describe_container(lab), "labels": ["traefik.enable=true", "traefik.http.routers.w.rule=Host(`wiki.example`)",
+                                                     "traefik.http.services.w.loadbalancer.server.port=8000", *labels]}
+        return "--file=" + write(lab, "wiki.yaml", json.dumps({"x-kith": {"traefik": True}, "services": {"web": web}}))
+
+    protection = "traefik.http.routers.w.middlewares=staff", "traefik.http.middlewares.staff.basicauth.users=${USERS}"
+    kith("env", "set", "USERS=ann:plain")
+    expect_in("a plain password", "the users of basic_auth: line 1", kith("deploy", project(*protection), check=False))
+    kith("env", "set", "USERS=ann:%s,bob:%s" % (BCRYPT, openssl_hash("apr1")))
+    kith("deploy", project())
+    gives(lab, "wiki.example/", {"status": 200})
+    with delayed_reload(lab):
+        expect_not_in("the deploy", "earlier routes", kith("deploy", project(*protection)))
+        refuses(lab, "wiki.example/", 401)
+    for user in ("ann", "bob"):
+        gives(lab, "wiki.example/", {"status": 200}, login(user))
+    expect_in("the plan", "ingress,passwords,stops protecting wiki.example/", kith("deploy", "--dry-run", project()))
+    expect_in("the rollback", "web stops protecting wiki.example/", kith("release", "rollback"))
 
 
 def a_downgraded_host(lab):
@@ -364,8 +411,8 @@ def main():
         lab.application = write(lab, "application.py", APPLICATION)
         lab.start().wait_alive(90)
         return story(*on(lab, paths_and_ports, redirects_and_headers, passwords, no_spelling_avoids_protection, addresses_and_rates,
-                         single_sign_on, secrets_are_followed, protection_is_added, a_compose_project, requests_are_logged,
-                         bad_input, a_downgraded_host))
+                         single_sign_on, secrets_are_followed, protection_is_added, a_compose_project, a_password_from_a_secret_variable,
+                         requests_are_logged, bad_input, a_downgraded_host))
 
 
 if __name__ == "__main__":

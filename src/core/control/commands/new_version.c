@@ -13,6 +13,7 @@
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/stack_contents.h"
+#include "core/wire/route_lookup.h"
 
 bool new_version_specs_equal(const struct service_spec *a, const struct service_spec *b)
 {
@@ -206,6 +207,19 @@ bool new_version_keep_protection(const struct catalog *c, struct service_spec *s
     return changes;
 }
 
+static void warn_of_lost_protection(struct cmd_txn *cmd, const struct service_spec *current,
+                                    const struct service_spec *next)
+{
+    const char *exposed = route_lookup_exposed(&current->mesh, &next->mesh, &cmd->mem);
+
+    if (current->copies && current->copies->count && !(next->copies && next->copies->count))
+        buf_str(&cmd->text, "; warning: that version has no standby copies, so they are removed");
+    if (current->backup && !next->backup)
+        buf_str(&cmd->text, "; warning: that version makes no backups");
+    if (exposed)
+        buf_printf(&cmd->text, "; warning: that version does not protect %s", exposed);
+}
+
 bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const struct ulid *version,
                            bool with_data)
 {
@@ -255,10 +269,7 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
             "it has replaced data: use `kith rollback --with-data` again";
         rollback_data_mark_good(cmd, &s->id, &spec_id);
     }
-    if (current->copies && current->copies->count && !(next.copies && next.copies->count))
-        buf_str(&cmd->text, "; warning: that version has no standby copies, so they are removed");
-    if (current->backup && !next.backup)
-        buf_str(&cmd->text, "; warning: that version makes no backups");
+    warn_of_lost_protection(cmd, current, &next);
     new_version_apply(cmd, s, &next, &spec_id);
     return true;
 }

@@ -16,6 +16,7 @@
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/gen/request_handlers.h"
+#include "core/wire/route_lookup.h"
 #include "core/wire/text.h"
 #include "lib/base/name_syntax.h"
 
@@ -280,6 +281,11 @@ static const char *plan_service(const struct planner *p, const struct release_se
         add_note(p, spec, "keeps the protection of its data");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))
         add_note(p, spec, "has other volumes in that release, and loses its backups or copies");
+    const char *exposed =
+        current ? route_lookup_exposed(&current->mesh, &spec->mesh, p->mem) : NULL;
+
+    if (exposed)
+        add_note(p, spec, arena_printf(p->mem, "stops protecting %s", exposed));
     return current && new_version_specs_equal(current, spec) ? NULL : describe_missing(p, spec);
 }
 

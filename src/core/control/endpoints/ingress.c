@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tags.h"
 #include "core/control/endpoints/endpoint_set.h"
+#include "core/control/endpoints/loaded_routes.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/state/hash.h"
 #include "core/wire/ingress_names.h"
@@ -165,7 +166,7 @@ static void send_effect(struct ingress *in, struct turn *t, const struct effect_
 }
 
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct bytes problem, bool cut_off)
+                  const struct mesh_status *proxy, bool cut_off)
 {
     const struct members *members = c->catalog.members;
     bool has_mesh = mesh_addresses_next(c->mesh_addrs, (struct bytes){0}).len > 0;
@@ -201,6 +202,7 @@ void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c
     ep->discovery.ingress_listening = e.listens;
     if (e.listens || was_listening)
         send_effect(in, t, &e);
-    report_problem(c, t, e.listens ? problem : (struct bytes){0}, &mem);
+    report_problem(c, t, e.listens ? proxy->ingress_problem : (struct bytes){0}, &mem);
+    loaded_routes_report(c, t, e.listens ? proxy : NULL);
     arena_deinit(&mem);
 }

@@ -33,10 +33,9 @@ struct ingress {           /* A zeroed struct is valid. */
 
 /* Call after the stored rows are loaded. */
 void ingress_start(struct ingress *in, const struct context *c, bool has_flag);
-/* Call once a second. `problem` is why a port cannot be opened here, or empty. `cut_off` fails the health URL.
- * Sets discovery.ingress_listening. */
+/* Call once a second. `cut_off` fails the health URL. Sets discovery.ingress_listening. */
 void ingress_tick(struct ingress *in, struct endpoint_set *ep, struct context *c, struct turn *t,
-                  struct bytes problem, bool cut_off);
+                  const struct mesh_status *proxy, bool cut_off);
 
 /* Return the settings as stored, and with defaults filled in, respectively. Allocated in mem. */
 struct ingress_settings ingress_stored_settings(const struct state *state, struct arena *mem);

@@ -10,6 +10,7 @@
 #include "core/control/commands/resize.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
+#include "core/control/endpoints/loaded_routes.h"
 #include "core/control/host/preflight.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/spec_isolation.h"
@@ -22,6 +23,7 @@
 #include "core/control/stacks/start_order.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/mount_traits.h"
+#include "core/wire/route_lookup.h"
 #include "core/wire/text.h"
 
 #include <string.h>
@@ -366,14 +368,21 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
                               .images = row->images,
                               .images_n = l->detailed ? row->images_n : 0,
                               .updates = auto_update_describe(l->t, row->name, l->mem)};
+    bool has_routes = false;
 
     for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
         const struct service *s = catalog_find_current(&l->c->catalog, names.items[k]);
         const struct service_spec *spec = s ? service_spec(&l->c->catalog, s) : NULL;
 
-        if (spec && bytes_equal(spec->stack.name, row->name))
-            services[info.services_n++] = describe_service(l, s, spec);
+        if (!spec || !bytes_equal(spec->stack.name, row->name))
+            continue;
+        services[info.services_n++] = describe_service(l, s, spec);
+        has_routes |= spec->mesh.routes_n > 0;
     }
+    if (l->detailed && has_routes)
+        info.stale_ingress =
+            wire_text_clip(loaded_routes_find_stale_host(&l->c->catalog, l->t->state, l->mem),
+                           STACK_INFO_STALE_INGRESS_MAX);
     const struct release_row *release = release_read_newest(l->t->state, row->name, l->mem);
 
     if (!release)
@@ -449,6 +458,18 @@ static void compare_copies(struct changes *changes, const struct service_spec *c
         add_change(changes, "snapshots");
 }
 
+/* The file has routes under `ingress`. A single plain route is reported as in release 0.3.0. */
+static void compare_mesh(struct changes *changes, const struct service_spec *current,
+                         const struct service_spec *next)
+{
+    struct mesh_spec a = current->mesh, b = next->mesh;
+    bool has_routes = a.routes_n || b.routes_n;
+
+    ingress_routes_clear(&a);
+    ingress_routes_clear(&b);
+    add_change(changes, has_routes && wire_equal(&mesh_spec_struct, &a, &b) ? "ingress" : "mesh");
+}
+
 static void compare_fields(struct changes *changes, const struct wire_struct *type,
                            const void *current, const void *next)
 {
@@ -459,6 +480,8 @@ static void compare_fields(struct changes *changes, const struct wire_struct *ty
             continue;
         if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
             compare_fields(changes, f->sub, wire_field_at(f, current), wire_field_at(f, next));
+        else if (f->sub == &mesh_spec_struct)
+            compare_mesh(changes, current, next);
         else if (f->sub == &copies_spec_struct)
             compare_copies(changes, current, next);
         else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
@@ -647,6 +670,10 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         add_unused_networks(changes, &c->catalog, spec, mem);
     if (overcommit)
         add_change(changes, overcommit);
+    const char *exposed = route_lookup_exposed(&current->mesh, &spec->mesh, mem);
+
+    if (exposed)
+        add_change(changes, arena_printf(mem, "stops protecting %s", exposed));
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;

@@ -2,6 +2,7 @@
 
 #include "core/control/secrets/sealing.h"
 #include "core/state/hash.h"
+#include "core/wire/htpasswd.h"
 #include "core/wire/placeholder.h"
 #include "core/wire/text.h"
 
@@ -226,13 +227,43 @@ static const struct bytes *fill_words(struct filler *f, const struct bytes *word
     return ret;
 }
 
-static const struct bundle_entry *fill_entries(struct filler *f, const struct bundle_entry *entries,
-                                               uint32_t count)
+static struct bundle_entry *fill_entries(struct filler *f, const struct bundle_entry *entries,
+                                         uint32_t count)
 {
     struct bundle_entry *ret = arena_array(f->mem, count, sizeof(*ret));
 
     for (uint32_t k = 0; k < count; k++)
         ret[k] = (struct bundle_entry){entries[k].name, fill_text(f, entries[k].value)};
+    return ret;
+}
+
+/* A variable may separate its users by commas, as Traefik's label does. No hash has a comma. */
+static struct bytes split_users(struct bytes text, struct arena *mem)
+{
+    char *lines = arena_str(mem, text);
+    bool in_hash = false, in_comment = false;
+
+    for (char *at = lines; *at; at++) {
+        if (*at == ',' && in_hash && !in_comment)
+            *at = '\n';
+        in_hash = *at == ':' || (in_hash && *at != '\n');
+        in_comment = *at == '#' || (in_comment && *at != '\n');
+    }
+    return bytes_str(lines);
+}
+
+static const struct bundle_entry *fill_passwords(struct filler *f,
+                                                 const struct bundle_entry *entries, uint32_t count)
+{
+    struct bundle_entry *ret = fill_entries(f, entries, count);
+    struct buf why = {0};
+
+    for (uint32_t k = 0; k < count && !f->error; k++) {
+        ret[k].value = split_users(ret[k].value, f->mem);
+        if (!htpasswd_check(ret[k].value, &why))
+            f->error = arena_printf(f->mem, "the users of basic_auth: %s", buf_cstr(&why));
+    }
+    buf_deinit(&why);
     return ret;
 }
 
@@ -244,6 +275,7 @@ const char *stack_variables_fill(struct bundle *bundle, const struct context *c,
 
     bundle->env = fill_entries(&f, bundle->env, bundle->env_n);
     bundle->files = fill_entries(&f, bundle->files, bundle->files_n);
+    bundle->passwords = fill_passwords(&f, bundle->passwords, bundle->passwords_n);
     bundle->entrypoint = fill_words(&f, bundle->entrypoint, bundle->entrypoint_n);
     bundle->command = fill_words(&f, bundle->command, bundle->command_n);
     bundle->healthcheck = fill_words(&f, bundle->healthcheck, bundle->healthcheck_n);

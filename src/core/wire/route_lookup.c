@@ -1,0 +1,55 @@
+#include "core/wire/route_lookup.h"
+
+#include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
+
+#define EXACT_NAME_RANK 4096u /* above that of any path */
+#define SHOWN_MAX       64u   /* of a name or path in a message */
+
+struct route_choice route_lookup(const struct mesh_spec *mesh, struct bytes name, struct bytes path)
+{
+    struct route_choice best = {0};
+
+    for (uint32_t i = 0, n = mesh ? ingress_names_count(mesh) : 0; i < n; i++) {
+        struct bytes host = ingress_names_get(mesh, i).host;
+        bool exact = ingress_name_equal(host, name);
+
+        if (!exact && !(ingress_name_is_wildcard(host) &&
+                        ingress_name_equal(ingress_name_parent(host), ingress_name_parent(name))))
+            continue;
+        struct route_spec r = ingress_routes_get(mesh, ingress_names_route(mesh, i));
+        size_t rank =
+            (exact ? EXACT_NAME_RANK : 1) + 2 * route_path(&r).len + (r.match == PATH_MATCH_EXACT);
+
+        if (rank > best.rank && route_path_matches(route_path(&r), route_match(&r), path))
+            best = (struct route_choice){rank, r};
+    }
+    return best;
+}
+
+/* Tries the name and path of each route of `samples`. */
+static const char *find_exposed(const struct mesh_spec *samples, const struct mesh_spec *current,
+                                const struct mesh_spec *next, struct arena *mem)
+{
+    for (uint32_t i = 0, n = current->routes_n ? ingress_names_count(samples) : 0; i < n; i++) {
+        struct route_spec r = ingress_routes_get(samples, ingress_names_route(samples, i));
+        struct bytes name = ingress_names_get(samples, i).host,
+                     path = r.path.len ? r.path : bytes_str("/");
+        struct route_choice before = route_lookup(current, name, path),
+                            after = route_lookup(next, name, path);
+
+        if (route_is_protected(&before.route) && after.rank && !route_is_protected(&after.route))
+            return arena_printf(mem, BYTES_FMT BYTES_FMT,
+                                BYTES_ARG(wire_text_clip(name, SHOWN_MAX)),
+                                BYTES_ARG(wire_text_clip(path, SHOWN_MAX)));
+    }
+    return NULL;
+}
+
+const char *route_lookup_exposed(const struct mesh_spec *current, const struct mesh_spec *next,
+                                 struct arena *mem)
+{
+    const char *found = find_exposed(current, current, next, mem);
+
+    return found ? found : find_exposed(next, current, next, mem);
+}
