@@ -132,7 +132,11 @@ def authors(lab):
     lab.cli("audit", "on")
     lab.cli("token", "create", "of-ada", "--role", "viewer", USER="ada")
     wait("her name", lambda: b"ada (unverified)" in lab.cli("audit", "h1"), 60)
-    expect_in("the revocation", b"API tokens revoked: of-ada", lab.cli("key", "revoke", "ada", USER="bob"))
+    lab.cli("token", "create", "of-her-login", "--role", "viewer", USER="admin")
+    response = lab.cli("key", "revoke", "ada", USER="bob")
+    expect_in("the revocation", b"API tokens revoked: of-ada.", response)
+    expect_in("the tokens to review", b"of-her-login (by admin)", response)
+    expect_in("the second revocation", b"API tokens revoked: of-her-login", lab.cli("key", "revoke", "admin", USER="bob"))
 
 
 def dashboard(lab):

@@ -214,7 +214,7 @@ static void check_cluster(struct provision *p)
     else if (has_member && !p->has_keys)
         steps_fail(
             p,
-            "a new host needs the cluster's keys. Copy cluster.keys from the machine that created the cluster to %s",
+            "a new host needs the cluster's keys. Copy cluster.keys from the machine that created the cluster to %s. If it is lost, run `kith cluster recover`",
             p->context->directory);
 }
 

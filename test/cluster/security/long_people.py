@@ -55,6 +55,7 @@ def revocation(cluster):
     """A revocation ends a key, its subscription, its tokens and theirs, and join tokens. Other people keep their access."""
     first, second, away, _ = cluster.peers
     away.kill()
+    cluster.wait_alive(90)
     for name in ("ada", "bob"):
         add_person(first, name)
     cluster.kith("token", "new", "--kind", "operator", "--out", path(cluster, "unused.join"))
@@ -66,7 +67,9 @@ def revocation(cluster):
                            "--timeout", "300s"], stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL) as listener:
         try:
             wait("the subscription", lambda: first.ask("publish", "talk", "before")["local"], 60)
-            expect_in("the response", "of-a-token", first.kith("key", "revoke", "ada"))
+            response = first.kith("key", "revoke", "ada")
+            expect_in("the response", "of-a-token", response)
+            expect_in("the response", "Unreachable hosts accept them", response)
             expect("the subscribers", first.ask("publish", "talk", "after")["local"], 0)
         finally:
             listener.kill()

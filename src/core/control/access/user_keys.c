@@ -6,6 +6,8 @@
 
 #include <stdlib.h>
 
+#define TOKEN_NAMES_BYTES 300u /* leaves room for the rest of a response */
+
 struct admitted_user {
     struct bytes row_key;
     struct admission_row row;
@@ -214,6 +216,47 @@ static const char *describe_siblings(struct admitted_users users, const struct a
     return "";
 }
 
+static const char *describe_unreachable(struct access_call *a)
+{
+    const struct members *members = a->context->catalog.members;
+    const struct member *example = NULL;
+    unsigned n = 0;
+
+    for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
+        if (m->state == MEMBER_STATE_DEAD && m->row && !m->forgotten && !n++)
+            example = m;
+    }
+    if (!example)
+        return "";
+    return arena_printf(
+        &a->mem, " Unreachable hosts accept them until they reconnect: " BYTES_FMT "%s.",
+        BYTES_ARG(example->row->name), n > 1 ? arena_printf(&a->mem, " and %u more", n - 1) : "");
+}
+
+/* A login name need not match the name of its owner's key, so the operator has to judge these. */
+static void print_unattributed_tokens(struct buf *out, const struct access_call *a)
+{
+    const char *separator = ". Created over ssh or on a host under other names, and still valid: ";
+
+    for (const struct rolebook_entry *e = rolebook_first(&a->context->rolebook, TABLE_ID_TOKEN); e;
+         e = rolebook_next(e)) {
+        const struct token_row *token = &e->token;
+        struct token_creator creator = get_creator(token);
+
+        if (token->revoked_ms || token->login.len || !ulid_is_zero(&creator.key) ||
+            (token->expires_ms && token->expires_ms <= a->turn->wall_us / KITH_MS))
+            continue;
+        if (out->len > TOKEN_NAMES_BYTES) {
+            buf_printf(out, "%smore in `kith token ls`", separator);
+            return;
+        }
+        buf_printf(out, "%s" BYTES_FMT " (by " BYTES_FMT ")", separator,
+                   BYTES_ARG(token->name.len ? token->name : token->accessor),
+                   BYTES_ARG(creator.person.len ? creator.person : token->created_by));
+        separator = ", ";
+    }
+}
+
 static void store_revocation(struct access_call *a, const struct revoke_user_key *r,
                              struct admitted_users users, const struct admitted_user *user)
 {
@@ -231,12 +274,15 @@ static void store_revocation(struct access_call *a, const struct revoke_user_key
         return;
     }
     apply_revocations(a, (struct revoked_keys){&row, 1}, &tokens);
+    if (!tokens.len)
+        buf_str(&tokens, "none");
+    print_unattributed_tokens(&tokens, a);
     access_respond_done(
         a, &r->ack,
         BYTES_FMT
-        " is revoked, and existing join tokens are invalid.%s If they had cluster.keys or a founder's token, or copied a service's key for the message bus, also run `kith cluster rotate --all`. Remove their ssh access yourself. API tokens revoked: %s",
-        BYTES_ARG(row.person), describe_siblings(users, user),
-        tokens.len ? buf_cstr(&tokens) : "none");
+        " is revoked, and existing join tokens are invalid.%s%s If they had cluster.keys or a founder's token, or copied a service's key for the message bus, also run `kith cluster rotate --all`. Remove their ssh access yourself. API tokens revoked: %s",
+        BYTES_ARG(row.person), describe_unreachable(a), describe_siblings(users, user),
+        buf_cstr(&tokens));
     buf_deinit(&tokens);
 }
 
