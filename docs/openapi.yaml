@@ -6563,6 +6563,7 @@ components:
         deployed: {type: string, format: date-time}
         by: {type: string, description: Who deployed it last.}
         release: {type: integer, description: The number of its newest release. 0 if it has none.}
+        release_withdrawn: {type: boolean, description: That release has failed or was cancelled.}
         auto_update:
           type: [object, 'null']
           description: Its scheduled image updates.

@@ -109,6 +109,7 @@ static const struct column stack_items[] = {
     {.name = "deployed", .title = "DEPLOYED", .field = "deployed_ms", .as = COLUMN_TIME},
     {.name = "by", .title = "BY", .field = "deployed_by"},
     {.name = "release", .title = "RELEASE", .field = "release", .wide = true},
+    {.name = "release_withdrawn", .field = "release_withdrawn"},
     {.name = "origin", .title = "ORIGIN", .field = "origin"},
     {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &stack_service_columns},
     {.name = "volumes", .field = "volumes"},

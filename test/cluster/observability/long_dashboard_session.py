@@ -68,6 +68,16 @@ def routes_are_added_to_files(cluster):
         expect(body, edited and (yaml.safe_load(edited), edited.count("# kept\r\n")), routes and (wanted, text.count("# kept")))
 
 
+def a_silent_host_is_not_shown_as_live(cluster):
+    """The page notices a host that neither responds nor closes its connections, and recovers with it."""
+    cluster.peers[0].signal(signal.SIGSTOP)
+    try:
+        cluster.browser.sees("This host does not respond", 90)
+    finally:
+        cluster.peers[0].signal(signal.SIGCONT)
+    wait("the page to be live", lambda: cluster.browser.run("return document.querySelector('.live.on') !== null"), 90)
+
+
 def a_terminal_is_audited(cluster):
     """A shell runs in the page, and the audit log names the person."""
     b = cluster.browser
@@ -120,8 +130,8 @@ def main():
                               stdout=subprocess.PIPE, stderr=subprocess.STDOUT) as cluster.dashboard:
             cluster.browser = b
             try:
-                return story(*on(cluster, the_browser_is_signed_in, routes_are_added_to_files, a_terminal_is_audited,
-                                 others_get_no_terminal, an_interrupt_signs_out))
+                return story(*on(cluster, the_browser_is_signed_in, routes_are_added_to_files, a_silent_host_is_not_shown_as_live,
+                                 a_terminal_is_audited, others_get_no_terminal, an_interrupt_signs_out))
             finally:
                 cluster.dashboard.terminate()
 

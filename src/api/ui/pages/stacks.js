@@ -9,7 +9,8 @@ import {count} from "./words.js";
 /**
  * @typedef {{name: string, service: string, image: string, digest: string, state: string, ready: number, wanted: number,
  *     hosts: string[], ports: string[], volumes: string[], failure: string, waits: string, blocked: string}} Member
- * @typedef {{name: string, deployed: string, by: string, origin: string, release: number, services: Member[], volumes: string[]}} Stack
+ * @typedef {{name: string, deployed: string, by: string, origin: string, release: number, release_withdrawn: boolean,
+ *     services: Member[], volumes: string[]}} Stack
  * @typedef {{name: string, service: string, state: string, issuer: string, expires: string | null, message: string}} Certificate
  * @typedef {import("./parts.js").Tone} Tone
  */
@@ -105,7 +106,8 @@ function table(title, stacks, beside) {
         Stack: (/** @type {Stack} */ s) => link(stackPath(s.name), said(s.name), {class: "name"}),
         Health: (s) => memberState(healthOf(s)),
         URLs: addresses,
-        Release: (s) => [s.release ? `#${s.release} · ` : null, h("span", {class: "quiet"}, when(s.deployed), s.by ? [" by ", said(s.by)] : null)],
+        Release: (s) => [s.release > 0 && [s.release_withdrawn ? state("bad", `#${s.release} did not go live`) : `#${s.release}`, " · "],
+            h("span", {class: "quiet"}, when(s.deployed), s.by ? [" by ", said(s.by)] : null)],
         Data: protection,
     }, null, beside);
 }

@@ -9,6 +9,7 @@ const SOON_MS = 150; /* several things mostly happen at once */
 const APART = 15; /* a list that takes long to read is read so much more rarely */
 const MAX_DELAY_MS = 5000; /* one stalled response must not freeze a live page */
 const RETRY_MS = 3000;
+const STALL_MS = 4000;
 
 /** @typedef {{position: number, at: string, what: string, subject: string, text: string}} Happened */
 
@@ -48,6 +49,7 @@ export class Resource {
 
     async read() {
         const begin = performance.now();
+        const stall = setTimeout(() => void probeHost(), STALL_MS);
         this.dirty = false;
         this.reading = true;
         try {
@@ -65,6 +67,7 @@ export class Resource {
                 void noticeEnd();
             }
         }
+        clearTimeout(stall);
         this.reading = false;
         this.at = performance.now();
         this.took = this.error?.status === 403 ? 0 : this.at - begin; /* after signing in, it is read at once */
@@ -259,6 +262,25 @@ export function open() {
         retry = window.setTimeout(open, RETRY_MS);
         void noticeEnd();
     };
+}
+
+let probing = false;
+
+/** A silent host closes no connection, so the stream looks live. A trivial request tells it from a slow query. */
+async function probeHost() {
+    if (probing)
+        return;
+    probing = true;
+    const timer = setTimeout(() => {
+        link.live = false;
+        link.since ||= Date.now() - 2 * STALL_MS;
+        draw();
+    }, STALL_MS);
+    await readSession().catch(() => null);
+    clearTimeout(timer);
+    probing = false;
+    if (!link.live)
+        open();
 }
 
 let noticing = false;

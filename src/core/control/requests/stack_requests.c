@@ -389,7 +389,8 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
         return info;
     info.release = release->number;
     info.release_id = release->id;
-    if (release_is_withdrawn(release))
+    info.release_withdrawn = release_is_withdrawn(release);
+    if (info.release_withdrawn)
         report_failed_release(release, services, info.services_n);
     return info;
 }
