@@ -395,7 +395,9 @@ static void begin_deploy(struct exchange *x, enum compose_request_kind kind)
         return;
     job->request.file.name = arena_str(&job->mem, stack);
     if (kind == COMPOSE_REQUEST_REDEPLOY)
-        native_request(x, WIRE_GET_SOURCE, &(struct get_source){stack}, on_source);
+        native_request(x, WIRE_GET_SOURCE,
+                       &(struct get_source){stack, .needs_majority = !job->request.force},
+                       on_source);
     else
         native_request(x, WIRE_GET_STACKS, &(struct get_stacks){stack}, on_stack);
 }
@@ -459,5 +461,6 @@ static void respond_with_source(struct exchange *x, enum wire_kind kind, struct 
 
 void native_show_source(struct exchange *x)
 {
-    native_request(x, WIRE_GET_SOURCE, &(struct get_source){x->match.args[0]}, respond_with_source);
+    native_request(x, WIRE_GET_SOURCE, &(struct get_source){.stack = x->match.args[0]},
+                   respond_with_source);
 }

@@ -272,12 +272,7 @@ static int check_majority(struct connection *conn)
 
     if (res.result != KITH_CLIENT_OK)
         return kith_failed("%s", kith_client_why(conn->client));
-    if (res.kind != WIRE_FAILED)
-        return KITH_DONE;
-    if (refusal->code != FAIL_CODE_UNCONFIRMED)
-        return kith_failed(BYTES_FMT, BYTES_ARG(refusal->text));
-    return kith_failed(
-        "no majority of the hosts responds, and the others could get different keys: bring them back, or use --force");
+    return res.kind == WIRE_FAILED ? kith_failed(BYTES_FMT, BYTES_ARG(refusal->text)) : KITH_DONE;
 }
 
 static int rotate_keys(struct connection *conn, struct cluster_keys *keys,

@@ -253,6 +253,11 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
         if (!pending && (!w->release || w->release->stage == RELEASE_STAGE_LIVE)) {
             if (should_await_routes(w, all->stacks, deadline_us))
                 continue;
+            if (all->stacks->unreachable_ingress.len)
+                kith_progress(
+                    "note: the host " BYTES_FMT
+                    " is unreachable, and keeps its earlier routes and passwords until it reconnects",
+                    BYTES_ARG(all->stacks->unreachable_ingress));
             w->settled = all->stacks;
             return fail_if_reverted(conn, &w->watch->command);
         }

@@ -27,6 +27,17 @@ struct route_choice route_lookup(const struct mesh_spec *mesh, struct bytes name
     return best;
 }
 
+static bool authenticates(const struct route_spec *r)
+{
+    return r->basic_auth.secret.len || r->forward_auth.service.len;
+}
+
+static bool is_weaker(const struct route_spec *next, const struct route_spec *current)
+{
+    return (authenticates(current) && !authenticates(next)) ||
+           (current->allow_from_n && !next->allow_from_n);
+}
+
 /* Tries the name and path of each route of `samples`. */
 static const char *find_exposed(const struct mesh_spec *samples, const struct mesh_spec *current,
                                 const struct mesh_spec *next, struct arena *mem)
@@ -38,7 +49,7 @@ static const char *find_exposed(const struct mesh_spec *samples, const struct me
         struct route_choice before = route_lookup(current, name, path),
                             after = route_lookup(next, name, path);
 
-        if (route_is_protected(&before.route) && after.rank && !route_is_protected(&after.route))
+        if (after.rank && is_weaker(&after.route, &before.route))
             return arena_printf(mem, BYTES_FMT BYTES_FMT,
                                 BYTES_ARG(wire_text_clip(name, SHOWN_MAX)),
                                 BYTES_ARG(wire_text_clip(path, SHOWN_MAX)));

@@ -13,7 +13,7 @@ struct route_choice {
 struct route_choice route_lookup(const struct mesh_spec *mesh, struct bytes name,
                                  struct bytes path);
 
-/* Returns a name and path, in `mem`, that `current` protects and `next` serves to everyone; or NULL. */
+/* Returns a name and path, in `mem`, that `next` serves without its current authentication or allowlist; or NULL. */
 const char *route_lookup_exposed(const struct mesh_spec *current, const struct mesh_spec *next,
                                  struct arena *mem);
 

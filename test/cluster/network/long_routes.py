@@ -386,8 +386,8 @@ def a_password_from_a_secret_variable(lab):
         refuses(lab, "wiki.example/", 401)
     for user in ("ann", "bob"):
         gives(lab, "wiki.example/", {"status": 200}, login(user))
-    expect_in("the plan", "ingress,passwords,stops protecting wiki.example/", kith("deploy", "--dry-run", project()))
-    expect_in("the rollback", "web stops protecting wiki.example/", kith("release", "rollback"))
+    expect_in("the plan", "ingress,passwords,drops protection of wiki.example/", kith("deploy", "--dry-run", project()))
+    expect_in("the rollback", "web drops protection of wiki.example/", kith("release", "rollback"))
 
 
 def a_downgraded_host(lab):

@@ -4,6 +4,7 @@ import json
 import os
 import pathlib
 import shutil
+import signal
 import sys
 from unittest import mock
 
@@ -201,9 +202,11 @@ def a_minority_does_not_redeploy(cluster):
     """Its source may be outdated, and would replace the majority's release once the partition heals."""
     p = cluster.blog
     await_live(p)
+    before = len(releases(p))
+    cluster.peers[1].signal(signal.SIGSTOP)  # it stays a live member for some seconds
+    has(p.kith("env", "set", "WORD=c", status=1), "no majority", "--force")
     cluster.peers[1].kill()
     cluster.wait_alive(90)
-    before = len(releases(p))
     has(p.kith("env", "set", "WORD=c", status=1), "no majority", "--force")
     expect("the releases", len(releases(p)), before)
     p.kith("redeploy", "--force", "--detach")

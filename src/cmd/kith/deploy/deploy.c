@@ -125,7 +125,9 @@ static int load_stored_project(struct kith *k, struct deploy_state *d)
     int status;
     const struct stack_info *stack = stacks_require(k, /* name= */ NULL, &status);
     const struct release_source *release =
-        stack ? cli_request(k, WIRE_GET_SOURCE, &(struct get_source){stack->name},
+        stack ? cli_request(k, WIRE_GET_SOURCE,
+                            &(struct get_source){stack->name,
+                                                 .needs_majority = !args_has(&k->args, FLAG_FORCE)},
                             WIRE_RELEASE_SOURCE, &status)
               : NULL;
     const struct variable_list *stored =

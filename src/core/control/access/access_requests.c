@@ -287,18 +287,15 @@ static void handle_get_client_secret(struct access_call *a, const void *request)
 
 /* ---- key rotation ---- */
 
-/* The member list lags behind a partition, so a majority has to confirm a row. Any row serves. */
 static void handle_prepare_rotation(struct access_call *a, const void *request)
 {
-    struct confirm_rows rows = {0};
     struct buf out = {0};
 
     (void)request;
-    confirm_add_prefix(&rows, a->turn, TABLE_ID_VOTERS, (struct bytes){0});
     done_encode(&out, &(struct done){0});
-    confirm_respond(a->context, a->turn, a->in, &(struct ack){.kind = ACK_KIND_MAJORITY}, &rows,
-                    WIRE_DONE, buf_bytes(&out));
-    confirm_rows_deinit(&rows);
+    confirm_respond_if_majority(
+        a->context, a->turn, a->in, WIRE_DONE, buf_bytes(&out),
+        "no majority of the hosts responds, and the others could get different keys: bring them back, or use --force");
     buf_deinit(&out);
 }
 

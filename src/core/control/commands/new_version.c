@@ -217,7 +217,7 @@ static void warn_of_lost_protection(struct cmd_txn *cmd, const struct service_sp
     if (current->backup && !next->backup)
         buf_str(&cmd->text, "; warning: that version makes no backups");
     if (exposed)
-        buf_printf(&cmd->text, "; warning: that version does not protect %s", exposed);
+        buf_printf(&cmd->text, "; warning: that version drops protection of %s", exposed);
 }
 
 bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const struct ulid *version,

@@ -285,7 +285,7 @@ static const char *plan_service(const struct planner *p, const struct release_se
         current ? route_lookup_exposed(&current->mesh, &spec->mesh, p->mem) : NULL;
 
     if (exposed)
-        add_note(p, spec, arena_printf(p->mem, "stops protecting %s", exposed));
+        add_note(p, spec, arena_printf(p->mem, "drops protection of %s", exposed));
     return current && new_version_specs_equal(current, spec) ? NULL : describe_missing(p, spec);
 }
 

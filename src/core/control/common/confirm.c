@@ -16,6 +16,7 @@
 
 #define PART_BYTES       60000u /* A part is closed once its records reach this size. */
 #define NAMES_LISTED_MAX 8u
+#define MAJORITY_TIMEOUT (10 * KITH_SEC) /* A response that has waited longer may be outdated. */
 
 struct member_acks { /* One member's progress. */
     struct ulid node;
@@ -38,6 +39,7 @@ struct confirmation {
     uint32_t members_n, members_cap;
     uint64_t store_token; /* The rows are not sent before this store batch is on the local disk. */
     kith_time deadline_us;
+    const char *refusal; /* Only for a request that has changed nothing. */
 };
 
 static void confirm_free(struct confirmation *conf)
@@ -360,7 +362,9 @@ static void respond_timed_out(const struct context *c, struct turn *t, struct co
     struct arena mem = {0};
 
     print_missing(c, conf, &missing);
-    if (conf->ack.kind == ACK_KIND_MAJORITY && acks.received >= acks.required)
+    if (conf->refusal)
+        turn_fail(t, &in, FAIL_CODE_REJECTED, "%s", conf->refusal);
+    else if (conf->ack.kind == ACK_KIND_MAJORITY && acks.received >= acks.required)
         turn_fail(
             t, &in, FAIL_CODE_UNCONFIRMED, "%s",
             quorum_describe(&mem, &c->catalog, "done here, but not on most voters' disks: ", ""));
@@ -460,6 +464,27 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
     assert(all->count < CONFIRMS_MAX);
     all->items[all->count++] = conf;
     c->dirty = true;
+}
+
+void confirm_respond_if_majority(struct context *c, struct turn *t, const struct incoming *in,
+                                 enum wire_kind kind, struct bytes payload, const char *refusal)
+{
+    struct confirm_rows rows = {0};
+    uint32_t index = c->confirms.count;
+
+    if (index == CONFIRMS_MAX) {
+        turn_fail(t, in, FAIL_CODE_BUSY, "too many commands are waiting for other hosts");
+        return;
+    }
+    confirm_add_prefix(&rows, t, TABLE_ID_VOTERS, (struct bytes){0}); /* Any row serves. */
+    confirm_respond(c, t, in, &(struct ack){.kind = ACK_KIND_MAJORITY}, &rows, kind, payload);
+    confirm_rows_deinit(&rows);
+    if (index == c->confirms.count)
+        return;
+    struct confirmation *conf = c->confirms.items[index];
+
+    conf->refusal = refusal;
+    conf->deadline_us = kith_time_min(conf->deadline_us, t->now_us + MAJORITY_TIMEOUT);
 }
 
 void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows)

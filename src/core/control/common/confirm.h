@@ -65,6 +65,11 @@ void confirm_respond(struct context *c, struct turn *t, const struct incoming *i
                      const struct ack *ack, const struct confirm_rows *rows, enum wire_kind kind,
                      struct bytes payload);
 
+/* Sends `payload` once a majority has responded, or else fails with the static text `refusal`. For a request that
+ * changes nothing, and cannot rely on the member list, which lags behind a partition. */
+void confirm_respond_if_majority(struct context *c, struct turn *t, const struct incoming *in,
+                                 enum wire_kind kind, struct bytes payload, const char *refusal);
+
 /* Sends the rows directly to at most CONFIRM_WINDOW members, without waiting for confirmation. For changes that must
  * spread although this host is about to exit. */
 void confirm_send_unacked(struct context *c, struct turn *t, const struct confirm_rows *rows);

@@ -2,6 +2,8 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/state/hash.h"
+#include "core/wire/gen/stack.h"
+#include "core/wire/text.h"
 
 static bool has_routes(const struct catalog *c, const struct service *s)
 {
@@ -85,14 +87,14 @@ void loaded_routes_report(struct context *c, struct turn *t, const struct mesh_s
 }
 
 struct bytes loaded_routes_find_stale_host(const struct catalog *c, const struct state *state,
-                                           struct arena *mem)
+                                           enum member_state liveness, struct arena *mem)
 {
     struct bytes value = encode_current(c, mem);
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
-        if (m->state == MEMBER_STATE_ALIVE && m->row &&
+        if (m->state == liveness && m->row && !m->forgotten &&
             !is_reported(state, row_key(&m->id, mem), value))
-            return m->row->name;
+            return wire_text_clip(m->row->name, STACK_INFO_STALE_INGRESS_MAX);
     }
     return (struct bytes){0};
 }

@@ -11,8 +11,8 @@
 
 /* Call once a second. `proxy` is NULL if this host accepts no requests from outside. */
 void loaded_routes_report(struct context *c, struct turn *t, const struct mesh_status *proxy);
-/* Returns the name of a live host that may still serve earlier routes; empty if there is none. */
+/* Returns the name of a host in that state that may still serve earlier routes; empty if there is none. */
 struct bytes loaded_routes_find_stale_host(const struct catalog *c, const struct state *state,
-                                           struct arena *mem);
+                                           enum member_state liveness, struct arena *mem);
 
 #endif

@@ -6,19 +6,20 @@
 #include "core/wire/gen/request_handlers.h"
 #include "core/wire/gen/source.h"
 
+#define NO_MAJORITY "this host reaches no majority, and the others may have made a later release"
+
 /* The later of two concurrent releases wins, so one from an outdated source would undo the other side's. */
 static const char *describe_minority(const struct catalog *c)
 {
     struct quorum voters = quorum_of(c);
 
-    return voters.bootstrapping || quorum_has_majority(voters)
-               ? NULL
-               : "this host reaches no majority, and the others may have made a later release";
+    return voters.bootstrapping || quorum_has_majority(voters) ? NULL : NO_MAJORITY;
 }
 
-static void send_source(const struct context *c, struct turn *t, const struct incoming *in,
-                        struct bytes stack, struct arena *mem)
+static void send_source(struct context *c, struct turn *t, const struct incoming *in,
+                        const struct get_source *request, struct arena *mem)
 {
+    struct bytes stack = request->stack;
     const struct release_row *r = release_read_target(t->state, stack, mem);
     struct stack_row row;
     struct buf out = {0};
@@ -53,7 +54,11 @@ static void send_source(const struct context *c, struct turn *t, const struct in
         return;
     }
     release_source_encode(&out, &response);
-    reply_send(t, in, WIRE_RELEASE_SOURCE, &out);
+    if (request->needs_majority && !drift && !quorum_of(&c->catalog).bootstrapping)
+        confirm_respond_if_majority(c, t, in, WIRE_RELEASE_SOURCE, buf_bytes(&out),
+                                    NO_MAJORITY ": use another host, or --force");
+    else
+        reply_send(t, in, WIRE_RELEASE_SOURCE, &out);
     buf_deinit(&out);
 }
 
@@ -66,7 +71,7 @@ void source_requests_get(struct control *c, struct turn *t, const struct incomin
     if (get_source_decode(&request, in->payload, &mem, &err))
         reply_malformed(t, in, &err);
     else
-        send_source(&c->context, t, in, request.stack, &mem);
+        send_source(&c->context, t, in, &request, &mem);
     arena_deinit(&mem);
 }
 

@@ -379,10 +379,12 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
         services[info.services_n++] = describe_service(l, s, spec);
         has_routes |= spec->mesh.routes_n > 0;
     }
-    if (l->detailed && has_routes)
+    if (l->detailed && has_routes) {
         info.stale_ingress =
-            wire_text_clip(loaded_routes_find_stale_host(&l->c->catalog, l->t->state, l->mem),
-                           STACK_INFO_STALE_INGRESS_MAX);
+            loaded_routes_find_stale_host(&l->c->catalog, l->t->state, MEMBER_STATE_ALIVE, l->mem);
+        info.unreachable_ingress =
+            loaded_routes_find_stale_host(&l->c->catalog, l->t->state, MEMBER_STATE_DEAD, l->mem);
+    }
     const struct release_row *release = release_read_newest(l->t->state, row->name, l->mem);
 
     if (!release)
@@ -674,7 +676,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     const char *exposed = route_lookup_exposed(&current->mesh, &spec->mesh, mem);
 
     if (exposed)
-        add_change(changes, arena_printf(mem, "stops protecting %s", exposed));
+        add_change(changes, arena_printf(mem, "drops protection of %s", exposed));
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;

@@ -20,6 +20,18 @@ static void expect_exposed(const struct route_spec *current, uint32_t current_n,
     arena_deinit(&mem);
 }
 
+static void an_allowlist_and_a_password_do_not_replace_each_other(void **state)
+{
+    struct route_spec password = ROUTE("a.example", "", "staff"), list = ROUTE("a.example", "", "");
+    struct bytes range = bytes_str("10.0.0.0/8");
+
+    (void)state;
+    list.allow_from = &range;
+    list.allow_from_n = 1;
+    expect_exposed(&password, 1, &list, 1, "a.example/");
+    expect_exposed(&list, 1, &password, 1, "a.example/");
+}
+
 static void a_path_is_exposed_only_if_an_open_route_takes_it(void **state)
 {
     const struct route_spec routes[] = {ROUTE("*.example", "", ""),
@@ -40,6 +52,7 @@ static void a_path_is_exposed_only_if_an_open_route_takes_it(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(an_allowlist_and_a_password_do_not_replace_each_other),
         cmocka_unit_test(a_path_is_exposed_only_if_an_open_route_takes_it),
     };
 
