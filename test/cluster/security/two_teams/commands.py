@@ -1,4 +1,5 @@
 """What team A tries with commands, and the other ways by which a specification gets in. Each function in STEPS gets the Teams."""
+import base64
 import contextlib
 import http.server
 import json
@@ -72,6 +73,37 @@ def logs_stay_with_their_team(teams):
         for path in ("b-past/logs", *("%s-past/logs/%s?node=%s" % (team, theirs["id"], theirs["node"]) for team in "ab")):
             status, body = teams.request("GET", "/services/" + path, None)
             expect("%s: %s" % (path, body), (status in (403, 404), "SAID" in str(body)), (True, False))
+
+
+def exec_sessions_stay_with_their_team(teams):
+    """Over HTTP, A runs a program in its own instance. It neither starts one in B's, nor continues B's session."""
+    def post(who, instance, body):
+        status, text = teams.request("POST", "/instances/%s/exec" % instance, body, who)
+        return status, json.loads(text)
+
+    def start(who, instance):
+        status, first = post(who, instance, {"argv": ["cat"]})
+        expect("the start in %s: %s" % (instance, first), status, 200)
+        return {"session": first["session"], "node": first["node"]}
+
+    def typed(who):
+        return {"input": base64.b64encode(b"typed by " + who.encode()).decode(), "input_ends": True, "wait_ms": 1000}
+
+    def expect_own_echo(who, instance, session):
+        output = wait("the echo", lambda: post(who, instance, {**session, **typed(who)})[1].get("output"), 60)
+        expect("the output in " + instance, base64.b64decode(output).decode(), "typed by " + who)
+
+    def expect_refusal(instance, body):
+        status, answer = post("a", instance, body)
+        expect("the refusal of %s in %s: %d %s" % (body, instance, status, answer), status in (403, 404), True)
+
+    expect_own_echo("a", "a-web", start("a", "a-web"))
+    names = ("b-shop", "b-shop/0", teams.running("b-shop")["id"])
+    theirs = start("b", "b-shop")
+    for name in names:
+        for body in ({"argv": ["cat", "marker"]}, {**theirs, **typed("a")}, {**theirs, "end": True}):
+            expect_refusal(name, body)
+    expect_own_echo("b", "b-shop", theirs)
 
 
 def backups_stay_with_their_team(teams):
@@ -233,4 +265,5 @@ def artifacts_reach_no_local_port(teams):
 
 STEPS = [commands_on_b, artifacts_reach_no_local_port, forward_reaches_only_own_ports, other_ways_in, a_tag_never_becomes_a_service_of_b,
          needs_do_not_hold_b, names_move_and_are_shared_within_a_team, wildcards_and_certificates_stay_with_their_team,
-         variables_stay_with_their_team, logs_stay_with_their_team, backups_stay_with_their_team]
+         variables_stay_with_their_team, logs_stay_with_their_team, backups_stay_with_their_team,
+         exec_sessions_stay_with_their_team]

@@ -99,16 +99,17 @@ class Teams:
         (directory / "compose.yaml").write_text(self.fill(json.dumps(project)))
         return self.kith(who, "deploy", "-p", stack, *flags, cwd=directory)
 
-    def request(self, method, path, body):
-        """(status, body) of team A's request to the HTTP API."""
+    def request(self, method, path, body, who="a"):
+        """(status, body) of a team's request to the HTTP API."""
         connection = http.client.HTTPConnection(self.peer.addr, PORT, timeout=120)
         try:
-            connection.request(method, "/api/v1" + path, self.fill(json.dumps(body)), {"Authorization": "Bearer " + self.tokens["a"]})
+            connection.request(method, "/api/v1" + path, self.fill(json.dumps(body)), {"Authorization": "Bearer " + self.tokens[who]})
             response = connection.getresponse()
             text = response.read().decode()
         finally:
             connection.close()
-        self.check_output(path, text)
+        if who == "a":
+            self.check_output(path, text)
         return response.status, text
 
     def running(self, service):
