@@ -46,6 +46,12 @@ def read_proc(pid: int, name: str) -> bytes:
         return b""
 
 
+def count_seccomp_filters(pid: int) -> int | None:
+    """None if the process is gone."""
+    found = re.search(rb"Seccomp_filters:\s+(\d+)", read_proc(pid, "status"))
+    return int(found[1]) if found else None
+
+
 def is_main_process(pid: int) -> bool:
     return bool(MAIN_COMMAND.fullmatch(read_proc(pid, "cmdline")))
 

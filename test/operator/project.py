@@ -26,7 +26,7 @@ TUNING = {"mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512,
 def list_routes(password: str) -> list[dict[str, Any]]:
     user = "ann:{SHA}" + base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()
     return [{"host": DOMAIN, "port": 8000, "compress": True, "response_headers": {"X-Frame-Options": "DENY"}},
-            {"host": f"www.{DOMAIN}", "redirect_to": DOMAIN},
+            {"host": f"www.{DOMAIN}", "redirect_to": DOMAIN, "access_log": True},
             {"host": f"office.{DOMAIN}", "port": 8000, "allow_from": ["192.0.2.0/24"]},
             {"host": f"closed.{DOMAIN}", "port": 8000, "maintenance": True},
             {"host": f"staff.{DOMAIN}", "port": 8000, "basic_auth": {"users": [user]}, "rate_limit": 1000}]

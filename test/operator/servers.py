@@ -19,6 +19,7 @@ from lab import wait
 
 NETWORK = "10.91.0"
 TUNNEL_PORT = 5482
+HTTP_PORT = 5486
 DISK_SIZE = "8G"
 LIFETIME_S = 7200
 STOP_TIMEOUT_S = 120  # as in the systemd unit
@@ -85,6 +86,7 @@ class Server:
         with open(f"{self.data}.log", "ab") as log:
             self.daemon = subprocess.Popen(self.command(f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind",
                                                         self.address, "--token", str(self.token), *["--plain-pool"] * self.plain_pool,
+                                                        "--http", f"{self.address}:{HTTP_PORT}", "--http", f"127.0.0.1:{HTTP_PORT}",
                                                         *self.flags),
                                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
 

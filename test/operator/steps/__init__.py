@@ -1,5 +1,5 @@
 """The kinds of steps. Importing a module registers its steps in KINDS."""
-from steps import commands, data, edges, edits, faults, keys, planted, pools, retained, routes, state  # noqa: F401
+from steps import commands, dashboard, data, edges, edits, faults, keys, neighbours, planted, pools, retained, routes, state  # noqa: F401
 from steps.kinds import KINDS, Kind
 
 __all__ = ["KINDS", "Kind"]

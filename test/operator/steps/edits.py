@@ -1,10 +1,11 @@
 """Steps that edit the project and deploy it."""
+import os
 from dataclasses import replace
 from typing import Any
 
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
-from processes import read_proc
+from processes import count_seccomp_filters, read_proc
 from project import STACK, UPLOADS_MOUNTS
 from steps.kinds import step
 from world import World, require
@@ -109,7 +110,11 @@ def traefik(world: World, state: str) -> None:
 
 @step("services", changes_stack=True)
 def add_service(world: World) -> None:
+    """The new service must run under a seccomp filter."""
     edit(world, cache=True, tuned=not world.may_be_mixed)
+    inherited = count_seccomp_filters(os.getpid())  # the test itself may run in a container
+    if inherited is not None and any(count_seccomp_filters(container.pid) == inherited for container in world.running("cache")):
+        world.violate("no-effect", "seccomp", "the cache has no seccomp filter of its own")
 
 
 @step("services", needs=("add-service",), changes_stack=True)
