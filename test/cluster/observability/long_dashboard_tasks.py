@@ -96,11 +96,15 @@ class User:
     def sql(self, text):
         return self.cluster.execute(self.stack + "-db", "psql", "-U", "postgres", "-Atc", text).strip()
 
+    def console_errors(self):
+        """Chromium shares the host's network namespace, and aborts its requests when a container's link comes or goes."""
+        return [text for text in self.b.problems() if "ERR_NETWORK_CHANGED" not in text]
+
     def inspect(self, name):
         for width, theme in itertools.product((390, 1360), ("dark", "light")):
             self.b.look(width, theme=theme)
             eventually("the theme", lambda: self.b.run("return getComputedStyle(document.documentElement).colorScheme") == theme)
-            found = self.b.violations(self.cluster.axe) + self.b.too_wide() + self.b.problems()
+            found = self.b.violations(self.cluster.axe) + self.b.too_wide() + self.console_errors()
             if "KITH_SHOTS" in os.environ:
                 self.b.shot("%s/%s-%d-%s.png" % (os.environ["KITH_SHOTS"], name.replace("/", "-"), width, theme))
             expect("the faults of %s at %d pixels, %s" % (name, width, theme), found, [])
@@ -220,13 +224,15 @@ def restore(u):
     u.b.sees("loses everything that was written")
     u.do("button", "Replace the data")
     wait("the restored row", lambda: u.sql("SELECT n FROM t") == "42", SLOW_S, 1)
-    expect("errors in the console", u.b.problems(), [])
+    expect("errors in the console", u.console_errors(), [])
 
 
 def full_pages(u):
     """With 100 stacks, the pages fit and pass axe-core."""
     u.open("changes")
     u.b.sees("shop #4")
+    u.open("")
+    u.b.sees("run kith certs enable")  # as code, without its backticks
     for n in range(99):
         body = {"compose": json.dumps({"services": {"web": {"image": IMAGE, "deploy": {"replicas": 0}}}})}
         User(u.cluster, u.b, "customer-%d" % n + "-with-a-long-name" * (n % 3), u.do).api("PUT", "", body)

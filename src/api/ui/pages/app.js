@@ -106,7 +106,7 @@ function drawSide() {
         linkTo("", [h("span", {class: "mark", "aria-hidden": "true"}), h("strong", null, "Kith")], {class: "brand"}),
         h("nav", {"aria-label": "Pages"}, PLACES.filter(inMenu).map((p) => linkTo(p.path, [icon(p.icon), h("span", null, p.name),
             p.path === "alerts" && open ? h("span", {class: "badge", "aria-label": `${open} open`}, open > 99 ? "99+" : open) : null],
-            {key: p.path, "aria-current": p.path === name ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
+            {key: p.path, "aria-current": p.path === (name === "deploy" ? "stacks" : name) ? "page" : undefined, title: `${p.name} (g ${p.key})`}))),
         h("div", {class: "who"},
             h("span", {class: "peer"}, "seen by ", said(session.name || "this host")),
             identity() ? h("span", {class: "peer"}, "as ", said(identity().name || identity().accessor)) : null,

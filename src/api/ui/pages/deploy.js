@@ -80,7 +80,8 @@ export function deploySource(name, source, edit, done) {
     const stored = source.files.find((file) => file.path === edit?.path);
     return planAndDeploy(name, "POST", `/${stackPath(name)}/redeploy`, {...edit, revision: source.revision, force: !!source.drift}, {
         above: edit && stored && [shownDifference(stored.compose, edit.compose),
-            h("p", {class: "quiet"}, "If the file is also in a repository, make this change there too: the next kith deploy replaces it.")],
+            h("p", {class: "quiet"}, "If the file is also in a repository, make this change there too: the next ",
+                h("code", null, "kith deploy"), " replaces it.")],
         warning: source.drift && "This undoes changes that are not in the file: " + source.drift,
         done,
     });

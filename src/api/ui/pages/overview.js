@@ -75,7 +75,7 @@ function toProblem(f, position, services, members) {
     const problem = {
         key: `${f.check} ${service ? f.subject : position}`,
         tone: f.result === "failed" ? "bad" : "wait",
-        what: subject && f.text.startsWith(f.subject) ? [subject, said(f.text.slice(f.subject.length))] : said(`${f.check}: ${f.text}`),
+        what: subject && f.text.startsWith(f.subject) ? [subject, said(f.text.slice(f.subject.length))] : advised(`${f.check}: ${f.text}`),
         why: service?.job && !service.problem && ending(service.job) || advised(f.advice),
         mend: service ? serviceButtons(service, position < ROLLBACK_CHECKS) : host ? hostButtons(host) : [],
     };
