@@ -1874,7 +1874,7 @@ paths:
       operationId: exec
       tags: [services]
       summary: Run a program in an instance, or exchange input and output with it. It needs `run` on the service.
-      description: The first request has `argv`. Later ones have `session` and `node` of its response, and are safe to repeat. A new request ends the wait of the previous one. The program is killed after 30 s without a request.
+      description: The first request has `argv`. Later ones have the same path, and `session` and `node` of its response, and are safe to repeat. A new request ends the wait of the previous one. The program is killed after 30 s without a request.
       parameters:
       - {$ref: '#/components/parameters/timeout'}
       requestBody:

@@ -10,6 +10,7 @@
 #include <fcntl.h>
 #include <pty.h>
 #include <signal.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/ioctl.h>
 #include <sys/wait.h>
@@ -43,6 +44,8 @@ struct session {
     int64_t status;
     uint64_t pending_request; /* the poll that awaits a response; 0: none */
     kith_time respond_by_us, last_poll_us;
+    char target[EXEC_INSTANCE_MAX + 1]; /* as the first request has named it */
+    bool targets_daemon;
 };
 
 struct execs {
@@ -356,6 +359,12 @@ static struct session *open_session(struct execs *ex, const struct effect_exec *
                               req->connect == 0 && !req->attach
                           ? "that program has ended"
                           : NULL;
+    /* Permissions are checked for the target that a request names, so the id alone must not suffice. */
+    if (ses != NULL &&
+        (!bytes_equal_str(req->instance, ses->target) || req->daemon != ses->targets_daemon)) {
+        send_error(ex, e->request, "name the instance as the session's first request did");
+        return NULL;
+    }
     if (ses != NULL)
         return ses;
     if (why == NULL && !reserve_session(ex))
@@ -364,6 +373,8 @@ static struct session *open_session(struct execs *ex, const struct effect_exec *
         ses = mem_alloc(sizeof *ses);
         *ses = (struct session){.execs = ex, .id = req->session, .node = e->node, .in_fd = -1};
         ses->out[0].fd = ses->out[1].fd = -1;
+        snprintf(ses->target, sizeof ses->target, BYTES_FMT, BYTES_ARG(req->instance));
+        ses->targets_daemon = req->daemon;
         why = start_program(ses, e, req, mem);
     }
     if (why != NULL) {

@@ -103,6 +103,9 @@ def exec_sessions_stay_with_their_team(teams):
     for name in names:
         for body in ({"argv": ["cat", "marker"]}, {**theirs, **typed("a")}, {**theirs, "end": True}):
             expect_refusal(name, body)
+    # The permission is checked for the instance in the path, so the session has to belong to that instance.
+    for body in (theirs, {"session": theirs["session"]}, {"session": theirs["session"], "argv": ["true"]}):
+        expect_refusal("a-web", {**body, **typed("a")})
     expect_own_echo("b", "b-shop", theirs)
 
 
