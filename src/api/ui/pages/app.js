@@ -86,7 +86,7 @@ function banner() {
     if (!link.since)
         return null;
     return h("p", {class: "banner", role: "status"}, icon("bad"),
-        `This host does not respond. What you see is ${span(Date.now() - link.since)} old.`);
+        `This host does not respond. What you see is ${span(Date.now() - link.since)} old. If kith dashboard has exited, run it again.`);
 }
 
 /**

@@ -167,11 +167,11 @@ export function overview() {
             partitionBanner(members.data),
             problems.length ? h("ul", {class: "problems", "aria-label": "Problems"}, problems.map(card)) : null,
             findings.length > SHOWN ? h("p", null, h("code", null, "kith status"), ` lists ${findings.length - SHOWN} more.`) : null,
+            alerts(),
             stacksPanel(),
             h("div", {class: "tiles"},
                 tile("service", "services", all.map(serviceState)),
                 tile("host", "hosts", members.data.map((/** @type {Member} */ m) => hostState(m.state)))),
-            alerts(),
             commands.error?.status === 403 ? null : panel("Last changes", lastChanges(done), link("changes", "All changes")),
         ],
     };
