@@ -20,6 +20,7 @@ struct shop {
     bool copies;        /* of db, on which the migration then depends */
     bool published;     /* web has a port */
     bool backup;        /* of web */
+    bool routed;        /* web has a route */
 };
 
 static inline struct service_spec shop_spec(struct world *w, const char *name, unsigned version,
@@ -65,6 +66,9 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     struct copies_spec copies = {
         .count = 1, .interval_ms = 10000, .max_loss_ms = 60000, .snapshots = shop.snapshots};
     struct published_port port = {.port = 8080, .container_port = 80};
+    struct route_spec route = {.names = &(struct ingress_name){.host = bytes_str("shop.example")},
+                               .names_n = 1,
+                               .compress = true};
     struct bundle bundles[5] = {0};
     uint32_t n = 1;
 
@@ -74,6 +78,9 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     specs[0].backup = shop.backup ? &backup : NULL;
     specs[0].network.publish = &port;
     specs[0].network.publish_n = shop.published;
+    if (shop.routed)
+        specs[0].mesh = (struct mesh_spec){
+            .kind = MESH_KIND_HTTP, .port = specs[0].ports->name, .routes = &route, .routes_n = 1};
     if (shop.uploads)
         shop_mount(w, &specs[0], "shop_uploads");
     if (shop.migration) {

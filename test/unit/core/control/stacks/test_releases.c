@@ -96,6 +96,7 @@ static void a_failed_migration_is_visible_to_clients_without_releases(void **sta
         world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
 
     assert_has(all->stacks->services[0].failure, "exited with status 1");
+    assert_true(all->stacks->release_withdrawn);
     assert_int_equal(state_of(w, 0, id), COMMAND_STATE_FAILED);
     struct ulid restart = change(w, CHANGE(RESTART, "shop-web", ));
 
@@ -191,6 +192,53 @@ static void an_undo_skips_the_migration(void **state)
     assert_true(runs(w, "shop-web", 1));
     assert_int_equal(times_logged(w, "start shop-migrate"), 2);
     assert_string_equal(history(w), "3 live, 2 replaced, 1 replaced");
+    world_free(w);
+}
+
+static void report_routes(struct world *w, unsigned node, bool loaded)
+{
+    struct mesh_info web = {.service = bytes_str("shop-web"),
+                            .listening = true,
+                            .loaded_version = loaded ? world_service(w, node, "shop-web")->row.spec
+                                                     : (struct ulid){{0}}};
+    struct turn t = world_begin(&w->nodes[node]);
+    struct buf status = {0};
+
+    mesh_status_encode(&status, &(struct mesh_status){.services = &web, .services_n = 1});
+    control_on_mesh_status(w->nodes[node].control, &t, buf_bytes(&status));
+    control_on_sample(w->nodes[node].control, &t);
+    world_finish(&w->nodes[node], &t);
+    buf_deinit(&status);
+    world_pass(w, 3 * KITH_SEC);
+}
+
+static void expect_stale_hosts(struct world *w, bool live, bool dead)
+{
+    const struct stack_list *all =
+        world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("shop")});
+
+    assert_int_equal(all->stacks->stale_ingress.len > 0, live);
+    assert_int_equal(all->stacks->unreachable_ingress.len > 0, dead);
+}
+
+static void hosts_with_earlier_routes_are_named(void **state)
+{
+    struct world *w = start(3, SHOP(.web = 1, .routed = true));
+
+    (void)state;
+    for (unsigned node = 0; node < 3; node++) {
+        report_routes(w, node, /* loaded= */ false);
+        expect_stale_hosts(w, true, false);
+        report_routes(w, node, /* loaded= */ true);
+    }
+    world_kill(w, 2);
+    world_pass(w, SOON);
+    expect_stale_hosts(w, false, false);
+    shop_release(w, SHOP(.web = 2, .routed = true));
+    expect_stale_hosts(w, true, true);
+    report_routes(w, 0, /* loaded= */ true);
+    report_routes(w, 1, /* loaded= */ true);
+    expect_stale_hosts(w, false, true);
     world_free(w);
 }
 
@@ -938,6 +986,7 @@ int main(void)
         cmocka_unit_test(a_failed_release_does_not_undo_the_removal_of_its_orphan),
         cmocka_unit_test(a_database_is_downgraded_only_on_request),
         cmocka_unit_test(an_undo_skips_the_migration),
+        cmocka_unit_test(hosts_with_earlier_routes_are_named),
         cmocka_unit_test(cancel_ends_a_migration_that_hangs),
         cmocka_unit_test(variables_of_a_partition_merge_or_conflict),
         cmocka_unit_test(the_later_of_two_deploys_in_a_partition_wins_whole),
