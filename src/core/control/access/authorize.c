@@ -10,6 +10,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/pki/rotation.h"
+#include "core/state/hash.h"
 #include "core/state/revoked_keys.h"
 #include "core/wire/frame.h"
 #include "core/wire/text.h"
@@ -388,32 +389,45 @@ static bool check_rate_limit(const struct admission *adm)
                           /* bad_token= */ false);
 }
 
-/* Closes the exec session that a refused request continues, because a caller that lost the permission cannot close
- * it. Always returns false. */
-static bool close_exec_session(const struct admission *adm)
+static void close_exec_session(const struct admission *adm, const struct exec *request)
 {
     struct incoming end = *adm->in;
-    struct arena mem = {0};
     struct buf payload = {0};
+
+    exec_encode(&payload, &(struct exec){.instance = request->instance,
+                                         .session = request->session,
+                                         .cancel = true,
+                                         .daemon = request->daemon,
+                                         .node = request->node});
+    end.payload = buf_bytes(&payload);
+    end.route = 0; /* discard any pending output */
+    exec_on_request(&adm->control->pending_reads, &adm->control->context, adm->turn, &end,
+                    /* forwarded= */ false);
+    buf_deinit(&payload);
+}
+
+/* A caller that has lost the permission cannot close its session, so the refusal does that. It must not close the
+ * session of another token. One that is forgotten here ends by its idle timeout. Returns `allowed`. */
+static bool track_exec_session(const struct admission *adm, bool allowed)
+{
+    struct arena mem = {0};
     struct wire_error err;
     struct exec request;
 
-    if (end.envelope->kind == WIRE_EXEC && adm->caller->token &&
-        exec_decode(&request, end.payload, &mem, &err) == 0 && !request.argv_n &&
-        !request.command && !request.profile_ms) {
-        exec_encode(&payload, &(struct exec){.instance = request.instance,
-                                             .session = request.session,
-                                             .cancel = true,
-                                             .daemon = request.daemon,
-                                             .node = request.node});
-        end.payload = buf_bytes(&payload);
-        end.route = 0; /* discard any pending output */
-        exec_on_request(&adm->control->pending_reads, &adm->control->context, adm->turn, &end,
-                        /* forwarded= */ false);
+    if (adm->in->envelope->kind == WIRE_EXEC && adm->caller->token &&
+        exec_decode(&request, adm->in->payload, &mem, &err) == 0) {
+        uint64_t hash = hash64_pair(ulid_bytes(&request.session),
+                                    bytes_of(adm->token_hash.b, sizeof(adm->token_hash.b)));
+        uint64_t *slot = &adm->control->authorizer.exec_sessions[hash % AUTHORIZER_EXEC_SESSIONS];
+
+        hash += hash64(request.instance);
+        if (allowed)
+            *slot = hash;
+        else if (*slot == hash && !request.argv_n && !request.command && !request.profile_ms)
+            close_exec_session(adm, &request);
     }
-    buf_deinit(&payload);
     arena_deinit(&mem);
-    return false;
+    return allowed;
 }
 
 static bool authorize_request(struct admission *adm)
@@ -443,7 +457,7 @@ static bool authorize_request(struct admission *adm)
                              adm->turn->now_us))
         return refuse_request(adm, FAIL_CODE_BUSY, "this host has too many subscriptions",
                               /* bad_token= */ false);
-    return allowed || close_exec_session(adm);
+    return track_exec_session(adm, allowed);
 }
 
 bool control_authorize(struct control *c, struct turn *t, struct incoming *in)
@@ -464,7 +478,7 @@ bool control_authorize(struct control *c, struct turn *t, struct incoming *in)
     if (kind != WIRE_BEARER_REQUEST)
         authenticate_key(&adm);
     else if (!unwrap_request(&adm))
-        return close_exec_session(&adm);
+        return track_exec_session(&adm, /* allowed= */ false);
     else if (!is_valid_inner_request(in))
         return refuse_request(&adm, FAIL_CODE_NOT_ALLOWED,
                               "this request cannot be made with a token",

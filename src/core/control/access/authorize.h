@@ -22,6 +22,8 @@
 struct control;
 struct row;
 
+#define AUTHORIZER_EXEC_SESSIONS 64u
+
 struct authorizer { /* zero-initialize before use */
     /* Caller of the current request; owned, allocated on first use. */
     struct authority_subject *caller;
@@ -35,6 +37,8 @@ struct authorizer { /* zero-initialize before use */
     struct audit_recorder recorder;
     kith_time next_log_us;   /* invalid tokens are not logged before this time */
     uint64_t unlogged_count; /* invalid tokens since the last log line */
+    /* Hashes of the session, token and target of recently permitted exec requests. */
+    uint64_t exec_sessions[AUTHORIZER_EXEC_SESSIONS];
 };
 
 void authorizer_deinit(struct authorizer *auth);

@@ -106,6 +106,7 @@ def exec_sessions_stay_with_their_team(teams):
     # The permission is checked for the instance in the path, so the session has to belong to that instance.
     for body in (theirs, {"session": theirs["session"]}, {"session": theirs["session"], "argv": ["true"]}):
         expect_refusal("a-web", {**body, **typed("a")})
+    expect_refusal("b-shop", {**theirs, "end": True})  # even after requests with this id that were permitted for a-web
     expect_own_echo("b", "b-shop", theirs)
 
 
