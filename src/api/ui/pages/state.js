@@ -273,7 +273,7 @@ async function probeHost() {
     probing = true;
     const timer = setTimeout(() => {
         link.live = false;
-        link.since ||= Date.now() - 2 * STALL_MS;
+        link.since = link.since || Date.now() - 2 * STALL_MS;
         draw();
     }, STALL_MS);
     await readSession().catch(() => null);
