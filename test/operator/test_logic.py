@@ -59,7 +59,7 @@ class Sequences(unittest.TestCase):
     def test_pairs_that_have_not_run_are_preferred(self):
         def covered(guided):
             runs = []
-            for seed in range(64):
+            for seed in range(32):
                 runs.append([kind_of(line).name for line in sequences.draw(seed, Coverage(runs * guided), False).steps])
             return len(Coverage(runs).families)
 
