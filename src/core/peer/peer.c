@@ -188,7 +188,7 @@ static void load_stored_state(struct peer *p, const struct event *event)
             effect_log(&p->step_effects, LOG_WARN_, "a stored row is unreadable and was skipped");
     }
     for (size_t i = 0; i < s->local_rows_n; i++) {
-        state_load_collected(p->state, s->local_rows[i].name, s->local_rows[i].value);
+        state_load_local(p->state, s->local_rows[i].name, s->local_rows[i].value);
         (void)state_load_conflict(p->state, s->local_rows[i].name, s->local_rows[i].value);
     }
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};

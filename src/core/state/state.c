@@ -426,7 +426,7 @@ void state_start_empty(struct state *s)
     batch_clear_push(&s->batch);
 }
 
-void state_load_collected(struct state *s, struct bytes name, struct bytes value)
+void state_load_local(struct state *s, struct bytes name, struct bytes value)
 {
     if (bytes_equal_str(name, COLLECTED_ROW_NAME) && value.len == sizeof(s->collected_ms))
         memcpy(&s->collected_ms, value.data, sizeof(s->collected_ms));

@@ -248,8 +248,8 @@ size_t state_collect_late(struct state *s);
 /* Permanently drops all rows except members, verdicts, admissions and voters, which are needed to reach and
  * authenticate other hosts and to know who votes. The removals are not replicated. */
 void state_start_empty(struct state *s);
-/* Loads a stored local row if it holds the value of state_collected_ms(). */
-void state_load_collected(struct state *s, struct bytes name, struct bytes value);
+/* Loads a stored local row if it holds the value of state_collected_ms(), or how far the clock was ahead. */
+void state_load_local(struct state *s, struct bytes name, struct bytes value);
 
 /* Drops expired rows and conflicts, and repairs timestamps after a clock correction. */
 void state_on_timer(struct state *s);

@@ -18,6 +18,7 @@ enum first_start_stage {
 struct first_start { /* when zeroed, the stage is FIRST_START_OVER */
     enum first_start_stage stage;
     bool founder;             /* the host started with a founder's token */
+    bool token_reused;        /* it had used that token before, so it has lost its data */
     struct buf awaited_seeds; /* the seeds that a founder is waiting for, as display text */
 };
 

@@ -211,7 +211,7 @@ static void new_machine(struct cluster *c, size_t number, const struct event_sta
     for (size_t i = 0; i < s->records_n; i++)
         assert_int_equal(state_load(n->state, s->records[i]), 0);
     for (size_t i = 0; i < s->local_rows_n; i++)
-        state_load_collected(n->state, s->local_rows[i].name, s->local_rows[i].value);
+        state_load_local(n->state, s->local_rows[i].name, s->local_rows[i].value);
     static const enum table_id tables[] = {TABLE_ID_MEMBER, TABLE_ID_VERDICT};
     for (size_t i = 0; i < 2; i++) {
         struct member before;
