@@ -156,6 +156,7 @@ struct local_instance {
     struct arena spec_mem;
     /* Hash of the endpoint values that the process was given. */
     uint64_t values_hash;
+    uint64_t secrets_version; /* as in instance_row */
     uint64_t files_hash;      /* of the values in its files when they were last rendered */
     bool files_rendered;      /* this daemon has rendered the files */
     uint64_t names_hash;      /* of the private names last written to its /etc/hosts */
