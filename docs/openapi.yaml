@@ -530,6 +530,29 @@ paths:
       security:
       - token: []
       - consul: []
+  /batches/{batch}/cancel:
+    parameters:
+    - name: batch
+      in: path
+      description: The ID of the batch.
+      schema: {$ref: '#/components/schemas/Ulid'}
+      required: true
+    post:
+      operationId: cancelBatch
+      tags: [commands]
+      summary: Make the unfinished commands of a batch fail. GET /commands/{id} shows the outcome.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: Accepted. The change is on disk, and takes effect asynchronously.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /bridges:
     get:
       operationId: bridges

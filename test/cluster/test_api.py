@@ -735,6 +735,9 @@ def a_batch_is_explained_and_undone(cluster):
     expect("all references", [r["name"] for r in get(peer, "/refs") if r["from"] == "called"], ["wbe"])
     expect("undone", call(peer, "POST", batch + "/undo")[0], 202)
     wait("it is gone", lambda: call(peer, "GET", "/services/called")[0] == 404, 30)
+    waiting = call(peer, "POST", "/batches", {"commands": [{"apply": service, "after": ["0" * 25 + "1"]}]})[2]["command"]
+    expect("cancelled", call(peer, "POST", f"/batches/{waiting}/cancel")[0], 202)
+    wait("it has failed", lambda: get(peer, "/commands/" + waiting)["state"] == "failed", 60)
     expect("tables", "command" in [t["table"] for t in get(peer, "/registry")], True)
     expect("nothing to collect", [s for s in get(peer, "/registry/stale") if "collect" in s["remedy"]], [])
     expect("collected", call(peer, "POST", "/registry/collect")[0], 202)

@@ -36,6 +36,16 @@ void native_batch(struct exchange *x)
     json_decref(query);
 }
 
+void native_cancel_batch(struct exchange *x)
+{
+    struct cancel_batch request;
+
+    if (ulid_parse(&request.batch, x->match.args[0]))
+        response_error(x, 404, "not_found", "there is no batch with this id");
+    else
+        native_request(x, WIRE_CANCEL_BATCH, &request, native_accepted);
+}
+
 void native_undo_command(struct exchange *x)
 {
     struct change request = {0};

@@ -78,6 +78,7 @@ void native_remove_snapshot(struct exchange *x);
 
 /* Batches, references and the registry. */
 void native_batch(struct exchange *x); /* body: a file as for `kith batch` */
+void native_cancel_batch(struct exchange *x);
 void native_undo_command(struct exchange *x);
 void native_rename(struct exchange *x);
 void native_blame(struct exchange *x);

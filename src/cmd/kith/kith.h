@@ -96,6 +96,7 @@ int kith_impact(struct kith *k);
 int kith_health(struct kith *k);
 int kith_commands(struct kith *k);
 int kith_batch(struct kith *k);
+int kith_batch_cancel(struct kith *k);
 int kith_blame(struct kith *k);
 int kith_refs(struct kith *k);
 int kith_registry(struct kith *k);

@@ -209,6 +209,11 @@ static const struct verb verbs[] = {
      "Nothing restarts. The service keeps its id and its data, and its previous names still resolve. `kith\n"
      "refs` shows where they are used.\n",
      "kith rename api orders", kith_rename},
+    {"batch cancel", "ID", 1, 1, 0,
+     "end a batch, or a command with conditions, that is in progress",
+     "Its unfinished commands fail. Those that have started are undone, unless the file has\n"
+     "`on_failure: stop` or `continue`.\n",
+     "kith batch cancel 01J8ZQ4X5N7M2K9P3R6T0VWXYZ", kith_batch_cancel},
     {"batch", "FILE", 1, 1, F(ACK) | F(WAIT), "run a file of commands that depend on each other",
      "The file looks like: commands: [{name: db, apply: db.yaml}, {scale: api, count: 5, after: [db]}]\n"
      "A command starts when those in its `after` are in effect. After a failure everything is undone,\n"

@@ -85,6 +85,7 @@ struct members;
 #define FEATURE_TRAFFIC       5 /* table traffic */
 #define FEATURE_RECOVERY      5 /* key revocation and recovery, rotation for bus and bridges */
 #define FEATURE_SELECTORS     5 /* residency rules for stacks and volumes */
+#define FEATURE_BATCH_CANCEL  5 /* batch_row.cancelled */
 #define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

@@ -123,6 +123,15 @@ int kith_batch(struct kith *k)
     return status;
 }
 
+int kith_batch_cancel(struct kith *k)
+{
+    struct cancel_batch request;
+
+    if (ulid_parse(&request.batch, bytes_str(kith_word(k, 0))))
+        return kith_usage(k, "a batch's id has 26 characters, as `kith commands` prints them");
+    return cli_request_show(k, WIRE_CANCEL_BATCH, &request, WIRE_DONE, VIEW_LIST);
+}
+
 /* ---- queries ---- */
 
 int kith_blame(struct kith *k)

@@ -349,6 +349,8 @@ static bool describe_by_kind(struct entry_builder *d, enum wire_kind kind, const
         describe_variables(d, request);
     else if (kind == WIRE_SUBMIT_BATCH)
         describe_batch(d, request);
+    else if (kind == WIRE_CANCEL_BATCH)
+        d->recorder->entry.command = ((const struct cancel_batch *)request)->batch;
     else if (kind == WIRE_SET_MAINTENANCE)
         buf_str(&d->detail, ((const struct set_maintenance *)request)->enable ? "on" : "off");
     else if (kind == WIRE_BUS_CHANGE)

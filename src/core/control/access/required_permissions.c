@@ -262,6 +262,18 @@ static void batch(struct needs *n, const void *request)
         NEED_ALL(RUN, SERVICE);
 }
 
+/* A cancellation may undo any command of the batch. */
+static void batch_cancellation(struct needs *n, const void *request)
+{
+    const struct cancel_batch *r = request;
+    struct batch_row row;
+
+    if (batch_read(n->turn->state, &r->batch, &row, &n->mem))
+        batch(n, &row.batch);
+    else
+        NEED_ALL(SEE, CLUSTER);
+}
+
 /* `kith move --wait` follows its command, which names only the service and hosts. */
 static void commands(struct needs *n, const void *request)
 {

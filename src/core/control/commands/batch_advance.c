@@ -132,6 +132,8 @@ static void track_running_step(struct batch_attempt *x, uint32_t k)
 
     if (permanent)
         why = blocker;
+    else if (state == COMMAND_STATE_RUNNING && x->row->cancelled)
+        why = bytes_str("it had started when the batch was cancelled");
     else if (state == COMMAND_STATE_RUNNING && is_past_deadline(x, k))
         why = bytes_str(
             arena_printf(x->mem, "it started, but did not take effect by its deadline%s" BYTES_FMT,
@@ -228,7 +230,9 @@ static void advance_waiting_step(struct batch_attempt *x, uint32_t k)
     enum command_state deps_state = dependency_state(x, k, &dependency);
     uint32_t failure = first_failure(x);
 
-    if (deps_state > COMMAND_STATE_DONE)
+    if (x->row->cancelled)
+        skip_step(x, k, COMMAND_STATE_REJECTED, "the batch was cancelled");
+    else if (deps_state > COMMAND_STATE_DONE)
         skip_step(x, k, COMMAND_STATE_REJECTED,
                   arena_printf(x->mem, "%sit depends on %s, which did not take effect",
                                failure < x->batch->steps_n ? SKIPPED_PREFIX : "", dependency));

@@ -11,7 +11,7 @@
  *
  * All steps that can start at the same moment take effect together, as far as they fit into one decision. The batch is
  * done when all of its steps are, and has failed otherwise; with `on_failure: undo` its last decision undoes the
- * others.
+ * others. A cancellation rejects the proposed steps, and fails the running ones.
  */
 #include "core/state/turn.h"
 #include "core/wire/gen/batch.h"

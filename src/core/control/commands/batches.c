@@ -7,6 +7,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/network/spec_isolation.h"
+#include "core/wire/gen/request_handlers.h"
 #include "core/wire/text.h"
 #include "lib/base/name_index.h"
 
@@ -248,14 +249,21 @@ static bool simulate_batch(struct cmd_txn *cmd, const struct batch_row *row)
 
 /* ---- submission ---- */
 
-static void write_batch_row(struct cmd_txn *cmd, const struct batch_row *row)
+static int put_batch_row(struct state *state, const struct batch_row *row)
 {
     struct buf value = {0};
 
     batch_row_encode(&value, row);
-    (void)state_put(cmd->turn->state, TABLE_ID_BATCH, ulid_bytes(&cmd->id), buf_bytes(&value),
-                    /* major= */ 0, /* expires_ms= */ 0);
+    int r = state_put(state, TABLE_ID_BATCH, ulid_bytes(&row->batch.id), buf_bytes(&value),
+                      /* major= */ 0, /* expires_ms= */ 0);
+
     buf_deinit(&value);
+    return r;
+}
+
+static void record_batch(struct cmd_txn *cmd, const struct batch_row *row)
+{
+    (void)put_batch_row(cmd->turn->state, row);
     cmd->steps = row->batch.steps_n;
     buf_printf(&cmd->text, "batch %s is accepted, with %u command%s", ulid_text(&cmd->id).s,
                cmd->steps, cmd->steps == 1 ? "" : "s");
@@ -284,7 +292,7 @@ static void admit_batch(struct cmd_txn *cmd, const struct submit_batch *batch)
         cmd_txn_reject(cmd, (struct bytes){0});
         return;
     }
-    write_batch_row(cmd, &row);
+    record_batch(cmd, &row);
     if (dependency && !dependency_exists)
         buf_printf(&cmd->text, "; warning: it waits for the command %s, which is not known here",
                    ulid_text(dependency).s);
@@ -318,5 +326,50 @@ void batch_submit(struct control *c, struct turn *t, const struct incoming *in)
     else
         admit_batch(&cmd, &batch);
     cmd_txn_deinit(&cmd);
+    arena_deinit(&mem);
+}
+
+/* ---- cancellation ---- */
+
+/* If the executor finishes the batch meanwhile, its deletion of the row wins. */
+static void mark_cancelled(struct turn *t, const struct incoming *in, struct batch_row *row)
+{
+    struct buf out = {0};
+
+    row->cancelled = true;
+    done_encode(&out, &(struct done){
+                          .text = bytes_str(
+                              "the batch is being cancelled: `kith commands` shows the outcome")});
+    if (put_batch_row(t->state, row))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot write now: use another host");
+    else
+        turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
+    buf_deinit(&out);
+}
+
+void batch_cancel(struct control *c, struct turn *t, const struct incoming *in)
+{
+    const struct catalog *catalog = &c->context.catalog;
+    struct arena mem = {0};
+    struct cancel_batch request;
+    struct wire_error err;
+    struct batch_row row;
+
+    if (cancel_batch_decode(&request, in->payload, &mem, &err))
+        reply_malformed(t, in, &err);
+    else if (!batch_read(t->state, &request.batch, &row, &mem))
+        turn_fail(t, in, FAIL_CODE_NOT_FOUND,
+                  "no batch %s is in progress: `kith undo` takes back one that has finished",
+                  ulid_text(&request.batch).s);
+    else if (members_feature_level(catalog->members) < FEATURE_BATCH_CANCEL)
+        turn_fail(t, in, FAIL_CODE_REJECTED,
+                  "some hosts run an earlier version: upgrade them first");
+    else if (!quorum_has_majority(
+                 quorum_of(catalog))) /* the batch may be running on the other side */
+        turn_fail(t, in, FAIL_CODE_NO_MAJORITY, "%s",
+                  quorum_describe(&mem, catalog,
+                                  "cancelling a batch needs a majority of the voters: ", ""));
+    else
+        mark_cancelled(t, in, &row);
     arena_deinit(&mem);
 }

@@ -552,8 +552,7 @@ void revert_command(struct cmd_txn *cmd, const struct ulid *id, bool force)
         rv.undone_release = release_read(cmd->turn->state, stack, id, &cmd->mem);
     cmd->meta.cause = *id;
     if (batch_running)
-        buf_str(&cmd->text,
-                "the batch is still in progress: it finishes by its deadline at the latest");
+        buf_str(&cmd->text, "the batch is still in progress: `kith batch cancel` ends it");
     if (!batch_running && collect_changes(&rv, &command) &&
         collect_step_changes(&rv, id, command.steps) && revert_all(&rv, &command))
         cmd_txn_accept(cmd);

@@ -183,6 +183,34 @@ static void waiting_command_expires_at_its_deadline(void **state)
     world_free(w);
 }
 
+static void cancel_after_first_step(enum on_failure on_failure, const char *outcome, uint32_t count)
+{
+    struct world *w = with_web();
+    struct service_spec ill = world_mode("ill", 1, "sick");
+    struct batch_step steps[] = {
+        {.name = bytes_str("grow"), .change = CHANGE(SCALE, "web", .count = 2)},
+        {.name = bytes_str("ill"), .specs = &ill, .specs_n = 1, AFTER("grow")},
+        {.change = CHANGE(SCALE, "web", .count = 3), AFTER("ill")}};
+    struct cancel_batch cancel = {submit(w, 0, steps, 3, on_failure)};
+
+    world_until(w, world_running(w, "ill") == 1, 20 * KITH_SEC);
+    ask(w, 2, WIRE_CANCEL_BATCH, &cancel);
+    assert_has(ends(w, cancel.batch, COMMAND_STATE_FAILED, outcome)->steps[2].why,
+               "the batch was cancelled");
+    assert_int_equal(count_of(w, 0, "web"), count);
+    ask(w, 2, WIRE_CANCEL_BATCH, &cancel);
+    assert_true(world_refused(w, "no batch"));
+    world_free(w);
+}
+
+static void cancellation_triggers_the_batch_failure_policy(void **state)
+{
+    (void)state;
+    cancel_after_first_step(ON_FAILURE_UNDO, "cancelled; the whole batch was undone", 1);
+    cancel_after_first_step(ON_FAILURE_STOP, "cancelled; 2 of 3 were executed", 2);
+    cancel_after_first_step(ON_FAILURE_CONTINUE, "cancelled; 2 of 3 were executed", 2);
+}
+
 static void step_targets_the_original_owner_of_a_name(void **state)
 {
     (void)state;
@@ -366,6 +394,7 @@ int main(void)
         cmocka_unit_test(externally_reverted_step_fails),
         cmocka_unit_test(only_one_command_with_the_same_expected_version_wins),
         cmocka_unit_test(waiting_command_expires_at_its_deadline),
+        cmocka_unit_test(cancellation_triggers_the_batch_failure_policy),
         cmocka_unit_test(step_targets_the_original_owner_of_a_name),
         cmocka_unit_test(largest_batch_takes_several_decisions),
         cmocka_unit_test(invalid_batches_are_rejected),
