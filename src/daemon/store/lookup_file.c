@@ -265,8 +265,12 @@ static int migrate_table(struct lookup_file *f, struct lookup_table *next)
 static int grow_table(struct lookup_file *f, uint64_t row_words)
 {
     struct lookup_table next, *current = &f->table;
+    /* Rows that grow leave their smaller blocks unused. Without room for those, a deploy would rebuild the table
+     * much more often. */
+    uint64_t used_words = current->heap_next - current->map.heap_at;
+    uint64_t words = used_words < 2 * current->live_words ? used_words : 2 * current->live_words;
     struct lookup_shape shape =
-        lookup_shape_for(current->rows + 1, current->live_words + lookup_block_words(row_words));
+        lookup_shape_for(current->rows + 1, words + lookup_block_words(row_words));
     int r = lookup_table_create(&next, f->grown_path, shape, f->generation + 1);
 
     if (r)
