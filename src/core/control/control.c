@@ -548,6 +548,11 @@ void control_on_report_surge(struct control *c, kith_time until_us)
     c->scheduler.surge_until_us = until_us;
 }
 
+bool control_expects_starts(const struct control *c)
+{
+    return host_has_starting(&c->local_instances) || scheduler_has_unplaced(&c->context.catalog);
+}
+
 void control_on_caught_up(struct control *c)
 {
     if (!c->context.caught_up)

@@ -80,6 +80,8 @@ void control_on_network_event(struct control *c, struct turn *t, const struct ev
 void control_on_lookup_failure(struct control *c, const struct turn *t);
 /* Until `until_us`, other hosts' instance reports may be delayed because there are so many. */
 void control_on_report_surge(struct control *c, kith_time until_us);
+/* Whether a local instance is starting, or a slot may still be placed here. It may visit every placement. */
+bool control_expects_starts(const struct control *c);
 /* This host has received the rows that it missed while its daemon was down. Further calls do nothing. */
 void control_on_caught_up(struct control *c);
 /* Makes decisions after all row changes of this step were reported, and may write more rows. src/core/peer

@@ -11,19 +11,17 @@ static bool is_first_start(const struct instance_row *i)
            ulid_is_zero(&i->unreachable_dep);
 }
 
-static bool is_routine_instance(const struct row *row)
+static struct paced_row classify_instance(const struct row *row)
 {
     struct instance_row instance;
     struct arena mem = {0};
     struct wire_error err;
-
-    if (row->table != TABLE_ID_INSTANCE || row_is_tombstone(row))
-        return false;
-    bool routine =
+    bool starts =
         instance_row_decode(&instance, row->value, &mem, &err) == 0 && is_first_start(&instance);
 
     arena_deinit(&mem);
-    return routine;
+    return (struct paced_row){
+        .routine = starts, .start_related = starts, .warming_up = starts && instance.below_min_up};
 }
 
 static bool precedes_starts(const struct row *row)
@@ -35,10 +33,10 @@ static bool precedes_starts(const struct row *row)
 
 struct paced_row pacing_classify(const struct row *row)
 {
-    bool starts = is_routine_instance(row);
-
-    return (struct paced_row){.routine = starts || row->table == TABLE_ID_COORD,
-                              .start_related = starts || precedes_starts(row)};
+    if (row->table == TABLE_ID_INSTANCE && !row_is_tombstone(row))
+        return classify_instance(row);
+    return (struct paced_row){.routine = row->table == TABLE_ID_COORD,
+                              .start_related = precedes_starts(row)};
 }
 
 /* `changing`: this host is likely to write more rows. */
@@ -67,7 +65,11 @@ void pacing_add_row(struct pacing *p, struct paced_row row, size_t members, kith
         p->resumable_until_us = now_us + PACING_RESUME_WINDOW;
         p->max_wait_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }
-    continue_surge(p, row.own || !row.routine, now_us);
+    /* The end of `min_up` changes no lookup, so it yields to the new endpoints of other hosts. */
+    bool yields = row.warming_up && !p->expects_starts;
+
+    continue_surge(p, row.own || !row.routine || yields, now_us);
+    p->progressed = p->progressed || row.own || !row.routine;
 }
 
 void pacing_record_backlog(struct pacing *p, kith_time now_us)
@@ -87,6 +89,20 @@ void pacing_check_effects(struct pacing *p, const struct effects *effects, uint6
         else
             p->urgent = true;
     }
+}
+
+bool pacing_take_progress(struct pacing *p, kith_time now_us)
+{
+    bool progressed = p->progressed;
+
+    p->progressed = false;
+    return progressed && p->has_unsent && now_us < p->changing_until_us;
+}
+
+void pacing_expect_starts(struct pacing *p, bool expected)
+{
+    p->urgent = p->urgent || (p->expects_starts && !expected);
+    p->expects_starts = expected;
 }
 
 void pacing_set_urgent(struct pacing *p)

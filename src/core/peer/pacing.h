@@ -6,7 +6,7 @@
  * Every host handles every broadcast, and an instance takes several steps to start. So during a surge of such rows a
  * host holds its own back while more of them are likely: while its instances change, placements arrive, or it has a
  * backlog. The steps of all its instances then share one broadcast, and a row that is replaced meanwhile is never sent.
- * Hosts that keep up are delayed by PACING_SURGE_LINGER, and overloaded ones get the time to work off their backlog.
+ * The wait ends early once every slot is placed and the host's instances run.
  *
  * Only routine rows wait to be sent and stored: network coordinates, and the rows of instances during their first
  * start. Any other row is stored immediately, and so is the start of a process. Any other row of this host, a change of
@@ -44,12 +44,14 @@ struct pacing { /* valid when zeroed */
     kith_time stored_us;       /* time of the last batch */
     kith_time unsent_since_us; /* time of this host's oldest unsent row */
     kith_time due_us;          /* when the wait ends; 0: nothing waits */
-    bool has_unsent, must_store, urgent;
+    bool has_unsent, must_store, urgent, expects_starts;
+    bool progressed; /* a placement or a local instance has changed since pacing_take_progress() */
 };
 
 struct paced_row {
     bool routine;        /* the row may be delayed */
     bool start_related;  /* counts towards a surge: a service, placement or starting instance */
+    bool warming_up;     /* its instance runs, but not for `min_up` yet */
     bool own;            /* this host wrote it */
     bool member_changed; /* it changed the state of a member */
 };
@@ -66,6 +68,11 @@ void pacing_add_row(struct pacing *p, struct paced_row row, size_t members, kith
 void pacing_record_backlog(struct pacing *p, kith_time now_us);
 /* Ends the wait if one of a step's effects depends on the next batch, whose token is `token`. */
 void pacing_check_effects(struct pacing *p, const struct effects *effects, uint64_t token);
+/* Whether rows wait for further starts, and those have progressed since the last call. */
+bool pacing_take_progress(struct pacing *p, kith_time now_us);
+/* Call it after such progress. The wait ends when no more starts are `expected`, but only once: each instance writes
+ * another row after its `min_up`, and those should share a broadcast too. */
+void pacing_expect_starts(struct pacing *p, bool expected);
 /* Makes the next pacing_decide() push (broadcast) and store the pending rows. */
 void pacing_set_urgent(struct pacing *p);
 

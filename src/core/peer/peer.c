@@ -594,6 +594,8 @@ static void push_and_store(struct peer *p, struct turn *t)
         pacing_suspend(&p->pacing);
         return;
     }
+    if (pacing_take_progress(&p->pacing, t->now_us))
+        pacing_expect_starts(&p->pacing, control_expects_starts(p->control));
     bool unstored = state_unstored_token(p->state) == state_token(p->state);
     enum pacing_action action = pacing_decide(&p->pacing, unstored, t->now_us);
 

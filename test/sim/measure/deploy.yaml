@@ -1,6 +1,6 @@
 # 10,000 instances start on 1,000 hosts. The duration leaves the slowest host time to have all of them as healthy.
 peers: 1000
-until: 72s
+until: 20s
 warm: true
 latency: planetlab
 check: off

@@ -628,6 +628,18 @@ void host_reconcile(struct scheduler *scheduler, struct local_instances *locals,
     locals->deadline_us = at_us;
 }
 
+bool host_has_starting(const struct local_instances *locals)
+{
+    struct local_instance *i;
+
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        if (i->state == INSTANCE_STATE_PENDING || i->state == INSTANCE_STATE_STARTING)
+            return true;
+    }
+    return false;
+}
+
 bool host_is_idle(const struct local_instances *locals)
 {
     struct local_instance *i;

@@ -33,6 +33,8 @@ void host_reconcile(struct scheduler *scheduler, struct local_instances *locals,
                     struct turn *t, bool all);
 /* Whether no process is left on this host, and no lease release is pending. */
 bool host_is_idle(const struct local_instances *locals);
+/* Whether an instance is pending or starting. */
+bool host_has_starting(const struct local_instances *locals);
 /* Returns when the last grace period of the stopping instances ends; 0 if there is none. */
 kith_time host_grace_end(const struct local_instances *locals);
 

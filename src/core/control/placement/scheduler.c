@@ -491,3 +491,20 @@ kith_time scheduler_reconcile(struct scheduler *scheduler, struct context *c, st
     }
     return kith_time_min(scheduler->recheck_us, scheduler->job_check_us);
 }
+
+bool scheduler_has_unplaced(const struct catalog *c)
+{
+    struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        uint32_t placed = 0;
+        struct placement *p;
+
+        TREE_FOREACH (p, placement_tree, &s->placements)
+            placed++;
+        if (placed < service_desired_count(c, s))
+            return true;
+    }
+    return false;
+}

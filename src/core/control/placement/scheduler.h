@@ -24,6 +24,9 @@ void scheduler_deinit(struct scheduler *p);
 /* Makes placement decisions for the services marked by catalog_mark_dirty(). Returns the next deadline. */
 kith_time scheduler_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t);
 
+/* Whether any service has fewer placements than it needs, whichever host coordinates it. */
+bool scheduler_has_unplaced(const struct catalog *c);
+
 /* Writes a placement with the slot's next epoch, which also supersedes a tombstone. Placements must be written
  * through this function or scheduler_write_handover(). If row->data or row->to is zero, it is derived from the previous
  * placement. Returns false if the write fails. */

@@ -18,6 +18,9 @@ static_assert(2 * PACING_STORE_MAX < STORE_WATCH_STALL_SAMPLES * KITH_SEC,
 
 static const struct paced_row own = {.routine = true, .start_related = true, .own = true},
                               others = {.routine = true, .start_related = true},
+                              new_endpoint = {.routine = true,
+                                              .start_related = true,
+                                              .warming_up = true},
                               placement = {.start_related = true};
 
 static enum pacing_action decide(struct pacing *p, kith_time now_us)
@@ -64,6 +67,7 @@ static void own_rows_wait_while_more_are_likely_up_to_the_interval(void **state)
     (void)state;
     assert_int_equal(wait_us(MEMBERS, own), INTERVAL);
     assert_int_equal(wait_us(MEMBERS, placement), INTERVAL);
+    assert_int_equal(wait_us(1000, new_endpoint), PACING_MAX);
     assert_int_equal(wait_us(1000, own), PACING_MAX);
     assert_int_equal(wait_us(1000, others), PACING_SURGE_LINGER);
 }
@@ -94,6 +98,30 @@ static void nothing_waits_without_a_surge(void **state)
     assert_int_equal(decide(&few_rows, T0), PACING_PUSH_AND_STORE);
     assert_int_equal(decide(&few_members, T0), PACING_PUSH_AND_STORE);
     assert_int_equal(decide(&other_rows, T0), PACING_PUSH_AND_STORE);
+}
+
+static void the_last_start_ends_the_wait_once(void **state)
+{
+    struct pacing current = in_a_surge(), behind = current;
+
+    (void)state;
+    assert_true(pacing_take_progress(&current, T0));
+    pacing_expect_starts(&current, true);
+    pacing_add_row(&current, others, MEMBERS, T0);
+    assert_false(pacing_take_progress(&current, T0));
+    assert_int_equal(decide(&current, T0), PACING_WAIT);
+    pacing_add_row(&current, placement, MEMBERS, T0);
+    assert_true(pacing_take_progress(&current, T0));
+    pacing_expect_starts(&current, false);
+    assert_int_equal(decide(&current, T0), PACING_PUSH_AND_STORE);
+    pacing_add_row(&current, own, MEMBERS, T0);
+    pacing_expect_starts(&current, false);
+    assert_int_equal(decide(&current, T0), PACING_WAIT);
+
+    pacing_record_backlog(&behind, T0);
+    pacing_expect_starts(&behind, true);
+    pacing_expect_starts(&behind, false);
+    assert_int_equal(decide(&behind, T0), PACING_PUSH_AND_STORE);
 }
 
 static void the_wait_ends_with_the_surge(void **state)
@@ -256,6 +284,7 @@ int main(void)
         cmocka_unit_test(own_rows_wait_while_more_are_likely_up_to_the_interval),
         cmocka_unit_test(on_an_overloaded_host_one_start_begins_a_longer_surge),
         cmocka_unit_test(nothing_waits_without_a_surge),
+        cmocka_unit_test(the_last_start_ends_the_wait_once),
         cmocka_unit_test(the_wait_ends_with_the_surge),
         cmocka_unit_test(a_backlog_continues_a_recent_surge_but_starts_none),
         cmocka_unit_test(rows_of_others_are_stored_together),
