@@ -34,6 +34,7 @@ from bench_mesh import mesh  # noqa: E402
 from bench_messages import PARTS as MESSAGE_PARTS, messages  # noqa: E402
 from bench_place import place  # noqa: E402
 from bench_profile import profile  # noqa: E402
+from bench_instructions import instructions  # noqa: E402
 from bench_rivals import PARTS as RIVAL_PARTS, rivals  # noqa: E402
 from bench_rows import Rows  # noqa: E402
 from bench_rules import rules  # noqa: E402
@@ -80,7 +81,7 @@ BENCHES = {"cluster": large_cluster, "data": data, "failover": of_kith(failover,
            "http": http, "flags": flags, "access": of_kith(access, 5), "profile": profile, "keys": keys, "checks": checks, "earn": of_kith(earn, 5), "containers": containers,
            "place": place, "mesh": mesh, "bridge": bridge, "foresight": foresight, "messages": messages,
            "released": of_kith(released, 7), "rules": rules, "graph": graph, "stacks": stacks, "deploy": deploy, "logs": logs,
-           "ingress": ingress, "rivals": rivals}
+           "ingress": ingress, "rivals": rivals, "instructions": instructions}
 
 
 def words(known):

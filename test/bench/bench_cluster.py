@@ -19,11 +19,12 @@ from bench_stacks import many_containers
 from cluster import Cluster, Failed, Peer, wait
 from hosts import Namespaces, ip_batch
 from lookups import Lookups
+from previous_release import BUILDS, PREVIOUS
 from proxied import Host
 
 INSTANCES_PER_HOST = 10
 INSTANCES_PER_SERVICE = 10
-DEPLOY_HOSTS, DEPLOY_MUST_S = 120, 10
+DEPLOY_HOSTS, DEPLOY_MUST_RATIO = 120, 0.6
 LOSS_HOSTS, LOSS_IDLE_S, LOSS_MUST_S = 250, 600, 15
 GROWTH = 10  # hosts in a step
 CROWDED_HOSTS, JOINING_WHEN_CROWDED = 120, 2  # idle daemons then leave too little CPU time for a whole step at once
@@ -31,6 +32,7 @@ SPARE_CPU, SPARE_WAIT_S = 0.15, 20
 SETTLE_S = 10  # after the start, so that joins do not count as work of a deploy or of an idle daemon
 POLL_S = 0.2
 TIMEOUT_S = 600
+HEALTHY = "instances healthy everywhere"
 FALSELY_DEAD = "live hosts declared dead "
 DEATH = re.compile(r"Z \w+ +(\S+) is dead$", re.M)
 OWN_DEATH = "another member considers this host dead"
@@ -54,8 +56,8 @@ class OwnProcesses(Host):
 
 
 class LargeCluster(Cluster):
-    def __init__(self, hosts: Namespaces) -> None:
-        super().__init__(hosts.count, net=hosts.net)
+    def __init__(self, hosts: Namespaces, build: str | None) -> None:
+        super().__init__(hosts.count, build, net=hosts.net)
         self.hosts = hosts
         self.log_offsets: dict[str, int] = {}
         self.peers = [OwnProcesses(self, number) for number in range(1, hosts.count + 1)]
@@ -130,8 +132,8 @@ def join(cluster: LargeCluster, peers: list[Any]) -> None:
 
 
 @contextlib.contextmanager
-def started(count: int) -> Iterator[LargeCluster]:
-    with Namespaces(count) as hosts, LargeCluster(hosts) as cluster:
+def started(count: int, build: str | None = None) -> Iterator[LargeCluster]:
+    with Namespaces(count) as hosts, LargeCluster(hosts, build) as cluster:
         pin_neighbours(hosts)
         for peer in cluster.peers:
             cluster.token(peer.number)
@@ -182,12 +184,12 @@ def apply_services(cluster: LargeCluster, instances: int) -> None:
     cluster.peers[0].kith("apply", "--timeout", f"{TIMEOUT_S}s", path, timeout=TIMEOUT_S)
 
 
-def deploy_once(rows: Rows, case: str, cluster: LargeCluster, instances: int, must_s: float | None) -> None:
+def deploy_once(rows: Rows, case: str, cluster: LargeCluster, instances: int) -> None:
     rows.add(case, FALSELY_DEAD + "during the joins", "n", len(cluster.take_deaths()), 0)
     begin, cpu_seconds = time.monotonic(), cluster.cpu_seconds()
     apply_services(cluster, instances)
     wait_healthy_everywhere(cluster, instances)
-    rows.add(case, f"{instances} instances healthy everywhere", "s", time.monotonic() - begin, must_s)
+    rows.add(case, f"{instances} {HEALTHY}", "s", time.monotonic() - begin)
     rows.add(case, "CPU time of all daemons for that", "s", cluster.cpu_seconds() - cpu_seconds)
     print(f"{instances} instances run after {time.monotonic() - begin:.0f} s", flush=True)
     wait_for_spare_cpu()
@@ -199,8 +201,14 @@ def deploy_once(rows: Rows, case: str, cluster: LargeCluster, instances: int, mu
 def deploy(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or DEPLOY_HOSTS
     for _ in range(options.rounds or 3):
-        with started(count) as cluster:
-            deploy_once(rows, f"{count} hosts", cluster, count * INSTANCES_PER_HOST, DEPLOY_MUST_S)
+        for name, build in BUILDS.items():
+            side = Rows(name)
+            with started(count, build) as cluster:
+                deploy_once(side, f"{count} hosts", cluster, count * INSTANCES_PER_HOST)
+            for figure in side.rows.values():
+                must = DEPLOY_MUST_RATIO if figure.metric.endswith(HEALTHY) else figure.must
+                row = rows.row(figure.case, figure.metric, figure.unit, must, versus=PREVIOUS, own=figure.must is not None)
+                (row.peer_values if name == PREVIOUS else row.kith_values).extend(figure.kith_values)
 
 
 def idle(rows: Rows, case: str, cluster: LargeCluster, seconds: float) -> None:
@@ -217,7 +225,7 @@ def loss(rows: Rows, options: argparse.Namespace) -> None:
     count = options.hosts or LOSS_HOSTS
     case, instances = f"{count} hosts", count * INSTANCES_PER_HOST
     with started(count) as cluster:
-        deploy_once(rows, case, cluster, instances, must_s=None)
+        deploy_once(rows, case, cluster, instances)
         idle(rows, case, cluster, options.idle_seconds or LOSS_IDLE_S)
         victims = cluster.peers[4::10]
         names = frozenset(peer.name for peer in victims)

@@ -1,6 +1,7 @@
 """libkith from Python: what the applications of a host find, read from its lookup file without a request to its daemon."""
 import ctypes
 import functools
+import glob
 import os
 
 ENDPOINTS_MAX = 64
@@ -16,7 +17,8 @@ class Endpoint(ctypes.Structure):
 
 @functools.cache
 def load(build: str) -> ctypes.CDLL:
-    library = ctypes.CDLL(os.path.join(build, "src/client/libkith/libkith.so"))
+    path, *_ = sorted(glob.glob(os.path.join(build, "src/**/libkith.so"), recursive=True))  # it differs between releases
+    library = ctypes.CDLL(path)
     library.kith_open.restype = ctypes.c_void_p
     library.kith_lookup.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p, ctypes.POINTER(Endpoint), ctypes.c_size_t,
                                     ctypes.c_void_p]

@@ -1,0 +1,92 @@
+"""`scripts/bench instructions`: what a registration and each kind of lookup cost, beside release 0.3.0.
+
+Callgrind counts the instructions of all threads of a daemon, so the result does not depend on the load of the machine.
+"""
+import argparse
+import contextlib
+import functools
+import glob
+import http.client
+import json
+import os
+import subprocess
+import sys
+from collections.abc import Callable, Iterator
+
+import bench_dns
+from bench_http import PATHS, SERVICE
+from bench_rows import Rows
+from cluster import Cluster, Failed, Peer, wait
+from instructions import callgrind, take_dump
+from lookups import Lookups
+from previous_release import BUILDS, PREVIOUS
+
+LIMIT = 1.15
+REGISTRATIONS = 1000
+LOOKUPS = 20000  # enough to make the daemon's idle work negligible
+HTTP_PORT = 5486
+
+
+def count_daemon(output: str, work: Callable[[int], bool], times: int) -> float:
+    """The instructions for each call of `work`, which returns whether its response was correct."""
+    def take_dumps() -> int:
+        def numbers() -> list[int]:
+            return sorted(int(path.rpartition(".")[2]) for path in glob.glob(output + ".*"))
+
+        present = len(numbers())
+        wait("the next dumps", lambda: len(numbers()) >= present + 2, 60)
+        return sum(take_dump(output, number) for number in numbers()[:-1])  # the last one may be incomplete
+
+    take_dumps()
+    if not all(map(work, range(times))):
+        raise Failed("the daemon gave a wrong response")
+    return take_dumps() / times
+
+
+def register(client: http.client.HTTPConnection, number: int) -> bool:
+    service, index = divmod(number, bench_dns.PER_SERVICE)
+    client.request("PUT", "/v1/agent/service/register", json.dumps(
+        {"Name": f"s{service}", "ID": f"s{service}-{index}", "Address": bench_dns.address(service, index), "Port": 8000 + index}))
+    response = client.getresponse()
+    response.read()
+    return response.status == 200
+
+
+def get(client: http.client.HTTPConnection, path: str, _: int) -> bool:
+    client.request("GET", path)
+    return bench_dns.address(1, bench_dns.PER_SERVICE - 1) in client.getresponse().read().decode()
+
+
+def count_library(peer: Peer) -> float:
+    output = os.path.join(peer.cluster.directory, "library")
+    subprocess.run([*callgrind(output, "--toggle-collect=kith_lookup", "--dump-after=kith_close"), sys.executable, __file__,
+                    peer.cluster.build, peer.data], env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, check=True)
+    return take_dump(output, 1) / LOOKUPS
+
+
+def measure(build: str) -> Iterator[tuple[str, float]]:
+    with Cluster(1, build, secure=False) as cluster:
+        peer, output = cluster.peers[0], os.path.join(cluster.directory, "daemon")
+        peer.prefix = callgrind(output, "--dump-after=shell_host_sample")  # once a second
+        cluster.start("--insecure").wait_alive(120)
+        with contextlib.closing(http.client.HTTPConnection(peer.addr, HTTP_PORT, timeout=60)) as client:
+            yield "registration", count_daemon(output, functools.partial(register, client), REGISTRATIONS)
+            for api, path in PATHS.items():
+                yield api, count_daemon(output, functools.partial(get, client, path), LOOKUPS)
+        yield "DNS", count_daemon(output, lambda _: bench_dns.full(peer.addr), LOOKUPS)
+        yield "libkith", count_library(peer)
+
+
+def instructions(options: argparse.Namespace) -> Rows:
+    rows = Rows(options.name, PREVIOUS)
+    for _ in range(options.rounds or 3):
+        for name, build in BUILDS.items():
+            for case, count in measure(build):
+                row = rows.row(case, "instructions for each request", "n", LIMIT, versus=True)
+                (row.peer_values if name == PREVIOUS else row.kith_values).append(count)
+    return rows
+
+
+if __name__ == "__main__":
+    with Lookups(*sys.argv[1:]) as library:
+        sys.exit(any(len(library.hosts(SERVICE)) != bench_dns.PER_SERVICE for _ in range(LOOKUPS)))
