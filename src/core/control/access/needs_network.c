@@ -106,10 +106,12 @@ static unsigned find_reserved_port(struct needs *n, const struct published_port 
     bool off = ingress.hosts_n == 1 && bytes_equal_str(ingress.hosts[0], INGRESS_NONE);
     const struct published_port reserved[] = {
         {.port = PORT_MESH, .extra_ports = PORT_RELAY - PORT_MESH, .protocol = p->protocol},
+        {.port = PORT_VXLAN, .protocol = PORT_PROTOCOL_UDP},
+        {.port = PORT_PRIVATE_API},
         {.port = ingress.http_port},
         {.port = ingress.https_port}};
     const struct published_port *found =
-        port_claims_find((struct port_claims){reserved, off ? 1 : 3}, p);
+        port_claims_find((struct port_claims){reserved, off ? 3 : 5}, p);
 
     return found ? port_overlap(found, p) : 0;
 }

@@ -35,7 +35,8 @@ for keys in ({"privileged": True}, {"pid": "host"}, {"ipc": "host"}, {"cap_add":
              {"deploy": {"resources": {"reservations": {"devices": [{**GPU, "count": 1}, {**GPU, "device_ids": ["1"]}]}}}},
              {"volumes": [{"type": "bind", "source": "@ROOT_DIR@", "target": "/x", "read_only": True,
                            "bind": {"create_host_path": True, "propagation": "rslave"}}]},
-             {"image": "oci:@LAYOUT@:probe"}, {"ports": ["5486:80"]}, {"cpu_shares": 1025}):
+             {"image": "oci:@LAYOUT@:probe"}, {"ports": ["5486:80"]}, {"ports": ["296:80"]}, {"ports": ["5491:80/udp"]},
+             {"cpu_shares": 1025}):
     refused(HOST, keys)
 refused(HOST, {"volumes": ["x:/x"]}, volumes={"x": {"driver": "local", "driver_opts": {"type": "none", "o": "bind", "device": "@B_DIR@"}}})
 refused("sysctl", {"sysctls": {"kernel.domainname": "a"}})
