@@ -159,7 +159,7 @@ static const char *find_way_out(const struct turn *t, const struct apply *drill,
 /* Builds a drill copy of each service of the realm, except jobs and stopped services. Returns an error message,
  * or NULL. */
 static const char *make_drill_specs(struct control *c, struct turn *t, const struct realm *realm,
-                                    struct apply *ret, struct arena *mem)
+                                    bool force, struct apply *ret, struct arena *mem)
 {
     const struct catalog *catalog = &c->context.catalog;
     struct service_spec *specs = arena_array(mem, APPLY_SPECS_MAX_ITEMS, sizeof(*specs));
@@ -174,11 +174,16 @@ static const char *make_drill_specs(struct control *c, struct turn *t, const str
         const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
         const struct service_spec *spec = service_spec(catalog, s);
 
-        if (!row || !spec || s->is_job || spec->container.attached || n == APPLY_SPECS_MAX_ITEMS ||
+        if (!row || !spec || s->is_job || spec->container.attached ||
             !realm_has_service(&realm->row, s->row.name) ||
             service_row_decode(&decoded, row->value, mem, &err) ||
             decoded.desired != DESIRED_RUNNING)
             continue;
+        if (n == APPLY_SPECS_MAX_ITEMS && force)
+            break;
+        if (n == APPLY_SPECS_MAX_ITEMS)
+            return arena_printf(mem, "a drill starts at most %u services. --force omits the others",
+                                n);
         specs[n] = *spec;
         names[n] = spec->name;
         counts[n++] = s->has_count ? s->count.count : spec->count;
@@ -202,6 +207,26 @@ static const char *make_drill_specs(struct control *c, struct turn *t, const str
     return n ? NULL : "it has no services that could be started";
 }
 
+static bool fits_drill_prefix(struct bytes key)
+{
+    return bytes_str(REALM_DRILL_KEYS).len + key.len <= PUT_REALM_KEYS_MAX;
+}
+
+static const char *find_long_key(struct turn *t, const struct realm *realm)
+{
+    for (uint32_t i = 0; i < realm->row.keys_n; i++) {
+        struct bytes prefix = realm->row.keys[i];
+
+        for (const struct row *row = state_first(t->state, TABLE_ID_KEY, prefix); row;
+             row = state_next(t->state, row, prefix)) {
+            if (!fits_drill_prefix(row->key))
+                return "a key is too long for the prefix " REALM_DRILL_KEYS
+                       ". --force omits such keys";
+        }
+    }
+    return NULL;
+}
+
 static void copy_keys(struct context *c, struct turn *t, const struct realm *realm,
                       struct arena *mem)
 {
@@ -213,7 +238,7 @@ static void copy_keys(struct context *c, struct turn *t, const struct realm *rea
             struct bytes key =
                 bytes_str(arena_printf(mem, REALM_DRILL_KEYS BYTES_FMT, BYTES_ARG(row->key)));
 
-            if (key.len <= PUT_REALM_KEYS_MAX)
+            if (fits_drill_prefix(row->key))
                 (void)context_put(c, t, TABLE_ID_KEY, key, arena_bytes(mem, row->value),
                                   /* major= */ 0);
         }
@@ -296,10 +321,12 @@ static void start_drill(struct control *c, struct turn *t, const struct incoming
     struct buf payload = {0};
     int64_t now_ms = t->wall_us / KITH_MS;
     struct realm_info copy = {0};
-    const char *why = make_drill_specs(c, t, realm, &all, mem);
+    const char *why = make_drill_specs(c, t, realm, request->force, &all, mem);
 
     if (!why && !request->force)
         why = find_way_out(t, &all, mem);
+    if (!why && !request->force)
+        why = find_long_key(t, realm);
     if (why) {
         turn_fail(t, in, FAIL_CODE_REJECTED, "%s", why);
         return;

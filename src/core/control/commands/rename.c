@@ -7,6 +7,8 @@
 #include "core/control/commands/validate.h"
 #include "core/control/commands/validate_affinity.h"
 #include "core/control/control_internal.h"
+#include "core/control/federation/egress_policy.h"
+#include "core/control/federation/residency.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/name_rules.h"
@@ -119,6 +121,23 @@ static bool validate_roles(struct cmd_txn *cmd, const struct service *s, struct 
     return !restricted;
 }
 
+static bool validate_residency(struct cmd_txn *cmd, const struct service *s, struct bytes name)
+{
+    struct residency_row rules;
+    struct arena mem = {0};
+
+    residency_read(cmd->turn, &rules, &mem);
+    struct bytes rule = egress_find_evaded_rule(s->row.name, name, &rules);
+
+    if (rule.len)
+        buf_printf(&cmd->text,
+                   "the residency rule " BYTES_FMT " selects it by its name: add " BYTES_FMT
+                   " to that rule first",
+                   BYTES_ARG(rule), BYTES_ARG(name));
+    arena_deinit(&mem);
+    return !rule.len;
+}
+
 bool rename_validate(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
@@ -150,7 +169,7 @@ bool rename_validate(struct cmd_txn *cmd, const struct service *s, struct bytes 
                    BYTES_ARG(name));
     return cmd->text.len == text_len && rename_is_name_free(cmd, name, s) &&
            validate_realms(cmd, s, name) && validate_allow_lists(cmd, s, name) &&
-           validate_roles(cmd, s, name);
+           validate_roles(cmd, s, name) && validate_residency(cmd, s, name);
 }
 
 void rename_service(struct cmd_txn *cmd, const struct service *s, struct bytes name)

@@ -121,6 +121,17 @@ struct bytes egress_find_key_rule(struct bytes key, const struct bridge *to,
     return find_rule((struct item_names){.key = key}, to, rules);
 }
 
+struct bytes egress_find_evaded_rule(struct bytes service, struct bytes new_name,
+                                     const struct residency_row *rules)
+{
+    for (uint32_t i = 0; i < rules->rules_n; i++) {
+        if (selects_item(&rules->rules[i], (struct item_names){.service = service}) &&
+            !selects_item(&rules->rules[i], (struct item_names){.service = new_name}))
+            return rules->rules[i].name;
+    }
+    return (struct bytes){0};
+}
+
 struct bytes export_permit_name(const struct export_permit *permit)
 {
     return permit->service;

@@ -33,6 +33,9 @@ struct bytes egress_find_volume_rule(struct bytes volume, struct bytes stack, st
                                      const struct bridge *to, const struct residency_row *rules);
 struct bytes egress_find_key_rule(struct bytes key, const struct bridge *to,
                                   const struct residency_row *rules);
+/* Returns a rule that would no longer select the service after a rename; empty if there is none. */
+struct bytes egress_find_evaded_rule(struct bytes service, struct bytes new_name,
+                                     const struct residency_row *rules);
 /* Whether the service's own specification exports it to the bridge. */
 bool egress_spec_exports_to(const struct service_spec *spec, struct bytes bridge);
 /* Whether the key is exported to the other cluster, and not withheld. */

@@ -512,6 +512,42 @@ static void run_drill(const char *services)
     clusters_free(w);
 }
 
+static uint32_t rename_to(struct clusters *w, const char *service, const char *name)
+{
+    struct buf out = {0};
+
+    change_encode(&out, &(struct change){.kind = COMMAND_KIND_RENAME,
+                                         .service = bytes_str(service),
+                                         .name = bytes_str(name)});
+    clusters_ask(w, A, WIRE_CHANGE, &out);
+    buf_deinit(&out);
+    return w->all[A].reply_kind;
+}
+
+static void rename_cannot_evade_a_residency_rule(void **state)
+{
+    struct clusters *w = begin(26);
+
+    (void)state;
+    clusters_apply(w, A, "crm-db", "");
+    clusters_stay(w, A, "crm-*", "EU");
+    assert_int_equal(rename_to(w, "crm-db", "customers"), WIRE_FAILED);
+    assert_int_equal(rename_to(w, "crm-db", "crm-store"), WIRE_CHANGED);
+    clusters_free(w);
+}
+
+static void drill_omits_no_key_silently(void **state)
+{
+    struct clusters *w = begin(27);
+
+    (void)state;
+    assert_true(set_key(w, A, arena_printf(&w->mem, "shop/%0245d", 0), 1));
+    clusters_run(w, 5 * KITH_SEC);
+    assert_int_equal(drill(w, B, KITH_MIN), WIRE_FAILED);
+    assert_non_null(memmem(w->all[B].reply.data, w->all[B].reply.len, "too long", 8));
+    clusters_free(w);
+}
+
 static void drill_starts_a_separate_copy_of_the_realm(void **state)
 {
     (void)state;
@@ -887,6 +923,8 @@ int main(void)
         cmocka_unit_test(fencing_numbers_rise),
         cmocka_unit_test(write_load_is_not_reported_as_divergence),
         cmocka_unit_test(lasting_divergence_is_reported),
+        cmocka_unit_test(rename_cannot_evade_a_residency_rule),
+        cmocka_unit_test(drill_omits_no_key_silently),
         cmocka_unit_test(drill_starts_a_separate_copy_of_the_realm),
         cmocka_unit_test(interrupted_takeover_leaves_one_active_cluster),
         cmocka_unit_test(incomplete_standby_cannot_take_over),
