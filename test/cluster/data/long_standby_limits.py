@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Standby clusters that cannot hold a stack: by a residency rule, a full disk, their realm's settings, or release 0.3.0."""
 import os
+import pathlib
 import subprocess
 import sys
 
@@ -39,8 +40,8 @@ def await_missing(site, stack, text):
     site.await_realm(stack, repr(text), lambda realm: any(text in line for line in realm["missing"]))
 
 
-def set_residency(site, places):
-    (site.directory / "rules.yaml").write_text("residency: customers\nmatch: {volumes: [crm_rows]}\nstay: [%s]\n" % places)
+def set_residency(site, places, volumes="crm_rows"):
+    (site.directory / "rules.yaml").write_text("residency: customers\nmatch: {volumes: [%s]}\nstay: [%s]\n" % (volumes, places))
     site.run("residency", str(site.directory / "rules.yaml"))
 
 
@@ -89,6 +90,24 @@ def a_full_standby_is_reported(sites):
     await_row(sites, "us", "blog")
 
 
+def a_replaced_volume_is_kept_aside(sites):
+    """The copy of a lost volume neither delays a takeover nor returns under its name, and residency rules still cover it."""
+    eu, us = sites["eu"], sites["us"]
+    eu.await_copy("blog")
+    us.peers[0].lose_power()
+    os.unlink(us.peers[0].pool + ".img")
+    us.start()
+    wait("the replacement", lambda: not us.run("volume", "move", "blog_rows", "--empty", check=False).returncode, PATIENCE_S, 1)
+    us.wait_healthy(PATIENCE_S, services=["blog-db"])
+    us.shell("blog-db", "echo later >/rows/row")
+    eu.take_over("blog")
+    eventually("the row", [eu], lambda site: sites.get(site, PORTS["blog"], "/row"), "later", PATIENCE_S)
+    old, = (name for name in us.await_copy("blog")["volumes"] if name.startswith("blog_rows.old-"))
+    expect("the previous row", pathlib.Path(eu.files(old), "row").read_text(), "row\n")
+    set_residency(eu, "EU", "crm_rows, blog_rows")
+    us.await_realm("blog", "no copies", lambda realm: not realm["volumes"])
+
+
 def an_old_standby_cannot_take_a_stack(sites):
     """Release 0.3.0 would stop the stack and fail to start it. It still takes over a plain service."""
     eu, old = sites["eu"], sites["old"]
@@ -131,7 +150,7 @@ def main():
         sites["us"].run("cluster", "place", "US")
         sites.line = sites.bridge("eu", "us")
         return sites.play(residency_withholds_a_volume, definitions_alone_start_nothing_empty, a_full_standby_is_reported,
-                          an_old_standby_cannot_take_a_stack, an_upgraded_standby_takes_the_stack)
+                          a_replaced_volume_is_kept_aside, an_old_standby_cannot_take_a_stack, an_upgraded_standby_takes_the_stack)
 
 
 if __name__ == "__main__":

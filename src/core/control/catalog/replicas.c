@@ -1,6 +1,7 @@
 #include "core/control/catalog/replicas.h"
 
 #include "core/control/catalog/backup_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/state/table_schema.h"
 
@@ -93,6 +94,21 @@ bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool 
         found = true;
     }
     return found;
+}
+
+bool replicas_is_retired(const struct catalog *c, const struct replica_source *source,
+                         struct arena *mem)
+{
+    if (ulid_is_zero(&source->set) || !source->problem.len)
+        return false;
+    for (uint32_t k = 0; k < source->volumes_n; k++) {
+        struct volume v = {.id = source->volumes[k].id, .name = source->volumes[k].name};
+
+        if (inventory_original_name(&v).len == v.name.len ||
+            volumes_group(c, v.name, mem).services_n)
+            return false;
+    }
+    return true;
 }
 
 bool replicas_may_promote(const struct catalog *c, const struct replica_copy *copy,

@@ -59,6 +59,10 @@ bool replicas_next(const struct state *state, struct row *row, struct replica_co
 /* Finds the replica of a set with the newest snapshot, or else one that has none yet. A live host wins a tie. */
 bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool live_only,
                           struct replica_copy *ret, struct arena *mem);
+/* Whether the active cluster has lost the set, and has replaced its volumes. No takeover waits for such a set. Its
+ * replica stays, because it may be all that is left. */
+bool replicas_is_retired(const struct catalog *c, const struct replica_source *source,
+                         struct arena *mem);
 /* Whether a takeover turns the replica into volumes: it has data, belongs to the realm, and its names are free. */
 bool replicas_may_promote(const struct catalog *c, const struct replica_copy *copy,
                           const struct replica_manifest *manifest);

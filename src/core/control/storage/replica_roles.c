@@ -107,12 +107,41 @@ static void promote_if_due(struct volume_ctx *w, const struct replica_copy *own)
         add_volumes(w, own, &realm);
 }
 
+/* A lost volume gets no further pass, but a new name once it is replaced. Under its previous name, the replica would
+ * compete with its replacement in a takeover or a drill. */
+static void follow_renames(struct volume_ctx *w, struct replica_copy *own)
+{
+    struct arena *mem = &w->draft.mem;
+    const struct replica *before = own->row.replica;
+    struct replica_manifest manifest =
+        replicas_read_data(w->turn->state, before->realm, mem).manifest;
+    const struct replica_source *source = replicas_find_source(&manifest, &own->set);
+
+    if (!source || manifest.epoch < before->epoch)
+        return;
+    struct replica_volume *volumes = arena_array(mem, before->volumes_n, sizeof(*volumes));
+    struct replica *after = arena_alloc(mem, sizeof(*after));
+
+    for (uint32_t k = 0; k < before->volumes_n; k++) {
+        volumes[k] = before->volumes[k];
+        for (uint32_t j = 0; j < source->volumes_n; j++) {
+            if (ulid_equal(&volumes[k].id, &source->volumes[j].id))
+                volumes[k].name = source->volumes[j].name;
+        }
+    }
+    *after = *before;
+    after->volumes = volumes;
+    own->row.replica = after;
+    pool_ops_write_row(w, &own->set, &own->row);
+}
+
 static void reconcile_replica(struct volume_ctx *w, struct replica_copy *own)
 {
     const struct volume *first = copy_set_first(w->draft.base, &own->set);
 
     if (!first) {
         delete_home_rows(w, own->row.replica);
+        follow_renames(w, own);
         promote_if_due(w, own);
     } else if (!replicas_is_superseded(w->turn->state, first)) {
         own->row.replica = NULL;

@@ -145,6 +145,7 @@ bool realm_data_has_arrived(const struct context *c, const struct turn *t,
 
     for (uint32_t k = 0; arrived && k < manifest.sources_n; k++)
         arrived = has_set_arrived(&realm->row, &manifest.sources[k], &report, final) ||
+                  replicas_is_retired(&c->catalog, &manifest.sources[k], &mem) ||
                   (realm->row.forced && has_lost_home(&c->catalog, &manifest.sources[k].set));
     arena_deinit(&mem);
     return arrived;
@@ -162,7 +163,15 @@ static bool has_superseded_volume(const struct catalog *c, const struct realm *r
     return false;
 }
 
-/* Without --force every set is awaited, and with it every replica on a live host. */
+static bool is_newest(const struct catalog *c, const struct replica_copy *copy, struct arena *mem)
+{
+    struct replica_copy newest;
+
+    return replicas_find_newest(c, &copy->set, /* live_only= */ false, &newest, mem) &&
+           ulid_equal(&newest.node, &copy->node);
+}
+
+/* Every replica that a live host will promote is awaited, and without --force also every set that is not retired. */
 static bool awaits_promotion(const struct catalog *c, const struct realm *realm, struct arena *mem)
 {
     struct replica_manifest manifest = replicas_read_data(c->state, realm->name, mem).manifest;
@@ -171,11 +180,13 @@ static bool awaits_promotion(const struct catalog *c, const struct realm *realm,
     for (uint32_t k = 0; k < manifest.sources_n && !realm->row.forced; k++) {
         const struct ulid *set = &manifest.sources[k].set;
 
-        if (!ulid_is_zero(set) && !copy_set_first(&c->volumes, set))
+        if (!ulid_is_zero(set) && !copy_set_first(&c->volumes, set) &&
+            !replicas_is_retired(c, &manifest.sources[k], mem))
             return true;
     }
-    for (struct row row = {0}; realm->row.forced && replicas_next(c->state, &row, &copy, mem);) {
+    for (struct row row = {0}; replicas_next(c->state, &row, &copy, mem);) {
         if (bytes_equal(copy.row.replica->realm, realm->name) && node_is_alive(c, &copy.node) &&
+            (realm->row.forced || is_newest(c, &copy, mem)) &&
             replicas_may_promote(c, &copy, &manifest))
             return true;
     }
@@ -195,8 +206,8 @@ void realm_data_finish_takeover(const struct context *c, struct realm *realm)
 
 /* ---- status ---- */
 
-static void describe_volumes(struct realm_info *info, const struct realm_data_row *data,
-                             int64_t now_ms, struct arena *mem)
+static void describe_volumes(struct realm_info *info, const struct catalog *c,
+                             const struct realm_data_row *data, int64_t now_ms, struct arena *mem)
 {
     struct bytes *names = arena_array(mem, REALM_INFO_VOLUMES_MAX_ITEMS, sizeof(*names));
 
@@ -208,7 +219,7 @@ static void describe_volumes(struct realm_info *info, const struct realm_data_ro
 
         if (!time_ms)
             continue;
-        if (age_ms > info->data_age_ms)
+        if (age_ms > info->data_age_ms && !replicas_is_retired(c, source, mem))
             info->data_age_ms = age_ms;
         for (uint32_t j = 0;
              j < source->volumes_n && info->volumes_n < REALM_INFO_VOLUMES_MAX_ITEMS; j++)
@@ -247,5 +258,6 @@ void realm_data_describe(struct realm_info *info, const struct context *c, const
                           : (struct replica_report){0};
     info->missing = data.report.missing;
     info->missing_n = data.report.missing_n;
-    describe_volumes(info, &data, t->wall_us / KITH_MS, mem);
+    if (r->interval_ms)
+        describe_volumes(info, &c->catalog, &data, t->wall_us / KITH_MS, mem);
 }

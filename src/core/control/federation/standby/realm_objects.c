@@ -1,6 +1,7 @@
 #include "core/control/federation/standby/realm_objects.h"
 
 #include "core/control/catalog/backup_rows.h"
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/federation/egress_policy.h"
 #include "core/control/federation/residency.h"
@@ -43,6 +44,9 @@ static struct bytes find_volume_rule(const struct object_scan *scan, const struc
         if (other)
             rule = egress_find_volume_rule(other->name, other->stack, other->service, scan->to,
                                            &scan->rules);
+        if (other && !rule.len)
+            rule = egress_find_volume_rule(inventory_original_name(other), other->stack,
+                                           other->service, scan->to, &scan->rules);
     }
     for (uint32_t k = 0; k < group.services_n && !rule.len; k++)
         rule = find_service_rule(scan, group.services[k]);

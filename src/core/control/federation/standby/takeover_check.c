@@ -103,6 +103,8 @@ static void check_data(struct check *k)
         const struct replica_source *source = &k->manifest.sources[i];
         struct replica_copy copy = {0};
 
+        if (replicas_is_retired(c, source, k->mem))
+            continue;
         (void)replicas_find_newest(c, &source->set, /* live_only= */ false, &copy, k->mem);
         for (uint32_t j = 0; j < source->volumes_n; j++)
             check_volume(k, source, &copy, &source->volumes[j]);
