@@ -1,6 +1,7 @@
 /* Kith's own API: batches, the undo of commands, references and the registry (docs/guides/operate/undo-changes.md). */
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
+#include "api/v1/pinning.h"
 #include "formats/spec/batch_file.h"
 #include "formats/spec/service_file.h"
 
@@ -32,7 +33,7 @@ void native_batch(struct exchange *x)
     if (why)
         response_error(x, 400, "bad_request", "%s", why);
     else if (native_read_object(x, &submit_batch_struct, &file.batch, query))
-        native_request(x, WIRE_SUBMIT_BATCH, &file.batch, native_accepted);
+        pinning_submit_batch(x, &file);
     json_decref(query);
 }
 

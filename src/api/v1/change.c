@@ -1,6 +1,7 @@
 /* API routes that change state. Each sends the same message as `kith`, and the peer authorizes it. */
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
+#include "api/v1/pinning.h"
 #include "core/wire/gen/bridge.h"
 #include "formats/spec/keys/function_keys.h"
 #include "formats/spec/service_file.h"
@@ -270,11 +271,8 @@ void native_apply(struct exchange *x)
     struct service_file file = {0};
     json_t *query = native_parse_query(x);
 
-    if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query)) {
-        request.specs = file.specs;
-        request.specs_n = file.count;
-        native_request(x, WIRE_APPLY, &request, native_accepted);
-    }
+    if (read_file(x, &file) && native_read_object(x, &apply_struct, &request, query))
+        pinning_apply(x, &request, &file);
     json_decref(query);
 }
 

@@ -1,11 +1,13 @@
 #include "client/deploy/digests.h"
 
-#include "client/deploy/image_defaults.h"
 #include "core/wire/gen/image.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/deployment.h"
+#include "formats/compose/image_pins.h"
 #include "workload/image/image_inspect.h"
+
+#include <string.h>
 
 #define INSPECT_TIMEOUT_S 5
 #define APPLY_TIMEOUT_S   20
@@ -96,47 +98,18 @@ bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, s
 
 /* ---- service files ---- */
 
-static void read_current(struct connection *conn, struct applied_service *s, struct arena *mem)
+static void read_current(struct connection *conn, struct applied_service *s, struct bytes name,
+                         struct arena *mem)
 {
-    struct conn_result res =
-        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = s->spec->name},
-                       connection_timeout_ms(conn, CONN_TIMEOUT_MS));
-    const struct services *all =
-        res.result == KITH_CLIENT_OK && res.kind == WIRE_SERVICES ? res.response : NULL;
-
-    s->is_new = res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
-                ((const struct failed *)res.response)->code == FAIL_CODE_NOT_FOUND;
-    if (!all || !all->services_n || !all->services->spec)
+    s->is_new = !name.len;
+    if (s->is_new)
         return;
-    struct service_spec *copy = arena_alloc(mem, sizeof(*copy));
+    struct conn_result res =
+        connection_try(conn, WIRE_GET_SERVICES, &(struct get_services){.service = name},
+                       connection_timeout_ms(conn, CONN_TIMEOUT_MS));
 
-    wire_copy(mem, &service_spec_struct, copy, all->services->spec);
-    s->current = copy;
-}
-
-/* Reuses the deployed service's digest if the image is unchanged. Returns whether the tag must be resolved. */
-static bool keep_digest(const struct applied_service *s, bool pull)
-{
-    struct service_spec *spec = s->spec;
-    struct container_spec *next = &spec->container;
-    const struct container_spec *current = s->current ? &s->current->container : NULL;
-    bool same = current && bytes_equal(current->image, next->image),
-         in_stack = spec->stack.name.len > 0;
-
-    if (current && !same && next->digest.len && bytes_equal(current->digest, next->digest))
-        kith_progress("warning: " BYTES_FMT
-                      " names another image, but container.digest still pins the "
-                      "previous one; remove that key to run the new image",
-                      BYTES_ARG(spec->name));
-    if (next->digest.len)
-        return false;
-    if (image_reference_is_layout(next->image))
-        return in_stack;
-    if (same && !pull && (current->digest.len || !in_stack)) {
-        next->digest = current->digest;
-        return false;
-    }
-    return in_stack || !image_reference_digest(next->image).len;
+    if (res.result == KITH_CLIENT_OK)
+        image_pins_set_current(s, res.kind, res.response, mem);
 }
 
 /* Points s->spec at the pushed image that it names. Returns true if no registry should be queried. That includes a
@@ -167,16 +140,7 @@ static bool use_pushed(struct connection *conn, struct applied_service *s, bool 
             "resolves a new tag of a registry, so replicas may run different images");
         return true;
     }
-    if (!found || !found->images_n || !found->images->metadata.digest.len)
-        return image_reference_is_pushed(next->image); /* registries never have such a reference */
-    struct image_metadata *image = arena_alloc(mem, sizeof(*image));
-
-    wire_copy(mem, &image_metadata_struct, image, &found->images->metadata);
-    s->image = image;
-    next->image = image->pushed;
-    next->digest = image->digest;
-    image_reference_set_platforms(next, image->platforms, image->platforms_n, mem);
-    return true;
+    return image_pins_use_pushed(s, found, mem);
 }
 
 static struct image_metadata *find_or_add_image(struct image_metadata *images, uint32_t *count,
@@ -191,19 +155,6 @@ static struct image_metadata *find_or_add_image(struct image_metadata *images, u
     return &images[i];
 }
 
-/* Returns NAME@DIGEST, or nothing unless the container has a pinned image of a registry. */
-static struct bytes pinned_reference(const struct container_spec *container, struct arena *mem)
-{
-    if (image_reference_is_pushed(container->image) || image_reference_is_layout(container->image))
-        return (struct bytes){0};
-    if (image_reference_digest(container->image).len)
-        return container->image;
-    if (!container->digest.len)
-        return (struct bytes){0};
-    return bytes_str(arena_printf(mem, BYTES_FMT "@" BYTES_FMT, BYTES_ARG(container->image),
-                                  BYTES_ARG(container->digest)));
-}
-
 /* Reads the configurations of the pinned images. That takes separate requests, because their failure must not keep
  * the tags from being pinned. */
 static void read_images(struct connection *conn, struct applied_service *services,
@@ -215,7 +166,7 @@ static void read_images(struct connection *conn, struct applied_service *service
 
     for (uint32_t i = 0; i < services_n; i++) {
         struct applied_service *s = &services[i];
-        struct bytes reference = pinned_reference(&s->spec->container, mem);
+        struct bytes reference = image_pins_reference(&s->spec->container, mem);
         struct resolve_images request = {.service = s->spec->name,
                                          .stack = s->spec->stack.name,
                                          .timeout_s =
@@ -231,9 +182,7 @@ static void read_images(struct connection *conn, struct applied_service *service
         if (image->digest.len)
             s->image = image;
         else if (s->is_new)
-            kith_progress("note: the image of " BYTES_FMT
-                          " could not be read, so its StopSignal and VOLUME do not apply",
-                          BYTES_ARG(s->spec->name));
+            image_defaults_note_unread(s);
     }
     buf_deinit(&ignored);
 }
@@ -271,12 +220,23 @@ static void pin_all(struct connection *conn, struct service_spec **specs, uint32
     }
 }
 
-void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
+static void apply_defaults(const struct applied_service *s, struct arena *mem)
+{
+    image_defaults_apply(s, mem);
+    for (char *rest = arena_str(mem, buf_bytes(s->notes)); rest && *rest;)
+        kith_progress("%s", strsep(&rest, "\n"));
+    buf_reset(s->notes);
+}
+
+/* The file is applied after the steps of `earlier`. */
+static void pin_file(struct connection *conn, struct service_file *file,
+                     const struct submit_batch *earlier, bool pull, struct arena *mem)
 {
     struct service_spec *specs = arena_array(mem, file->count, sizeof(*specs));
     struct applied_service *containers = arena_array(mem, file->count, sizeof(*containers));
     struct service_spec **groups[2]; /* indexed by in_stack */
     uint32_t counts[2] = {0, 0}, containers_n = 0;
+    struct buf notes = {0};
     bool host_responds = true;
 
     for (int g = 0; g < 2; g++)
@@ -289,9 +249,10 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
             continue;
         struct applied_service *s = &containers[containers_n++];
 
-        *s = (struct applied_service){.spec = &specs[i], .explicit_keys = file->explicit_keys[i]};
-        read_current(conn, s, mem);
-        bool resolves = keep_digest(s, pull);
+        *s = (struct applied_service){
+            .spec = &specs[i], .explicit_keys = file->explicit_keys[i], .notes = &notes};
+        read_current(conn, s, batch_file_name_before(earlier, specs[i].name), mem);
+        bool resolves = image_pins_keep_digest(s, pull);
         bool kept = specs[i].container.digest.len && !file->specs[i].container.digest.len;
 
         if ((resolves || kept) && use_pushed(conn, s, &host_responds, mem))
@@ -306,6 +267,23 @@ void digests_pin(struct connection *conn, struct service_file *file, bool pull, 
     if (host_responds)
         read_images(conn, containers, containers_n, mem);
     for (uint32_t i = 0; i < containers_n; i++)
-        image_defaults_apply(&containers[i], mem);
+        apply_defaults(&containers[i], mem);
+    buf_deinit(&notes);
     file->specs = specs;
+}
+
+void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem)
+{
+    pin_file(conn, file, &(struct submit_batch){0}, pull, mem);
+}
+
+void digests_pin_batch(struct connection *conn, struct batch_file *file, struct arena *mem)
+{
+    for (uint32_t k = 0; k < file->batch.steps_n; k++) {
+        struct submit_batch earlier = {.steps = file->steps, .steps_n = k};
+
+        pin_file(conn, &file->services[k], &earlier, /* pull= */ false, mem);
+        file->steps[k].specs = file->services[k].specs;
+        file->steps[k].specs_n = file->services[k].count;
+    }
 }

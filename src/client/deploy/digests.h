@@ -3,7 +3,7 @@
 /* Resolves tags to digests before a version is applied, so that all its replicas run the same image. */
 #include "client/connection/connection.h"
 #include "core/wire/gen/stack.h"
-#include "formats/spec/service_file.h"
+#include "formats/spec/batch_file.h"
 
 struct digests_context {
     struct connection *conn;
@@ -24,5 +24,7 @@ bool digests_resolve(void *arg, struct image_metadata *images, uint32_t count, s
  * unpinned tag is not restarted to pin it, and a layout is not pinned.
  */
 void digests_pin(struct connection *conn, struct service_file *file, bool pull, struct arena *mem);
+/* The same for file->services, which become the specifications of their steps. */
+void digests_pin_batch(struct connection *conn, struct batch_file *file, struct arena *mem);
 
 #endif

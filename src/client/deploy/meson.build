@@ -17,7 +17,6 @@ kith_deploy = static_library(
         'deploy_wait.c',
         'digests.c',
         'docker_volumes.c',
-        'image_defaults.c',
         'local_program.c',
         'local_project.c',
         'mount_survey.c',

@@ -11,6 +11,8 @@ kith_compose = static_library(
         'engine_socket.c',
         'flat.c',
         'flat_relations.c',
+        'image_defaults.c',
+        'image_pins.c',
         'interpolate.c',
         'key_table.c',
         'model_json.c',

@@ -12,6 +12,7 @@
 struct file_command {
     const struct yaml_node *node, *apply;
     struct bytes name, expect, undo, path;
+    struct service_file services;
     const struct bytes *after;
     uint32_t after_n, deadline_ms;
     struct change change;
@@ -206,6 +207,7 @@ static void read_apply(struct schema_context *c, struct file_command *cmd)
                                 c->errors);
     else
         spec_error(c->errors, value.at, "apply: write the path of a service file, or a service");
+    cmd->services = file;
     cmd->step.specs = file.specs;
     cmd->step.specs_n = file.count;
 }
@@ -320,6 +322,7 @@ static void sort_by_dependency(struct schema_context *c, struct file_command *al
 
     ret->batch.steps = ret->steps = arena_array(c->mem, n, sizeof(*ret->steps));
     ret->paths = paths;
+    ret->services = arena_array(c->mem, n, sizeof(*ret->services));
     for (uint32_t first = 0; ret->batch.steps_n < n;) {
         while (all[first].sorted)
             first++;
@@ -333,6 +336,7 @@ static void sort_by_dependency(struct schema_context *c, struct file_command *al
         }
         all[k].sorted = true;
         paths[ret->batch.steps_n] = all[k].path;
+        ret->services[ret->batch.steps_n] = all[k].services;
         ret->steps[ret->batch.steps_n++] = all[k].step;
     }
 }
@@ -392,4 +396,19 @@ int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec
     else if (!errors->count)
         spec_error(errors, document->at, "the batch has no commands");
     return errors->count ? SPEC_BAD : 0;
+}
+
+struct bytes batch_file_name_before(const struct submit_batch *batch, struct bytes name)
+{
+    for (uint32_t k = batch->steps_n; k > 0; k--) {
+        const struct change *c = batch->steps[k - 1].change;
+
+        if (!c || (c->kind != COMMAND_KIND_RENAME && c->kind != COMMAND_KIND_RM))
+            continue;
+        if (bytes_equal(c->name, name))
+            name = c->service;
+        else if (bytes_equal(c->service, name))
+            return (struct bytes){0};
+    }
+    return name;
 }

@@ -17,13 +17,14 @@
  * dependency order, and otherwise in the order of the file.
  */
 #include "core/wire/gen/batch.h"
-#include "formats/spec/errors.h"
+#include "formats/spec/service_file.h"
 
 struct batch_file {
     struct submit_batch batch;
     struct batch_step *steps; /* the same array as batch.steps, but writable */
     /* For each step: the service file from which the caller must read its specs, or empty. */
     const struct bytes *paths;
+    struct service_file *services; /* for each step: those that are written in the batch itself */
 };
 
 /* A spec_reader for struct batch_file. The result is allocated in `mem`. */
@@ -31,5 +32,8 @@ int batch_file_read(void *ret, struct bytes text, struct arena *mem, struct spec
 
 /* Parses the service version that a step expects: a ULID, or `none`. Returns false for other text. */
 bool batch_file_parse_expect(struct batch_step *step, struct bytes text);
+
+/* Returns the present name of the service that has `name` after these steps, or nothing if they free that name. */
+struct bytes batch_file_name_before(const struct submit_batch *batch, struct bytes name);
 
 #endif

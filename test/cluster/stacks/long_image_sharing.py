@@ -3,6 +3,7 @@
 import glob
 import gzip
 import hashlib
+import json
 import os
 import pathlib
 import random
@@ -15,6 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Peer, expect, expect_in, finish, on, story, wait  # noqa: E402
+from web import curl, url  # noqa: E402
 
 NET = loopback_net()
 STORAGE = NET + ".201:5000"
@@ -247,6 +249,42 @@ def one_digest_for_each_version(cluster):
     remove(cluster, "again")
 
 
+def batches_and_http_pin_tags(cluster):
+    """They give a new service the digest and the defaults of its image, and keep them when the tag moves."""
+    peer, path = cluster.peers[0], pathlib.Path(cluster.folder, "batch.yaml")
+    token = peer.ask("token", "create", "pinning", "--role", "admin")["token"]
+
+    def service(name, image="pinned:1"):
+        return {"service": name, "count": 0, "run": {"image": f"{REGISTRY}/{image}"}}
+
+    def send(method, route, body):
+        status, _, text = curl("-m", "90", "-X", method, "-H", "Authorization: Bearer " + token, "--data-binary", json.dumps(body),
+                               url(peer, "/api/v1/" + route))
+        expect(text, status, 202)
+        return json.loads(text)
+
+    def run_batch(*commands):
+        path.write_text(json.dumps({"commands": commands}))
+        peer.kith("batch", str(path), "--wait", timeout=120)
+
+    def digest_of(name):
+        text = peer.kith("service", name, "--file")
+        expect(text, ("signal: INT" in text, "image.rows" in text), (True, True))
+        return re.search(r"sha256:\w+", text)[0]
+
+    digests = set()
+    for version in "old", "new":
+        push(cluster, "pinned:1", {"pinned": version}, {"StopSignal": "SIGINT", "Volumes": {"/rows": {}}})
+        send("PUT", "services", service("by-put"))
+        batch = send("POST", "batches", {"commands": [{"apply": [service("by-post"), service("by-post-too")]}]})["command"]
+        run_batch({"apply": service("by-batch"), "after": [batch]})
+        digests |= {digest_of(name) for name in ("by-put", "by-post", "by-post-too", "by-batch")}
+    run_batch({"name": "first", "rename": "by-batch", "to": "renamed"}, {"apply": service("renamed"), "after": ["first"]})
+    expect("the digests", digests, {digest_of("renamed")})
+    expect_in("an unknown tag", "was not resolved", send("PUT", "services", service("by-put", "pinned:absent"))["text"])
+    peer.kith("rm", "by-put", "by-post", "by-post-too", "renamed")
+
+
 def sweep(cluster):
     for peer in cluster.peers:
         subprocess.run([cluster.program("kith-image"), "sweep", os.path.join(peer.data, "images"), "0"], capture_output=True, check=True)
@@ -305,7 +343,7 @@ def main():
         expect("image stores without containers", glob.glob(os.path.join(cluster.folder, "h*", "images")), [])
         return story(*on(cluster, failover_without_the_registry, only_missing_blobs_are_sent, a_holder_dies_while_it_sends,
                          corrupt_blobs_are_not_used, a_layout_on_one_host, permissions_hold, one_digest_for_each_version,
-                         the_sweep_keeps_named_images, another_architecture, uncovered_volumes))
+                         the_sweep_keeps_named_images, another_architecture, uncovered_volumes, batches_and_http_pin_tags))
 
 
 finish(main)

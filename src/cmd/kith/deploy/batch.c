@@ -2,6 +2,7 @@
 #include "cmd/kith/deploy/batch.h"
 
 #include "client/connection/wait.h"
+#include "client/deploy/digests.h"
 #include "client/deploy/upload.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/files.h"
@@ -76,24 +77,21 @@ int batch_submit_one(struct kith *k, struct batch_step step, const struct ulid *
 
 /* ---- batch files ---- */
 
-static int read_services(struct kith *k, struct batch_step *step, struct bytes name,
+static int read_services(struct kith *k, struct service_file *file, struct bytes name,
                          const char *batch_path, struct arena *mem)
 {
     const char *slash = strrchr(batch_path, '/');
     int dir_len = name.len && name.data[0] != '/' && slash ? (int)(slash + 1 - batch_path) : 0;
-    struct service_file file = {.specs = step->specs, .count = step->specs_n};
     int status = KITH_DONE;
 
     if (name.len)
         status = service_files_read_one(
-            &file, arena_printf(mem, "%.*s" BYTES_FMT, dir_len, batch_path, BYTES_ARG(name)), mem,
+            file, arena_printf(mem, "%.*s" BYTES_FMT, dir_len, batch_path, BYTES_ARG(name)), mem,
             ": nothing was done");
     else
-        relative_paths_resolve(&file, batch_path, mem);
+        relative_paths_resolve(file, batch_path, mem);
     if (status == KITH_DONE)
-        status = upload_service_file(&k->uploads, &file, mem);
-    step->specs = file.specs;
-    step->specs_n = file.count;
+        status = upload_service_file(&k->uploads, file, mem);
     return status;
 }
 
@@ -107,13 +105,15 @@ int kith_batch(struct kith *k)
 
     for (uint32_t i = 0; status == KITH_DONE && i < file.batch.steps_n; i++) {
         if (!file.steps[i].change)
-            status = read_services(k, &file.steps[i], file.paths[i], path, &mem);
+            status = read_services(k, &file.services[i], file.paths[i], path, &mem);
     }
     file.batch.id = connection_new_id();
     if (status == KITH_DONE)
         status = cli_parse_ack(k, &file.batch.ack);
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
+    if (status == KITH_DONE)
+        digests_pin_batch(&k->conn, &file, &mem);
     if (status == KITH_DONE)
         status = cli_request_show(k, WIRE_SUBMIT_BATCH, &file.batch, WIRE_CHANGED, VIEW_ONE);
     if (status == KITH_DONE && args_has(&k->args, FLAG_WAIT) &&

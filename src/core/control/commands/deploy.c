@@ -285,7 +285,7 @@ static bool join_stack(const struct prepare_args *p, struct service_spec *spec,
            refuse_deploy(p, spec->name, "its specification exceeds %u KiB", STATE_VALUE_MAX / 1024);
 }
 
-/* A batch or the HTTP API sends a file without resolving its tag. That must neither unpin nor restart the service. */
+/* An earlier client may send a file without resolving its tag. That must neither unpin nor restart the service. */
 static void keep_digest(struct container_spec *next, const struct container_spec *current,
                         struct arena *mem)
 {

@@ -1,6 +1,5 @@
-#include "client/deploy/image_defaults.h"
+#include "formats/compose/image_defaults.h"
 
-#include "client/connection/connection.h"
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/image_volumes.h"
@@ -24,13 +23,22 @@ bool image_defaults_need_image(const struct applied_service *s)
            !bytes_equal(s->current->container.digest, s->spec->container.digest);
 }
 
+void image_defaults_note_unread(const struct applied_service *s)
+{
+    buf_printf(s->notes,
+               "note: the image of " BYTES_FMT
+               " could not be read, so its StopSignal and VOLUME do not apply\n",
+               BYTES_ARG(s->spec->name));
+}
+
 static void apply_stop_signal(const struct applied_service *s)
 {
     if (!s->image && may_have_image_signal(s)) {
         s->spec->stop.signal = s->current->stop.signal;
-        kith_progress("note: " BYTES_FMT " keeps its stop signal, because its image was not read; "
-                      "`stop.signal` changes it",
-                      BYTES_ARG(s->spec->name));
+        buf_printf(s->notes,
+                   "note: " BYTES_FMT " keeps its stop signal, because its image was not read; "
+                   "`stop.signal` changes it\n",
+                   BYTES_ARG(s->spec->name));
     }
     if (!s->image || !s->image->stop_signal.len || s->explicit_keys.stop_signal)
         return;
@@ -39,10 +47,11 @@ static void apply_stop_signal(const struct applied_service *s)
     if (number && (s->is_new || may_have_image_signal(s)))
         s->spec->stop.signal = number;
     else if (number != SIGTERM)
-        kith_progress("warning: " BYTES_FMT
-                      " is stopped with TERM, but its image expects another signal: add "
-                      "`stop: {signal: " BYTES_FMT "}`",
-                      BYTES_ARG(s->spec->name), BYTES_ARG(s->image->stop_signal));
+        buf_printf(s->notes,
+                   "warning: " BYTES_FMT
+                   " is stopped with TERM, but its image expects another signal: add "
+                   "`stop: {signal: " BYTES_FMT "}`\n",
+                   BYTES_ARG(s->spec->name), BYTES_ARG(s->image->stop_signal));
 }
 
 /* The name tells such a mount from those of the file, so it must never change. */
@@ -65,9 +74,10 @@ static void keep_volumes(const struct applied_service *s, struct arena *mem)
         const struct mount_spec *next = mount_find(s->spec, m->target);
 
         if (image_volumes_is_mount(m) && !(next && bytes_equal(next->volume, m->volume)))
-            kith_progress("warning: " BYTES_FMT " stops using its data in " BYTES_FMT
-                          "; they stay in its data directory",
-                          BYTES_ARG(s->spec->name), BYTES_ARG(m->target));
+            buf_printf(s->notes,
+                       "warning: " BYTES_FMT " stops using its data in " BYTES_FMT
+                       "; they stay in its data directory\n",
+                       BYTES_ARG(s->spec->name), BYTES_ARG(m->target));
     }
 }
 
@@ -84,14 +94,16 @@ static void add_volumes(const struct applied_service *s, struct arena *mem)
         struct mount_spec mount = make_mount(path, mem);
 
         if (!may_add || !image_volumes_add(&s->spec->container, &mount, mem))
-            kith_progress("warning: no mount of " BYTES_FMT
-                          " covers a VOLUME of its image, so data there is lost "
-                          "with the container: add `volumes: [{data: " BYTES_FMT "}]`",
-                          BYTES_ARG(s->spec->name), BYTES_ARG(path));
+            buf_printf(s->notes,
+                       "warning: no mount of " BYTES_FMT
+                       " covers a VOLUME of its image, so data there is lost "
+                       "with the container: add `volumes: [{data: " BYTES_FMT "}]`\n",
+                       BYTES_ARG(s->spec->name), BYTES_ARG(path));
         else if (!s->explicit_keys.data)
-            kith_progress("note: " BYTES_FMT " cannot fail over: it keeps the VOLUME " BYTES_FMT
-                          " on its host; if the data may be lost, add `data: cache`",
-                          BYTES_ARG(s->spec->name), BYTES_ARG(path));
+            buf_printf(s->notes,
+                       "note: " BYTES_FMT " cannot fail over: it keeps the VOLUME " BYTES_FMT
+                       " on its host; if the data may be lost, add `data: cache`\n",
+                       BYTES_ARG(s->spec->name), BYTES_ARG(path));
     }
 }
 
