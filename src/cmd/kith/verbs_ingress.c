@@ -20,47 +20,6 @@ static bool read_port(const struct args *a, enum flag_id id, uint16_t *ret)
     return !args_has(a, id) || (a->number[id] >= 1 && a->number[id] <= UINT16_MAX);
 }
 
-static bool update_address(struct kith *k, struct bytes name)
-{
-    int status;
-    const struct ingress_info *ingress =
-        cli_request(k, WIRE_GET_INGRESS, &(struct get_ingress){0}, WIRE_INGRESS_INFO, &status);
-
-    if (!ingress || !ingress->selected_n || ingress->hosts_n > SERVICE_SPEC_PREFER_MAX_ITEMS)
-        return false;
-    struct floating_options options = {
-        .port = ingress->http_port, .hosts = ingress->hosts, .hosts_n = ingress->hosts_n};
-    const struct services *found = cli_request(
-        k, WIRE_GET_SERVICES, &(struct get_services){.service = name}, WIRE_SERVICES, &status);
-
-    if (!found || !found->services_n || !found->services->spec ||
-        found->services->desired != DESIRED_RUNNING)
-        return false;
-    struct service_spec spec = *found->services->spec;
-    struct apply request = {.id = connection_new_id(), .specs = &spec, .specs_n = 1};
-
-    return floating_service_update(&spec, &options, &k->mem) &&
-           cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status);
-}
-
-/* Their services run as root, so they change with the caller's permissions. A failure leaves the settings in effect. */
-static void update_floating_addresses(struct kith *k)
-{
-    int status;
-    const struct services *all =
-        cli_request(k, WIRE_GET_SERVICES, &(struct get_services){0}, WIRE_SERVICES, &status);
-
-    for (uint32_t i = 0; all && i < all->services_n; i++) {
-        const struct service_info *s = &all->services[i];
-
-        if (bytes_starts(s->name, bytes_str(FLOATING_NAME_PREFIX)) &&
-            s->desired != DESIRED_REMOVED && !update_address(k, s->name))
-            kith_progress("warning: " BYTES_FMT
-                          " keeps the previous settings: run `kith ingress address` again",
-                          BYTES_ARG(s->name));
-    }
-}
-
 static int cmd_ingress_set(struct kith *k)
 {
     const struct args *a = &k->args;
@@ -82,10 +41,7 @@ static int cmd_ingress_set(struct kith *k)
         return kith_usage(k, "give --hosts, --trusted-proxies, --http-port or --https-port");
     int status = cli_parse_ack(k, &r.ack);
 
-    status = status ? status : cli_request_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);
-    if (status == KITH_DONE && (r.hosts_n || r.http_port))
-        update_floating_addresses(k);
-    return status;
+    return status ? status : cli_request_show(k, WIRE_PUT_INGRESS, &r, WIRE_DONE, VIEW_LIST);
 }
 
 /* ---- a floating address ---- */

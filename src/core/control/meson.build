@@ -109,6 +109,7 @@ kith_control_sources = files(
     'commands/auto_update.c',
     'commands/batch_advance.c',
     'commands/executor.c',
+    'commands/floating_update.c',
     'commands/image_update.c',
     'commands/move_command.c',
     'commands/rename.c',

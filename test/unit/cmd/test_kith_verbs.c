@@ -1,7 +1,6 @@
 /* Runs every `kith` command that sends a request against a scripted peer. */
 #include "core/wire/gen/bridge.h"
 #include "core/wire/gen/image.h"
-#include "core/wire/gen/ingress.h"
 #include "stage.h"
 #include "test.h"
 
@@ -654,45 +653,6 @@ static void ls_lists_unless_an_object_has_that_name(void **state)
     stage_deinit(&s);
 }
 
-static void a_floating_address_follows_the_ingress_settings(void **state)
-{
-    (void)state;
-    struct bytes argv[] = {bytes_str("kith-run"), bytes_str("address"), bytes_str("192.0.2.1"),
-                           bytes_str("80"),       bytes_str("eth1"),    bytes_str("/hook")};
-    struct bytes hosts[] = {bytes_str("a"), bytes_str("b")};
-    struct pair tag = {bytes_str("role"), bytes_str("edge")};
-    struct service_spec spec = {.name = bytes_str("kith-address-192-0-2-1"),
-                                .argv = argv,
-                                .argv_n = 6,
-                                .require = &tag,
-                                .require_n = 1};
-    struct service_info info = {
-        .id = {{1}}, .name = spec.name, .desired = DESIRED_RUNNING, .spec = &spec};
-    struct ingress_info ingress = {
-        .hosts = hosts, .hosts_n = 2, .selected = hosts, .selected_n = 2, .http_port = 8080};
-    struct arena mem = {0};
-    struct apply applied;
-    struct stage s;
-
-    stage_init(&s);
-    stage_say(&s, WIRE_PUT_INGRESS, WIRE_DONE, &(struct done){0});
-    stage_say(&s, WIRE_GET_INGRESS, WIRE_INGRESS_INFO, &ingress);
-    stage_say(&s, WIRE_GET_SERVICES, WIRE_SERVICES, &(struct services){&info, 1});
-    stage_say(&s, WIRE_APPLY, WIRE_CHANGED, &changed);
-    stage_say(&s, WIRE_APPLY, WIRE_FAILED,
-              &(struct failed){.code = FAIL_CODE_REJECTED, .text = bytes_str("no")});
-    assert_int_equal(stage_kith(&s, "ingress set --hosts a,b --http-port 8080"), 0);
-    stage_asked(&s, WIRE_APPLY, &applied, &mem);
-    assert_true(bytes_equal_str(applied.specs->argv[3], "8080"));
-    assert_true(bytes_equal_str(applied.specs->argv[5], "/hook"));
-    assert_int_equal(applied.specs->require_n, 0);
-    assert_int_equal(applied.specs->prefer_n, 2);
-    assert_int_equal(stage_kith(&s, "ingress set --http-port 8080"), 0);
-    stage_expect(&s, "kith-address-192-0-2-1 keeps the previous settings");
-    arena_deinit(&mem);
-    stage_deinit(&s);
-}
-
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -723,7 +683,6 @@ int main(void)
         cmocka_unit_test(probe_detects_an_incompatible_version),
         cmocka_unit_test(members_are_sorted_by_name_or_by_round_trip),
         cmocka_unit_test(ls_lists_unless_an_object_has_that_name),
-        cmocka_unit_test(a_floating_address_follows_the_ingress_settings),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
 }

@@ -496,6 +496,15 @@ bool authorizer_check_as(struct control *c, struct turn *t, struct incoming *in,
     return authorize_request(&adm);
 }
 
+bool authorizer_check_follow_up(struct control *c, struct turn *t, struct incoming *in)
+{
+    if (!in->permissions) /* it comes from a host */
+        return true;
+    struct admission adm = {.control = c, .turn = t, .in = in, .caller = c->authorizer.caller};
+
+    return authorize_request(&adm);
+}
+
 bool control_take_unsubscribe(struct control *c, struct turn *t, struct incoming *ret)
 {
     return subscriptions_pop_revoked(&c->authorizer.subscriptions, &c->context.rolebook, t, ret);

@@ -49,6 +49,8 @@ void authorizer_on_row(struct control *c, const struct turn *t, const struct row
 
 /* Authorizes and audits a request that this host makes itself, as if a token with this role had sent it. */
 bool authorizer_check_as(struct control *c, struct turn *t, struct incoming *in, struct bytes role);
+/* The same for a request that follows from the current one, with the permissions of its caller. */
+bool authorizer_check_follow_up(struct control *c, struct turn *t, struct incoming *in);
 /* Call it for a changed row of the tables admission and rotation. */
 void authorizer_on_key_row(struct control *c, const struct row *row);
 /* Applies revocations, and updates the keys of the message bus. It is cheap if nothing has changed. */

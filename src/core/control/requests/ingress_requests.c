@@ -1,11 +1,14 @@
 #include "core/control/requests/ingress_requests.h"
 
+#include "core/control/commands/floating_update.h"
 #include "core/control/common/reply.h"
+#include "core/control/control_internal.h"
 #include "core/control/endpoints/ingress.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/host_subnets.h"
 #include "core/network/network_range.h"
 #include "core/wire/ingress_names.h"
+#include "core/wire/text.h"
 #include "lib/base/ipaddr.h"
 
 #include <string.h>
@@ -159,27 +162,31 @@ static const char *merge_settings(struct ingress_settings *s, const struct put_i
     return why;
 }
 
-static void reply_settings_stored(struct context *c, struct turn *t, const struct incoming *in,
-                                  const struct ack *ack, struct arena *mem)
+static void finish_change(struct control *control, struct turn *t, const struct incoming *in,
+                          const struct put_ingress *request, struct arena *mem)
 {
+    struct context *c = &control->context;
+    struct ingress_info info = describe_ingress(c, t->state, mem);
     struct confirm_rows rows = {0};
-    struct buf out = {0};
-    const char *text =
-        arena_printf(mem, "the ingress settings are stored; they select %u of %zu live hosts",
-                     (unsigned)describe_ingress(c, t->state, mem).selected_n,
-                     members_alive_count(c->catalog.members));
+    struct buf text = {0}, out = {0};
 
-    done_encode(&out, &(struct done){.text = bytes_str(text)});
-    if (ack->kind != ACK_KIND_LOCAL)
+    buf_printf(&text, "the ingress settings are stored; they select %u of %zu live hosts",
+               (unsigned)info.selected_n, members_alive_count(c->catalog.members));
+    if (request->hosts_n || request->http_port)
+        floating_update_all(control, t, in, &info, &text);
+    done_encode(&out, &(struct done){.text = wire_text_clip(buf_bytes(&text), DONE_TEXT_MAX)});
+    buf_deinit(&text);
+    if (request->ack.kind != ACK_KIND_LOCAL)
         confirm_add_local_writes(&rows, t);
-    confirm_respond(c, t, in, ack, &rows, WIRE_DONE, buf_bytes(&out));
+    confirm_respond(c, t, in, &request->ack, &rows, WIRE_DONE, buf_bytes(&out));
     confirm_rows_deinit(&rows);
     buf_deinit(&out);
 }
 
-static void put_settings(struct context *c, struct turn *t, const struct incoming *in,
+static void put_settings(struct control *control, struct turn *t, const struct incoming *in,
                          const struct put_ingress *request, struct arena *mem)
 {
+    struct context *c = &control->context;
     struct ingress_settings s = ingress_stored_settings(t->state, mem),
                             effective = ingress_effective_settings(t->state, mem);
     const char *why = merge_settings(&s, request, c, &effective, mem);
@@ -192,11 +199,11 @@ static void put_settings(struct context *c, struct turn *t, const struct incomin
                          /* major= */ 0))
         turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the settings now; try again");
     else
-        reply_settings_stored(c, t, in, &request->ack, mem);
+        finish_change(control, t, in, request, mem);
     buf_deinit(&value);
 }
 
-void handle_put_ingress(struct context *c, struct turn *t, const struct incoming *in)
+void handle_put_ingress(struct control *c, struct turn *t, const struct incoming *in)
 {
     struct arena mem = {0};
     struct put_ingress request;

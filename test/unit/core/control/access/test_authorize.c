@@ -1,8 +1,10 @@
 #include "core/wire/gen/batch.h"
 #include "core/wire/gen/holder.h"
+#include "core/wire/gen/ingress.h"
 #include "world.h"
 
 #include "core/auth/access_text.h"
+#include "core/control/network/floating_service.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/services/bus.h"
 
@@ -1046,6 +1048,57 @@ static bool is_unsubscribed(struct world *w)
     return is;
 }
 
+static void a_team_cancels_only_a_batch_that_it_could_submit(void **state)
+{
+    struct world *w = *state;
+    struct service_spec spec = world_spec("a-web", 1, NULL);
+    struct batch_step step = {
+        .specs = &spec, .specs_n = 1, .depends = &(struct ulid){{9}}, .depends_n = 1};
+    struct submit_batch batch = {.id = {{7}}, .steps = &step, .steps_n = 1};
+
+    give(w, role("a", "run service:a-*"));
+    give(w, role("b", "run service:b-*"));
+    assert_true(ask(w, 0, "a", WIRE_SUBMIT_BATCH, &batch));
+    assert_false(ask(w, 0, "b", WIRE_CANCEL_BATCH, &(struct cancel_batch){batch.id}));
+    assert_true(ask(w, 0, "a", WIRE_CANCEL_BATCH, &(struct cancel_batch){batch.id}));
+}
+
+/* Returns whether the response has a warning. */
+static bool put_ingress_warns(struct world *w, const char *token, struct put_ingress request)
+{
+    assert_true(ask(w, 0, token, WIRE_PUT_INGRESS, &request));
+    world_pass(w, 30 * KITH_SEC);
+    assert_int_equal(w->reply_kind, WIRE_DONE);
+    return memmem(w->reply.data, w->reply.len, "keeps the previous",
+                  strlen("keeps the previous")) != NULL;
+}
+
+static void a_floating_address_follows_the_ingress_if_the_caller_may_run_it(void **state)
+{
+    struct world *w = *state;
+    const struct catalog *c = &w->nodes[0].control->context.catalog;
+    struct bytes hosts[] = {node_name(c, &w->nodes[0].id), node_name(c, &w->nodes[1].id)};
+    struct floating_options options = {.address = "192.0.2.1",
+                                       .interface = "",
+                                       .hook = "/hook",
+                                       .port = 80,
+                                       .hosts = hosts,
+                                       .hosts_n = 1};
+    struct service_spec spec;
+
+    floating_service_fill(&spec, &options, &mem);
+    assert_true(apply(w, NULL, spec));
+    assert_false(put_ingress_warns(
+        w, NULL, (struct put_ingress){.hosts = hosts, .hosts_n = 2, .http_port = 8080}));
+    give(w, role("settings", "run cluster"));
+    assert_true(put_ingress_warns(w, "settings", (struct put_ingress){.http_port = 8081}));
+    spec = *service_spec(c, catalog_find(c, spec.name));
+    assert_true(bytes_equal_str(spec.argv[3], "8080"));
+    assert_true(bytes_equal_str(spec.argv[5], "/hook"));
+    assert_int_equal(spec.require_n, 0);
+    assert_int_equal(spec.prefer_n, 2);
+}
+
 static void subscription_ends_when_its_permission_is_lost(void **state)
 {
     struct world *w = *state;
@@ -1146,6 +1199,8 @@ int main(void)
         STORY(lists_are_filtered_by_permission),
         STORY(limits_are_enforced),
         STORY(a_batch_needs_what_its_commands_need),
+        STORY(a_team_cancels_only_a_batch_that_it_could_submit),
+        STORY(a_floating_address_follows_the_ingress_if_the_caller_may_run_it),
         STORY(subscription_ends_when_its_permission_is_lost),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
