@@ -1512,7 +1512,8 @@ components:
         by: {type: string, description: Who set it.}
         hosts: {type: integer, description: The number of hosts that can decrypt it.}
         services: {type: array, items: {type: string}, description: The services that use it.}
-      required: [name, set, by, hosts, services]
+        outdated: {type: array, items: {type: string}, description: "Up to 64 instances that run with a previous value, as SERVICE/SLOT."}
+      required: [name, set, by, hosts, services, outdated]
     ResidencyRule:
       type: object
       description: The data residency rules, which restrict exports to clusters in certain places.

@@ -161,7 +161,6 @@ def secrets(page, lab):
     page.run("pwgen")
     page.apply(page.block("service: api"))
     page.run("kith secret set db-password", stdin="second\n", shows="api")
-    page.run("kith restart")
     expect("the values", page.do("kith exec api -- sh -c 'echo $PW; cat $KEY_FILE'"), "second\nkey\n")
     deploy(page, "shop", page.block("services:"))
     expect("the file", page.do("kith exec shop-api -- cat /run/secrets/db_password"), "second\n")

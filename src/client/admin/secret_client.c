@@ -1,5 +1,7 @@
 #include "client/admin/secret_client.h"
 
+#include "client/connection/older_daemon.h"
+#include "client/connection/wait.h"
 #include "core/pki/sealed.h"
 #include "daemon/store/identity.h"
 
@@ -41,4 +43,42 @@ const struct done *secret_client_set(struct connection *conn, struct bytes name,
         return connection_request(conn, WIRE_PUT_SECRET, &request, WIRE_DONE, ret_status);
     *ret_status = kith_failed("the host has no key to encrypt a secret to");
     return NULL;
+}
+
+static int restart_services(struct connection *conn, const struct bytes *names, uint32_t count)
+{
+    kith_time deadline_us = clock_now_us() + connection_timeout_ms(conn, WAIT_TIMEOUT_MS) * KITH_MS;
+    struct arena mem = {0}; /* the wait resets conn->mem */
+    struct bytes *accepted = arena_array(&mem, count, sizeof(*accepted));
+    struct wait wait = {.names = accepted};
+    int status;
+
+    for (uint32_t i = 0; i < count; i++) {
+        struct change request = {
+            .id = connection_new_id(), .kind = COMMAND_KIND_RESTART, .service = names[i]};
+
+        kith_progress("restarting " BYTES_FMT, BYTES_ARG(names[i]));
+        if (connection_request(conn, WIRE_CHANGE, &request, WIRE_CHANGED, &status))
+            accepted[wait.names_n++] = arena_bytes(&mem, names[i]);
+    }
+    status = wait.names_n ? wait_for_services(conn, &wait, deadline_us) : KITH_DONE;
+    arena_deinit(&mem);
+    return wait.names_n < count ? KITH_FAILED : status;
+}
+
+int secret_client_restart_users(struct connection *conn, struct bytes name)
+{
+    if (older_daemon_is_before_0_4(conn, CONN_TIMEOUT_MS))
+        return kith_failed(
+            "nothing was restarted, because the host runs an earlier release: use `kith restart`");
+    int status;
+    const struct secret_info *secret = secret_client_find(conn, name, &status);
+
+    if (secret)
+        status = restart_services(conn, secret->to_restart, secret->to_restart_n);
+    secret = status == KITH_DONE ? secret_client_find(conn, name, &status) : NULL;
+    for (uint32_t i = 0; secret && i < secret->outdated_n; i++)
+        kith_progress("note: " BYTES_FMT " keeps the previous value until it ends",
+                      BYTES_ARG(secret->outdated[i]));
+    return status;
 }

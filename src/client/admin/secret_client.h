@@ -10,5 +10,8 @@ const struct secret_info *secret_client_find(struct connection *conn, struct byt
 /* Encrypts the value, of at most SEALED_VALUE_MAX bytes, before it is sent to a host. */
 const struct done *secret_client_set(struct connection *conn, struct bytes name, struct bytes value,
                                      int *ret_status);
+/* Restarts the services whose processes get the secret, and waits for them. A refusal does not stop the others. Returns
+ * the exit status. */
+int secret_client_restart_users(struct connection *conn, struct bytes name);
 
 #endif

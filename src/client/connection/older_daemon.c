@@ -73,6 +73,12 @@ static bool is_at_most_0_3(struct connection *conn, int timeout_ms)
                            "this request cannot be made with a token");
 }
 
+bool older_daemon_is_before_0_4(struct connection *conn, int timeout_ms)
+{
+    return has_token(conn) ? is_at_most_0_3(conn, timeout_ms)
+                           : find_release(conn, timeout_ms) != NULL;
+}
+
 const char *older_daemon_check_request(struct connection *conn, enum wire_kind kind,
                                        const void *request, int timeout_ms)
 {

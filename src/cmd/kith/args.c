@@ -240,6 +240,8 @@ const struct flag args_flags[FLAG_COUNT] = {
     [FLAG_KEEP] = {"keep", 0, FLAG_LIST, "SERVICE", "leave this service as it is; may be repeated"},
     [FLAG_DOWNGRADE] = {"downgrade", 0, FLAG_SWITCH, NULL,
                         "also take a database back to its earlier image"},
+    [FLAG_RESTART] = {"restart", 0, FLAG_SWITCH, NULL,
+                      "restart the services that use it, and wait until they are healthy"},
     [FLAG_WITH_DATA] = {"with-data", 0, FLAG_SWITCH, NULL,
                         "also restore its volumes to what they were when that version ended"},
     [FLAG_PLAIN] = {"plain", 0, FLAG_SWITCH, NULL,

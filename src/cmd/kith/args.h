@@ -150,6 +150,7 @@ enum flag_id {
     FLAG_WORKDIR,
     FLAG_NO_DEPS,
     FLAG_DEEP,
+    FLAG_RESTART,
     FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
     FLAG_ADOPT = FLAG_DEPLOY_ONLY,
     FLAG_REMOVE_ORPHANS,

@@ -448,10 +448,10 @@ static const struct verb verbs[] = {
      "-e VARIABLE without a value passes on yours, if it is set. -u, and -w in a container, need the\n"
      "permissions for applying the service with that setting.\n",
      "kith exec -p shop db -- psql -U postgres", kith_exec},
-    {"secret set", "NAME [FILE | -]", 1, 2, 0, "create or replace a secret",
+    {"secret set", "NAME [FILE | -]", 1, 2, F(RESTART), "create or replace a secret",
      "The value has at most 32 KiB. It is read from FILE or standard input, or prompted for on a terminal.\n"
      "A service gets it by `secrets: {PW: NAME}`. Running instances keep the previous value until they\n"
-     "restart.\n",
+     "restart, and `kith secret ls` lists them.\n",
      "kith secret set db-password password.txt", kith_secret_set},
     {"secret list", "", 0, 0, 0, "list the secrets and the services that use them", NULL,
      "kith secret ls", kith_secret_list},

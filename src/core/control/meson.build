@@ -381,6 +381,7 @@ kith_control_sources = files(
     'secrets/keyring.c',
     'secrets/sealing.c',
     'secrets/secret_requests.c',
+    'secrets/secret_versions.c',
     'stacks/bundles.c',
     'stacks/migration_copies.c',
     'stacks/migration_lock.c',

@@ -114,6 +114,7 @@ static const struct column secret_items[] = {
     {.name = "by", .title = "BY", .field = "set_by"},
     {.name = "hosts", .title = "HOSTS", .field = "hosts"},
     {.name = "services", .title = "USED BY", .field = "services"},
+    {.name = "outdated", .title = "PREVIOUS VALUE IN", .field = "outdated"},
 };
 COLUMNS(secret, secret_info);
 

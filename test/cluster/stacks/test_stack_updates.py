@@ -85,6 +85,33 @@ def an_exit_before_the_first_check_fails_the_deploy(cluster):
     project.kith("down")
 
 
+def a_new_secret_restarts_its_users(cluster):
+    """`kith secret set --restart` gives running containers the new value, and does not repeat a migration."""
+    project = Project(cluster, "rotated", """services:
+  migrate: {<<: *base, command: "true", restart: "no", secrets: [word]}
+  app: {<<: *base, secrets: [word], depends_on: {migrate: {condition: service_completed_successfully}}}
+secrets: {word: {external: true}}
+""")
+
+    def set_secret(value, *flags):
+        (project.path / "value").write_text(value)
+        return project.kith("secret", "set", "word", "value", *flags)
+
+    def outdated():
+        return cluster.peers[0].ask("secret", "list")[0]["outdated"]
+
+    set_secret("first")
+    project.kith("deploy")
+    set_secret("second")
+    wait("the instance with the previous value", lambda: outdated() == ["rotated-app/0"], 60)
+    set_secret("third", "--restart", "--timeout", "120s")
+    expect("the value", project.inside("app", "cat /run/secrets/word"), "third")
+    expect("outdated instances", outdated(), [])
+    changes = [entry["kind"] for entry in cluster.peers[0].ask("blame", "service", "rotated-migrate")]
+    expect("restarts of the migration", changes.count("restart"), 0)
+    project.kith("down")
+
+
 def main():
     with NetworkedCluster(1) as cluster:
         cluster.probe_image()
@@ -94,7 +121,7 @@ def main():
         return story(*on(cluster, an_exit_does_not_replace_a_server, a_crash_loop_is_rolled_back,
                          a_crash_loop_does_not_replace_a_server,
                          a_container_survives_a_process_that_runs_out_of_memory,
-                         pre_stop_runs_in_the_container,
+                         pre_stop_runs_in_the_container, a_new_secret_restarts_its_users,
                          an_exit_before_the_first_check_fails_the_deploy))
 
 

@@ -120,6 +120,8 @@ int kith_secret_set(struct kith *k)
     if (status == KITH_DONE)
         status = set_secret(k, bytes_str(kith_word(k, 0)), bytes_of(value.data, value.len));
     keys_wipe(&value, sizeof(value));
+    if (status == KITH_DONE && args_has(&k->args, FLAG_RESTART))
+        status = secret_client_restart_users(&k->conn, bytes_str(kith_word(k, 0)));
     return status;
 }
 

@@ -22,6 +22,7 @@
 #include "core/control/host/request_drain.h"
 #include "core/control/host/rolling_update.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/secrets/secret_versions.h"
 #include "lib/base/plant.h"
 
 #include <assert.h>
@@ -91,6 +92,7 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
     i->launch.ports_n = i->ports_n;
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
+    i->secrets_version = secret_versions_newest(t->state, i->spec);
     i->phase = PHASE_STARTING;
     i->fetching = FETCHING_NONE;
     i->state = INSTANCE_STATE_STARTING;

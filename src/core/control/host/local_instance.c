@@ -117,6 +117,7 @@ void local_instance_load(struct local_instance *i, const struct instance *row,
     i->adopted_spec = r->started_ms && !r->waiting_for_n ? r->spec : (struct ulid){0};
     i->spec = version_spec(state, &r->service, &r->spec, &i->spec_mem);
     i->values_hash = r->values_hash;
+    i->secrets_version = r->secrets_version;
     i->restart_stamp = r->restart_stamp;
     local_instance_set_ports(i, r->ports, r->ports_n);
     i->pid = r->pid;
@@ -209,6 +210,7 @@ static void encode_row(struct buf *out, const struct context *c, const struct lo
         .exits = i->exits,
         .epoch = i->epoch,
         .values_hash = i->values_hash,
+        .secrets_version = i->secrets_version,
         .restart_stamp = i->restart_stamp,
         .reason = buf_bytes(&i->reason),
         .exit_status = i->exit_status,

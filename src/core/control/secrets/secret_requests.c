@@ -4,6 +4,7 @@
 #include "core/control/catalog/spec_items.h"
 #include "core/control/catalog/telemetry_rows.h"
 #include "core/control/common/reply.h"
+#include "core/control/secrets/secret_versions.h"
 #include "lib/base/name_syntax.h"
 
 #define NAMED_MAX 3 /* services listed in one message */
@@ -93,7 +94,7 @@ static void list_secrets(const struct sealing *s, const struct context *c, struc
 
         for (uint32_t k = 0; k < users.n; k++)
             names[k] = users.names[k];
-        all[response.secrets_n++] = (struct secret_info){
+        all[response.secrets_n] = (struct secret_info){
             .name = row.key,
             .set_ms = secret.set_ms,
             .set_by = secret.set_by,
@@ -101,6 +102,7 @@ static void list_secrets(const struct sealing *s, const struct context *c, struc
             .services_n = users.n,
             .hosts = s->insecure ? (uint32_t)members_alive_count(c->catalog.members)
                                  : count_holders(&last, c, t, &secret.sealed_to)};
+        secret_versions_describe(&all[response.secrets_n++], &c->catalog, t->state, mem);
     }
     secret_list_encode(&out, &response);
     reply_send(t, in, WIRE_SECRET_LIST, &out);

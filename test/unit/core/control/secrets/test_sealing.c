@@ -422,9 +422,45 @@ static void test_random_scenarios(void **state)
         story(seed);
 }
 
+static const struct secret_info *listed(struct world *w)
+{
+    const struct secret_list *list =
+        world_question(w, 0, WIRE_GET_SECRETS, &(struct get_secrets){0});
+
+    return list->secrets;
+}
+
+static void instances_with_a_previous_value_are_listed(void **state)
+{
+    (void)state;
+    struct world *w = begin(2);
+    struct service_spec specs[] = {user_of("pw", 2), user_of("pw", 1)};
+
+    specs[1].name = bytes_str("task");
+    specs[1].on_exit = ON_EXIT_NEVER;
+    specs[1].check = (struct check_spec){0};
+    set(w, 0, "pw", "first");
+    world_apply(w, 0, specs, 2);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(listed(w)->outdated_n, 0);
+    set(w, 1, "pw", "second");
+    world_crash(w, 1);
+    world_restart(w, 1);
+    world_pass(w, 10 * KITH_SEC);
+    assert_int_equal(listed(w)->outdated_n, 3);
+    assert_int_equal(listed(w)->to_restart_n, 1);
+    assert_true(bytes_equal_str(listed(w)->to_restart[0], "redis"));
+    world_change(w, 0, COMMAND_KIND_RESTART, "redis", 0, false);
+    world_pass(w, KITH_MIN);
+    assert_int_equal(listed(w)->outdated_n, 1);
+    assert_true(bytes_equal_str(listed(w)->outdated[0], "task/0"));
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(instances_with_a_previous_value_are_listed),
         cmocka_unit_test(test_plaintext_reaches_instances_but_no_row_or_response),
         cmocka_unit_test(test_only_the_latest_issuer_opens_secrets),
         cmocka_unit_test(test_invalid_requests_are_rejected),
