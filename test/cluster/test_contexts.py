@@ -3,6 +3,7 @@
 import json
 import os
 import pathlib
+import re
 import shutil
 import socket
 import subprocess
@@ -127,6 +128,18 @@ def streams(lab):
             forward.kill()
 
 
+def download(lab):
+    """`kith backup --download` writes the file on this side, and leaves none on the host"""
+    path = lab.home / "state"
+    lab.cli("kv", "put", "marker", "in-the-backup")
+    result = json.loads(lab.cli("backup", "--download", path, "-o", "json"))
+    expect("size and mode", (path.stat().st_size, path.stat().st_mode & 0o777), (result["bytes"], 0o600))
+    expect("it has the key", b"in-the-backup" in path.read_bytes(), True)
+    expect_in("a missing directory", b"cannot write", lab.cli("backup", "--download", lab.home / "absent/state", status=1))
+    written = set(re.findall(rb"/var/tmp/kith-state-\w+", lab.cli("events")))
+    expect("the host's directories", [os.path.exists(directory) for directory in written], [False, False])
+
+
 def authors(lab):
     """The audit log names the person behind ssh, and that name revokes the tokens that they created"""
     lab.cli("audit", "on")
@@ -177,7 +190,7 @@ def main():
         lab.peers[1].start()
         lab.wait_alive(60)
         lab.start_ssh()
-        return story(*on(lab, contexts, keys, bad_addresses, streams, dashboard, authors, next_host))
+        return story(*on(lab, contexts, keys, bad_addresses, streams, download, dashboard, authors, next_host))
 
 
 if __name__ == "__main__":

@@ -27,6 +27,7 @@ kith_admin = static_library(
         'secret_client.c',
         'shutdown.c',
         'stack_clone.c',
+        'state_download.c',
         'state_restore.c',
         'takeover.c',
         'volume_changes.c',

@@ -242,6 +242,8 @@ const struct flag args_flags[FLAG_COUNT] = {
                         "also take a database back to its earlier image"},
     [FLAG_RESTART] = {"restart", 0, FLAG_SWITCH, NULL,
                       "restart the services that use it, and wait until they are healthy"},
+    [FLAG_DOWNLOAD] = {"download", 0, FLAG_SWITCH, NULL,
+                       "over ssh, write the file on this machine"},
     [FLAG_WITH_DATA] = {"with-data", 0, FLAG_SWITCH, NULL,
                         "also restore its volumes to what they were when that version ended"},
     [FLAG_PLAIN] = {"plain", 0, FLAG_SWITCH, NULL,

@@ -151,6 +151,7 @@ enum flag_id {
     FLAG_NO_DEPS,
     FLAG_DEEP,
     FLAG_RESTART,
+    FLAG_DOWNLOAD,
     FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
     FLAG_ADOPT = FLAG_DEPLOY_ONLY,
     FLAG_REMOVE_ORPHANS,

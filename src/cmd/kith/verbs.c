@@ -474,7 +474,7 @@ static const struct verb verbs[] = {
      "messages, after --timeout, or on Ctrl-C. The exit status is 1 if fewer than --count have arrived by\n"
      "the timeout. -o json prints one object on each line.\n",
      "kith subscribe 'deploy.#'", kith_subscribe},
-    {"backup", "FILE", 1, 1, 0, "save the cluster state to a file",
+    {"backup", "FILE", 1, 1, F(DOWNLOAD), "save the cluster state to a file",
      "The daemon writes the file on its own host, and keeps running. `kith setup --restore` reads it.\n"
      "The file has no volumes or data directories: see `kith backups`.\n",
      "kith backup /var/backups/kith.state", kith_backup},
@@ -509,7 +509,7 @@ static const struct verb verbs[] = {
      "--restore FILE starts a lost cluster again from a `kith backup` file and its cluster.keys. Hosts\n"
      "take over the data of former hosts that they find in /var/lib/kith.\n",
      "kith setup root@web1 root@web2 root@web3", kith_setup},
-    {"remote", "dial|join|configure|restore|reclaim|ports|addresses|inspect|open", 1, 1, 0,
+    {"remote", "dial|backup|join|configure|restore|reclaim|ports|addresses|inspect|open", 1, 1, 0,
      "run a step that another machine's kith requests over ssh", NULL, NULL, kith_remote},
     {"completion", "bash|zsh|fish", 1, 1, 0, "print a shell completion script", NULL,
      "kith completion bash > /etc/bash_completion.d/kith", kith_completion},

@@ -1,5 +1,6 @@
 /* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
 #include "client/admin/drill_runner.h"
+#include "client/admin/state_download.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 
@@ -9,6 +10,17 @@
 #include <unistd.h>
 
 #define BACKUP_TIMEOUT_MS 120000
+
+static int download_backup(struct kith *k, const char *path)
+{
+    int status;
+    const struct backed_up *result = state_download_fetch(&k->conn, path, &status);
+
+    if (!result)
+        return status;
+    (void)view_response(&k->out, WIRE_BACKED_UP, result, kith_style(k, VIEW_ONE));
+    return kith_print(k);
+}
 
 int kith_backup(struct kith *k)
 {
@@ -30,6 +42,8 @@ int kith_backup(struct kith *k)
         kith_progress(
             "this command saves the cluster state. For the data of a service, use `kith backups "
             "run SERVICE`");
+    if (args_has(&k->args, FLAG_DOWNLOAD))
+        return download_backup(k, arena_str(&k->mem, request.path));
     return cli_request_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
 }
 

@@ -3,6 +3,7 @@
 #include "client/admin/credentials.h"
 #include "client/admin/host_report.h"
 #include "client/admin/host_setup.h"
+#include "client/admin/state_download.h"
 #include "client/admin/state_restore.h"
 #include "client/libkith/address.h"
 #include "client/remote/bind_choice.h"
@@ -16,6 +17,7 @@
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/stat.h>
 #include <unistd.h>
 
 #define HEALTH_TIMEOUT_MS 60000
@@ -241,20 +243,39 @@ int kith_setup(struct kith *k)
 
 /* ---- `kith remote`, on a host ---- */
 
-static int run_dial_step(struct kith *k)
+static const char *find_socket(const struct kith *k)
 {
     const char *addresses[CONTEXTS_HOSTS_MAX];
 
     connection_addresses(&k->conn, addresses);
-    const char *path =
-        address_ipc_path(addresses[0]) ? address_ipc_path(addresses[0]) : addresses[0];
+    return address_ipc_path(addresses[0]) ? address_ipc_path(addresses[0]) : addresses[0];
+}
+
+static int repeat_with_sudo(const char *step, const char *path)
+{
+    execlp("sudo", "sudo", "-n", "kith", "remote", step, "-a", path, (char *)NULL);
+    return kith_failed("%s belongs to another user, and sudo is not installed", path);
+}
+
+static int run_dial_step(struct kith *k)
+{
+    const char *path = find_socket(k);
     int error = ssh_tunnel_serve(path);
 
-    if (error == EACCES && geteuid() != 0) {
-        execlp("sudo", "sudo", "-n", "kith", "remote", "dial", "-a", path, (char *)NULL);
-        return kith_failed("%s belongs to another user, and sudo is not installed", path);
-    }
+    if (error == EACCES && geteuid() != 0)
+        return repeat_with_sudo("dial", path);
     return error ? kith_failed("kithd is not running (%s: %s)", path, strerror(error)) : KITH_DONE;
+}
+
+/* Only the daemon's user can read a backup. */
+static int run_backup_step(struct kith *k)
+{
+    const char *path = find_socket(k);
+    struct stat st;
+
+    if (geteuid() != 0 && (stat(path, &st) != 0 || st.st_uid != geteuid()))
+        return repeat_with_sudo("backup", path);
+    return state_download_serve();
 }
 
 static int reconfigure_host(struct kith *k, const struct host_setup *setup)
@@ -315,6 +336,8 @@ int kith_remote(struct kith *k)
 
     if (strcmp(step, "dial") == 0)
         return run_dial_step(k);
+    if (strcmp(step, "backup") == 0)
+        return run_backup_step(k);
     if (strcmp(step, "join") == 0 || strcmp(step, "configure") == 0)
         return run_settings_step(k, /* joins= */ strcmp(step, "join") == 0);
     if (strcmp(step, "inspect") == 0 || strcmp(step, "open") == 0)
