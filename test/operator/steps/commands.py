@@ -83,6 +83,8 @@ def inspect(world: World) -> None:
     world.kith("logs", STACK)
     world.kith("logs", f"{STACK}-{world.project.db}-1")
     world.kith("conflicts")
+    listed = world.kith("service ls")
+    world.expect_effect("service-ls", listed, lambda: "db is missing" * (f"{STACK}-{world.project.db}" not in listed.output), within_s=0)
 
 
 @step("lifecycle", may_overlap=False)

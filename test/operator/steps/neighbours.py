@@ -1,6 +1,7 @@
 """Steps that run a temporary service beside the stack, for keys that do not suit a site with constant visitors."""
 import contextlib
 import json
+import re
 import socket
 import subprocess
 
@@ -113,3 +114,45 @@ def require_tls(world: World) -> None:
     sh("nft", "delete table bridge plain")
     demand(world, "no-effect", "require-tls", f"the switch saw unencrypted traffic: {counted}" * ("packets 0 " not in counted))
     world.kith("rm", "caller", "strict", "--purge", "--wait")
+
+
+@step("lifecycle", may_overlap=False)
+def reconfigure(world: World) -> None:
+    """A new version drops a configuration file, and a new secret reaches the process."""
+    require(not world.may_be_mixed and not world.recovering)
+    file, secret = world.directory / "configured.yaml", world.directory / "configured-secret"
+
+    def apply(*paths: str) -> None:
+        file.write_text(json.dumps({"service": "configured", "secrets": {"WORD": "word"}, "files": dict.fromkeys(paths, "text"),
+                                    "run": {"exec": ["/bin/sh", "-c", "echo has $WORD *.conf end; exec sleep infinity"]}}))
+        if not world.kith("apply", str(file), "--wait").ok:
+            raise Broken()
+
+    def expect_output(subject: str, line: str) -> None:
+        demand(world, "no-effect", subject, persists(lambda: f"no line {line!r}" * (line not in world.kith("logs", "configured").output)))
+
+    secret.write_text("first")
+    world.kith("secret set", "word", str(secret))
+    apply("dropped.conf", "kept.conf")
+    apply("kept.conf")
+    expect_output("files", "has first kept.conf end")
+    secret.write_text("second")
+    world.kith("secret set", "word", str(secret), "--restart")
+    expect_output("secret-restart", "has second kept.conf end")
+    world.kith("rm", "configured", "--purge", "--wait")
+    world.kith("secret rm", "word")
+
+
+@step("revert", may_overlap=False)
+def cancel_batch(world: World) -> None:
+    """A batch waits for a service that never becomes healthy. Its cancellation removes that service."""
+    require(not world.may_be_mixed and not world.recovering)
+    file = world.directory / "batch.yaml"
+    file.write_text(json.dumps({"commands": [{"apply": {
+        "service": "unready", "run": {"exec": ["/bin/sleep", "infinity"]}, "check": {"exec": ["/bin/false"]}}}]}))
+    accepted = re.search(r"batch (\w+) is accepted", world.kith("batch", str(file)).output)
+    if not accepted:
+        raise Broken()
+    demand(world, "no-effect", "batch", persists(lambda: "it has not started" * (not world.query("service", "unready"))))
+    world.kith("batch cancel", accepted[1])
+    demand(world, "no-effect", "batch-cancel", persists(lambda: "its service remains" * bool(world.query("service", "unready"))))

@@ -70,7 +70,7 @@ def restore_state(world: World, first: str) -> None:
     repair(world)
     founder, backup = world.choose_server(first), str(world.directory / f"state{next(world.numbers)}")
     world.kith("kv put", "marker", "saved")
-    world.kith("backup", backup)
+    world.kith("backup", backup, *["--download"] * (first == "other"))
     world.kith("kv put", "marker", "later")
     world.disturb()
     world.recent.append("restore-state")
