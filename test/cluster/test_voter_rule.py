@@ -9,6 +9,7 @@ import shutil
 import signal
 import sys
 import time
+from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Peer, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
@@ -98,8 +99,7 @@ def a_wiped_founder_does_not_decide_alone(lab):
     """The founder loses its data while the others are down. It waits for them, and gets a vote once its old self is forgotten."""
     first, *others = lab.peers
     shut_down(*others)
-    first.kill_host()
-    shutil.rmtree(first.data)
+    wipe(first)
     boot(first)
     expect_in("a conditional write is refused", "started empty", cas(first))
     boot(*others)
@@ -142,6 +142,44 @@ def the_override_founds_a_cluster():
         boot(lab.peers[0])
         wait("the override", lambda: lab.peers[0].kith("voters", "reset", "--force"), 30)
         wait_decides(lab.peers[0])
+
+
+def wipe(peer):
+    peer.kill_host()
+    shutil.rmtree(peer.data)
+
+
+def boot_with_used_token(peer):
+    os.truncate(peer.log, 0)
+    boot(peer)
+    wait("the warning", lambda: "creates no second cluster" in Path(peer.log).read_text(encoding="utf-8"), 60)
+    expect_in("a conditional write is refused", "started empty", cas(peer))
+
+
+def a_used_token_founds_no_second_cluster():
+    """A founder that is its own only seed loses its data. It waits, also after a restart, until it is joined or overridden."""
+    with three_hosts() as lab:
+        first, *others = lab.peers
+        lab.seeds = lambda: [first.addr]
+        boot(*lab.peers)
+        wait_votes(lab.peers, 3, 3, 90)
+        shut_down(*others)
+        wipe(first)
+        boot_with_used_token(first)
+        boot(*others)
+        wait("the join", lambda: first.kith("join", others[0].addr) or True, 60)
+        wait_decides(*lab.peers, seconds=90)
+        for peer in lab.peers:
+            wipe(peer)
+        boot_with_used_token(first)
+        shut_down(first)
+        boot_with_used_token(first)
+        wait("the override", lambda: first.kith("voters", "reset", "--force"), 30)
+        wait_decides(first)
+        wipe(first)
+        del lab.tokens[first.number]  # a new token in the same file
+        boot(first)
+        wait_decides(first)
 
 
 def shrink_to_one_voter(lab):
@@ -200,7 +238,8 @@ def main():
     with three_hosts() as lab:
         return story(*on(lab, a_founder_waits_for_all_seeds, reboots_cost_no_vote, a_wiped_founder_does_not_decide_alone,
                          leave_gives_up_the_vote, the_override_leads_out),
-                     the_override_founds_a_cluster, one_voter_of_0_2_0_recovers, no_voter_of_0_2_0_recovers)
+                     the_override_founds_a_cluster, a_used_token_founds_no_second_cluster,
+                     one_voter_of_0_2_0_recovers, no_voter_of_0_2_0_recovers)
 
 
 if __name__ == "__main__":

@@ -121,7 +121,7 @@ def removed(one):
     one.do("apt-get remove -y kith", 300)
     expect("processes", one.run("pgrep -a 'kith|sleep' | grep -v -e 'sleep [0-9]$' -e kworker")[1], "")
     expect("units that systemd misses", one.do("systemctl list-units --all --no-legend 'kith*'"), "")
-    expect("settings", one.do("ls /etc/kith"), "kithd.yaml\ntoken")
+    expect("settings", one.do("ls /etc/kith"), "kithd.yaml\ntoken\ntoken.used")
     one.do("apt-get purge -y kith", 300)
     expect("settings", one.run("ls /etc/kith")[0] != 0, True)
 

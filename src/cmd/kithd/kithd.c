@@ -28,6 +28,7 @@
 #include "daemon/store/identity.h"
 #include "daemon/store/store.h"
 #include "daemon/store/store_backup.h"
+#include "daemon/store/token_uses.h"
 #include "daemon/supervise/procs.h"
 #include "daemon/writer.h"
 #include "formats/spec/spec_load.h"
@@ -169,6 +170,8 @@ static int read_token(struct daemon *d, struct buf *why)
         rc = token_open(&d->decoded_token, &grant, buf_bytes(&d->token), /* wall_ms= */ 0, &d->mem);
     if (rc != 0)
         buf_printf(why, "%s: %s", d->flags.token, token_problem_text(rc));
+    else
+        d->token_id = grant.id;
     return rc != 0;
 }
 
@@ -182,6 +185,21 @@ static int open_token(struct daemon *d, struct event_start *s)
     buf_deinit(&why);
     s->token = buf_bytes(&d->token);
     return 0;
+}
+
+/* Call it last, so that a start that fails does not count as a use. A restore is meant to create the cluster again. */
+static void record_founder_token(const struct daemon *d, struct event_start *s)
+{
+    if (key32_is_zero(&d->decoded_token.ring_secret))
+        return;
+    int r = token_uses_record(d->flags.token, &d->token_id, d->flags.advertised.bases[0]);
+
+    s->token_reused = r == TOKEN_USES_REPEATED && d->flags.restore == NULL;
+    if (r < 0 && d->decoded_token.seeds_n <= 1 && !joiner_has_stored_keys(s))
+        log_line(LOG_WARN_,
+                 "cannot write %s" TOKEN_USES_SUFFIX ": %s. Replace the founder's token with an "
+                 "ordinary one, or this host may create a second cluster if it loses its data",
+                 d->flags.token, strerror(-r));
 }
 
 static int open_transport(struct daemon *d)
@@ -493,6 +511,7 @@ static int run_daemon(struct daemon *d)
     d->parts.downtime_us = d->flags.back_within_us;
     d->parts.data = d->flags.data;
     d->parts.loaded = &d->loaded;
+    record_founder_token(d, &start);
     int code = loop_run(&d->parts, &start);
     keys_wipe(&start, sizeof start);
     log_line(LOG_INFO_, "ended");

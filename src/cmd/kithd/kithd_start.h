@@ -44,6 +44,7 @@ struct daemon {
     struct sign_pair sign_keys;
     struct buf token; /* the encoded join token; empty: none */
     struct token decoded_token;
+    struct ulid token_id;
     char *kith_run;
     struct rlimit nofile_limit; /* the original RLIMIT_NOFILE */
     int signal_fd;

@@ -3,7 +3,7 @@ kith_store = static_library(
     'kith_store',
     files(
         'store_backup.c', 'identity.c', 'lock.c', 'lookup_clock.c', 'lookup_file.c', 'lookup_flag.c', 'lookup_map.c', 'lookup_pack.c', 'lookup_read.c', 'lookup_table.c',
-        'audit_files.c', 'redo.c', 'store.c', 'store_checkpoint.c',
+        'audit_files.c', 'redo.c', 'store.c', 'store_checkpoint.c', 'token_uses.c',
     ),
     include_directories: kith_inc,
     implicit_include_directories: false,

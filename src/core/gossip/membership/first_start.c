@@ -5,6 +5,8 @@
 
 #include <string.h>
 
+enum { STORED_FOUNDER = 1, STORED_TOKEN_REUSED = 2 }; /* bits of FIRST_START_LOCAL */
+
 void first_start_load(struct gossip_ctx *core, const struct event_start *start)
 {
     for (size_t i = 0; i < start->local_rows_n; i++) {
@@ -14,17 +16,19 @@ void first_start_load(struct gossip_ctx *core, const struct event_start *start)
             memcpy(&core->store_id, value.data, sizeof(core->store_id));
         if (bytes_equal_str(name, FIRST_START_LOCAL) && value.len == 1 && !start->insecure) {
             core->first_start.stage = FIRST_START_WAITS;
-            core->first_start.founder = value.data[0] != 0;
+            core->first_start.founder = value.data[0] & STORED_FOUNDER;
+            core->first_start.token_reused = value.data[0] & STORED_TOKEN_REUSED;
         }
     }
 }
 
-void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder)
+void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder, bool token_reused)
 {
-    uint8_t byte = founder;
+    uint8_t byte = founder ? STORED_FOUNDER | (token_reused ? STORED_TOKEN_REUSED : 0) : 0;
 
     core->first_start.stage = FIRST_START_WAITS;
     core->first_start.founder = founder;
+    core->first_start.token_reused = token_reused;
     core->store_id = hash64(ulid_bytes(&core->boot_id)) | 1;
     state_put_local(t->state, bytes_str(FIRST_START_LOCAL), bytes_of(&byte, 1));
     state_put_local(t->state, bytes_str(FIRST_START_STORE),
@@ -52,10 +56,21 @@ bool first_start_awaits_seed(const struct gossip_ctx *core, const struct seed *s
            !gossip_ctx_is_alive(core, &seed->responder);
 }
 
+/* No seed can tell whether the cluster that this host has created still exists. */
+static void refuse_to_found(struct first_start *f, struct turn *t)
+{
+    f->founder = false;
+    f->stage = FIRST_START_WAITS;
+    effect_log(t->out, LOG_WARN_,
+               "this host started empty with a founder's token that it has used before, so it "
+               "creates no second cluster: run `kith join ADDR` with another member, or `kith "
+               "voters reset` if none is left");
+}
+
 void first_start_update(struct gossip_ctx *core, struct turn *t, const struct seeds *seeds)
 {
     struct first_start *f = &core->first_start;
-    bool alone = gossip_ctx_count_others(core) == 0;
+    bool is_only_seed = true;
 
     if (f->stage != FIRST_START_OVER && has_voter_set(t))
         first_start_end(core, t);
@@ -67,12 +82,14 @@ void first_start_update(struct gossip_ctx *core, struct turn *t, const struct se
 
         if (ulid_is_zero(&seed.responder))
             seed.responder = seeds_alias_responder(seeds, &seed);
-        alone = alone && ulid_equal(&seed.responder, &core->self);
+        is_only_seed = is_only_seed && ulid_equal(&seed.responder, &core->self);
         if (first_start_awaits_seed(core, &seed))
             buf_printf(&f->awaited_seeds, "%s%s", f->awaited_seeds.len ? ", " : "", seed.uri);
     }
     f->stage = f->awaited_seeds.len ? FIRST_START_WAITS : FIRST_START_MAY_FOUND;
-    if (alone || PLANTED(PLANT_FOUNDER_ALONE))
+    if (is_only_seed && f->token_reused)
+        refuse_to_found(f, t);
+    else if ((is_only_seed && gossip_ctx_count_others(core) == 0) || PLANTED(PLANT_FOUNDER_ALONE))
         first_start_end(core, t);
 }
 

@@ -10,7 +10,8 @@
  * - It has received a voter set. It is then an ordinary member.
  * - A member reports that no voter set will come, because the cluster has hosts of version 0.1 or began with too many
  *   hosts. It is then an ordinary member too.
- * - It is a founder, and its own only seed. It is then a cluster of one.
+ * - It is a founder, and its own only seed. It is then a cluster of one. If it has used its token before, it does not
+ *   count as a founder.
  * - It is a founder, and every seed is alive and has responded without a voter set. It may then propose the first set.
  *   All live members must accept, so one seed that already has a set blocks the proposal.
  *
@@ -20,7 +21,7 @@
 #include "core/gossip/common/gossip_ctx.h"
 #include "core/gossip/membership/seeds.h"
 
-/* A local (unreplicated) row that exists during the wait: one byte, 1 for a founder. */
+/* A local (unreplicated) row that exists during the wait: one byte, nonzero for a founder. */
 #define FIRST_START_LOCAL "node/first-start"
 /* Local row: member_row.store, an id that changes when the host loses its data. */
 #define FIRST_START_STORE "node/store"
@@ -28,7 +29,7 @@
 /* Sets core->first_start and core->store from what a previous run stored. */
 void first_start_load(struct gossip_ctx *core, const struct event_start *start);
 /* Begins the wait. Call it when the host starts with an empty registry and a valid token. */
-void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder);
+void first_start_begin(struct gossip_ctx *core, struct turn *t, bool founder, bool token_reused);
 /* Ends the wait, for example after a member has reported that the cluster has its voter set, or will have none. */
 void first_start_end(struct gossip_ctx *core, struct turn *t);
 /* Reevaluates the conditions above. Call it when a seed has responded, a member has changed, or a voter set has

@@ -254,7 +254,8 @@ static void start_with_token(struct joiner *j, struct turn *t, const struct even
         store_key(t, "ring/issuer", &grant.issuer);
         state_put_local(t->state, bytes_str("ring/certificate"), buf_bytes(&j->certificate));
         if (!joiner_has_stored_keys(start))
-            first_start_begin(j->core, t, /* founder= */ !key32_is_zero(&token.ring_secret));
+            first_start_begin(j->core, t, /* founder= */ !key32_is_zero(&token.ring_secret),
+                              start->token_reused);
         if (key32_is_zero(&token.ring_secret))
             emit_ring_public(t, &j->ring_public);
         else
