@@ -430,6 +430,8 @@ void state_load_local(struct state *s, struct bytes name, struct bytes value)
 {
     if (bytes_equal_str(name, COLLECTED_ROW_NAME) && value.len == sizeof(s->collected_ms))
         memcpy(&s->collected_ms, value.data, sizeof(s->collected_ms));
+    if (bytes_equal_str(name, CLOCK_AHEAD_ROW_NAME) && value.len == sizeof(s->stored_ahead_us))
+        memcpy(&s->stored_ahead_us, value.data, sizeof(s->stored_ahead_us));
 }
 
 /* ---- time ---- */

@@ -17,12 +17,15 @@
 #include "core/state/rows_internal.h"
 #include "core/state/timeline.h"
 
+#define CLOCK_AHEAD_ROW_NAME "clock/ahead" /* a local row */
+
 struct state {
     struct state_config config;
     uint64_t sequence; /* of own rows, in this incarnation */
     struct hlc hlc;
     bool has_future_rows;      /* rows with timestamps too far ahead were accepted */
     kith_time ran_ahead_us;    /* how far ahead the clock of recent timestamps was; 0 if unknown */
+    kith_time stored_ahead_us; /* the same as of CLOCK_AHEAD_ROW_NAME, which outlasts a restart */
     kith_time wall_us, now_us; /* see state_begin_step() */
     struct clocks clocks;
     struct table table;

@@ -277,16 +277,37 @@ static void restamp_row(struct state *s, struct content *old, kith_time ahead_us
     buf_deinit(&encoded);
 }
 
+static void store_offset(struct state *s, kith_time ahead_us)
+{
+    s->stored_ahead_us = ahead_us;
+    state_put_local(s, bytes_str(CLOCK_AHEAD_ROW_NAME),
+                    bytes_of(&ahead_us, ahead_us ? sizeof(ahead_us) : 0));
+}
+
+/* A reboot often corrects the clock, and the next run does not see that step. The margin keeps the jitter of the
+ * samples from causing writes. */
+static void remember_offset(struct state *s)
+{
+    kith_time ahead_us = s->ran_ahead_us ? s->ran_ahead_us : clocks_skew(&s->clocks);
+
+    if (ahead_us - KITH_SEC > s->stored_ahead_us && !clocks_agree(&s->clocks, s->wall_us))
+        store_offset(s, ahead_us);
+}
+
 void state_repair_stamps(struct state *s)
 {
     bool ran_ahead = hlc_wall_us(s->hlc.last) - HLC_MAX_AHEAD > s->wall_us;
 
-    if ((!ran_ahead && !s->has_future_rows && !s->ran_ahead_us) ||
+    remember_offset(s);
+    if ((!ran_ahead && !s->has_future_rows && !s->ran_ahead_us && !s->stored_ahead_us) ||
         !clocks_agree(&s->clocks, s->wall_us))
         return;
-    /* The offset is unknown if it predates the last restart. Then assume that the latest write happened just now. */
-    kith_time ahead_us = s->ran_ahead_us ? s->ran_ahead_us : hlc_wall_us(s->hlc.last) - s->wall_us;
+    kith_time ahead_us = s->ran_ahead_us ? s->ran_ahead_us : s->stored_ahead_us;
 
+    if (!ahead_us) /* It was never measured, so assume that the latest write happened just now. */
+        ahead_us = hlc_wall_us(s->hlc.last) - s->wall_us;
+    if (s->stored_ahead_us)
+        store_offset(s, 0);
     if (ran_ahead)
         s->hlc.last = hlc_from_wall(s->wall_us);
     s->has_future_rows = false;

@@ -234,7 +234,7 @@ static void later_writes_win_everywhere_and_are_no_conflict(void **unused)
     state_free(b);
 }
 
-static struct bytes conflict_local(struct effects *out, struct bytes *ret_name)
+static struct bytes first_local_write(struct effects *out, struct bytes *ret_name)
 {
     for (size_t i = 0; i < out->count; i++) {
         const struct effect *e = &out->items[i];
@@ -265,7 +265,7 @@ static void conflict_survives_a_restart_and_then_expires(void **unused)
     assert_int_equal(state_conflicts(b, &kept), 1);
     assert_int_equal(kept[0].kept_ms, (WALL + KITH_SEC) / KITH_MS);
     assert_true(state_take_batch(b, &out));
-    struct bytes value = conflict_local(&out, &name);
+    struct bytes value = first_local_write(&out, &name);
     assert_true(state_load_conflict(again, name, value));
     assert_false(state_load_conflict(again, bytes_str("node/incarnation"), value));
     assert_true(state_load_conflict(again, name, bytes_str("junk")));
@@ -282,7 +282,7 @@ static void conflict_survives_a_restart_and_then_expires(void **unused)
     assert_int_equal(state_conflicts(again, &kept), 0);
     effects_reset(&out);
     assert_true(state_take_batch(again, &out));
-    assert_int_equal(conflict_local(&out, &name).len, 0); /* and from the disk */
+    assert_int_equal(first_local_write(&out, &name).len, 0); /* and from the disk */
     effects_deinit(&out);
     state_free(a);
     state_free(b);
@@ -567,6 +567,50 @@ static void rows_are_restamped_after_the_clock_is_corrected(void **unused)
     assert_int_equal(state_merge(b, state_get(a, TABLE_ID_COUNT, id_key(&service))->record), 0);
     state_free(a);
     state_free(b);
+}
+
+static void a_reboot_that_corrects_the_clock_keeps_the_age_of_rows(void **unused)
+{
+    (void)unused;
+    struct state *fast = node_new(1), *rebooted = node_new(1), *right = node_new(2);
+    struct ulid service = id_of(50), peer = id_of(2);
+    kith_time later_us = WALL + 2 * KITH_MIN;
+    struct effects out = {0};
+    struct bytes name = {0};
+
+    state_begin_step(fast, WALL + KITH_HOUR, 0);
+    put_count(fast, &service, 3);
+    state_add_clock_sample(fast, &peer, WALL / KITH_MS);
+    state_on_timer(fast);
+    assert_true(state_take_batch(fast, &out));
+    state_add_clock_sample(fast, &peer, WALL / KITH_MS - 20);
+    state_on_timer(fast);
+    assert_false(state_take_batch(fast, &out)); /* jitter is not stored */
+    state_begin_step(right, WALL + KITH_MIN, 0);
+    put_count(right, &service, 4);
+
+    struct bytes offset = first_local_write(&out, &name);
+    state_begin_step(rebooted, later_us, 0);
+    assert_int_equal(
+        state_load(rebooted, state_get(fast, TABLE_ID_COUNT, id_key(&service))->record), 0);
+    state_load_local(rebooted, name, offset);
+    state_add_clock_sample(rebooted, &peer, later_us / KITH_MS);
+    state_on_timer(rebooted);
+    effects_reset(&out);
+    assert_true(state_take_batch(rebooted, &out));
+    name = (struct bytes){0};
+    assert_int_equal(first_local_write(&out, &name).len, 0); /* the offset is deleted */
+    assert_int_not_equal(name.len, 0);
+
+    state_begin_step(right, later_us, 0);
+    copy_all(rebooted, right);
+    copy_all(right, rebooted);
+    assert_int_equal(count_held(right, &service), 4);
+    assert_int_equal(count_held(rebooted, &service), 4);
+    effects_deinit(&out);
+    state_free(fast);
+    state_free(rebooted);
+    state_free(right);
 }
 
 static void a_clock_that_is_behind_moves_no_stamps(void **unused)
@@ -1026,6 +1070,7 @@ int main(void)
         cmocka_unit_test(a_verdict_at_an_absurd_incarnation_is_refused),
         cmocka_unit_test(a_stamp_from_the_future_is_refused),
         cmocka_unit_test(rows_are_restamped_after_the_clock_is_corrected),
+        cmocka_unit_test(a_reboot_that_corrects_the_clock_keeps_the_age_of_rows),
         cmocka_unit_test(a_clock_that_is_behind_moves_no_stamps),
         cmocka_unit_test(clock_ahead_of_the_majority_does_not_stamp),
         cmocka_unit_test(clock_behind_the_majority_adopts_its_time),
