@@ -157,7 +157,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
 {
     (void)now_ms;
     const struct volume_list *all = response;
-    uint32_t before = f->failures, unprotected = 0;
+    uint32_t before = f->count, unprotected = 0;
 
     for (uint32_t i = 0; i < all->volumes_n; i++) {
         const struct volume_info *v = &all->volumes[i];
@@ -173,6 +173,14 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
                                          BYTES_ARG(v->services[0])),
                          BYTES_FMT " has suddenly lost most of its data", BYTES_ARG(v->name));
             findings_set_subject(f, v->name, "volume-emptied");
+        }
+        if (v->pool_was_full) {
+            findings_add(
+                f, FINDING_WARNING, "volumes",
+                FINDINGS_ADVICE(f, "`kith logs " BYTES_FMT "` shows whether writes have failed.",
+                                BYTES_ARG(v->services[0])),
+                BYTES_FMT ": its pool recently ran out of space", BYTES_ARG(v->name));
+            findings_set_subject(f, v->name, "volume-degraded");
         }
         if (v->problem.len)
             findings_add(f, FINDING_FAILED, "volumes", "See `kith volumes`.",
@@ -193,7 +201,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
             f, FINDING_WARNING, "volumes",
             "`kith exposure` lists them. Add `backup` or `data: {copies: 1}` to their services.",
             "%u without a backup or a standby copy", unprotected);
-    else if (all->volumes_n && f->failures == before)
+    else if (all->volumes_n && f->count == before)
         findings_add(f, FINDING_OK, "volumes", NULL, "%u without problems", all->volumes_n);
 }
 

@@ -7,6 +7,8 @@
 #include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 
+#define POOL_FULL_REPORT_MS (10 * KITH_MIN / KITH_MS)
+
 const char *copy_status_find_disk_fault(const struct catalog *c, const struct volume *v,
                                         const struct ulid *node, struct arena *mem)
 {
@@ -449,12 +451,22 @@ static const char *find_problem(const struct volume_info *info, const struct cat
     return why ? why : find_copy_defect(c, t, v, &best, mem);
 }
 
+/* The pool has usually grown by now, but a service may not have recovered from the failed write. */
+static bool was_pool_full(const struct turn *t, const struct volume *v, struct arena *mem)
+{
+    int64_t full_ms =
+        volume_is_pooled(v) ? copy_row_of(t->state, &v->home, &v->pool.set, mem).full_ms : 0;
+
+    return full_ms && full_ms >= t->wall_us / KITH_MS - POOL_FULL_REPORT_MS;
+}
+
 void copy_status_describe(struct volume_info *info, const struct catalog *c, const struct turn *t,
                           const struct volume *v, uint32_t wanted, struct arena *mem)
 {
     const char *problem = wanted ? "it has no standby copies yet" : NULL;
 
     info->copies_wanted = wanted;
+    info->pool_was_full = was_pool_full(t, v, mem);
     describe_retained(info, c, t, v, mem);
     if (wanted && v->conversion_failed)
         problem = arena_str(mem, v->note);

@@ -6,8 +6,6 @@
 
 #include <string.h>
 
-#define POOL_FULL_ALERT_MS (10 * KITH_MIN / KITH_MS)
-
 struct volume_use {
     bool mounted;
     uint32_t copies;
@@ -60,18 +58,6 @@ static uint64_t copy_age_on_host(const struct turn *t, const struct volume *v,
     return copy_age_ms(&row.snapshot, t->wall_us / KITH_MS);
 }
 
-/* The pool has usually grown by now, but a service may not have recovered from the failed write. */
-static struct bytes describe_full_pool(const struct turn *t, const struct volume *v,
-                                       struct arena *mem)
-{
-    int64_t full_ms =
-        volume_is_pooled(v) ? copy_row_of(t->state, &v->home, &v->pool.set, mem).full_ms : 0;
-
-    if (!full_ms || full_ms < t->wall_us / KITH_MS - POOL_FULL_ALERT_MS)
-        return (struct bytes){0};
-    return bytes_str("its pool ran out of space: `kith logs` shows whether writes have failed");
-}
-
 static bool has_emptied(const struct turn *t, const struct volume *v, struct arena *mem)
 {
     const struct row *row = state_get(t->state, TABLE_ID_STORED,
@@ -95,8 +81,9 @@ static struct volume_risk assess_volume(const struct catalog *c, const struct tu
     struct ulid best;
 
     copy_status_describe(&info, c, t, v, use.copies, mem);
-    if (!info.problem.len && !risk.unavailable)
-        info.problem = describe_full_pool(t, v, mem);
+    if (!info.problem.len && !risk.unavailable && info.pool_was_full)
+        info.problem =
+            bytes_str("its pool ran out of space: `kith logs` shows whether writes have failed");
     risk.degraded = !risk.unavailable && info.problem.len;
     risk.why = info.problem;
     if (risk.unavailable)

@@ -127,10 +127,12 @@ static void test_a_full_pool_degrades_its_volumes(void **state)
     struct pending full = {.kind = PENDING_EVENT, .event.kind = EVENT_DATA_MOVED};
     const struct volume_risk *risks;
 
+    assert_false(get_info(&s)->pool_was_full);
     full.event.data_moved.number = COPIES_POOL_FULL_NUMBER;
     world_later(s.w, s.home, LATENCY, full);
     world_pass(s.w, KITH_SEC);
     assert_int_equal(world_events(s.w, s.home, "pool-full", "ran out of space"), 1);
+    assert_true(get_info(&s)->pool_was_full);
     struct turn now = {.state = other->state, .wall_us = get_info(&s)->copies[0].time_ms * KITH_MS};
 
     assert_int_equal(
