@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """Damaged standby copies, older snapshots and nested subvolumes, in a btrfs pool on h1 and a plain one on h2."""
 import os
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
@@ -48,6 +49,18 @@ def a_plain_copy_is_repaired(cluster):
     damage(standby.in_pool("*/snap/*/d/*/data/cold")[-1])
     cluster.run("volume", "verify", "db", check=False)  # it succeeds if the repair is faster than the command
     wait("the repair", lambda: "its new copy is sound" in standby.kith("events", "-n", "100"), 120, 0.2)
+
+
+def doctor_warns_of_direct_writes(cluster):
+    """On an old kernel it warns of a btrfs pool, and not of a plain one."""
+    for peer in cluster.peers:
+        config = os.path.join(cluster.folder, "kithd.yaml")
+        with open(config, "w", encoding="utf-8") as file:
+            file.write("data: %s\nbind: %s\n" % (peer.data, peer.addr))
+        report = subprocess.run(["setarch", "--uname-2.6", cluster.program("kith"), "-a", peer.socket, "doctor", config],
+                                capture_output=True, text=True, check=False, timeout=120).stdout
+        expect_in("the check of the disk", peer.data + " has ", report)
+        expect("the warning in " + report, "O_DIRECT" in report, not peer.plain_pool)
 
 
 def older_snapshots_are_thinned(cluster):
@@ -98,8 +111,8 @@ def main():
         cluster.peers[1].plain_pool = True
         cluster.db, cluster.idle = cluster.bank("db"), {"image": cluster.image, "exec": ["sleep", "3000"]}
         cluster.start().wait_alive(60)
-        return story(*on(cluster, a_plain_copy_is_repaired, older_snapshots_are_thinned, a_move_repairs_its_target,
-                         a_nested_subvolume_is_reported, nothing_outlives_the_volume))
+        return story(*on(cluster, a_plain_copy_is_repaired, doctor_warns_of_direct_writes, older_snapshots_are_thinned,
+                         a_move_repairs_its_target, a_nested_subvolume_is_reported, nothing_outlives_the_volume))
 
 
 if __name__ == "__main__":
