@@ -485,6 +485,19 @@ def advisories_are_lost(cluster):
     nothing_is_lost(cluster)
 
 
+def advisories_are_refused(cluster):
+    """The sweep soon tries again if it cannot store the advisory of a dead letter either."""
+    with connect(cluster, 10) as nats:
+        config = nats.stream("STREAM.INFO.KITH-ADVISORIES")["config"]
+        nats.stream("STREAM.UPDATE.KITH-ADVISORIES", **{**config, "max_msg_size": 1})
+    cluster.rotten.goes_on()
+    cluster.rotten.rests = True
+    wait("a failed sweep", lambda: "exceeds maximum" in kith(cluster, "logs", "kith-bus"), 120, 1)
+    with connect(cluster, 10) as nats:
+        nats.stream("STREAM.UPDATE.KITH-ADVISORIES", **config)
+    nothing_is_lost(cluster)
+
+
 def the_power_fails(cluster):
     """All hosts lose power at once."""
     peers = cluster.running()
@@ -576,8 +589,9 @@ def the_disks_are_full(cluster):
     nothing_is_lost(cluster)
 
 
-STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost, the_power_fails,
-         rules_do_nothing_twice, a_host_is_replaced, a_client_never_reads, the_disks_are_full, clients_change_their_server)
+STEPS = (one_becomes_three, daemons_are_upgraded, servers_are_restarted, processes_are_killed, advisories_are_lost,
+         advisories_are_refused, the_power_fails, rules_do_nothing_twice, a_host_is_replaced, a_client_never_reads, the_disks_are_full,
+         clients_change_their_server)
 
 
 def main():

@@ -97,8 +97,8 @@ static struct bus_outgoing build_advisory(const char *queue, const char *consume
 }
 
 /* Writes advisories for the consumer's messages up to `floor`, as time allows. They are batched, because each write
- * waits for the disk. */
-static void write_advisories(struct bus_link *b, const char *queue, const json_t *consumer,
+ * waits for the disk. Returns whether all were written. */
+static bool write_advisories(struct bus_link *b, const char *queue, const json_t *consumer,
                              uint64_t floor)
 {
     const json_t *config = json_object_get(consumer, "config");
@@ -106,32 +106,37 @@ static void write_advisories(struct bus_link *b, const char *queue, const json_t
     const char *filter = json_string_value(json_object_get(config, "filter_subject"));
     json_int_t tries = json_integer_value(json_object_get(config, "max_deliver"));
     bool more = tries > 0 && !json_object_get(config, "filter_subjects");
+    bool failed = false;
     struct arena mem = {0};
     struct bus_stored m = {0};
 
     b->deadline_us = clock_now_us() + ADVISORIES_US;
-    while (more && clock_now_us() < b->deadline_us - SWEEP_US) {
+    while (more && !failed && clock_now_us() < b->deadline_us - SWEEP_US) {
         struct bus_outgoing advisories[BUS_BATCH_MAX];
         size_t n = 0;
 
         while (more && n < BUS_BATCH_MAX) {
-            more = bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">",
-                                   &mem) == 0 &&
-                   m.seq <= floor;
+            int r =
+                bus_stored_next(b, &m, queue, m.seq + 1, filter && *filter ? filter : ">", &mem);
+
+            failed = r == BUS_READ_ERROR;
+            more = r == 0 && m.seq <= floor;
             if (more)
                 advisories[n++] = build_advisory(queue, name, tries, &m, &mem);
         }
         if (n && bus_store(b, advisories, n))
-            more = false;
+            failed = true;
         arena_reset(&mem);
     }
     arena_deinit(&mem);
+    return !more && !failed;
 }
 
-/* `floors` are from before the consumers changed their leaders. */
-static void write_all_advisories(struct bus_link *b, const char *queue, const json_t *consumers,
+/* `floors` are from before the consumers changed their leaders. Returns whether all were written. */
+static bool write_all_advisories(struct bus_link *b, const char *queue, const json_t *consumers,
                                  const json_t *floors)
 {
+    bool complete = true;
     const json_t *consumer;
     size_t i;
 
@@ -141,8 +146,9 @@ static void write_all_advisories(struct bus_link *b, const char *queue, const js
             json_object_get(floors, json_string_value(json_object_get(consumer, "name")));
 
         if (floor)
-            write_advisories(b, queue, consumer, (uint64_t)json_integer_value(floor));
+            complete &= write_advisories(b, queue, consumer, (uint64_t)json_integer_value(floor));
     }
+    return complete;
 }
 
 static bool is_below_any(json_int_t seq, json_t *floors)
@@ -177,8 +183,9 @@ static void handle_suspect(struct sweep *s, json_t *suspects, const char *queue,
         if (nats_server(s->link.nats)->clustered)
             change_leaders(&s->link, queue, consumers);
     } else if (sweeps % SWEEPS_RETRY == SWEEPS_TO_CONFIRM + 1 &&
-               nats_replicas_agree(nats_server(s->link.nats))) {
-        write_all_advisories(&s->link, queue, consumers, floors);
+               nats_replicas_agree(nats_server(s->link.nats)) &&
+               !write_all_advisories(&s->link, queue, consumers, floors)) {
+        json_object_del(suspects, queue); /* Start over, instead of waiting for SWEEPS_RETRY. */
     }
 }
 
