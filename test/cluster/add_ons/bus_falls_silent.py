@@ -62,9 +62,13 @@ def passes(cluster, peer, subject):
     return False
 
 
+def fetch_subscriber():
+    return fetched(["mosquitto-clients", "libmosquitto1", "libcjson1"], "usr/bin/mosquitto_sub")
+
+
 def a_device_subscribes(cluster, peer):
     """With QoS 1, for which servers make a consumer."""
-    program = fetched(["mosquitto-clients", "libmosquitto1", "libcjson1"], "usr/bin/mosquitto_sub")
+    program = fetch_subscriber()
     with open(os.path.join(cluster.folder, "messages-password"), encoding="utf-8") as f:
         password = f.read().strip()
     libraries = os.path.join(os.path.dirname(program), "../lib", os.uname().machine + "-linux-gnu")
@@ -186,6 +190,7 @@ def main():
     named = {step.__name__: step for step in (servers_hang, hosts_fall_silent, leaders_are_cut_off)}
     if not set(sys.argv[1:]) <= set(named):
         sys.exit("the steps are: " + " ".join(named))
+    fetch_subscriber()  # the namespaces reach no package mirror
     with Namespaces(4, net=NET) as hosts, free_path(hosts, 4), Side(hosts, "eu", [1, 2, 3], "") as cluster:
         begin(cluster, 3, "--tag", "messages-doors=mqtt")
         kith(cluster, "stream", "new", "ASK", "ask")
