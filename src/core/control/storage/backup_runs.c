@@ -354,6 +354,24 @@ static bool is_slot_wanted(const struct slot_ctx *v)
     return service_wants_slot(&v->c->catalog, v->service, &v->scope->slot);
 }
 
+/* The status of the other cluster's backups is not copied, so its last manifest tells. */
+static bool was_restored_before_takeover(const struct slot_ctx *v)
+{
+    struct realm realm;
+    uint32_t restored = 0;
+
+    if (!replicas_find_realm(&v->c->catalog, v->service, &realm, v->mem) ||
+        v->status.saved_ms >= realm.row.activated_ms)
+        return false;
+    struct replica_manifest manifest = replicas_read_data(v->t->state, realm.name, v->mem).manifest;
+
+    for (uint32_t k = 0; k < v->scope->parts_n; k++) {
+        for (uint32_t j = 0; j < manifest.restored_n; j++)
+            restored += ulid_equal(&v->scope->parts[k].id, &manifest.restored[j]);
+    }
+    return restored == v->scope->parts_n;
+}
+
 static void start_prepare(struct slot_ctx *v, enum backup_action action, bool force)
 {
     const struct backup_spec *backup = v->spec->backup;
@@ -364,7 +382,7 @@ static void start_prepare(struct slot_ctx *v, enum backup_action action, bool fo
         backup->pre_hook.argv_n && is_slot_wanted(v) ? find_healthy_instance(v) : NULL;
 
     order.may_create = v->is_first_slot && (force || !v->has_repository);
-    order.may_differ = force || v->status.restored;
+    order.may_differ = force || v->status.restored || was_restored_before_takeover(v);
     order.adopt = action == BACKUP_ACTION_ADOPT;
     order.accept = force || action == BACKUP_ACTION_ACCEPT;
     order.pause_ms = backup->pause_ms;

@@ -184,6 +184,31 @@ static void list_passwords(struct replica_manifest *manifest, const struct conte
     }
 }
 
+static bool is_restored(const struct object_scan *scan, const struct volume *v)
+{
+    struct volume_group group = volumes_group(scan->catalog, v->name, scan->mem);
+    struct slot first = slot_ordinal(0);
+
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        if (backup_status_of(scan->turn->state, &group.services[k]->id, &first, scan->mem).restored)
+            return true;
+    }
+    return false;
+}
+
+static void list_restored(struct replica_manifest *manifest, const struct object_scan *scan)
+{
+    struct ulid *ids = arena_array(scan->mem, REPLICA_MANIFEST_RESTORED_MAX_ITEMS, sizeof(*ids));
+    const struct volumes *all = &scan->catalog->volumes;
+
+    manifest->restored = ids;
+    for (uint32_t k = 0;
+         k < all->count && manifest->restored_n < REPLICA_MANIFEST_RESTORED_MAX_ITEMS; k++) {
+        if (is_shared_volume(scan, &all->items[k]) && is_restored(scan, &all->items[k]))
+            ids[manifest->restored_n++] = all->items[k].id;
+    }
+}
+
 struct replica_manifest realm_objects_list_data(const struct context *c, const struct turn *t,
                                                 const struct realm *realm, const struct bridge *to,
                                                 struct arena *mem)
@@ -210,6 +235,7 @@ struct replica_manifest realm_objects_list_data(const struct context *c, const s
         .epoch = realm->row.epoch, .sources = list->items, .sources_n = list->count};
 
     list_passwords(&manifest, c, &scan);
+    list_restored(&manifest, &scan);
     return manifest;
 }
 
