@@ -23,8 +23,17 @@ from previous_release import BUILDS, PREVIOUS
 
 LIMIT = 1.15
 REGISTRATIONS = 1000
-LOOKUPS = 20000  # enough to make the daemon's idle work negligible
+LOOKUPS = 5000  # enough to outweigh the idle work of the daemon
 HTTP_PORT = 5486
+
+
+class CountedPeer(Peer):
+    @property
+    def output(self) -> str:
+        return f"{self.log}.callgrind"
+
+    def command(self, *flags: str) -> list[str]:
+        return [*callgrind(self.output, "--dump-after=shell_host_sample", "--fair-sched=yes"), *super().command(*flags)]  # once a second
 
 
 def count_daemon(output: str, work: Callable[[int], bool], times: int) -> float:
@@ -66,14 +75,13 @@ def count_library(peer: Peer) -> float:
 
 def measure(build: str) -> Iterator[tuple[str, float]]:
     with Cluster(1, build, secure=False) as cluster:
-        peer, output = cluster.peers[0], os.path.join(cluster.directory, "daemon")
-        peer.prefix = callgrind(output, "--dump-after=shell_host_sample")  # once a second
+        peer = cluster.peers[0] = CountedPeer(cluster, 1)
         cluster.start("--insecure").wait_alive(120)
         with contextlib.closing(http.client.HTTPConnection(peer.addr, HTTP_PORT, timeout=60)) as client:
-            yield "registration", count_daemon(output, functools.partial(register, client), REGISTRATIONS)
+            yield "registration", count_daemon(peer.output, functools.partial(register, client), REGISTRATIONS)
             for api, path in PATHS.items():
-                yield api, count_daemon(output, functools.partial(get, client, path), LOOKUPS)
-        yield "DNS", count_daemon(output, lambda _: bench_dns.full(peer.addr), LOOKUPS)
+                yield api, count_daemon(peer.output, functools.partial(get, client, path), LOOKUPS)
+        yield "DNS", count_daemon(peer.output, lambda _: bench_dns.full(peer.addr), LOOKUPS)
         yield "libkith", count_library(peer)
 
 
