@@ -27,7 +27,8 @@ class DockerReference:
     def deploy(self) -> None:
         archive = self.checkout.directory / "image.tar"
         # Under Compose, replicas cannot share a published port. The manual lists that difference.
-        for name, source in self.checkout.write(dataclasses.replace(self.world.project, replicas=1)).items():
+        # There is no image of Traefik, and the comparison uses only that port.
+        for name, source in self.checkout.write(dataclasses.replace(self.world.project, replicas=1, traefik=False)).items():
             if source not in self.loaded:
                 self.loaded.add(source)
                 self.engine.run("skopeo", "copy", "--quiet", source, f"docker-archive:{archive}:{name}")
