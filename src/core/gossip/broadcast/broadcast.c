@@ -114,10 +114,11 @@ void broadcast_stop(struct broadcast *b)
     while (b->oldest)
         drop_oldest(b);
     broadcast_dedup_deinit(&b->dedup);
-    b->pull_queue.count = b->announce_ids_n = 0;
+    pull_queue_clear(&b->pull_queue);
+    b->announce_ids_n = 0;
     for (int i = 0; i < NEIGHBOURS_MAX; i++)
         forward_queue_clear(&b->queues[i]);
-    b->pull_queue.due_us = b->announce_at_us = b->forward_us = KITH_NEVER;
+    b->announce_at_us = b->forward_us = KITH_NEVER;
     b->enabled = false;
 }
 
@@ -138,9 +139,11 @@ void broadcast_free(struct broadcast *b)
 
 /* ---- message cache ---- */
 
-static bool was_seen(const struct broadcast *b, const struct broadcast_id *id)
+/* A burst can push a missing broadcast out of the window of numbers before it is pulled. */
+static bool was_seen(struct broadcast *b, const struct broadcast_id *id)
 {
-    return ulid_equal(&id->origin, &b->core->self) || broadcast_dedup_has_seen(&b->dedup, id);
+    return ulid_equal(&id->origin, &b->core->self) ||
+           (broadcast_dedup_has_seen(&b->dedup, id) && !pull_queue_find(&b->pull_queue, id));
 }
 
 static struct message *find_message(struct broadcast *b, const struct broadcast_id *id)
@@ -395,8 +398,6 @@ static void handle_payload(struct broadcast *b, struct turn *t, const struct inc
         pull_queue_drop(&b->pull_queue, item);
     if (!cast->pulled)
         measure_lag(b, t, m);
-    else
-        pull_queue_record_recovery(&b->pull_queue, t->now_us);
     b->to_forward = m;
     *ret_new = *cast;
 }

@@ -50,8 +50,8 @@
 #define BROADCAST_LAZY_WAIT_MAX    (600 * KITH_MS)
 /* A burst, such as the placements of a large deploy, may exceed the cache by this factor for this long. Otherwise its
  * end would evict its beginning before the first pull is due. */
-#define BROADCAST_BURST_FACTOR 8
-#define BROADCAST_BURST_AGE    (3 * KITH_SEC)
+#define BROADCAST_BURST_FACTOR 16
+#define BROADCAST_BURST_AGE    (5 * KITH_SEC)
 /* An announcement is sent immediately after an idle period, and otherwise batched for this long. Under packet loss
  * each frame can block those behind it, and pulls wait longer than this anyway. */
 #define BROADCAST_ANNOUNCE_DELAY (50 * KITH_MS)

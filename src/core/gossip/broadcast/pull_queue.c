@@ -1,5 +1,7 @@
 #include "core/gossip/broadcast/pull_queue.h"
 
+#include "lib/base/mem.h"
+
 #include <string.h>
 
 /* Pull attempts per broadcast before it is left to repair. */
@@ -9,6 +11,14 @@
 #define PULL_MARGIN (300 * KITH_MS)
 /* How many times a round trip between overloaded hosts waits for a CPU. */
 #define CPU_WAITS_PER_RTT 3
+
+void pull_queue_clear(struct pull_queue *queue)
+{
+    mem_free(queue->items);
+    queue->items = NULL;
+    queue->count = queue->capacity = 0;
+    queue->due_us = KITH_NEVER;
+}
 
 struct pending_pull *pull_queue_find(struct pull_queue *queue, const struct broadcast_id *id)
 {
@@ -35,6 +45,7 @@ bool pull_queue_add(struct pull_queue *queue, const struct broadcast_id *id, int
         if (queue->count == PULL_QUEUE_MAX) {
             return false;
         }
+        MEM_RESERVE_ONE(queue->items, queue->count, queue->capacity);
         item = &queue->items[queue->count++];
         *item = (struct pending_pull){.id = *id, .since_us = now_us, .due_us = KITH_NEVER};
     }
@@ -52,12 +63,6 @@ void pull_queue_record_lag(struct pull_queue *queue, kith_time lag_us, kith_time
         queue->lag_us = lag_us;
     if (2 * lag_us >= queue->lag_us)
         queue->lag_until_us = now_us + 2 * queue->lag_us;
-}
-
-void pull_queue_record_recovery(struct pull_queue *queue, kith_time now_us)
-{
-    if (now_us >= queue->lag_until_us && queue->free_pulls < queue->count)
-        queue->free_pulls += 2;
 }
 
 static void defer_pull_for_lag(const struct pull_queue *queue, const struct gossip_ctx *core,
@@ -79,9 +84,7 @@ static void defer_pull_for_budget(struct pull_queue *queue, struct pending_pull 
 
     if (item->due_us > now_us)
         return;
-    if (queue->free_pulls > 0)
-        queue->free_pulls--;
-    else if (!token_bucket_take(&queue->surge_pulls, rate, now_us, 1, /* reserve_permille= */ 0))
+    if (!token_bucket_take(&queue->surge_pulls, rate, now_us, 1, /* reserve_permille= */ 0))
         /* Align, so that deferred pulls share a wake-up. */
         item->due_us = now_us - now_us % KITH_SEC + KITH_SEC;
 }
@@ -122,7 +125,7 @@ void pull_queue_send_due(struct pull_queue *queue, struct gossip_ctx *core,
     for (uint32_t i = 0; i < queue->count;) {
         struct pending_pull *item = &queue->items[i];
         defer_pull_for_lag(queue, core, item);
-        if (gossip_ctx_is_surging(core, t->now_us))
+        if (core->cpu_lag_us > 0 && gossip_ctx_is_surging(core, t->now_us))
             defer_pull_for_budget(queue, item, t->now_us);
         int slot = item->due_us <= t->now_us ? choose_source(links, item) : -1;
         if (t->now_us - item->since_us > PULL_QUEUE_AGE_MAX ||
@@ -132,8 +135,11 @@ void pull_queue_send_due(struct pull_queue *queue, struct gossip_ctx *core,
             continue;
         }
         if (slot >= 0) {
-            if (n[slot] < GRAFT_IDS_MAX_ITEMS)
-                ids[slot][n[slot]++] = item->id;
+            ids[slot][n[slot]++] = item->id;
+            if (n[slot] == GRAFT_IDS_MAX_ITEMS) {
+                send_pull_request(core, links, t, slot, ids[slot], n[slot]);
+                n[slot] = 0;
+            }
             item->requested_mask |= 1u << slot;
             item->due_us = t->now_us + neighbours_rtt_us(links, slot) * 3 / 2 +
                            (PULL_MARGIN << item->attempts) + CPU_WAITS_PER_RTT * core->cpu_lag_us;
@@ -146,6 +152,8 @@ void pull_queue_send_due(struct pull_queue *queue, struct gossip_ctx *core,
         if (n[i] > 0)
             send_pull_request(core, links, t, i, ids[i], n[i]);
     }
+    if (queue->count == 0)
+        pull_queue_clear(queue);
 }
 
 void pull_queue_on_link_down(struct pull_queue *queue, int slot)

@@ -7,14 +7,14 @@
  *
  * On overloaded hosts, announcements overtake the payloads that are queued in the broadcast tree. Pulling these
  * payloads doubles the load that caused the queue. So while payloads keep arriving late, the first pull waits for twice
- * their lag. During a surge of instance starts (gossip_begin_surge()), pulls are also rate-limited: enough to recover
- * lost frames, but not a backlog.
+ * their lag. During a surge of instance starts (gossip_begin_surge()), a host that is short of CPU time also limits the
+ * rate of its pulls: enough to recover lost frames, but not a backlog.
  */
 #include "core/gossip/broadcast/broadcast.h"
 #include "core/gossip/overlay/neighbours.h"
 #include "lib/base/token_bucket.h"
 
-#define PULL_QUEUE_MAX         256
+#define PULL_QUEUE_MAX         2048 /* in a large deploy, every host broadcasts at once */
 #define PULL_QUEUE_LAG_MAX     (2 * KITH_SEC)
 #define PULL_QUEUE_AGE_MAX     BROADCAST_CACHE_TTL /* after this, no neighbour can serve a pull */
 #define PULL_QUEUE_SURGE_PULLS 5                   /* per second */
@@ -29,15 +29,16 @@ struct pending_pull {
 };
 
 struct pull_queue {
-    struct pending_pull items[PULL_QUEUE_MAX];
-    uint32_t count;
+    struct pending_pull *items;
+    uint32_t count, capacity;
     kith_time due_us; /* earliest deadline of the items, or KITH_NEVER */
     /* The largest recent delay from announcement to delivery, and when that measurement expires. */
     kith_time lag_us, lag_until_us;
     struct token_bucket surge_pulls;
-    uint32_t free_pulls; /* earned by pulls that recovered a lost broadcast */
 };
 
+/* Forgets all broadcasts, and frees their memory. */
+void pull_queue_clear(struct pull_queue *queue);
 /* Returns NULL if the broadcast is not tracked. */
 struct pending_pull *pull_queue_find(struct pull_queue *queue, const struct broadcast_id *id);
 /* Records that the neighbour in `slot` announced the broadcast. Returns false if the table is full. */
@@ -46,9 +47,7 @@ bool pull_queue_add(struct pull_queue *queue, const struct broadcast_id *id, int
 void pull_queue_drop(struct pull_queue *queue, struct pending_pull *item);
 /* Records that the tree delivered a broadcast `lag_us` after its announcement. */
 void pull_queue_record_lag(struct pull_queue *queue, kith_time lag_us, kith_time now_us);
-/* Records that a pull delivered a new broadcast. Unless the tree is merely late, that earns two further pulls. */
-void pull_queue_record_recovery(struct pull_queue *queue, kith_time now_us);
-/* Pulls the broadcasts that are due, with one `graft` frame per neighbour. */
+/* Pulls the broadcasts that are due, in as few `graft` frames as possible. */
 void pull_queue_send_due(struct pull_queue *queue, struct gossip_ctx *core,
                          const struct neighbours *links, struct turn *t);
 /* Call when the slot loses its neighbour. */

@@ -218,32 +218,24 @@ static void pulls_stay_in_the_order_of_their_announcements(void **unused)
     assert_int_equal(queue.count, 2);
     assert_int_equal(queue.items[0].id.seq, 2);
     assert_int_equal(queue.items[1].id.seq, 3);
+    pull_queue_clear(&queue);
 }
 
-static void recovered_broadcasts_earn_pulls_unless_the_tree_is_late(void **unused)
+static void a_host_with_spare_cpu_time_pulls_a_whole_burst(void **unused)
 {
     (void)unused;
-    enum { MISSED = 200, RECOVERED = 10 };
-    for (unsigned late = 0; late < 2; late++) {
-        struct pull_queue queue = {0};
-        struct view v;
-        in_the_tree(&v);
-        int slot = neighbours_find_slot(&v.links, &(struct ulid){.b[15] = 6});
-        kith_time announced_us = v.turn.now_us;
-        v.core.surge_until_us = KITH_NEVER;
-        for (uint64_t seq = 1; seq <= MISSED; seq++)
-            pull_queue_add(&queue, &(struct broadcast_id){view_id(2), seq}, slot, announced_us,
-                           announced_us);
-        view_wait(&v, KITH_SEC);
-        if (late)
-            pull_queue_record_lag(&queue, 100 * KITH_MS, v.turn.now_us);
-        for (int i = 0; i < RECOVERED; i++)
-            pull_queue_record_recovery(&queue, v.turn.now_us);
-        pull_queue_send_due(&queue, &v.core, &v.links, &v.turn);
-        assert_int_equal(v.core.counts.grafts_sent,
-                         PULL_QUEUE_SURGE_BURST + (late ? 0 : 2 * RECOVERED));
-        view_deinit(&v);
-    }
+    enum { MISSED = 1000 };
+    struct view v;
+    in_the_tree(&v);
+    v.core.surge_until_us = KITH_NEVER;
+    for (uint64_t i = 1; i <= MISSED; i++)
+        view_have(&v, 6, 2, SEQ(1, i));
+    view_wait(&v, 260 * KITH_MS);
+    assert_int_equal(v.core.counts.grafts_sent, MISSED);
+    assert_true(view_cast(&v, 6, 2, SEQ(1, MISSED), 3));
+    assert_true(view_cast(&v, 6, 2, SEQ(1, 1), 3)); /* far below the window of numbers */
+    assert_false(view_cast(&v, 6, 2, SEQ(1, 1), 3));
+    view_deinit(&v);
 }
 
 static void duplicates_are_detected_among_a_thousand_origins(void **unused)
@@ -445,13 +437,14 @@ static void in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent(void **un
     view_deinit(&v);
 }
 
-static void in_a_surge_a_loss_is_pulled_but_a_backlog_is_not(void **unused)
+static void in_a_surge_a_busy_host_pulls_a_loss_but_no_backlog(void **unused)
 {
     (void)unused;
     enum { BACKLOG = 200, SECONDS = 5 };
     struct view v;
     in_the_tree(&v);
     v.core.surge_until_us = KITH_NEVER;
+    v.core.cpu_lag_us = 20 * KITH_MS;
     view_have(&v, 6, 3, SEQ(1, 1));
     view_wait(&v, 260 * KITH_MS);
     assert_int_equal(v.core.counts.grafts_sent, 1);
@@ -499,7 +492,7 @@ int main(void)
         cmocka_unit_test(a_burst_larger_than_the_cache_can_be_pulled_for_a_while),
         cmocka_unit_test(pulls_stay_in_the_order_of_their_announcements),
         cmocka_unit_test(duplicates_are_detected_among_a_thousand_origins),
-        cmocka_unit_test(recovered_broadcasts_earn_pulls_unless_the_tree_is_late),
+        cmocka_unit_test(a_host_with_spare_cpu_time_pulls_a_whole_burst),
         cmocka_unit_test(expired_broadcast_cannot_be_pulled),
         cmocka_unit_test(gaps_are_pulled_and_numbering_restarts_per_incarnation),
         cmocka_unit_test(loops_replays_and_absurd_numbers_are_dropped),
@@ -509,7 +502,7 @@ int main(void)
         cmocka_unit_test(the_queue_of_a_lost_neighbour_is_dropped),
         cmocka_unit_test(late_tree_deliveries_are_not_pulled),
         cmocka_unit_test(in_a_surge_broadcasts_wait_for_others_unless_one_is_urgent),
-        cmocka_unit_test(in_a_surge_a_loss_is_pulled_but_a_backlog_is_not),
+        cmocka_unit_test(in_a_surge_a_busy_host_pulls_a_loss_but_no_backlog),
         cmocka_unit_test(broadcast_older_than_the_first_one_seen_is_accepted),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
