@@ -361,6 +361,53 @@ static void check_relations(struct translation *t, const struct tree *services)
     }
 }
 
+static bool share_volume(const struct container_spec *a, const struct container_spec *b)
+{
+    for (uint32_t i = 0; i < a->mounts_n; i++) {
+        for (uint32_t k = 0; a->mounts[i].kind == MOUNT_KIND_VOLUME && k < b->mounts_n; k++) {
+            if (b->mounts[k].kind == MOUNT_KIND_VOLUME &&
+                bytes_equal(a->mounts[i].volume, b->mounts[k].volume))
+                return true;
+        }
+    }
+    return false;
+}
+
+/* Services that are connected by volumes fail over together, if any of them has copies. */
+static void mark_copied(const struct translated *all, uint32_t index, bool *is_copied)
+{
+    is_copied[index] = true;
+    for (uint32_t i = 0; i < all->count; i++) {
+        if (!is_copied[i] && share_volume(&all->specs[index].container, &all->specs[i].container))
+            mark_copied(all, i, is_copied);
+    }
+}
+
+static void note_volumes_without_standby(struct translation *t, const struct tree *services)
+{
+    const struct service_spec *specs = t->result->specs;
+    bool *is_copied = arena_array(t->mem, t->result->count, sizeof(*is_copied));
+    const struct tree *service;
+
+    for (uint32_t i = 0; i < t->result->count; i++) {
+        if (specs[i].copies && specs[i].copies->count)
+            mark_copied(t->result, i, is_copied);
+    }
+    TREE_EACH (service, services) {
+        const struct container_spec *container = &specs[service_i].container;
+
+        if (is_copied[service_i] || tree_find(service, "x-kith.data.copies"))
+            continue;
+        t->service = service;
+        for (uint32_t i = 0; i < container->mounts_n; i++) {
+            if (container->mounts[i].kind == MOUNT_KIND_VOLUME)
+                translation_note_item(t, container->mounts[i].volume,
+                                      "cannot fail over: it runs on the host of its volume; "
+                                      "`x-kith: {data: {copies: 1}}` adds a standby");
+        }
+    }
+}
+
 static void check_options(struct translation *t)
 {
     static const struct compose_at no_position;
@@ -411,6 +458,7 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
                           no_effect);
         translate_service(&t, services, service->key);
     }
+    note_volumes_without_standby(&t, services);
     t.service = NULL;
     check_key_support(&t, &compose_file_key, project->model, "", no_effect);
     translate_check_defaults(&t);

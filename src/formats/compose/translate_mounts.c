@@ -521,10 +521,6 @@ static void classify_persistence(struct translation *t)
     for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
         const struct mount_spec *mount = &t->spec->container.mounts[i];
 
-        if (mount->kind == MOUNT_KIND_VOLUME)
-            translation_note_item(t, mount->volume,
-                                  "cannot fail over: it runs on the host of its volume; "
-                                  "`x-kith: {data: {copies: 1}}` adds a standby");
         if (cache || !keeps_data_on_host(t, mount))
             continue;
         t->spec->data = DATA_KIND_PERSISTENT;

@@ -648,6 +648,18 @@ static void services_share_the_line_of_a_note(void **state)
     assert_note("a, b: logs reach journald");
 }
 
+static void a_standby_covers_every_user_of_the_volume(void **state)
+{
+    (void)state;
+    plain("services:\n"
+          "  a: {image: a, volumes: ['z:/z']}\n"
+          "  b: {image: a, volumes: ['x:/x']}\n"
+          "  c: {image: a, volumes: ['x:/x', 'y:/y']}\n"
+          "  d: {image: a, volumes: ['y:/y'], x-kith: {data: {copies: 1}}}\n"
+          "volumes: {x: , y: , z: }\n");
+    assert_note("a (app_z): cannot fail over");
+}
+
 static void other_clusters_are_linked(void **state)
 {
     (void)state;
@@ -675,6 +687,7 @@ static void other_clusters_are_linked(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_standby_covers_every_user_of_the_volume),
         cmocka_unit_test(other_clusters_are_linked),
         cmocka_unit_test(passwords_are_only_in_the_bundle),
         cmocka_unit_test(services_share_the_line_of_a_note),
