@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/replicas.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/auto_update.h"
@@ -350,10 +351,26 @@ static void report_failed_release(const struct release_row *r, struct stack_serv
     }
 }
 
+/* A stack still owns the name of a volume that was deleted, such as that of a restore drill. */
+static struct stack_names list_volumes(const struct stack_listing *l, struct bytes stack)
+{
+    const struct catalog *c = &l->c->catalog;
+    struct stack_names names = stack_list_owned(l->t->state, STACK_VOLUME, stack, l->mem);
+    uint32_t n = 0;
+
+    for (uint32_t k = 0; k < names.count; k++) {
+        if (volumes_find(&c->volumes, names.items[k]) ||
+            volumes_group(c, names.items[k], l->mem).services_n)
+            names.items[n++] = names.items[k];
+    }
+    names.count = n;
+    return names;
+}
+
 static struct stack_info describe_stack(const struct stack_listing *l, const struct stack_row *row)
 {
     struct stack_names names = stack_list_owned(l->t->state, STACK_SERVICE, row->name, l->mem);
-    struct stack_names volumes = stack_list_owned(l->t->state, STACK_VOLUME, row->name, l->mem);
+    struct stack_names volumes = list_volumes(l, row->name);
     struct stack_service *services = arena_array(l->mem, names.count, sizeof(*services));
     struct stack_info info = {.name = row->name,
                               .id = row->id,
@@ -607,6 +624,46 @@ static void add_abandoned_data(struct changes *changes, const struct service_spe
     }
 }
 
+static void merge_copies(struct copies_spec *all, const struct service_spec *spec)
+{
+    if (spec->copies && spec->copies->count > all->count)
+        all->count = spec->copies->count;
+    if (spec->copies && spec->copies->snapshots > all->snapshots)
+        all->snapshots = spec->copies->snapshots;
+}
+
+/* The generic changes do not tell an edit from a removal, which a misspelt `x-kith` is enough for. Copies and snapshots
+ * remain while any user of the volumes has them. */
+static void add_lost_protection(struct changes *changes, const struct catalog *c,
+                                const struct apply *request, const struct service_spec *current,
+                                const struct service_spec *next, struct arena *mem)
+{
+    if (current->backup && !next->backup)
+        add_change(changes, "stops its backups");
+    if (!current->copies)
+        return;
+    const struct volume *v = snapshot_volume_of(c, current);
+    struct volume_group group = v ? volumes_group(c, v->name, mem) : (struct volume_group){0};
+    const struct snapshot_location *snapshots;
+    struct copies_spec left = {0};
+    struct realm realm;
+
+    merge_copies(&left, next);
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        const struct service_spec *requested =
+            spec_ownership_find_spec(request, group.services[k]->row.name);
+
+        merge_copies(&left, requested ? requested : service_spec(c, group.services[k]));
+    }
+    if (current->copies->count && !left.count)
+        add_change(changes, "removes its standby copies");
+    if (current->copies->snapshots && !left.snapshots)
+        add_change(changes, "stops taking snapshots");
+    if (v && !left.count && !left.snapshots && !replicas_find_group_realm(c, &group, &realm, mem) &&
+        snapshots_of_volume(&snapshots, c->state, &v->id, mem))
+        add_change(changes, "its snapshots can no longer be restored");
+}
+
 static bool is_used_outside(const struct catalog *c, struct bytes stack, struct bytes network,
                             struct arena *mem)
 {
@@ -640,9 +697,11 @@ static void add_unused_networks(struct changes *changes, const struct catalog *c
 }
 
 static struct plan_step plan_service(const struct context *c, const struct turn *t,
-                                     const struct service_spec *spec, const struct bundle *bundle,
+                                     const struct apply *request, uint32_t index,
                                      const char *overcommit, struct arena *mem)
 {
+    const struct service_spec *spec = &request->specs[index];
+    const struct bundle *bundle = &request->deployment->bundles[index];
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
     struct changes *changes = arena_alloc(mem, sizeof(*changes));
@@ -677,6 +736,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
 
     if (exposed)
         add_change(changes, arena_printf(mem, "drops protection of %s", exposed));
+    add_lost_protection(changes, &c->catalog, request, current, spec, mem);
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;
@@ -719,7 +779,6 @@ static struct plan_step plan_orphan(const struct apply *request, const struct se
 static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
                       const struct deploy *d, struct arena *mem)
 {
-    const struct deployment *deployment = d->request.deployment;
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
     const char **overcommits = overcommit_predict(&c->catalog, &d->request, mem);
@@ -727,8 +786,7 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
-        steps[plan.steps_n++] =
-            plan_service(c, t, &d->request.specs[k], &deployment->bundles[k], overcommits[k], mem);
+        steps[plan.steps_n++] = plan_service(c, t, &d->request, k, overcommits[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,
