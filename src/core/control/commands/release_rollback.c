@@ -5,6 +5,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/commands/deploy.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/release_data.h"
 #include "core/control/commands/release_revert.h"
@@ -197,6 +198,11 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
     p->plan->snapshots[p->plan->request.specs_n] = data.snapshot->id;
     add_note(p, earlier,
              arena_printf(p->mem, "returns to its data from before release %s", release));
+    if (data.failed_migration)
+        add_note(p, earlier,
+                 arena_printf(p->mem,
+                              "keeps what the migration of the failed release %s has changed",
+                              releases_name(p->all, data.failed_migration, p->mem)));
     return snapshot_why_blocked(c, p->turn->state, v, &data.snapshot->id, p->mem);
 }
 
@@ -369,6 +375,50 @@ static const char *plan_services(struct planner *p)
     return why || p->plan->request.specs_n ? why : "all of its services are kept or skipped";
 }
 
+static bool removes_services(const struct planner *p)
+{
+    for (uint32_t k = 0; k < p->newest->services_n; k++) {
+        const struct release_service *now = &p->newest->services[k];
+        const struct release_service *then = release_find_service(p->target, now->name);
+
+        if (now->role != RELEASE_ROLE_REMOVED && !is_kept(p, now->name) &&
+            (!then || then->role == RELEASE_ROLE_REMOVED))
+            return true;
+    }
+    return false;
+}
+
+/* Refuses a plan that changes nothing because it keeps the protection. Reverting that instead would let a repeated
+ * rollback delete standby copies. */
+static const char *check_effect(const struct planner *p)
+{
+    const struct catalog *c = &p->context->catalog;
+    const struct release_service *differing = NULL;
+
+    assert(p->specs);
+    if (p->newest->stage != RELEASE_STAGE_LIVE || removes_services(p))
+        return NULL;
+    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
+        const struct service_spec *spec = &p->specs[k];
+        const struct service *s = catalog_find_current(c, spec->name);
+        const struct release_service *e = release_find_service(p->target, spec->name);
+
+        if (!e || !s || !service_has_spec(s) || deploy_should_restart(s) ||
+            s->count.count != e->count || !new_version_specs_equal(service_spec(c, s), spec))
+            return NULL;
+        struct service_spec earlier = *version_spec(p->turn->state, &e->id, &e->version, p->mem);
+
+        if (new_version_keep_protection(c, &earlier, spec, p->mem))
+            differing = e;
+    }
+    if (!differing)
+        return NULL;
+    return arena_printf(p->mem,
+                        "only backups, copies or snapshots differ, and this command keeps those: "
+                        "deploy the earlier file, or use `kith rollback " BYTES_FMT " %s`",
+                        BYTES_ARG(differing->name), ulid_text(&differing->version).s);
+}
+
 const char *release_rollback_prepare(struct release_rollback *ret, const struct context *c,
                                      const struct turn *t, const struct roll_back_release *request,
                                      struct arena *mem)
@@ -390,8 +440,8 @@ const char *release_rollback_prepare(struct release_rollback *ret, const struct 
         bytes_str(arena_printf(mem, "rolls back to release " BYTES_FMT, BYTES_ARG(ret->target)));
     const char *why = plan_services(&p);
 
-    if (!why && request->with_data)
-        why = check_restore(&p);
+    if (!why)
+        why = request->with_data ? check_restore(&p) : check_effect(&p);
     if (why)
         return arena_printf(mem, "cannot roll back to release " BYTES_FMT ": %s",
                             BYTES_ARG(ret->target), why);

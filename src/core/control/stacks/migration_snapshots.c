@@ -85,6 +85,25 @@ struct ulid migration_snapshots_find_due(const struct catalog *c, const struct s
     return due;
 }
 
+const struct volume_snapshot *migration_snapshots_find_last_good(const struct state *state,
+                                                                 struct bytes stack,
+                                                                 const struct snapshot_row *row,
+                                                                 struct arena *mem)
+{
+    struct releases all = releases_read(state, stack, mem);
+    const struct volume_snapshot *oldest = NULL;
+
+    for (uint32_t k = 0; k < all.count && all.items[k].stage != RELEASE_STAGE_LIVE; k++) {
+        for (uint32_t j = 0; j < row->snapshots_n; j++) {
+            const struct volume_snapshot *s = &row->snapshots[j];
+
+            if (s->state == SNAPSHOT_STATE_READY && ulid_equal(&s->next_version, &all.items[k].id))
+                oldest = s;
+        }
+    }
+    return oldest;
+}
+
 struct awaited_snapshot migration_snapshots_find_awaited(const struct catalog *c,
                                                          const struct state *state,
                                                          const struct service *migration,

@@ -18,6 +18,13 @@ bool migration_snapshots_cover(const struct catalog *c, const struct service_spe
 struct ulid migration_snapshots_find_due(const struct catalog *c, const struct state *state,
                                          const struct volume *v);
 
+/* The snapshot in `row` from before the first migration since the stack's live release, or NULL. It must outlast the
+ * retries of a failed deploy, whose snapshots have what that migration has damaged. */
+const struct volume_snapshot *migration_snapshots_find_last_good(const struct state *state,
+                                                                 struct bytes stack,
+                                                                 const struct snapshot_row *row,
+                                                                 struct arena *mem);
+
 struct awaited_snapshot {
     const struct volume *volume; /* NULL: the migration may start */
     struct bytes error;          /* in `mem`; empty unless the snapshot has failed */

@@ -160,7 +160,8 @@ void snapshot_editor_remove(struct snapshot_editor *editor, struct volume_snapsh
 }
 
 /* Returns how many are left. */
-static uint32_t prune_kind(struct snapshot_editor *editor, uint32_t keep, bool of_migrations)
+static uint32_t prune_kind(struct snapshot_editor *editor, uint32_t keep, bool of_migrations,
+                           const struct volume_snapshot *spared)
 {
     uint32_t seen = 0;
 
@@ -168,17 +169,18 @@ static uint32_t prune_kind(struct snapshot_editor *editor, uint32_t keep, bool o
         struct volume_snapshot *s = &editor->snapshots[k];
 
         if (s->reason == SNAPSHOT_REASON_UPDATE && s->state == SNAPSHOT_STATE_READY &&
-            snapshot_precedes_migration(s) == of_migrations && ++seen > keep)
+            snapshot_precedes_migration(s) == of_migrations && ++seen > keep && s != spared)
             snapshot_editor_remove(editor, s);
     }
     return seen < keep ? seen : keep;
 }
 
-void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep)
+void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep,
+                           const struct volume_snapshot *spared)
 {
-    uint32_t room = keep - prune_kind(editor, keep, /* of_migrations= */ false);
+    uint32_t room = keep - prune_kind(editor, keep, /* of_migrations= */ false, spared);
 
-    (void)prune_kind(editor, keep && !room ? 1 : room, /* of_migrations= */ true);
+    (void)prune_kind(editor, keep && !room ? 1 : room, /* of_migrations= */ true, spared);
 }
 
 /* ---- versions ---- */

@@ -42,8 +42,9 @@ void snapshot_editor_set_failed(struct snapshot_editor *editor, struct volume_sn
                                 const char *why);
 void snapshot_editor_remove(struct snapshot_editor *editor, struct volume_snapshot *s);
 /* Removes all but the newest `keep` pre-update snapshots. Every deploy runs its migrations, so their snapshots get only
- * the places that the others leave, but at least one. */
-void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep);
+ * the places that the others leave, but at least one. `spared`, which may be NULL, stays in any case. */
+void snapshot_editor_prune(struct snapshot_editor *editor, uint32_t keep,
+                           const struct volume_snapshot *spared);
 
 /* Lets this version of a service use the data. */
 void snapshot_editor_admit(struct snapshot_editor *editor, const struct ulid *service,

@@ -454,6 +454,21 @@ static void compare_with_pool(struct set_ctx *ctx, const struct snapshot_result 
     }
 }
 
+static void prune_snapshots(struct set_ctx *ctx)
+{
+    const struct volume_snapshot *last_good = NULL;
+
+    for (uint32_t k = 0; k < ctx->group.services_n && !last_good; k++) {
+        struct bytes stack =
+            service_spec(&ctx->w->context->catalog, ctx->group.services[k])->stack.name;
+
+        if (stack.len)
+            last_good = migration_snapshots_find_last_good(ctx->w->turn->state, stack,
+                                                           &ctx->editor.row, &ctx->editor.mem);
+    }
+    snapshot_editor_prune(&ctx->editor, ctx->keep_count, last_good);
+}
+
 /* `why` is NULL after a success. */
 static void finish_snapshot(struct set_ctx *ctx, struct volume_snapshot *s, const char *why)
 {
@@ -469,7 +484,7 @@ static void finish_snapshot(struct set_ctx *ctx, struct volume_snapshot *s, cons
     if (!rejected && (!why || !is_restore(s)))
         admit_after_snapshot(ctx, s);
     if (s->reason == SNAPSHOT_REASON_UPDATE && ctx->keep_count && !awaits_any_restore(ctx))
-        snapshot_editor_prune(&ctx->editor, ctx->keep_count);
+        prune_snapshots(ctx);
 }
 
 static void apply_result(struct set_ctx *ctx)
@@ -560,7 +575,7 @@ static void remove_orphans(struct set_ctx *ctx)
             snapshot_editor_remove(&ctx->editor, &ctx->editor.snapshots[k]);
     }
     if (!copy_set_first(ctx->w->draft.base, &ctx->editor.set))
-        snapshot_editor_prune(&ctx->editor, /* keep= */ 0);
+        snapshot_editor_prune(&ctx->editor, /* keep= */ 0, /* spared= */ NULL);
 }
 
 static void add_migration_snapshot(struct set_ctx *ctx)

@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_inputs.h"
 #include "core/control/endpoints/discovery_mesh.h"
+#include "core/control/stacks/stack_rows.h"
 #include "core/wire/gen/source.h"
 
 #include "copy_cluster.h"
@@ -464,6 +465,104 @@ static void a_rollback_with_data_undoes_a_failed_migration(void **state)
     cluster_free(w);
 }
 
+static void fail_migrations(struct world *w, unsigned first, unsigned last)
+{
+    for (unsigned version = first; version <= last; version++) {
+        shop_deploy(w, with_snapshots(15, version));
+        run_migration(w, version, 1);
+    }
+}
+
+static void a_rollback_with_data_undoes_every_retry_of_a_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    fail_migrations(w, 2, 6);
+    for (int repeats = 0; repeats <= 1; repeats++) {
+        ROLL_BACK(w, .release = bytes_str("1"), .with_data = true);
+        accepted(w, "db returns to its data from before release 2");
+        world_pass(w, 2 * SOON);
+    }
+    fail_migrations(w, 9, 12);
+    ROLL_BACK(w, .release = bytes_str("1"), .with_data = true);
+    assert_true(world_refused(w, "no snapshot is left from before release 2"));
+    ROLL_BACK(w, .with_data = true);
+    accepted(w, "db returns to its data from before release 9");
+    cluster_free(w);
+}
+
+static void a_rollback_of_a_successful_retry_names_the_failed_migration(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    fail_migrations(w, 2, 2);
+    shop_release(w, with_snapshots(15, 3));
+    ROLL_BACK(w, .with_data = true);
+    accepted(w,
+             "before release 3, db keeps what the migration of the failed release 2 has changed");
+    cluster_free(w);
+}
+
+static void a_rollback_that_would_change_nothing_says_so(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+    struct shop next = with_snapshots(15, 1);
+
+    next.snapshots++;
+    shop_release(w, next);
+    ROLL_BACK(w, );
+    assert_true(world_refused(w, "use `kith rollback shop-db "));
+    next.cache = 1;
+    shop_release(w, next);
+    ROLL_BACK(w, .release = bytes_str("1"));
+    accepted(w, "db keeps the protection of its data");
+    cluster_free(w);
+}
+
+static void the_plan_names_the_protection_that_it_removes(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+    struct service_spec db = shop_spec(w, "db", 15, /* crashes= */ false);
+    struct get_plan request = {
+        .specs = &db,
+        .specs_n = 1,
+        .deployment = {.stack = db.stack.name, .bundles = &(struct bundle){0}, .bundles_n = 1}};
+
+    shop_mount(w, &db, "shop_orders");
+    shop_release(w, with_snapshots(15, 2));
+    const struct deploy_plan *plan = world_question(w, 0, WIRE_GET_PLAN, &request);
+    const struct bytes *end = plan->steps->changes + plan->steps->changes_n;
+
+    assert_true(plan->steps->changes_n >= 3);
+    assert_has(end[-3], "removes its standby copies");
+    assert_has(end[-2], "stops taking snapshots");
+    assert_has(end[-1], "its snapshots can no longer be restored");
+    cluster_free(w);
+}
+
+static void a_stack_lists_no_volume_of_which_only_the_name_is_left(void **state)
+{
+    (void)state;
+    struct world *w = start(1, SHOP(.web = 1, .uploads = true));
+    struct stack_row owner = {.name = bytes_str("shop")};
+    struct turn t = world_begin(w->nodes);
+
+    stack_row_put(&w->nodes->control->context, &t, STACK_VOLUME, bytes_str("shop_deleted"), &owner);
+    world_finish(w->nodes, &t);
+    assert_int_equal(stack_list_owned(w->nodes->state, STACK_VOLUME, owner.name, &w->kept).count,
+                     2);
+    const struct stack_list *all =
+        world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){owner.name});
+
+    assert_int_equal(all->stacks->volumes_n, 1);
+    assert_has(all->stacks->volumes[0], "shop_uploads");
+    world_free(w);
+}
+
 static void a_rollback_with_data_needs_the_snapshot_of_the_next_release(void **state)
 {
     (void)state;
@@ -487,7 +586,7 @@ static void a_rollback_with_data_needs_the_snapshot_of_the_next_release(void **s
     cluster_free(w);
 }
 
-static void a_snapshot_from_a_later_image_or_schema_is_refused(void **state)
+static void a_snapshot_from_a_later_image_or_schema_is_not_used(void **state)
 {
     (void)state;
     struct world *w = start_with_snapshots();
@@ -503,7 +602,7 @@ static void a_snapshot_from_a_later_image_or_schema_is_refused(void **state)
     run_migration(w, 4, 0);
     run_migration(w, 5, 0);
     ROLL_BACK(w, .with_data = true);
-    assert_true(world_refused(w, "no snapshot is left from before release 4"));
+    accepted(w, "db returns to its data from before release 4");
     cluster_free(w);
 }
 
@@ -961,8 +1060,13 @@ int main(void)
         cmocka_unit_test(a_database_that_was_removed_is_not_downgraded_either),
         cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
+        cmocka_unit_test(a_rollback_with_data_undoes_every_retry_of_a_migration),
+        cmocka_unit_test(a_rollback_of_a_successful_retry_names_the_failed_migration),
+        cmocka_unit_test(a_rollback_that_would_change_nothing_says_so),
+        cmocka_unit_test(the_plan_names_the_protection_that_it_removes),
+        cmocka_unit_test(a_stack_lists_no_volume_of_which_only_the_name_is_left),
         cmocka_unit_test(a_rollback_with_data_needs_the_snapshot_of_the_next_release),
-        cmocka_unit_test(a_snapshot_from_a_later_image_or_schema_is_refused),
+        cmocka_unit_test(a_snapshot_from_a_later_image_or_schema_is_not_used),
         cmocka_unit_test(a_restore_that_a_failover_has_lost_can_be_given_up),
         cmocka_unit_test(a_service_that_is_being_removed_leaves_its_route_to_the_other),
         cmocka_unit_test(later_code_never_returns_to_restored_data),
