@@ -125,6 +125,40 @@ bool replicas_may_promote(const struct catalog *c, const struct replica_copy *co
            (!ulid_is_zero(&replica->generation) || replicas_find_source(manifest, &copy->set));
 }
 
+static bool has_owner(const struct replica *replica, struct bytes stack, struct bytes service)
+{
+    for (uint32_t k = 0; k < replica->volumes_n; k++) {
+        if ((stack.len && bytes_equal(replica->volumes[k].stack, stack)) ||
+            (service.len && bytes_equal(replica->volumes[k].service, service)))
+            return true;
+    }
+    return false;
+}
+
+bool replicas_is_detaching(const struct catalog *c, struct bytes stack, struct bytes service,
+                           bool live_only)
+{
+    struct arena mem = {0};
+    struct replica_copy copy;
+    bool found = false;
+
+    if (!c->state || !state_first_any(c->state, TABLE_ID_REALM, (struct bytes){0}))
+        return false;
+    for (struct row row = {0}; !found && replicas_next(c->state, &row, &copy, &mem);) {
+        struct bytes realm = copy.row.replica->realm;
+
+        if (!has_owner(copy.row.replica, stack, service) ||
+            !state_is_deleted(c->state, TABLE_ID_REALM, realm) ||
+            !members_get(c->members, &copy.node) || (live_only && !node_is_alive(c, &copy.node)))
+            continue;
+        struct replica_manifest manifest = replicas_read_data(c->state, realm, &mem).manifest;
+
+        found = replicas_may_promote(c, &copy, &manifest);
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
 static bool lacks_volumes(const struct catalog *c, const struct realm_row *r)
 {
     return !r->active || r->awaits_volumes || c->volumes.sequence < r->volumes_sequence;
@@ -261,7 +295,10 @@ bool replicas_awaits_data(const struct catalog *c, const struct service *s)
     bool awaits = replicas_find_realm(c, s, &realm, &mem) && lacks_volumes(c, &realm.row);
 
     arena_deinit(&mem);
-    return awaits;
+    if (awaits || !s || s->replicated || !service_has_spec(s))
+        return awaits;
+    return replicas_is_detaching(c, service_spec(c, s)->stack.name, s->row.name,
+                                 /* live_only= */ false);
 }
 
 /* ---- the other cluster ---- */

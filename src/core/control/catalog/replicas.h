@@ -63,6 +63,9 @@ bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool 
  * replica stays, because it may be all that is left. */
 bool replicas_is_retired(const struct catalog *c, const struct replica_source *source,
                          struct arena *mem);
+/* Whether a removed realm's replica has yet to become a volume of the stack or the service. Either may be empty. */
+bool replicas_is_detaching(const struct catalog *c, struct bytes stack, struct bytes service,
+                           bool live_only);
 /* Whether a takeover turns the replica into volumes: it has data, belongs to the realm, and its names are free. */
 bool replicas_may_promote(const struct catalog *c, const struct replica_copy *copy,
                           const struct replica_manifest *manifest);

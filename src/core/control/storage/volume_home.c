@@ -109,7 +109,7 @@ static void prepare_instances(struct volume_ctx *w)
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
             prepare_next_version(w, service_spec(c, s));
-        if (is_pending)
+        if (is_pending && !replicas_awaits_data(c, s))
             prepare_storage(w, i->spec);
     }
 }

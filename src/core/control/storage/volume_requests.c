@@ -557,6 +557,10 @@ static bool advance_request(struct volume_ctx *w, struct volume_request *r)
     if (w->draft.closed && (r->change.action != VOLUME_ACTION_PROMOTE ||
                             quorum_has_majority(quorum_of(&w->context->catalog))))
         return true;
+    if (r->change.action == VOLUME_ACTION_REMOVE && !r->change.name.len &&
+        replicas_is_detaching(&w->context->catalog, r->change.stack,
+                              /* service= */ (struct bytes){0}, /* live_only= */ true))
+        return true;
     enum result result = evaluate_request(w, r);
 
     if (result == RESULT_PENDING) {
