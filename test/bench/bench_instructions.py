@@ -68,9 +68,9 @@ def get(client: http.client.HTTPConnection, path: str, _: int) -> bool:
 
 def count_library(peer: Peer) -> float:
     output = os.path.join(peer.cluster.directory, "library")
-    subprocess.run([*callgrind(output, "--toggle-collect=kith_lookup", "--dump-after=kith_close"), sys.executable, __file__,
+    subprocess.run([*callgrind(output + ".0", "--toggle-collect=kith_lookup"), sys.executable, __file__,
                     peer.cluster.build, peer.data], env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, check=True)
-    return take_dump(output, 1) / LOOKUPS
+    return take_dump(output, 0) / LOOKUPS
 
 
 def measure(build: str) -> Iterator[tuple[str, float]]:
