@@ -68,9 +68,11 @@ def get(client: http.client.HTTPConnection, path: str, _: int) -> bool:
 
 def count_library(peer: Peer) -> float:
     output = os.path.join(peer.cluster.directory, "library")
-    subprocess.run([*callgrind(output + ".0", "--toggle-collect=kith_lookup"), sys.executable, __file__,
+    subprocess.run([*callgrind(output + ".0", "--toggle-collect=kith_lookup*"), sys.executable, __file__,
                     peer.cluster.build, peer.data], env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, check=True)
-    return take_dump(output, 0) / LOOKUPS
+    if not (count := take_dump(output, 0)):
+        raise Failed("callgrind has not found kith_lookup()")
+    return count / LOOKUPS
 
 
 def measure(build: str) -> Iterator[tuple[str, float]]:
