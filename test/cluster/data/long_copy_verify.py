@@ -54,7 +54,7 @@ def a_plain_copy_is_repaired(cluster):
 def doctor_warns_of_direct_writes(cluster):
     """On an old kernel it warns of a btrfs pool, and not of a plain one."""
     for peer in cluster.peers:
-        config = os.path.join(cluster.folder, "kithd.yaml")
+        config = os.path.join(cluster.directory, "kithd.yaml")
         with open(config, "w", encoding="utf-8") as file:
             file.write("data: %s\nbind: %s\n" % (peer.data, peer.addr))
         report = subprocess.run(["setarch", "--uname-2.6", cluster.program("kith"), "-a", peer.socket, "doctor", config],

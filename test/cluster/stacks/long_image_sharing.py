@@ -251,7 +251,7 @@ def one_digest_for_each_version(cluster):
 
 def batches_and_http_pin_tags(cluster):
     """They give a new service the digest and the defaults of its image, and keep them when the tag moves."""
-    peer, path = cluster.peers[0], pathlib.Path(cluster.folder, "batch.yaml")
+    peer, path = cluster.peers[0], pathlib.Path(cluster.directory, "batch.yaml")
     token = peer.ask("token", "create", "pinning", "--role", "admin")["token"]
 
     def service(name, image="pinned:1"):
