@@ -10,15 +10,14 @@ import http.client
 import json
 import os
 import subprocess
-import sys
 from collections.abc import Callable, Iterator
 
 import bench_dns
 from bench_http import PATHS, SERVICE
 from bench_rows import Rows
-from cluster import Cluster, Failed, Peer, wait
+from cluster import ROOT, Cluster, Failed, Peer, wait
 from instructions import callgrind, take_dump
-from lookups import Lookups
+from lookups import find_library
 from previous_release import BUILDS, PREVIOUS
 
 LIMIT = 1.15
@@ -68,8 +67,9 @@ def get(client: http.client.HTTPConnection, path: str, _: int) -> bool:
 
 def count_library(peer: Peer) -> float:
     output = os.path.join(peer.cluster.directory, "library")
-    subprocess.run([*callgrind(output + ".0", "--toggle-collect=kith_lookup*"), sys.executable, __file__,
-                    peer.cluster.build, peer.data], env={**os.environ, "PYTHONPATH": os.pathsep.join(sys.path)}, check=True)
+    subprocess.run([*callgrind(output + ".0", "--toggle-collect=kith_lookup*"), os.path.join(ROOT, "build/test/bench/bench-lookup-calls"),
+                    os.path.join(peer.data, "lookup"), SERVICE, str(bench_dns.PER_SERVICE), str(LOOKUPS)],
+                   env={**os.environ, "LD_PRELOAD": find_library(peer.cluster.build)}, check=True)
     if not (count := take_dump(output, 0)):
         raise Failed("callgrind has not found kith_lookup()")
     return count / LOOKUPS
@@ -95,8 +95,3 @@ def instructions(options: argparse.Namespace) -> Rows:
                 row = rows.row(case, "instructions for each request", "n", LIMIT, versus=True)
                 (row.peer_values if name == PREVIOUS else row.kith_values).append(count)
     return rows
-
-
-if __name__ == "__main__":
-    with Lookups(*sys.argv[1:]) as library:
-        sys.exit(any(len(library.hosts(SERVICE)) != bench_dns.PER_SERVICE for _ in range(LOOKUPS)))

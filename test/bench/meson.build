@@ -187,3 +187,12 @@ executable(
     dependencies: [kith_graph_dep],
     build_by_default: false,
 )
+
+executable(
+    'bench-lookup-calls',
+    'bench_lookup_calls.c',
+    implicit_include_directories: false,
+    c_args: test_args,
+    dependencies: [libkith_dep],
+    build_by_default: false,
+)

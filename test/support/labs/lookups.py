@@ -15,10 +15,14 @@ class Endpoint(ctypes.Structure):
                 ("port_name", ctypes.c_char * 72), ("node_name", ctypes.c_char * 72)]
 
 
+def find_library(build: str) -> str:
+    """Its directory differs between releases."""
+    return min(glob.glob(os.path.join(build, "src/**/libkith.so"), recursive=True), key=lambda path: not os.path.exists(path))
+
+
 @functools.cache
 def load(build: str) -> ctypes.CDLL:
-    path, *_ = sorted(glob.glob(os.path.join(build, "src/**/libkith.so"), recursive=True))  # it differs between releases
-    library = ctypes.CDLL(path)
+    library = ctypes.CDLL(find_library(build))
     library.kith_open.restype = ctypes.c_void_p
     library.kith_lookup.argtypes = [ctypes.c_void_p, ctypes.c_char_p, ctypes.c_void_p, ctypes.POINTER(Endpoint), ctypes.c_size_t,
                                     ctypes.c_void_p]
