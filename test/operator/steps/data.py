@@ -3,7 +3,7 @@ import re
 from dataclasses import replace
 
 from convergence import await_service
-from deploying import deploy, differences, has_releases, push_and_deploy
+from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
 from project import STACK, Checkout
 from steps.kinds import step
@@ -58,6 +58,23 @@ def rollback_with_data(world: World) -> None:
     outcome = replace_data(world, "orders", begun, "release rollback", "-p", STACK, "--with-data",
                            *["--downgrade"] * world.checkout.for_old_hosts)
     world.expect_effect("release-rollback", outcome, lambda: differences(world, before))
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False)
+def retry_migration(world: World) -> None:
+    """A migration fails twice. The rollback has to discard what was written between the attempts, as it would their damage."""
+    require(world.project.copies != "off" and world.in_effect and not world.recovering and has_releases(world))
+    if not deploy(world, replace(world.project, release=next(world.numbers))):  # ends any earlier series of failures
+        return
+    ledger, begun = world.ledgers["orders"], now()
+    failing = replace(world.project, migration=f"failing-{next(world.numbers)}")
+    deploy_bad_release(world, failing)
+    written = ledger.total
+    between = max(ledger.acknowledged) if wait(lambda: ledger.total > written, 30) else 0
+    deploy_bad_release(world, failing)
+    world.excuse_loss("worker", begun)
+    outcome = replace_data(world, "orders", begun, "release rollback", "-p", STACK, "--with-data")
+    world.expect_effect("release-rollback", outcome, lambda: "a write after the first attempt is left" * (between in ledger.acknowledged))
 
 
 @step("data", tuple(STORES), needs=("backups on",), changes_stack=True)

@@ -166,6 +166,20 @@ static bool is_from_later_image(const struct planner *p, const struct release_da
     return release_is_downgrade(p->turn->state, p->newest, writer ? writer : current, earlier);
 }
 
+static bool was_restored(const struct planner *p, const struct volume *v,
+                         const struct ulid *snapshot)
+{
+    const struct snapshot_location *all;
+    uint32_t count = snapshots_of_volume(&all, p->turn->state, &v->id, p->mem);
+
+    for (uint32_t k = 0; k < count; k++) {
+        if (all[k].snapshot->state == SNAPSHOT_STATE_READY &&
+            ulid_equal(&all[k].snapshot->source, snapshot))
+            return true;
+    }
+    return false;
+}
+
 /* Chooses the snapshot for the next specification of the plan. Returns why the data cannot go back, or NULL. */
 static const char *plan_data(const struct planner *p, const struct service_spec *current,
                              const struct service_spec *earlier)
@@ -191,6 +205,12 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
             p->mem,
             "no snapshot is left from before release %s: see `kith volume snapshots " BYTES_FMT "`",
             release, BYTES_ARG(v->name));
+    if (!p->request->release.len && data.changed_by->stage == RELEASE_STAGE_FAILED &&
+        p->newest->stage == RELEASE_STAGE_LIVE && was_restored(p, v, &data.snapshot->id))
+        return arena_printf(
+            p->mem,
+            "they have already returned to before release %s: name the release to discard the newer writes too",
+            release);
     if (!mounts_copy_set(p, current, v))
         return "it does not mount them now: roll back without data first";
     if (!p->request->downgrade && is_from_later_image(p, &data, current, earlier))

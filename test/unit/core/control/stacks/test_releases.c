@@ -492,6 +492,20 @@ static void a_rollback_with_data_undoes_every_retry_of_a_migration(void **state)
     cluster_free(w);
 }
 
+static void a_repeated_rollback_discards_no_further_writes(void **state)
+{
+    (void)state;
+    struct world *w = start_with_snapshots();
+
+    fail_migrations(w, 2, 2);
+    ROLL_BACK(w, .with_data = true);
+    accepted(w, "db returns to its data from before release 2");
+    world_pass(w, 2 * SOON);
+    ROLL_BACK(w, .with_data = true);
+    assert_true(world_refused(w, "already returned to before release 2"));
+    cluster_free(w);
+}
+
 static void a_rollback_of_a_successful_retry_names_the_failed_migration(void **state)
 {
     (void)state;
@@ -1061,6 +1075,7 @@ int main(void)
         cmocka_unit_test(a_migration_starts_only_after_its_snapshot),
         cmocka_unit_test(a_rollback_with_data_undoes_a_failed_migration),
         cmocka_unit_test(a_rollback_with_data_undoes_every_retry_of_a_migration),
+        cmocka_unit_test(a_repeated_rollback_discards_no_further_writes),
         cmocka_unit_test(a_rollback_of_a_successful_retry_names_the_failed_migration),
         cmocka_unit_test(a_rollback_that_would_change_nothing_says_so),
         cmocka_unit_test(the_plan_names_the_protection_that_it_removes),
