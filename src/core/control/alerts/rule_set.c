@@ -40,6 +40,15 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("service {subject} has fewer healthy instances than desired"),
      .advice = TEXT(
          "`kith why {subject}` shows what they wait for, and `kith logs {subject}` shows their output.")},
+    {.name = TEXT("requests-failing"),
+     .series = TEXT("service/*/errors"),
+     .condition = TEXT("service/*/errors > 90 % for 30s"),
+     .threshold = 90 * SCALE,
+     .unit = METRIC_UNIT_PERCENT,
+     .for_ms = MINUTE_MS / 2,
+     .summary = TEXT("nearly all requests to {subject} fail"),
+     .advice = TEXT(
+         "See `kith logs {subject}`, and check that it listens on the port that its route names.")},
     {.name = TEXT("no-room"),
      .series = TEXT("service/*/unplaced"),
      .condition = TEXT("service/*/unplaced > 0 for 2m"),

@@ -644,6 +644,32 @@ static void say_of_mesh(struct world *w, unsigned node, struct mesh_status statu
     buf_deinit(&said);
 }
 
+/* Serves 100 requests every ten seconds for a minute. */
+static void serve(struct world *w, struct mesh_info *service, unsigned failing)
+{
+    for (int i = 0; i < 6; i++) {
+        service->requests += 100;
+        service->errors += failing;
+        say_of_mesh(w, 0, (struct mesh_status){.services = service, .services_n = 1});
+        tell_filling(w, 0, 10 * KITH_SEC);
+    }
+}
+
+static void failing_requests_raise_an_alert(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct mesh_info web = {.service = bytes_str("web")};
+
+    serve(w, &web, 50);
+    assert_int_equal(count(w, 0), 0);
+    serve(w, &web, 100);
+    assert_true(begun(w, "requests-failing"));
+    serve(w, &web, 0);
+    assert_int_equal(count(w, 0), 0);
+    world_free(w);
+}
+
 static void test_broken_mesh_raises_an_alert(void **state)
 {
     (void)state;
@@ -935,6 +961,7 @@ int main(void)
         cmocka_unit_test(test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced),
         cmocka_unit_test(test_silenced_or_acknowledged_alerts_do_not_notify),
         cmocka_unit_test(test_unknown_names_cause_a_warning),
+        cmocka_unit_test(failing_requests_raise_an_alert),
         cmocka_unit_test(test_broken_mesh_raises_an_alert),
         cmocka_unit_test(test_stuck_bus_expansion_raises_an_alert),
         cmocka_unit_test(test_queue_evaluation_fails_over_to_the_next_server),
