@@ -611,6 +611,15 @@ static void add_abandoned_mount(struct changes *changes, const struct mount_spec
                                 BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
 }
 
+static bool has_mount_over(const struct service_spec *spec, struct bytes path)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (mount_path_is_within(spec->container.mounts[k].target, path))
+            return true;
+    }
+    return false;
+}
+
 /* A mount with another source starts empty, which the generic change "mounts" would not reveal. The client names
  * shipped files, because only their hosts know whether they were modified. */
 static void add_abandoned_data(struct changes *changes, const struct service_spec *current,
@@ -621,6 +630,10 @@ static void add_abandoned_data(struct changes *changes, const struct service_spe
 
         if (m->kind != MOUNT_KIND_CONTENT && !keeps_data(next, m))
             add_abandoned_mount(changes, m, mem);
+        else if (m->kind == MOUNT_KIND_VOLUME && !m->read_only && !has_mount_over(next, m->target))
+            add_change(changes,
+                       arena_printf(mem, BYTES_FMT " is no longer on a volume",
+                                    BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
     }
 }
 

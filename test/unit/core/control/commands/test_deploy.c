@@ -218,6 +218,13 @@ static void the_plan_names_abandoned_data(void **state)
                 "mounts;stops using the host path /srv/a;");
     deploy(w, 0, mounting(w, MOUNT_KIND_VOLUME, "rows"), "");
     assert_plan(w, mounting(w, MOUNT_KIND_VOLUME, "other"), "mounts;stops using the volume rows;");
+
+    struct service_spec moved = mounting(w, MOUNT_KIND_VOLUME, "rows");
+    struct mount_spec mistyped = *moved.container.mounts;
+
+    mistyped.target = bytes_str("/bd");
+    moved.container.mounts = &mistyped;
+    assert_plan(w, moved, "mounts;/db is no longer on a volume;");
     world_free(w);
 }
 
