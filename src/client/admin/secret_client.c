@@ -74,6 +74,10 @@ int secret_client_restart_users(struct connection *conn, struct bytes name)
     int status;
     const struct secret_info *secret = secret_client_find(conn, name, &status);
 
+    if (secret && !secret->to_restart_n)
+        kith_progress("note: no running service is given the secret " BYTES_FMT
+                      ", so nothing restarts",
+                      BYTES_ARG(name));
     if (secret)
         status = restart_services(conn, secret->to_restart, secret->to_restart_n);
     secret = status == KITH_DONE ? secret_client_find(conn, name, &status) : NULL;

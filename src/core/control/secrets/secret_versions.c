@@ -101,7 +101,9 @@ void secret_versions_describe(struct secret_info *info, const struct catalog *c,
         if (info->to_restart_n < users_max && may_restart(c, s))
             to_restart[info->to_restart_n++] = s->row.name;
         INSTANCES_FOREACH (i, &s->instances) {
-            if (info->outdated_n < SECRET_INFO_OUTDATED_MAX_ITEMS && instance_is_running(c, i) &&
+            /* A host that is cut off keeps running its instances. */
+            if (info->outdated_n < SECRET_INFO_OUTDATED_MAX_ITEMS &&
+                instance_state_has_process((enum instance_state)i->state) &&
                 predates_version(i, version))
                 outdated[info->outdated_n++] = format_instance(i, mem);
         }

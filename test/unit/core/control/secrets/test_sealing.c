@@ -454,6 +454,10 @@ static void instances_with_a_previous_value_are_listed(void **state)
     world_pass(w, KITH_MIN);
     assert_int_equal(listed(w)->outdated_n, 1);
     assert_true(bytes_equal_str(listed(w)->outdated[0], "task/0"));
+    world_cut(w, 0, 1);
+    set(w, 0, "pw", "third");
+    world_pass(w, 10 * KITH_SEC);
+    assert_true(listed(w)->outdated_n >= 3);
     world_free(w);
 }
 
