@@ -114,15 +114,37 @@ static bool assign_route_port(const struct mesh_service *s, struct mesh_server *
 
     while (index < s->route_ports_n && !bytes_equal(s->route_ports[index], port))
         index++;
+    if (index == s->route_ports_n)
+        return false;
     server->canary = 1 + s->spec.traffic_n + index;
     for (size_t i = 0; i < sizeof(hash); i++)
         server->id.b[sizeof(server->id.b) - 1 - i] ^= (uint8_t)(hash >> 8 * i);
-    return index < s->route_ports_n;
+    return true;
+}
+
+/* During an update that changes the service's port, an instance of the previous version has to keep serving. */
+static bool keeps_previous_port(const struct mesh_service *s, const struct mesh_service *previous,
+                                const struct lookup_service *entry, const struct lookup_endpoint *e)
+{
+    const struct mesh_server *old =
+        previous->servers_n ? mesh_server(previous, &e->instance) : NULL;
+
+    if (!old || old->port != e->port)
+        return false;
+    for (uint32_t i = 0; i < entry->endpoints_n + entry->failing_n; i++) {
+        const struct lookup_endpoint *other =
+            i < entry->endpoints_n ? &entry->endpoints[i] : &entry->failing[i - entry->endpoints_n];
+
+        if (ulid_equal(&other->instance, &e->instance) &&
+            bytes_equal(other->port_name, s->spec.port))
+            return false;
+    }
+    return true;
 }
 
 /* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
-static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_service *entry,
-                               struct mesh_server *list)
+static uint32_t list_endpoints(struct mesh_service *s, const struct mesh_service *previous,
+                               const struct lookup_service *entry, struct mesh_server *list)
 {
     uint32_t n = 0;
 
@@ -153,7 +175,8 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_servi
         }
         if (s->spec.port.len && !e->registration.len && e->port_name.len &&
             !bytes_equal(e->port_name, s->spec.port) &&
-            !assign_route_port(s, &list[n - 1], e->port_name))
+            !assign_route_port(s, &list[n - 1], e->port_name) &&
+            !keeps_previous_port(s, previous, entry, e))
             n--;
     }
     if (n)
@@ -449,7 +472,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
 
     s->servers = arena_array(&s->mem, entry->endpoints_n + entry->failing_n + old->servers_n,
                              sizeof(*s->servers));
-    inherit_server_state(s, old, list_endpoints(s, entry, s->servers));
+    inherit_server_state(s, old, list_endpoints(s, old, entry, s->servers));
     (void)update_tls_flags(m, s);
     readmit_last_servers(s);
     assign_haproxy_ids(s);

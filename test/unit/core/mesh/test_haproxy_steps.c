@@ -318,6 +318,31 @@ static void a_server_loses_its_weight_only_after_another_has_one(void **state)
 }
 
 /* As after a restart of the daemon: this mesh has never written a configuration. */
+static void an_instance_keeps_serving_when_the_next_version_has_another_port(void **state)
+{
+    (void)state;
+    struct mesh m = {0};
+    struct registry_service shop = {
+        .name = "shop",
+        .address = "127.77.0.1:5480",
+        .spec = {.kind = MESH_KIND_HTTP, .port = bytes_str("http")},
+        .endpoints = {registry_endpoint(1, 80), registry_endpoint(2, 80), registry_endpoint(2, 81),
+                      registry_endpoint(3, 80)},
+        .endpoints_n = 3};
+
+    shop.endpoints[2].port_name = bytes_str("next");
+    registry_say(&m, &shop, 1);
+    shop.spec.port = bytes_str("next");
+    shop.endpoints_n = 4;
+    registry_say(&m, &shop, 1);
+    const struct mesh_service *s = mesh_find(&m, bytes_str("shop"));
+
+    assert_int_equal(s->servers_n, 2); /* the third instance has never served */
+    assert_true(s->servers[0].wanted && s->servers[0].port == 80 && !s->servers[0].canary);
+    assert_true(s->servers[1].wanted && s->servers[1].port == 81);
+    mesh_deinit(&m);
+}
+
 static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
 {
     (void)state;
@@ -381,6 +406,7 @@ int main(void)
         cmocka_unit_test(endpoints_come_and_go_without_a_reload),
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
         cmocka_unit_test(a_server_loses_its_weight_only_after_another_has_one),
+        cmocka_unit_test(an_instance_keeps_serving_when_the_next_version_has_another_port),
         cmocka_unit_test(a_server_leaves_while_its_service_waits_for_a_reload),
     };
 
