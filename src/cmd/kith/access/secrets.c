@@ -2,7 +2,9 @@
 #include "cmd/kith/access/secrets.h"
 
 #include "client/admin/secret_client.h"
+#include "client/connection/older_daemon.h"
 #include "cmd/kith/cli_request.h"
+#include "cmd/kith/object.h"
 #include "core/pki/sealed.h"
 #include "core/wire/gen/secret.h"
 #include "lib/base/name_syntax.h"
@@ -150,8 +152,14 @@ int secrets_set_password(struct kith *k, struct bytes name, const char *head)
 
 int kith_secret_list(struct kith *k)
 {
-    return cli_request_show(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST,
-                            VIEW_LIST);
+    int status = cli_request_show(k, WIRE_GET_SECRETS, &(struct get_secrets){0}, WIRE_SECRET_LIST,
+                                  VIEW_LIST);
+
+    if (status == KITH_DONE && !object_is_requested(k) &&
+        older_daemon_is_before_0_4(&k->conn, CONN_TIMEOUT_MS))
+        kith_progress(
+            "note: this host runs an earlier release, which cannot tell who has a previous value");
+    return status;
 }
 
 int kith_secret_rm(struct kith *k)

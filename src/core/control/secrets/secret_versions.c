@@ -68,13 +68,16 @@ static bool may_restart(const struct catalog *c, const struct service *s)
     return false;
 }
 
-static struct bytes format_instance(const struct instance *i, struct arena *mem)
+static struct bytes format_instance(const struct catalog *c, const struct instance *i,
+                                    struct arena *mem)
 {
     struct slot slot = instance_slot(i);
     struct buf text = {0};
 
     buf_printf(&text, BYTES_FMT "/", BYTES_ARG(i->service->row.name));
     slot_print(&text, &slot);
+    if (!node_is_alive(c, instance_node(i)))
+        buf_str(&text, " (host down)");
     struct bytes name = arena_bytes(mem, buf_bytes(&text));
 
     buf_deinit(&text);
@@ -105,7 +108,7 @@ void secret_versions_describe(struct secret_info *info, const struct catalog *c,
             if (info->outdated_n < SECRET_INFO_OUTDATED_MAX_ITEMS &&
                 instance_state_has_process((enum instance_state)i->state) &&
                 predates_version(i, version))
-                outdated[info->outdated_n++] = format_instance(i, mem);
+                outdated[info->outdated_n++] = format_instance(c, i, mem);
         }
     }
     info->outdated = outdated;
