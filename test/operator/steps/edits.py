@@ -1,5 +1,6 @@
 """Steps that edit the project and deploy it."""
 import os
+import time
 from dataclasses import replace
 from typing import Any
 
@@ -177,6 +178,9 @@ def copies(world: World, failover: str) -> None:
     if deploy(world, replace(world.project, copies=failover)) and has_releases(world) and not world.recovering:
         if converting := [v["name"] for v in world.query("volumes") or [] if v["state"] in ("converting", "switching")]:
             world.violate("no-effect", "deploy", f"it has returned before the restart for {converting}")
+    elif not has_releases(world):  # Release 0.3.0 returns up to 10 s before that restart, which a later step must not be blamed for.
+        time.sleep(15)
+        wait(lambda: all(v["state"] == "ready" for v in world.query("volumes") or []), 60)
 
 
 @step("protection", ("on", "on", "off"), changes_stack=True)
