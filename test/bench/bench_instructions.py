@@ -1,6 +1,6 @@
 """`scripts/bench instructions`: what a registration and each kind of lookup cost, beside release 0.3.0.
 
-Callgrind counts the instructions of all threads of a daemon, so the result does not depend on the load of the machine.
+Callgrind counts the instructions of all threads of a daemon. Its idle work counts too, so a loaded machine raises the figures.
 """
 import argparse
 import contextlib
