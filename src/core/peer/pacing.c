@@ -20,8 +20,7 @@ static struct paced_row classify_instance(const struct row *row)
         instance_row_decode(&instance, row->value, &mem, &err) == 0 && is_first_start(&instance);
 
     arena_deinit(&mem);
-    return (struct paced_row){
-        .routine = starts, .start_related = starts, .warming_up = starts && instance.below_min_up};
+    return (struct paced_row){.routine = starts, .start_related = starts};
 }
 
 static bool precedes_starts(const struct row *row)
@@ -65,10 +64,7 @@ void pacing_add_row(struct pacing *p, struct paced_row row, size_t members, kith
         p->resumable_until_us = now_us + PACING_RESUME_WINDOW;
         p->max_wait_us = kith_time_min((kith_time)members * PACING_PER_MEMBER, PACING_BACKLOG_MAX);
     }
-    /* The end of `min_up` changes no lookup, so it yields to the new endpoints of other hosts. */
-    bool yields = row.warming_up && !p->expects_starts;
-
-    continue_surge(p, row.own || !row.routine || yields, now_us);
+    continue_surge(p, row.own || !row.routine, now_us);
     p->progressed = p->progressed || row.own || !row.routine;
 }
 

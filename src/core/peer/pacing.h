@@ -51,7 +51,6 @@ struct pacing { /* valid when zeroed */
 struct paced_row {
     bool routine;        /* the row may be delayed */
     bool start_related;  /* counts towards a surge: a service, placement or starting instance */
-    bool warming_up;     /* its instance runs, but not for `min_up` yet */
     bool own;            /* this host wrote it */
     bool member_changed; /* it changed the state of a member */
 };

@@ -18,9 +18,6 @@ static_assert(2 * PACING_STORE_MAX < STORE_WATCH_STALL_SAMPLES * KITH_SEC,
 
 static const struct paced_row own = {.routine = true, .start_related = true, .own = true},
                               others = {.routine = true, .start_related = true},
-                              new_endpoint = {.routine = true,
-                                              .start_related = true,
-                                              .warming_up = true},
                               placement = {.start_related = true};
 
 static enum pacing_action decide(struct pacing *p, kith_time now_us)
@@ -67,7 +64,6 @@ static void own_rows_wait_while_more_are_likely_up_to_the_interval(void **state)
     (void)state;
     assert_int_equal(wait_us(MEMBERS, own), INTERVAL);
     assert_int_equal(wait_us(MEMBERS, placement), INTERVAL);
-    assert_int_equal(wait_us(1000, new_endpoint), PACING_MAX);
     assert_int_equal(wait_us(1000, own), PACING_MAX);
     assert_int_equal(wait_us(1000, others), PACING_SURGE_LINGER);
 }
