@@ -427,6 +427,7 @@ void control_on_check_result(struct control *c, struct turn *t, const struct eve
     if (inst) {
         redacted.text = health_probes_redact(inst, e, &t->out->mem);
         listen_wait_on_check_result(&c->local_instances, ctx, t, inst, e);
+        route_wait_on_check_result(ctx, t, inst, e);
     }
     if (!inst) {
         ctx->dirty = true;

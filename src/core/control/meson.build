@@ -220,6 +220,7 @@ kith_control_sources = files(
     'host/disk_limit.c',
     'host/host_preempt.c',
     'host/request_drain.c',
+    'host/route_wait.c',
     'host/exit_policy.c',
     'host/fencing.c',
     'host/data_dirs.c',

@@ -123,27 +123,18 @@ static bool assign_route_port(const struct mesh_service *s, struct mesh_server *
 }
 
 /* During an update that changes the service's port, an instance of the previous version has to keep serving. */
-static bool keeps_previous_port(const struct mesh_service *s, const struct mesh_service *previous,
-                                const struct lookup_service *entry, const struct lookup_endpoint *e)
+static bool is_port_of_its_version(const struct lookup_mesh *settings,
+                                   const struct lookup_endpoint *e)
 {
-    const struct mesh_server *old =
-        previous->servers_n ? mesh_server(previous, &e->instance) : NULL;
-
-    if (!old || old->port != e->port)
-        return false;
-    for (uint32_t i = 0; i < entry->endpoints_n + entry->failing_n; i++) {
-        const struct lookup_endpoint *other =
-            i < entry->endpoints_n ? &entry->endpoints[i] : &entry->failing[i - entry->endpoints_n];
-
-        if (ulid_equal(&other->instance, &e->instance) &&
-            bytes_equal(other->port_name, s->spec.port))
-            return false;
+    for (uint32_t i = 0; i < settings->other_ports_n; i++) {
+        if (ulid_equal(&settings->other_ports[i].version, &e->version))
+            return bytes_equal(settings->other_ports[i].port_name, e->port_name);
     }
-    return true;
+    return false;
 }
 
 /* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
-static uint32_t list_endpoints(struct mesh_service *s, const struct mesh_service *previous,
+static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_mesh *settings,
                                const struct lookup_service *entry, struct mesh_server *list)
 {
     uint32_t n = 0;
@@ -176,7 +167,7 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct mesh_service
         if (s->spec.port.len && !e->registration.len && e->port_name.len &&
             !bytes_equal(e->port_name, s->spec.port) &&
             !assign_route_port(s, &list[n - 1], e->port_name) &&
-            !keeps_previous_port(s, previous, entry, e))
+            !is_port_of_its_version(settings, e))
             n--;
     }
     if (n)
@@ -472,7 +463,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
 
     s->servers = arena_array(&s->mem, entry->endpoints_n + entry->failing_n + old->servers_n,
                              sizeof(*s->servers));
-    inherit_server_state(s, old, list_endpoints(s, old, entry, s->servers));
+    inherit_server_state(s, old, list_endpoints(s, settings, entry, s->servers));
     (void)update_tls_flags(m, s);
     readmit_last_servers(s);
     assign_haproxy_ids(s);

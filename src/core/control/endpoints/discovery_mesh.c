@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
 #include "core/control/endpoints/mesh_canaries.h"
@@ -92,6 +93,38 @@ static void fill_access_log(struct lookup_mesh *m, const struct context *c, cons
                                         .logs = spec->logs};
 }
 
+static bool lists_version(const struct lookup_mesh *m, const struct ulid *version)
+{
+    for (uint32_t k = 0; k < m->other_ports_n; k++) {
+        if (ulid_equal(&m->other_ports[k].version, version))
+            return true;
+    }
+    return false;
+}
+
+static void fill_other_ports(struct lookup_mesh *m, const struct state *state,
+                             const struct service *s, struct arena *mem)
+{
+    const struct instance *i;
+    struct version_port *ports = NULL;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        const struct ulid *version = instance_spec(i);
+
+        if (ulid_equal(version, &m->version) || lists_version(m, version))
+            continue;
+        const struct service_spec *spec = version_spec(state, &s->id, version, mem);
+
+        if (!ports)
+            m->other_ports = ports = arena_array(mem, s->instances.count, sizeof(*ports));
+        struct version_port *port = &ports[m->other_ports_n++];
+
+        port->version = *version;
+        if (spec && spec->mesh.kind != MESH_KIND_NONE && !route_find_port(spec, m->spec.port))
+            port->port_name = spec->mesh.port;
+    }
+}
+
 void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const struct turn *t,
                          struct effect_lookup *e, struct arena *mem)
 {
@@ -120,6 +153,7 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
         drop_conflicting_names(&m->spec, &c->catalog, s, mem);
         route_passwords_fill(m, c, t->state, spec, mem);
         m->port_number = port ? route_port_number(port) : 0;
+        fill_other_ports(m, t->state, s, mem);
         remote_mesh_set_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_list_callers(c->mesh_addrs, spec, &m->callers_n, mem);
         if (spec->mesh.access_log)

@@ -47,6 +47,8 @@ static void adopt_running(struct local_instances *locals, struct context *c, str
     for (uint32_t k = 0; k < i->ports_n && !net_attach_has_namespace(i->spec); k++)
         (void)ports_reserve(&locals->ports, i->ports[k].port, &i->id, t->now_us);
     local_instance_set_waits(i, row->waiting_for, row->waiting_for_n);
+    if (i->state != INSTANCE_STATE_RUNNING)
+        route_wait_begin(t, i);
     health_probes_resume(i, t->now_us);
     rebind_adopt(c, t, i, row);
     launch_resolve(c, i);

@@ -30,7 +30,7 @@ static const struct check_spec *get_liveness_spec(const struct local_instance *i
 
 static bool is_ready(const struct local_instance *i)
 {
-    return !i->in_startup && !i->listening.gates &&
+    return !i->in_startup && !i->listening.gates && !route_wait_is_active(&i->routing) &&
            (has_readiness_check(i) ? i->health.healthy : i->rebind != REBIND_LOST);
 }
 
@@ -59,12 +59,18 @@ void health_probes_update_state(struct context *c, struct turn *t, struct local_
 
 bool health_probes_is_gated(const struct local_instance *i)
 {
-    return i->in_startup || i->flap.damped || awaits_dependency(i);
+    return i->in_startup || i->flap.damped || awaits_dependency(i) ||
+           route_wait_is_active(&i->routing);
 }
 
 static bool has_passed_liveness(const struct local_instance *i)
 {
     return !i->in_startup && (!i->spec->liveness || i->liveness_passed);
+}
+
+static bool awaits_listener(const struct local_instance *i)
+{
+    return listen_wait_is_active(&i->listening) || route_wait_is_active(&i->routing);
 }
 
 /* Sets i->started_ok once the start has succeeded. Returns true on that transition only. */
@@ -75,11 +81,17 @@ static bool confirm_start(struct local_instance *i, kith_time now_us)
                        ? i->health.healthy && i->health.passes >= i->spec->check.success_threshold
                        : now_us >= i->min_up_at_us && !listen_wait_is_active(&i->listening);
 
-    if (i->started_ok || !healthy || !has_passed_liveness(i))
+    if (i->started_ok || !healthy || !has_passed_liveness(i) || route_wait_is_active(&i->routing))
         return false;
     i->started_ok = true;
     i->healthy_spec = i->spec_id;
     return true;
+}
+
+void health_probes_on_routable(struct context *c, struct turn *t, struct local_instance *i)
+{
+    (void)confirm_start(i, t->now_us);
+    health_probes_update_state(c, t, i);
 }
 
 /* ---- beginning and end ---- */
@@ -150,8 +162,7 @@ void health_probes_on_new_spec(struct local_instance *i, bool check_changed, kit
         i->listening = (struct listen_wait){0};
     } else {
         i->flap = (struct flap_state){0};
-        i->started_ok =
-            i->started_ok || (has_passed_liveness(i) && !listen_wait_is_active(&i->listening));
+        i->started_ok = i->started_ok || (has_passed_liveness(i) && !awaits_listener(i));
     }
     i->state = compute_state(i);
 }
@@ -160,6 +171,7 @@ void health_probes_end(struct local_instance *i)
 {
     health_end(&i->health);
     health_end(&i->liveness);
+    i->routing = (struct route_wait){0};
     i->listening = (struct listen_wait){0};
     i->flap = (struct flap_state){0};
 }
@@ -209,6 +221,8 @@ static void set_readiness_reason(struct local_instance *i, struct bytes output)
 
     if (!i->health.healthy)
         local_instance_set_reason(i, "unhealthy%s: " BYTES_FMT, flap_suffix, BYTES_ARG(output));
+    else if (route_wait_is_active(&i->routing))
+        route_wait_set_reason(i);
     else if (i->flap.damped)
         local_instance_set_reason(
             i, "it is flapping, and gets traffic again once it has been healthy for %u checks",
@@ -461,6 +475,7 @@ void health_probes_tick(struct context *c, struct turn *t, struct local_instance
         health_probes_update_state(c, t, i);
     }
     listen_wait_tick(c, t, i);
+    route_wait_tick(c, t, i);
     if (!has_readiness_check(i) && confirm_start(i, t->now_us))
         local_instance_publish(c, t, i);
 }
@@ -473,9 +488,11 @@ kith_time health_probes_deadline(const struct local_instance *i)
         return KITH_NEVER;
     if (listen_wait_is_active(&i->listening))
         at_us = kith_time_min(at_us, i->listening.next_us);
+    if (route_wait_is_active(&i->routing))
+        at_us = kith_time_min(at_us, i->routing.next_us);
     if (has_readiness_check(i))
         return kith_time_min(at_us, health_deadline(&i->health));
-    if (listen_wait_is_active(&i->listening))
+    if (awaits_listener(i))
         return at_us;
     return !i->started_ok && has_passed_liveness(i) ? kith_time_min(at_us, i->min_up_at_us) : at_us;
 }

@@ -40,8 +40,10 @@ bool health_probes_on_result(struct context *c, struct turn *t, struct local_ins
                              const struct event_checked *e);
 /* Recomputes the state and writes the row. Call after changing i->waits and the reason. */
 void health_probes_update_state(struct context *c, struct turn *t, struct local_instance *i);
+/* The same once a port of route_wait.h accepts connections, which may complete the start. */
+void health_probes_on_routable(struct context *c, struct turn *t, struct local_instance *i);
 /* Whether the instance is kept out of service regardless of its readiness check: its startup check has not passed,
- * it is damped for flapping, or it waits for a dependency. */
+ * it is damped for flapping, or it waits for a dependency or a routed port. */
 bool health_probes_is_gated(const struct local_instance *i);
 
 /* For PHASE_UP. Starts the checks that are due. */

@@ -270,6 +270,7 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
     i->phase = PHASE_UP;
     i->pid = e->pid;
     i->started_ms = e->started_ms;
+    route_wait_begin(t, i);
     health_probes_begin(i, t->now_us);
     listen_wait_begin(locals, i);
     if (i->docker_timing && first_check_may_be_early(c, t, i)) {

@@ -133,7 +133,7 @@ void listen_wait_on_check_result(const struct local_instances *locals, struct co
     } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !e->ok) {
         end_wait(i, t->now_us);
     } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !i->listening.reported &&
-               !precedes_check(i)) {
+               !precedes_check(i) && !route_wait_is_active(&i->routing)) {
         i->listening.reported = true;
         local_instance_set_reason(
             i, "does not listen on a port yet; the previous instance serves until it does");

@@ -14,6 +14,7 @@
 #include "core/control/host/health.h"
 #include "core/control/host/listen_wait.h"
 #include "core/control/host/ports.h"
+#include "core/control/host/route_wait.h"
 #include "core/control/host/uptime.h"
 #include "core/control/services/spec_vars.h"
 #include "core/network/network_range.h"
@@ -229,6 +230,7 @@ struct local_instance {
     struct disk_usage_poll disk;
     struct file_watch files;
     struct step_down step_down;
+    struct route_wait routing;
     struct listen_wait listening;
     struct preflight_state preflight;
     struct lease lease;

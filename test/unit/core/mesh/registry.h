@@ -11,6 +11,7 @@ struct registry_service {
     char name[16], address[32];
     struct mesh_spec spec; /* kind none: it is not reached through the mesh */
     bool gone, held;
+    struct version_port other_port;
     struct lookup_endpoint endpoints[REGISTRY_MAX];
     uint32_t endpoints_n;
     uint32_t failing_n; /* these follow the healthy ones in `endpoints` */
@@ -45,6 +46,8 @@ static inline void registry_say(struct mesh *m, struct registry_service *list, u
             mesh[e.mesh_n++] = (struct lookup_mesh){.service = bytes_str(list[i].name),
                                                     .address = bytes_str(list[i].address),
                                                     .spec = list[i].spec,
+                                                    .other_ports = &list[i].other_port,
+                                                    .other_ports_n = 1,
                                                     .scales_to_zero = list[i].held};
     }
     mesh_apply_lookup(m, &e);

@@ -317,7 +317,6 @@ static void a_server_loses_its_weight_only_after_another_has_one(void **state)
     mesh_deinit(&m);
 }
 
-/* As after a restart of the daemon: this mesh has never written a configuration. */
 static void an_instance_keeps_serving_when_the_next_version_has_another_port(void **state)
 {
     (void)state;
@@ -325,24 +324,24 @@ static void an_instance_keeps_serving_when_the_next_version_has_another_port(voi
     struct registry_service shop = {
         .name = "shop",
         .address = "127.77.0.1:5480",
-        .spec = {.kind = MESH_KIND_HTTP, .port = bytes_str("http")},
+        .spec = {.kind = MESH_KIND_HTTP, .port = bytes_str("next")},
         .endpoints = {registry_endpoint(1, 80), registry_endpoint(2, 80), registry_endpoint(2, 81),
                       registry_endpoint(3, 80)},
-        .endpoints_n = 3};
+        .endpoints_n = 4};
 
     shop.endpoints[2].port_name = bytes_str("next");
-    registry_say(&m, &shop, 1);
-    shop.spec.port = bytes_str("next");
-    shop.endpoints_n = 4;
+    shop.endpoints[0].version.b[0] = 1;
+    shop.other_port = (struct version_port){shop.endpoints[0].version, bytes_str("http")};
     registry_say(&m, &shop, 1);
     const struct mesh_service *s = mesh_find(&m, bytes_str("shop"));
 
-    assert_int_equal(s->servers_n, 2); /* the third instance has never served */
+    assert_int_equal(s->servers_n, 2); /* the third instance's version received no requests */
     assert_true(s->servers[0].wanted && s->servers[0].port == 80 && !s->servers[0].canary);
     assert_true(s->servers[1].wanted && s->servers[1].port == 81);
     mesh_deinit(&m);
 }
 
+/* As after a restart of the daemon: this mesh has never written a configuration. */
 static void a_server_leaves_while_its_service_waits_for_a_reload(void **state)
 {
     (void)state;

@@ -488,6 +488,67 @@ static void test_a_service_that_never_listened_is_not_waited_for(void **state)
     world_free(w);
 }
 
+/* Starts an update that routes requests to a second port, on which nothing listens. */
+static struct world *reroute(struct service_spec *spec, bool checked, enum update_order order)
+{
+    static const struct port_spec ports[] = {{.name = {(const uint8_t *)"p", 1}},
+                                             {.name = {(const uint8_t *)"q", 1}}};
+    struct world *w = world_new(1);
+
+    *spec = world_mode("api", 2, "old");
+    if (!checked)
+        spec->check = (struct check_spec){0};
+    spec->mesh = (struct mesh_spec){.kind = MESH_KIND_HTTP, .port = ports[0].name};
+    spec->order = order;
+    spec->rollback_ms = 100000;
+    world_apply(w, 0, spec, 1);
+    world_run(w, 20 * KITH_SEC);
+    spec->ports = ports;
+    spec->ports_n = 2;
+    spec->mesh.port = ports[1].name;
+    apply_mode(w, spec, "one port");
+    world_run(w, 30 * KITH_SEC);
+    return w;
+}
+
+static void test_a_newly_routed_port_has_to_accept_connections(void **state)
+{
+    (void)state;
+    for (unsigned checked = 0; checked < 2; checked++) {
+        struct service_spec spec;
+        struct world *w = reroute(&spec, checked, UPDATE_ORDER_DEFAULT);
+
+        world_restart(w, 0);
+        world_run(w, 30 * KITH_SEC);
+        assert_int_equal(world_with(w, "api", "MODE=old"), 2);
+        apply_mode(w, &spec, "one port again");
+        world_run(w, 30 * KITH_SEC);
+        assert_int_equal(world_with(w, "api", "MODE=old"), 2);
+        w->opened = true;
+        world_until(
+            w, world_with(w, "api", "MODE=one port again") == 2 && world_running(w, "api") == 2,
+            30 * KITH_SEC);
+        world_free(w);
+    }
+}
+
+static void test_a_version_with_a_wrong_port_is_rolled_back(void **state)
+{
+    (void)state;
+    for (enum update_order order = UPDATE_ORDER_DEFAULT; order <= UPDATE_ORDER_STOP_FIRST;
+         order++) {
+        struct service_spec spec;
+        struct world *w = reroute(&spec, /* checked= */ true, order);
+
+        assert_int_equal(world_with(w, "api", "MODE=one port"), 1);
+        world_run(w, 100 * KITH_SEC);
+        assert_int_equal(world_with(w, "api", "MODE=old"), 2);
+        assert_int_equal(world_with(w, "api", "MODE=one port"), 0);
+        assert_int_equal(world_healthy(w, 0, "api"), 2);
+        world_free(w);
+    }
+}
+
 static void test_the_last_healthy_one_waits_for_a_healthy_version(void **state)
 {
     struct service_spec spec;
@@ -552,6 +613,8 @@ int main(void)
         cmocka_unit_test(test_a_successor_without_a_check_has_to_listen),
         cmocka_unit_test(test_a_version_that_never_listens_is_rolled_back),
         cmocka_unit_test(test_a_service_that_never_listened_is_not_waited_for),
+        cmocka_unit_test(test_a_newly_routed_port_has_to_accept_connections),
+        cmocka_unit_test(test_a_version_with_a_wrong_port_is_rolled_back),
         cmocka_unit_test(test_the_last_healthy_one_waits_for_a_healthy_version),
         cmocka_unit_test(test_requests_are_waited_for_up_to_the_grace_period),
     };

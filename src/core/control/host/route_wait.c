@@ -1,0 +1,115 @@
+#include "core/control/host/route_wait.h"
+
+#include "core/control/catalog/versions.h"
+#include "core/control/common/context.h"
+#include "core/control/host/health_probes.h"
+#include "core/control/host/local_instance.h"
+#include "core/control/host/rebind.h"
+#include "core/wire/ingress_names.h"
+
+/* Plus the port's index, this identifies the module's check results. listen_wait.c uses the numbers below it. */
+#define CHECK_ROUTED_PORT (UINT64_C(4) << 56)
+
+#define TIMEOUT_MS 1000
+#define POLL_US    (250 * KITH_MS)
+
+static bool is_routed(const struct service_spec *spec, struct bytes port)
+{
+    for (uint32_t k = 0; k < spec->mesh.routes_n; k++) {
+        if (bytes_equal(spec->mesh.routes[k].port, port))
+            return true;
+    }
+    return bytes_equal(spec->mesh.port, port);
+}
+
+static bool was_routed(const struct service_spec *baseline, const struct port_spec *port)
+{
+    const struct port_spec *old = route_find_port(baseline, port->name);
+
+    return old && route_port_number(old) == route_port_number(port) &&
+           is_routed(baseline, old->name);
+}
+
+/* The newest version up to the instance's own that has become healthy, or else the oldest. May be NULL. */
+static const struct service_spec *find_baseline(const struct state *state,
+                                                const struct local_instance *i, struct arena *mem)
+{
+    struct ulid version = i->spec_id, previous;
+    struct version_row verdict;
+
+    while ((!version_read_verdict(state, &i->service, &version, &verdict, mem) || verdict.bad) &&
+           version_find_previous(state, &i->service, &version, &previous))
+        version = previous;
+    return version_spec(state, &i->service, &version, mem);
+}
+
+/* The index of the first newly routed port at or after `index`, or i->ports_n. */
+static uint32_t find_new_port(const struct turn *t, const struct local_instance *i, uint32_t index)
+{
+    if (i->spec->mesh.kind == MESH_KIND_NONE)
+        return i->ports_n;
+    struct arena mem = {0};
+    const struct service_spec *baseline = find_baseline(t->state, i, &mem);
+
+    if (!baseline || baseline->mesh.kind == MESH_KIND_NONE)
+        index = i->ports_n;
+    for (; index < i->ports_n; index++) {
+        const struct port_spec *port = route_find_port(i->spec, i->ports[index].name);
+
+        if (port && is_routed(i->spec, port->name) && !was_routed(baseline, port))
+            break;
+    }
+    arena_deinit(&mem);
+    return index;
+}
+
+static void wait_for_port(struct local_instance *i, uint32_t index, kith_time now_us)
+{
+    i->routing = (struct route_wait){.next_us = index < i->ports_n ? now_us : 0, .port = index};
+}
+
+void route_wait_begin(const struct turn *t, struct local_instance *i)
+{
+    wait_for_port(i, find_new_port(t, i, 0), t->now_us);
+}
+
+void route_wait_tick(const struct context *c, struct turn *t, struct local_instance *i)
+{
+    if (!route_wait_is_active(&i->routing) || t->now_us < i->routing.next_us)
+        return;
+    i->routing.next_us = t->now_us + POLL_US;
+    effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
+                                         .check = {.instance = i->id,
+                                                   .number = CHECK_ROUTED_PORT + i->routing.port,
+                                                   .kind = CHECK_KIND_TCP,
+                                                   .addr = rebind_local_addr(c, i),
+                                                   .port = i->ports[i->routing.port].port,
+                                                   .timeout_ms = TIMEOUT_MS}});
+}
+
+void route_wait_set_reason(struct local_instance *i)
+{
+    i->routing.reported = true;
+    local_instance_set_reason(i, "does not listen on port %u, to which its requests are routed",
+                              i->ports[i->routing.port].port);
+}
+
+void route_wait_on_check_result(struct context *c, struct turn *t, struct local_instance *i,
+                                const struct event_checked *e)
+{
+    if (i->phase != PHASE_UP || !route_wait_is_active(&i->routing) ||
+        e->number != CHECK_ROUTED_PORT + i->routing.port)
+        return;
+    /* Also after a failure, because routes can change without a restart. */
+    uint32_t next = find_new_port(t, i, i->routing.port + e->ok);
+
+    if (next != i->routing.port) {
+        wait_for_port(i, next, t->now_us);
+        local_instance_set_reason(i, "runs");
+        health_probes_on_routable(c, t, i);
+    } else if (!i->routing.reported && t->now_us >= i->reported_us + HEALTH_REASON_DELAY) {
+        route_wait_set_reason(i);
+        i->failed_checks++;
+        local_instance_publish(c, t, i);
+    }
+}
