@@ -2,6 +2,8 @@
 
 #include <string.h>
 
+#include "core/control/control_internal.h"
+#include "core/control/endpoints/discovery_mesh.h"
 #include "test.h"
 
 static struct world *shop(unsigned nodes)
@@ -532,6 +534,26 @@ static void test_a_newly_routed_port_has_to_accept_connections(void **state)
     }
 }
 
+static void test_a_restarted_daemon_knows_the_previous_port(void **state)
+{
+    struct service_spec spec;
+    struct world *w = reroute(&spec, /* checked= */ true, UPDATE_ORDER_DEFAULT);
+    struct lookup_service api = {.name = spec.name};
+    struct effect_lookup published = {.services = &api, .services_n = 1};
+
+    (void)state;
+    world_restart(w, 0);
+    struct turn t = world_begin(w->nodes);
+
+    discovery_mesh_fill(&w->nodes->control->endpoints, &w->nodes->control->context, &t, &published,
+                        &w->kept);
+    assert_true(bytes_equal_str(published.mesh[0].spec.port, "q"));
+    assert_int_equal(published.mesh[0].other_ports_n, 1);
+    assert_true(bytes_equal_str(published.mesh[0].other_ports[0].port_name, "p"));
+    world_finish(w->nodes, &t);
+    world_free(w);
+}
+
 static void test_a_version_with_a_wrong_port_is_rolled_back(void **state)
 {
     (void)state;
@@ -614,6 +636,7 @@ int main(void)
         cmocka_unit_test(test_a_version_that_never_listens_is_rolled_back),
         cmocka_unit_test(test_a_service_that_never_listened_is_not_waited_for),
         cmocka_unit_test(test_a_newly_routed_port_has_to_accept_connections),
+        cmocka_unit_test(test_a_restarted_daemon_knows_the_previous_port),
         cmocka_unit_test(test_a_version_with_a_wrong_port_is_rolled_back),
         cmocka_unit_test(test_the_last_healthy_one_waits_for_a_healthy_version),
         cmocka_unit_test(test_requests_are_waited_for_up_to_the_grace_period),
