@@ -143,3 +143,22 @@ struct release_data release_data_find(const struct catalog *c, const struct stat
         found.failed_migration = failed;
     return found;
 }
+
+static bool has_number(const struct releases *all, uint32_t number)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        if (all->items[k].number == number)
+            return true;
+    }
+    return false;
+}
+
+uint32_t release_data_find_pruned(const struct releases *all, const struct release_row *target,
+                                  const struct release_row *later)
+{
+    for (uint32_t number = target->number + 1; number < later->number; number++) {
+        if (!has_number(all, number))
+            return number;
+    }
+    return 0;
+}

@@ -19,4 +19,9 @@ struct release_data release_data_find(const struct catalog *c, const struct stat
                                       const struct releases *all, const struct release_row *target,
                                       const struct volume *v, struct arena *mem);
 
+/* The number of the first release between `target` and `later` that is no longer in `all`, or 0. Nothing records
+ * whether its migration has damaged the data. */
+uint32_t release_data_find_pruned(const struct releases *all, const struct release_row *target,
+                                  const struct release_row *later);
+
 #endif

@@ -223,6 +223,14 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
                  arena_printf(p->mem,
                               "keeps what the migration of the failed release %s has changed",
                               releases_name(p->all, data.failed_migration, p->mem)));
+    uint32_t pruned = release_data_find_pruned(p->all, p->target, data.changed_by);
+
+    if (pruned)
+        add_note(
+            p, earlier,
+            arena_printf(p->mem,
+                         "keeps what a failed migration of the pruned release %u may have changed",
+                         pruned));
     return snapshot_why_blocked(c, p->turn->state, v, &data.snapshot->id, p->mem);
 }
 

@@ -519,6 +519,28 @@ static void a_rollback_of_a_successful_retry_names_the_failed_migration(void **s
     cluster_free(w);
 }
 
+static void a_rollback_with_data_names_a_pruned_release(void **state)
+{
+    (void)state;
+    /* The snapshot is that of the newest release, or of an earlier failed one. */
+    for (unsigned last = 3; last <= 4; last++) {
+        struct world *w = start_with_snapshots();
+
+        fail_migrations(w, 2, 3);
+        struct turn t = world_begin(w->nodes);
+
+        t.wall_us += RELEASE_KEEP_TIME;
+        releases_prune(&w->nodes->control->context, &t, bytes_str("shop"));
+        t.wall_us -= RELEASE_KEEP_TIME;
+        world_finish(w->nodes, &t);
+        assert_string_equal(history(w), "3 failed, 1 live");
+        fail_migrations(w, 4, last);
+        ROLL_BACK(w, .with_data = true);
+        accepted(w, "before release 3, db keeps what a failed migration of the pruned release 2");
+        cluster_free(w);
+    }
+}
+
 static void a_rollback_that_would_change_nothing_says_so(void **state)
 {
     (void)state;
@@ -1077,6 +1099,7 @@ int main(void)
         cmocka_unit_test(a_rollback_with_data_undoes_every_retry_of_a_migration),
         cmocka_unit_test(a_repeated_rollback_discards_no_further_writes),
         cmocka_unit_test(a_rollback_of_a_successful_retry_names_the_failed_migration),
+        cmocka_unit_test(a_rollback_with_data_names_a_pruned_release),
         cmocka_unit_test(a_rollback_that_would_change_nothing_says_so),
         cmocka_unit_test(the_plan_names_the_protection_that_it_removes),
         cmocka_unit_test(a_stack_lists_no_volume_of_which_only_the_name_is_left),
