@@ -164,9 +164,9 @@ bool log_feed_fetch(struct connection *conn, struct log_feed *f)
 }
 
 void log_feed_report_last(struct connection *conn, const struct ulid *instance, struct bytes label,
-                          uint32_t lines)
+                          uint32_t lines, int64_t since_ms)
 {
-    struct log_feed feed = {.instance = *instance, .quiet = true};
+    struct log_feed feed = {.instance = *instance, .request.since_ms = since_ms, .quiet = true};
     struct arena saved_mem = *conn->mem;
     struct buf report = {0};
 

@@ -34,8 +34,8 @@ void log_feed_rewind(struct connection *conn, struct log_feed *f, uint64_t lines
 bool log_feed_fetch(struct connection *conn, struct log_feed *f);
 
 /* Prints the last lines of an instance on stderr, each after `label`, to explain a failure. It prints nothing if they
- * cannot be read. It leaves conn->mem as it is. */
+ * cannot be read. It omits those before `since_ms`, and leaves conn->mem as it is. */
 void log_feed_report_last(struct connection *conn, const struct ulid *instance, struct bytes label,
-                          uint32_t lines);
+                          uint32_t lines, int64_t since_ms);
 
 #endif

@@ -27,6 +27,7 @@ struct service_progress {
 
 struct wait_state {
     const struct deploy_watch *watch;
+    struct connection *conn;
     struct service_progress *watched; /* one for each service */
     struct deploy_progress *progress;
     const struct release_info *release; /* of the last poll; NULL if the deploy has none */
@@ -87,11 +88,48 @@ static void print_release_state(const struct release_info *r)
         kith_progress("note: " BYTES_FMT " stays on its new version", BYTES_ARG(r->kept[i]));
 }
 
+static bool is_migration(const struct release_info *r, struct bytes service)
+{
+    for (uint32_t i = 0; i < r->services_n; i++) {
+        if (bytes_equal(r->services[i].service, service))
+            return r->services[i].role == RELEASE_ROLE_MIGRATION;
+    }
+    return false;
+}
+
+/* Returns 0 if the start of the instance's last run is unknown. */
+static int64_t query_started_ms(struct connection *conn, const struct stack_service *s)
+{
+    struct get_instances request = {.service = s->service, .all = true};
+    const struct instances *all =
+        connection_query(conn, WIRE_GET_INSTANCES, &request, WIRE_INSTANCES, REQUEST_MS);
+
+    for (uint32_t i = 0; all && i < all->instances_n; i++) {
+        if (ulid_equal(&all->instances[i].id, &s->instance))
+            return all->instances[i].started_ms;
+    }
+    return 0;
+}
+
+/* A migration's instance also has the output of earlier releases. The start of the failed run is the better limit: it
+ * is on the clock of the output, and an earlier run may have outlasted the creation of this release. */
+static int64_t find_output_start_ms(const struct wait_state *w, const struct stack_service *s)
+{
+    const struct release_info *r = w->release;
+
+    if (!r || !is_migration(r, s->service))
+        return 0;
+    int64_t started_ms =
+        ulid_equal(&r->failed_instance, &s->instance) ? query_started_ms(w->conn, s) : 0;
+
+    return started_ms ? started_ms : r->created_ms;
+}
+
 static int fail_with_output(const struct wait_state *w, const char *code,
                             const struct stack_service *s, const char *what, struct bytes why)
 {
     if (!ulid_is_zero(&s->instance)) {
-        w->watch->show_output(w->watch->user, &s->instance, s->name);
+        w->watch->show_output(w->watch->user, &s->instance, s->name, find_output_start_ms(w, s));
         kith_progress("more output: kith logs %s", ulid_text(&s->instance).s);
     }
     if (w->release)
@@ -269,7 +307,8 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
 const struct stack_info *deploy_wait(struct connection *conn, const struct deploy_watch *watch)
 {
     struct arena mem = {0};
-    struct wait_state w = {watch, .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
+    struct wait_state w = {watch, conn,
+                           .watched = arena_array(&mem, watch->count, sizeof(*w.watched))};
 
     w.progress = deploy_progress_new(watch->count);
     int status = poll_until_settled(conn, &w);

@@ -18,7 +18,8 @@ struct deploy_watch {
     const struct awaited_service *services; /* those to wait for */
     uint32_t count;
     /* Prints the last output of an instance that has failed, on stderr. It must not reset conn->mem. */
-    void (*show_output)(void *user, const struct ulid *instance, struct bytes label);
+    void (*show_output)(void *user, const struct ulid *instance, struct bytes label,
+                        int64_t since_ms);
     void *user;
 };
 

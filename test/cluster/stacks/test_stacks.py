@@ -169,7 +169,9 @@ services:
     has(p.kith("logs"), "order-migrate/0 ", "| migrate 2")
     pid = p.running("app")[0]["pid"]
     p.set(LOG=log, VERSION=3, STATUS=9)
-    has(p.kith("deploy", status=1), "migrate failed on", "status 9", "migrate | migrate 3")
+    output = p.kith("deploy", status=1)
+    has(output, "migrate failed on", "status 9", "migrate | migrate 3")
+    expect("the runs in " + output, output.count("migrate | migrate"), 1)
     expect("the old app", [i["pid"] for i in p.running("app")], [pid])
     expect("what a further deploy does", p.plan()["migrate"], ("start", []))
     wait("the release to be reverted", lambda: p.states()["migrate"] == "skipped", 60)

@@ -101,9 +101,10 @@ void stacks_show_services(struct kith *k, const struct stack_info *stack)
     object_show(k, all);
 }
 
-static void show_output(void *conn, const struct ulid *instance, struct bytes label)
+static void show_output(void *conn, const struct ulid *instance, struct bytes label,
+                        int64_t since_ms)
 {
-    log_feed_report_last(conn, instance, label, LOG_LINES);
+    log_feed_report_last(conn, instance, label, LOG_LINES, since_ms);
 }
 
 int stacks_await_release(struct kith *k, struct deploy_watch watch)
