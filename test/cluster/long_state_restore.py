@@ -25,7 +25,7 @@ DATA = "/var/lib/kith/data"
 
 class Lab:
     def __init__(self, hosts, directory):
-        self.original, self.founder, self.heir = hosts
+        self.original, self.founder, self.heir, *self.pair = hosts
         self.directory = directory
         self.backup = directory + "/state"
 
@@ -48,6 +48,11 @@ def await_starts(host, service, count):
 
 def await_backup(host, state):
     wait("the backup to be " + state, lambda: json.loads(host.kith("backups", "db", "-o", "json"))[0]["state"] == state, 120)
+
+
+def is_protected(host):
+    volumes = json.loads(host.kith("volumes", "-o", "json"))
+    return any(v["state"] == "ready" and v.get("copies") and not v.get("problem") for v in volumes)
 
 
 def the_original_is_backed_up(lab):
@@ -120,16 +125,41 @@ def stored_backups_open(lab):
         host.kill_daemon()
 
 
+def a_later_change_of_host_is_reported(lab):
+    """After the backup, a volume fails over. Both disks return, and each host warns about that volume"""
+    old, new = lab.pair
+    invitation = old.kith("setup")
+    old.kith("secret", "set", "password", text="s3cret")
+    old.kith("apply", "--wait", "-", text=(SERVICE % "copied").replace("data: state", "data: {copies: 1, every: 1s, failover: manual}"))
+    new.kith(*re.search(r"^  kith (setup .*)$", invitation, re.M)[1].split())
+    wait("a standby copy", lambda: is_protected(old) and is_protected(new), 120)
+    backup = lab.backup + "2"
+    old.kith("backup", backup)
+    old.kill_daemon()
+    wait("the promotion", lambda: new.kith("volume", "promote", "copied/0", "--force"), 120)
+    wait("a write", lambda: new.run("touch", DATA + "/copied/0/later").returncode == 0, 120)
+    new.kill_daemon()
+    for host in (old, new):
+        shell(host, "rm /etc/kith/kithd.yaml")
+    first = old.run("kith", "setup", "--restore", backup)
+    second = new.run("kith", *re.search(r"^  kith (setup .*)$", first.stdout, re.M)[1].split())
+    expect_in("the previous host's warning", "outdated data: copied/0", first.stderr)
+    expect_in("the later host's warning", "data of copied/0 that may be newer", second.stderr)
+    expect("a warning on the wrong host", "may be newer" in first.stderr or "outdated data:" in second.stderr, False)
+    wait("the later write to be retained", lambda: "failover" in old.kith("volume", "retained"), 120)
+
+
 def main():
     if not shutil.which("restic"):
         raise Skipped("no restic here")
-    with Namespaces(3, net="10.88.64") as spaces, tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
+    with Namespaces(5, net="10.88.64") as spaces, tempfile.TemporaryDirectory() as directory, contextlib.ExitStack() as stack:
         os.mkdir(directory + "/copy")
-        hosts = [Host(spaces, number) for number in (1, 2, 3)]
+        hosts = [Host(spaces, number) for number in range(1, 6)]
         for host in hosts:
             stack.callback(host.end)
         return story(*on(Lab(hosts, directory), the_original_is_backed_up, wrong_inputs_change_nothing, data_and_secrets_come_back,
-                         the_repository_needs_adoption, missing_data_are_restored, stored_backups_open))
+                         the_repository_needs_adoption, missing_data_are_restored, stored_backups_open,
+                         a_later_change_of_host_is_reported))
 
 
 if __name__ == "__main__":

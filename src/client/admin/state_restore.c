@@ -12,6 +12,7 @@
 #include "daemon/store/store_backup.h"
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_set.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -169,24 +170,32 @@ static bool has_stamp(struct installation *in, struct bytes service, struct byte
     return matches;
 }
 
+/* NULL if the volume's path is no link into the pool. */
+static const char *read_pool_link(struct installation *in, const struct volume *v)
+{
+    struct bytes directory = volume_is_directory(v->name) ? v->name : (struct bytes){0};
+    const char *path = storage_volume_path(&in->mem, in->dir, &v->id, directory);
+
+    return path ? pool_layout_target(path, &in->mem) : NULL;
+}
+
 static bool has_volume(struct installation *in, const struct volume *v)
 {
-    bool is_directory = volume_is_directory(v->name);
-    const char *path =
-        storage_volume_path(&in->mem, in->dir, &v->id, is_directory ? v->name : (struct bytes){0});
-    const char *target = path ? pool_layout_target(path, &in->mem) : NULL;
+    const char *target = read_pool_link(in, v);
 
     /* A previous home may still link to an earlier generation. */
     if (target)
         return strstr(target, ulid_text(&v->pool.generation).s) != NULL;
-    if (is_directory)
+    if (volume_is_directory(v->name))
         return has_stamp(in, volume_directory_service(v->name), volume_directory_slot(v->name),
                          &v->id);
     return has_stamp(in, bytes_str(VOLUMES_SERVICE), bytes_str(ulid_text(&v->id).s), &v->id);
 }
 
-static bool has_data_of(struct installation *in, const struct ulid *node)
+/* The names of that host's data on this disk, each after a space. */
+static const char *list_data_of(struct installation *in, const struct ulid *node)
 {
+    struct buf names = {0};
     struct data_row data;
     struct wire_error err;
     struct ulid lineage;
@@ -195,16 +204,51 @@ static bool has_data_of(struct installation *in, const struct ulid *node)
         const struct volume *v = &in->volume_table.volumes[k];
 
         if (ulid_equal(&v->home, node) && has_volume(in, v))
-            return true;
+            buf_printf(&names, " " BYTES_FMT, BYTES_ARG(v->name));
     }
     for (const struct row *row = state_first(in->backup, TABLE_ID_DATA, ulid_bytes(node)); row;
          row = state_next(in->backup, row, ulid_bytes(node))) {
         memcpy(lineage.b, row->key.data + sizeof(node->b), sizeof(lineage.b));
         if (data_row_decode(&data, row->value, &in->mem, &err) == 0 && !data.retained &&
             !data.incoming && has_stamp(in, data.service, data.slot, &lineage))
-            return true;
+            buf_printf(&names, " " BYTES_FMT "/" BYTES_FMT, BYTES_ARG(data.service),
+                       BYTES_ARG(data.slot));
     }
-    return false;
+    const char *ret = arena_printf(&in->mem, "%s", buf_cstr(&names));
+
+    buf_deinit(&names);
+    return ret;
+}
+
+/* Each change of home starts a generation, and the texts of their ids sort by time. */
+static bool has_later_generation(struct installation *in, const struct volume *v)
+{
+    const char *target = read_pool_link(in, v);
+    const char *live = target ? strstr(target, POOL_LIVE) : NULL;
+    struct ulid_text known = ulid_text(&v->pool.generation);
+
+    return live && strncmp(live + strlen(POOL_LIVE), known.s, strlen(known.s)) > 0;
+}
+
+/* A failover leaves no trace on the disk of the dead host, so only the operator can rule one out. */
+static void warn_of_outdated_data(struct installation *in, const struct ulid *node)
+{
+    const char *names = list_data_of(in, node);
+
+    if (*names)
+        kith_progress("warning: if any of these has continued on another host since the backup, "
+                      "as after a failover, its services start on outdated data:%s",
+                      names);
+    for (uint32_t k = 0; k < in->volume_table.volumes_n; k++) {
+        const struct volume *v = &in->volume_table.volumes[k];
+
+        if (!ulid_equal(&v->home, node) && has_later_generation(in, v))
+            kith_progress("warning: this disk has data of " BYTES_FMT
+                          " that may be newer than those "
+                          "that its services will use, because it came here after the backup: "
+                          "stop them, and see `kith volume retained`",
+                          BYTES_ARG(v->name));
+    }
 }
 
 /* The identity file decides, or else the data. *ret is zero for a new host. */
@@ -220,7 +264,7 @@ static int find_former_host(struct installation *in, struct admission_row *ret)
             *ret = host;
             return KITH_DONE;
         }
-        if (has_data_of(in, &host.id)) {
+        if (*list_data_of(in, &host.id)) {
             other = *ret;
             *ret = host;
         }
@@ -293,6 +337,7 @@ static int choose_identity(struct installation *in)
         kith_progress("%s has no data of a former host", in->dir);
     else
         kith_progress("this host takes over the data of " BYTES_FMT, BYTES_ARG(former.name));
+    warn_of_outdated_data(in, &id);
     if (ulid_equal(&id, &in->identity.id))
         return KITH_DONE;
     if (set_aside(in, IDENTITY_FILE))
