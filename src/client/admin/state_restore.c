@@ -244,8 +244,8 @@ static void warn_of_outdated_data(struct installation *in, const struct ulid *no
 
         if (!ulid_equal(&v->home, node) && has_later_generation(in, v))
             kith_progress("warning: this disk has data of " BYTES_FMT
-                          " that may be newer than those "
-                          "that its services will use, because it came here after the backup: "
+                          " that may be newer than those that its services will use, "
+                          "because it came here after the backup: "
                           "stop them, and see `kith volume retained`",
                           BYTES_ARG(v->name));
     }
