@@ -70,6 +70,8 @@ void node_write(struct cluster *c, size_t i,
                 const char *service); /* the count of a service by this name, a row for everybody */
 /* It tells everybody of this record, by the ways of its own rows, whatever the record is. */
 void node_push(struct cluster *c, size_t i, struct bytes record);
+/* The node keeps its id. */
+void node_lose_registry(struct cluster *c, size_t i);
 /* Empties the data directory, so the node gets a new id. */
 void node_wipe(struct cluster *c, size_t i);
 void cluster_cut(struct cluster *c, size_t from, size_t to, bool cut); /* both ways */

@@ -355,9 +355,14 @@ void node_clone(struct cluster *c, size_t i, size_t copy)
     node_start(c, copy);
 }
 
-void node_wipe(struct cluster *c, size_t i)
+void node_lose_registry(struct cluster *c, size_t i)
 {
     disk_free(&c->nodes[i]->disk);
+}
+
+void node_wipe(struct cluster *c, size_t i)
+{
+    node_lose_registry(c, i);
     draw_identity(c, c->nodes[i]);
 }
 

@@ -333,6 +333,55 @@ static void a_clone_is_refused_by_all_and_ends(void **unused)
     cluster_free(c);
 }
 
+/* The cluster has a row of node 2 with a higher incarnation than the first one of an empty registry. */
+static struct cluster *with_restarted_node(void)
+{
+    struct cluster *c = cluster_new(4);
+    for (size_t i = 0; i < 3; i++)
+        node_start(c, i);
+    cluster_run(c, 5 * KITH_SEC);
+    for (int restarts = 0; restarts < 3; restarts++) {
+        node_kill(c, 2);
+        node_start(c, 2);
+        cluster_run(c, 5 * KITH_SEC);
+    }
+    return c;
+}
+
+/* A founder writes its row before it meets the others. */
+static void restart_as_empty_founder(struct cluster *c, size_t i)
+{
+    node_kill(c, i);
+    node_lose_registry(c, i);
+    node_token(c, i, /* founder= */ true, cluster_wall(c) + KITH_HOUR);
+    node_start(c, i);
+}
+
+static void a_host_that_lost_its_registry_is_no_clone(void **unused)
+{
+    (void)unused;
+    struct cluster *c = with_restarted_node();
+    restart_as_empty_founder(c, 2);
+    cluster_run(c, 20 * KITH_SEC);
+    assert_true(node_runs(c, 2));
+    assert_int_equal(node_sees(c, 0, 2), MEMBER_STATE_ALIVE);
+    assert_true(cluster_same_tables(c, 5 * KITH_SEC));
+    cluster_free(c);
+}
+
+static void a_clone_without_a_registry_ends(void **unused)
+{
+    (void)unused;
+    struct cluster *c = with_restarted_node();
+    node_clone(c, 2, 3);
+    restart_as_empty_founder(c, 3);
+    cluster_run(c, 20 * KITH_SEC);
+    assert_true(node_runs(c, 2));
+    assert_false(node_runs(c, 3));
+    assert_int_equal(node_sees(c, 0, 2), MEMBER_STATE_ALIVE);
+    cluster_free(c);
+}
+
 /* Both start from the same boot count. Only the peer's own incarnation increase reveals that it is the clone. */
 static void one_of_two_clones_of_a_data_directory_survives(void **unused)
 {
@@ -430,6 +479,8 @@ int main(void)
         cmocka_unit_test(hellos_are_read_at_a_bounded_rate),
         cmocka_unit_test(sender_must_match_the_key),
         cmocka_unit_test(a_clone_is_refused_by_all_and_ends),
+        cmocka_unit_test(a_host_that_lost_its_registry_is_no_clone),
+        cmocka_unit_test(a_clone_without_a_registry_ends),
         cmocka_unit_test(one_of_two_clones_of_a_data_directory_survives),
         cmocka_unit_test(persistent_clone_is_logged_once),
         cmocka_unit_test(envelope_is_trusted_without_keys),
