@@ -7,8 +7,8 @@ from convergence import converge, demand, persists
 from deploying import has_releases
 from lab import wait
 from project import STACK
-from servers import Server
-from steps.faults import await_voters, repair
+from servers import HTTP_PORT, Server, apply_network_faults
+from steps.faults import await_voters, repair, start
 from steps.kinds import step
 from world import STORES, TIMEOUT_S, World, require
 
@@ -57,6 +57,12 @@ def run_setup(world: World, server: Server, *words: str) -> str:
     return output
 
 
+def boot_without_state(server: Server) -> None:
+    server.power_on()
+    for path in Path(server.own_disk(server.data)).glob("registry.*"):
+        path.unlink()
+
+
 def can_adopt_all(world: World) -> bool:
     """The repository of a service that returns later would still belong to the previous cluster."""
     in_use = {f"{STACK}-{world.project.service(role)}" for role in STORES.values() if world.project.backups}
@@ -78,9 +84,7 @@ def restore_state(world: World, first: str) -> None:
     for server in world.servers:
         server.power_off()
     for server in world.servers:
-        server.power_on()
-        for path in Path(server.own_disk(server.data)).glob("registry.*"):
-            path.unlink()
+        boot_without_state(server)
     invitation = re.findall(r"^  kith setup (.*)$", run_setup(world, founder, "--restore", backup), re.M)[0]
     for server in world.servers:
         if server is not founder:
@@ -89,4 +93,42 @@ def restore_state(world: World, first: str) -> None:
     demand(world, "no-effect", "setup", persists(lambda: wrong_value(world, "marker", "saved")))
     if world.project.backups:
         demand(world, "remedy", "adopt", persists(lambda: not world.kith("backups adopt", "-p", STACK, *["--force"] * world.emptied).ok))
+    converge(world)
+
+
+def create_key(server: Server, key: str) -> str:
+    """The response to a conditional write of the server's name, which needs a majority."""
+    return server.shell(f'curl -sS -m {TIMEOUT_S} -X PUT -d {server.name} -H "X-Consul-Token: $(cat {server.data}/http.token)" '
+                        f'"http://127.0.0.1:{HTTP_PORT}/v1/kv/{key}?cas=0" 2>&1 || :').strip()
+
+
+def has_used_founder_token(world: World, server: Server) -> bool:
+    """A restore replaces the token, and a rotation of the keys makes it invalid."""
+    return server.token == world.directory / "h1.token" and server.token.stat().st_mtime >= (server.keys / "cluster.keys").stat().st_mtime
+
+
+@step("hosts", changes_stack=True, may_overlap=False)
+def wipe_founder(world: World) -> None:
+    """The founder loses the cluster's state, and starts with its used token while it is cut off. It must not decide alone."""
+    require(world.in_effect and not world.may_be_mixed and not world.recovering and not world.remote)
+    founder, other = world.servers[:2]
+    require(has_used_founder_token(world, founder))
+    key = f"lock{next(world.numbers)}"
+    demand(world, "failed", "conditional-write", persists(lambda: "it is refused" * (create_key(other, key) not in ("true", "false"))))
+    world.disturb()
+    founder.power_off(sync=True)
+    founder.faults.add("partition")
+    apply_network_faults(world.servers)
+    boot_without_state(founder)
+    log = Path(f"{founder.data}.log")
+    offset = log.stat().st_size
+    start(world, [founder])
+    demand(world, "no-effect", "used-token", persists(lambda: "no warning" * (b"no second cluster" not in log.read_bytes()[offset:])))
+    response = create_key(founder, key)
+    demand(world, "no-effect", "used-token", f"a conditional write returns {response!r}" * ("started empty" not in response))
+    founder.faults.clear()
+    apply_network_faults(world.servers)
+    demand(world, "remedy", "join", persists(lambda: not world.kith("join", other.address, via=founder).ok))
+    demand(world, "no-recovery", "keys", persists(lambda: wrong_value(world, key, other.name)))
+    await_voters(world)
     converge(world)
