@@ -69,8 +69,10 @@ void findings_print(struct buf *out, const struct findings *f)
 {
     for (uint32_t i = 0; i < f->count; i++) {
         const struct finding *item = &f->items[i];
+        /* The summary counts exactly the rows that say "failed" or "warning". */
+        const char *label = item->duplicate ? "related" : levels[item->level];
 
-        buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, levels[item->level], CHECK_WIDTH, item->check);
+        buf_printf(out, "%-*s%-*s", LEVEL_WIDTH, label, CHECK_WIDTH, item->check);
         term_escape_line(out, item->text);
         if (item->advice.len) {
             buf_printf(out, "\n%*s", LEVEL_WIDTH + CHECK_WIDTH, "");

@@ -133,6 +133,24 @@ static void a_problem_and_its_alert_count_once(void **state)
     findings_deinit(&f);
 }
 
+static void an_uncounted_alert_is_not_printed_as_a_warning(void **state)
+{
+    (void)state;
+    struct findings f = {0};
+    struct buf out = {0};
+
+    findings_add(&f, FINDING_FAILED, "services", NULL, "web has exited");
+    findings_set_subject(&f, bytes_str("web"), "service-short");
+    findings_add(&f, FINDING_WARNING, "alerts", NULL, "web lacks an instance");
+    findings_match_alert(&f, bytes_str("web"), bytes_str("service-short"));
+    findings_print(&out, &f);
+    assert_string_equal(buf_cstr(&out), "failed   services      web has exited\n"
+                                        "related  alerts        web lacks an instance\n"
+                                        "\n1 problem, 0 warnings.\n");
+    buf_deinit(&out);
+    findings_deinit(&f);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -142,6 +160,7 @@ int main(void)
         cmocka_unit_test(a_missing_permission_is_no_failure_but_silence_is),
         cmocka_unit_test(a_host_without_members_has_not_joined),
         cmocka_unit_test(a_problem_and_its_alert_count_once),
+        cmocka_unit_test(an_uncounted_alert_is_not_printed_as_a_warning),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
