@@ -57,13 +57,13 @@ class Lab(Cluster):
             server.wait()
         super().stop_hard()
 
-    def cli(self, *words, status=0, data=b"", **variables):
-        """Standard output; after a failure, standard error."""
+    def cli(self, *words, status=0, data=b"", errors=False, **variables):
+        """Standard output; after a failure or with `errors`, standard error."""
         done = subprocess.run([self.program("kith"), *words], input=data, capture_output=True, timeout=120, check=False,
                               env={**self.environment, **variables})
         if done.returncode != status:
             raise Failed("kith %s: status %d: %s" % (" ".join(words), done.returncode, done.stderr.decode()))
-        return done.stderr if status else done.stdout
+        return done.stderr if status or errors else done.stdout
 
     def reached(self, *words, **variables):
         return json.loads(self.cli("info", "-o", "json", *words, **variables))["name"]
@@ -140,6 +140,13 @@ def download(lab):
     expect("the host's directories", [os.path.exists(directory) for directory in written], [False, False])
 
 
+def remote_backup(lab):
+    """`kith backup` names the host that writes the file, or fails to"""
+    expect_in("a success", b"on the host h1", lab.cli("backup", lab.home / "remote-state", errors=True))
+    expect_in("a failure", b"on the host h2", lab.cli("-a", "ssh://h2", "backup", "/proc/none/state", status=1))
+    expect("on the host itself", lab.cli("-a", lab.peers[0].socket, "backup", lab.home / "local-state", errors=True), b"")
+
+
 def authors(lab):
     """The audit log names the person behind ssh, and that name revokes the tokens that they created"""
     lab.cli("audit", "on")
@@ -190,7 +197,7 @@ def main():
         lab.peers[1].start()
         lab.wait_alive(60)
         lab.start_ssh()
-        return story(*on(lab, contexts, keys, bad_addresses, streams, download, dashboard, authors, next_host))
+        return story(*on(lab, contexts, keys, bad_addresses, streams, download, remote_backup, dashboard, authors, next_host))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 /* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
 #include "client/admin/drill_runner.h"
 #include "client/admin/state_download.h"
+#include "client/remote/ssh.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 
@@ -44,7 +45,12 @@ int kith_backup(struct kith *k)
             "run SERVICE`");
     if (args_has(&k->args, FLAG_DOWNLOAD))
         return download_backup(k, arena_str(&k->mem, request.path));
-    return cli_request_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
+    int status = cli_request_show(k, WIRE_BACKUP, &request, WIRE_BACKED_UP, VIEW_ONE);
+
+    if (k->conn.tunnel)
+        kith_progress("note: the path is on the host %s. --download writes to this machine instead",
+                      k->conn.ssh_host->host);
+    return status;
 }
 
 static volatile sig_atomic_t interrupted;
