@@ -86,3 +86,12 @@ int secret_client_restart_users(struct connection *conn, struct bytes name)
                       BYTES_ARG(secret->outdated[i]));
     return status;
 }
+
+void secret_client_advise_restart(struct connection *conn, struct bytes name)
+{
+    int status;
+    const struct secret_info *secret = secret_client_find(conn, name, &status);
+
+    if (secret && secret->to_restart_n)
+        kith_progress("note: run `kith restart SERVICE`, or set the secret with --restart");
+}

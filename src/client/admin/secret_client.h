@@ -14,4 +14,7 @@ const struct done *secret_client_set(struct connection *conn, struct bytes name,
  * the exit status. */
 int secret_client_restart_users(struct connection *conn, struct bytes name);
 
+/* Prints how to restart the secret's users, if it has any. */
+void secret_client_advise_restart(struct connection *conn, struct bytes name);
+
 #endif

@@ -95,16 +95,16 @@ secrets: {word: {external: true}}
 
     def set_secret(value, *flags):
         (project.path / "value").write_text(value)
-        return project.kith("secret", "set", "word", "value", *flags)
+        return project.kith("secret", "set", "word", "value", *flags, notes=True)
 
     def outdated():
         return cluster.peers[0].ask("secret", "list")[0]["outdated"]
 
     set_secret("first")
     project.kith("deploy")
-    set_secret("second")
+    has(set_secret("second"), "`kith restart SERVICE`")
     wait("the instance with the previous value", lambda: outdated() == ["rotated-app/0"], 60)
-    set_secret("third", "--restart", "--timeout", "120s")
+    expect("advice to restart", "kith restart" in set_secret("third", "--restart", "--timeout", "120s"), False)
     expect("the value", project.inside("app", "cat /run/secrets/word"), "third")
     expect("outdated instances", outdated(), [])
     changes = [entry["kind"] for entry in cluster.peers[0].ask("blame", "service", "rotated-migrate")]

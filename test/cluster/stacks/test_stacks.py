@@ -34,13 +34,13 @@ class Project:
         variables = {"IMAGES": "oci:" + self.cluster.layout, **variables}
         (self.path / ".env").write_text("".join("%s=%s\n" % pair for pair in variables.items()))
 
-    def kith(self, *words, status=0, token=None):
+    def kith(self, *words, status=0, token=None, notes=False):
         env = {**os.environ, "KITH_DIR": self.cluster.operator, "PATH": "%s:%s" % (self.path, os.environ["PATH"]),
                "SUDO_USER": "ada", **({"KITH_TOKEN": token} if token else {})}
         done = subprocess.run([self.cluster.program("kith"), "-a", self.cluster.peers[0].socket, *words], cwd=self.path, env=env,
                               stdin=subprocess.DEVNULL, capture_output=True, text=True, timeout=240, check=False)
         expect("kith %s: %s%s" % (" ".join(words), done.stdout, done.stderr), done.returncode, status)
-        return done.stdout if status == 0 else done.stderr
+        return done.stdout + done.stderr * notes if status == 0 else done.stderr
 
     def plan(self, *flags):
         return {s["service"]: (s["action"], s["changes"]) for s in json.loads(self.kith("deploy", "--dry-run", "-o", "json", *flags))}

@@ -124,6 +124,8 @@ int kith_secret_set(struct kith *k)
     keys_wipe(&value, sizeof(value));
     if (status == KITH_DONE && args_has(&k->args, FLAG_RESTART))
         status = secret_client_restart_users(&k->conn, bytes_str(kith_word(k, 0)));
+    else if (status == KITH_DONE)
+        secret_client_advise_restart(&k->conn, bytes_str(kith_word(k, 0)));
     return status;
 }
 

@@ -158,7 +158,7 @@ static void set_secret(const struct sealing *s, const struct context *c, struct 
     find_users(&users, c, request->name);
     buf_printf(&text, "the secret " BYTES_FMT " is set", BYTES_ARG(request->name));
     if (users.n) {
-        buf_str(&text, "; running instances keep the previous value until `kith restart`: ");
+        buf_str(&text, "; running instances keep the previous value until they restart: ");
         print_users(&text, &users);
     }
     if (s->insecure)

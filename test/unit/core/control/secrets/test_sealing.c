@@ -145,7 +145,7 @@ static void test_plaintext_reaches_instances_but_no_row_or_response(void **state
     world_apply(w, 0, &spec, 1);
     world_until(w, world_with(w, "redis", "PW=first-value;") == 3, 10 * KITH_SEC);
     set(w, 2, "pw", "second-value");
-    assert_true(has(buf_bytes(&w->reply), "`kith restart`: redis"));
+    assert_true(has(buf_bytes(&w->reply), "until they restart: redis"));
     world_pass(w, SETTLED);
     assert_int_equal(world_with(w, "redis", "PW=first-value;"), 3);
     world_change(w, 0, COMMAND_KIND_RESTART, "redis", 0, false);
