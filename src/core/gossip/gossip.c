@@ -133,14 +133,6 @@ static void enter_cluster(struct gossip *g, struct turn *t)
     topics_start(g->topics, t);
 }
 
-/* After the loss of its registry, a founder writes its row before it receives that of its previous run. That order
- * does not show that both were alive at once. If the other run is alive, it writes again. */
-static bool is_from_lost_registry(const struct gossip *g, const struct member *m)
-{
-    return ulid_equal(&m->id, &g->core.self) && m->row->store_id != g->core.store_id &&
-           ulid_compare(&m->row->boot, &g->core.boot_id) < 0;
-}
-
 /* Only changes of the boot id are recorded, so most nodes need no entry. Every peer logs a detected clone, because
  * the clone often exits before it sends a frame that could be refused. */
 static void check_for_clone(struct gossip *g, struct turn *t, const struct member *before)
@@ -148,11 +140,11 @@ static void check_for_clone(struct gossip *g, struct turn *t, const struct membe
     const struct member *now = members_get(g->core.members, &before->id);
     if (!before->row || !now->row || ulid_equal(&before->row->boot, &now->row->boot))
         return;
-    if (!is_from_lost_registry(g, now))
-        clone_check_on_row(g->core.clone_check, &before->id, before->incarnation,
-                           &before->row->boot);
+    clone_check_on_row(g->core.clone_check, &before->id, before->incarnation, &before->row->boot);
     if (!clone_check_on_row(g->core.clone_check, &now->id, now->incarnation, &now->row->boot))
         return;
+    if (clone_check_is_banned(g->core.clone_check, &now->id, &g->core.boot_id))
+        return; /* self_member.c decides about this process */
     struct ulid_text id = ulid_text(&now->id);
     refusal_log_write(&g->core.refusal_log, t, REFUSAL_CLONE, now->row->name,
                       "two live hosts have the id %s, and the one that started later is refused: "

@@ -368,8 +368,30 @@ static bool handle_failure_report(struct self_member *s, struct turn *t, const s
     return true;
 }
 
+static void exit_as_clone(struct self_member *s, struct turn *t)
+{
+    effect_log(t->out, LOG_ERROR_,
+               "another live host had this host's id first, so this daemon exits. Was its data "
+               "directory copied? Start with an empty one and a new token. If this host replaces "
+               "the other one, start the daemon again");
+    effects_add(t->out, &(struct effect){.kind = EFFECT_EXIT});
+    s->core->leaving = true;
+}
+
+/* A host with an outdated disk also sees boot ids alternate, because it writes its row before it receives that of its
+ * last run. So it also takes a member's refusal, which is the only response to a probe that carries rows. */
+static bool is_refused_as_clone(const struct self_member *s, const struct incoming *in)
+{
+    return in->envelope->kind == WIRE_ROWS && in->socket == SOCKET_PROBE && !s->core->leaving &&
+           clone_check_is_banned(s->core->clone_check, &s->core->self, &s->core->boot_id);
+}
+
 bool self_member_receive(struct self_member *s, struct turn *t, const struct incoming *in)
 {
+    if (is_refused_as_clone(s, in)) {
+        exit_as_clone(s, t);
+        return true;
+    }
     if (in->envelope->kind == WIRE_PROBE) {
         handle_probe(s, t, in);
         return true;
@@ -377,27 +399,15 @@ bool self_member_receive(struct self_member *s, struct turn *t, const struct inc
     return in->envelope->kind == WIRE_PROBE_MISS && handle_failure_report(s, t, in);
 }
 
-static void exit_as_clone(struct self_member *s, struct turn *t)
-{
-    effect_log(t->out, LOG_ERROR_,
-               "another live host had this host's id first, so this daemon exits. Was its data "
-               "directory copied? Start with an empty one and a new token");
-    effects_add(t->out, &(struct effect){.kind = EFFECT_EXIT});
-    s->core->leaving = true;
-}
-
 /* Handles a change of this peer's member row. If another process with this id wrote it, that is either an earlier
- * run unknown to a restored data directory, or a clone. In both cases the incarnation is raised, unless this process
- * is the clone. The raise itself may prove that, so rows written by this process are checked too. */
+ * run unknown to a restored data directory, or a clone. In both cases the incarnation is raised. */
 static void check_own_row(struct self_member *s, struct turn *t, const struct row *row)
 {
     struct member_row other;
     struct arena mem = {0};
     struct wire_error err;
-    if (clone_check_is_banned(s->core->clone_check, &s->core->self, &s->core->boot_id))
-        exit_as_clone(s, t);
-    else if (member_row_decode(&other, row->value, &mem, &err) == 0 &&
-             !ulid_equal(&other.boot, &s->core->boot_id))
+    if (member_row_decode(&other, row->value, &mem, &err) == 0 &&
+        !ulid_equal(&other.boot, &s->core->boot_id))
         raise_incarnation(s, t, row->version.major, "another process wrote this host's member row");
     arena_deinit(&mem);
 }

@@ -36,7 +36,7 @@ void self_member_resign(struct self_member *s, struct turn *t);
  * expects to return. In addition to the broadcast, the row is sent directly to a few members. */
 void self_member_leave(struct self_member *s, struct turn *t, kith_time back_us);
 
-/* Handles `probe`, and `probe_miss` (a failure report) about this peer. Returns false for other messages. */
+/* Handles `probe`, its refusal, and `probe_miss` (a failure report) about this peer. Returns false otherwise. */
 bool self_member_receive(struct self_member *s, struct turn *t, const struct incoming *in);
 /* Call it when this peer's member row or verdict row (which declares it dead) has changed. */
 void self_member_on_row(struct self_member *s, struct turn *t, const struct row *row);

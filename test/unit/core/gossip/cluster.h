@@ -64,6 +64,7 @@ void node_vanish(struct cluster *c, size_t i); /* like a power loss: no peer is 
 void node_pause(struct cluster *c, size_t i);
 void node_resume(struct cluster *c, size_t i);
 void node_leave(struct cluster *c, size_t i);
+void node_copy_disk(struct cluster *c, size_t i, size_t copy);
 /* Starts node `copy` from a copy of the data directory of `i`, with the same id and a different address. */
 void node_clone(struct cluster *c, size_t i, size_t copy);
 void node_write(struct cluster *c, size_t i,

@@ -339,7 +339,7 @@ void node_push(struct cluster *c, size_t i, struct bytes record)
     c->nodes[i]->push = (struct bytes){0};
 }
 
-void node_clone(struct cluster *c, size_t i, size_t copy)
+void node_copy_disk(struct cluster *c, size_t i, size_t copy)
 {
     struct node *from = c->nodes[i], *to = c->nodes[copy];
     disk_free(&to->disk);
@@ -352,6 +352,11 @@ void node_clone(struct cluster *c, size_t i, size_t copy)
     to->id = from->id;
     to->sign = from->sign;
     to->curve = from->curve;
+}
+
+void node_clone(struct cluster *c, size_t i, size_t copy)
+{
+    node_copy_disk(c, i, copy);
     node_start(c, copy);
 }
 

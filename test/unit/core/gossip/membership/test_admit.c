@@ -369,6 +369,53 @@ static void a_host_that_lost_its_registry_is_no_clone(void **unused)
     cluster_free(c);
 }
 
+/* Node 3 has a snapshot of the disk of node 2, which has since raised its incarnation by restarts or refutations. */
+static struct cluster *with_snapshot(unsigned raises, bool by_restarts)
+{
+    struct cluster *c = with_restarted_node();
+    node_copy_disk(c, 2, 3);
+    for (unsigned k = 0; k < raises; k++) {
+        (by_restarts ? node_kill : node_pause)(c, 2);
+        assert_true(cluster_sees(c, 2, MEMBER_STATE_DEAD, KITH_MIN) >= 0);
+        (by_restarts ? node_start : node_resume)(c, 2);
+        cluster_run(c, 20 * KITH_SEC);
+    }
+    return c;
+}
+
+static void a_host_that_returns_to_a_snapshot_is_no_clone(void **unused)
+{
+    (void)unused;
+    for (unsigned k = 0; k < 10; k++) {
+        struct cluster *c = with_snapshot(k / 2, k % 2);
+        node_kill(c, 2);
+        node_clone(c, 3, 2);
+        cluster_run(c, 20 * KITH_SEC);
+        assert_true(node_runs(c, 2));
+        assert_int_equal(node_logged(c, 2, "two live hosts"), 0);
+        assert_int_equal(node_sees(c, 0, 2), MEMBER_STATE_ALIVE);
+        assert_true(cluster_same_tables(c, 5 * KITH_SEC));
+
+        node_clone(c, 2, 3);
+        cluster_run(c, 20 * KITH_SEC);
+        assert_true(node_runs(c, 2) && !node_runs(c, 3));
+        cluster_free(c);
+    }
+}
+
+static void a_clone_from_a_snapshot_ends(void **unused)
+{
+    (void)unused;
+    for (unsigned k = 0; k < 10; k++) {
+        struct cluster *c = with_snapshot(k / 2, k % 2);
+        node_start(c, 3);
+        cluster_run(c, 20 * KITH_SEC);
+        assert_true(node_runs(c, 2) && !node_runs(c, 3));
+        assert_int_equal(node_sees(c, 0, 2), MEMBER_STATE_ALIVE);
+        cluster_free(c);
+    }
+}
+
 static void a_clone_without_a_registry_ends(void **unused)
 {
     (void)unused;
@@ -480,6 +527,8 @@ int main(void)
         cmocka_unit_test(sender_must_match_the_key),
         cmocka_unit_test(a_clone_is_refused_by_all_and_ends),
         cmocka_unit_test(a_host_that_lost_its_registry_is_no_clone),
+        cmocka_unit_test(a_host_that_returns_to_a_snapshot_is_no_clone),
+        cmocka_unit_test(a_clone_from_a_snapshot_ends),
         cmocka_unit_test(a_clone_without_a_registry_ends),
         cmocka_unit_test(one_of_two_clones_of_a_data_directory_survives),
         cmocka_unit_test(persistent_clone_is_logged_once),
