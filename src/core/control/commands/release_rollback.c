@@ -220,9 +220,10 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
              arena_printf(p->mem, "returns to its data from before release %s", release));
     if (data.failed_migration)
         add_note(p, earlier,
-                 arena_printf(p->mem,
-                              "keeps what the migration of the failed release %s has changed",
-                              releases_name(p->all, data.failed_migration, p->mem)));
+                 arena_printf(
+                     p->mem,
+                     "keeps what migrations have changed before that, beginning with release %s",
+                     releases_name(p->all, data.failed_migration, p->mem)));
     uint32_t pruned = release_data_find_pruned(p->all, p->target, data.changed_by);
 
     if (pruned)
@@ -312,7 +313,7 @@ static const char *plan_service(const struct planner *p, const struct release_se
 
     *spec = *earlier;
     if (current && new_version_keep_protection(&p->context->catalog, spec, current, p->mem))
-        add_note(p, spec, "keeps the protection of its data");
+        add_note(p, spec, "keeps its current settings for backups, copies and snapshots");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))
         add_note(p, spec, "has other volumes in that release, and loses its backups or copies");
     const char *exposed =

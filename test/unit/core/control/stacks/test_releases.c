@@ -514,8 +514,9 @@ static void a_rollback_of_a_successful_retry_names_the_failed_migration(void **s
     fail_migrations(w, 2, 2);
     shop_release(w, with_snapshots(15, 3));
     ROLL_BACK(w, .with_data = true);
-    accepted(w,
-             "before release 3, db keeps what the migration of the failed release 2 has changed");
+    accepted(
+        w,
+        "before release 3, db keeps what migrations have changed before that, beginning with release 2");
     cluster_free(w);
 }
 
@@ -554,7 +555,7 @@ static void a_rollback_that_would_change_nothing_says_so(void **state)
     next.cache = 1;
     shop_release(w, next);
     ROLL_BACK(w, .release = bytes_str("1"));
-    accepted(w, "db keeps the protection of its data");
+    accepted(w, "db keeps its current settings for backups, copies and snapshots");
     cluster_free(w);
 }
 
