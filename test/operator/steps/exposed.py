@@ -56,17 +56,17 @@ def await_endpoints(world: World, port: int) -> None:
         if (ports := [row["port"] for row in world.query("endpoints", f"{NAME}-web", via=server) or []]) != [port, port]]))
 
 
-@step("network", ("right", "wrong"), changes_stack=True, may_overlap=False)
+@step("network", ("right", "wrong", "forgotten"), changes_stack=True, may_overlap=False)
 def expose(world: World, kind: str) -> None:
-    """With `wrong`, the process and its health check stay on the old port, so the release has to fail. No request may fail."""
+    """`wrong` moves only `expose`, and `forgotten` only the process and its check, so their releases have to fail."""
     require(world.in_effect and not world.may_be_mixed and not world.recovering)
     if not deploy_site(world, OLD_PORT, OLD_PORT).ok:
         raise Broken()
     await_endpoints(world, OLD_PORT)
     demand(world, "no-effect", "ingress", persists(lambda: failed_requests(world)))
-    listening = NEW_PORT if kind == "right" else OLD_PORT
+    listening, exposed = {"right": (NEW_PORT, NEW_PORT), "wrong": (OLD_PORT, NEW_PORT), "forgotten": (NEW_PORT, OLD_PORT)}[kind]
     with expect_no_failed_request(world):
-        if deploy_site(world, listening, NEW_PORT).ok and listening != NEW_PORT:
-            demand(world, "no-effect", "deploy", "it succeeded, although nothing listens on the new port")
-        await_endpoints(world, listening)
+        if deploy_site(world, listening, exposed).ok and listening != exposed:
+            demand(world, "no-effect", "deploy", "it succeeded, although nothing listens on the exposed port")
+        await_endpoints(world, NEW_PORT if kind == "right" else OLD_PORT)
     world.kith("down", NAME)

@@ -50,6 +50,8 @@ static void adopt_running(struct local_instances *locals, struct context *c, str
     if (i->state != INSTANCE_STATE_RUNNING)
         route_wait_begin(t, i);
     health_probes_resume(i, t->now_us);
+    if (!i->started_ok)
+        listen_wait_resume(i);
     rebind_adopt(c, t, i, row);
     launch_resolve(c, i);
     if (found->stop_requested) {

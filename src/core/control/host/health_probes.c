@@ -30,7 +30,8 @@ static const struct check_spec *get_liveness_spec(const struct local_instance *i
 
 static bool is_ready(const struct local_instance *i)
 {
-    return !i->in_startup && !i->listening.gates && !route_wait_is_active(&i->routing) &&
+    return !i->in_startup && !i->listening.gates && !i->listening.reported &&
+           !route_wait_is_active(&i->routing) &&
            (has_readiness_check(i) ? i->health.healthy : i->rebind != REBIND_LOST);
 }
 
@@ -243,6 +244,8 @@ static bool apply_readiness(struct context *c, struct turn *t, struct local_inst
         health_apply_result(&i->health, &i->spec->check, e->number, e->ok, starting, t->now_us);
 
     i->listening = (struct listen_wait){0}; /* it only holds back the first check */
+    if (e->ok && route_wait_is_active(&i->routing))
+        i->routing.next_us = t->now_us;
     if (starting && !e->ok && i->docker_timing)
         delay_like_docker(i, t->now_us);
     if (starting && health_is_overdue(&i->health, &i->spec->check, t->now_us)) {

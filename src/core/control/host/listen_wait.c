@@ -28,20 +28,32 @@ static const struct local_instance *find_predecessor(const struct local_instance
 
     TREE_FOREACH_FROM(other, local_tree, local_instances_first(locals))
     {
-        if (other != i && other->being_replaced && other->phase == PHASE_UP &&
+        /* A restarted daemon no longer knows which instances are being replaced. */
+        bool precedes = other->being_replaced || (other->known_at_start && other->epoch < i->epoch);
+
+        if (other != i && precedes && other->phase == PHASE_UP &&
             ulid_equal(&other->service, &i->service) && slot_compare(&other->slot, &i->slot) == 0)
             return has_known_sockets(other) ? other : NULL;
     }
     return NULL;
 }
 
+static bool may_wait(const struct local_instance *i)
+{
+    return i->spec->check.kind == CHECK_KIND_NONE && !i->spec->startup && !i->spec->liveness &&
+           has_known_sockets(i);
+}
+
+void listen_wait_resume(struct local_instance *i)
+{
+    if (may_wait(i))
+        i->listening.next_us = i->min_up_at_us;
+}
+
 void listen_wait_begin(const struct local_instances *locals, struct local_instance *i)
 {
-    bool has_checks =
-        i->spec->check.kind != CHECK_KIND_NONE || i->spec->startup || i->spec->liveness;
-
     i->listening = (struct listen_wait){0};
-    if (has_checks || !has_known_sockets(i))
+    if (!may_wait(i))
         return;
     if (find_predecessor(locals, i)) {
         i->listening.next_us = i->min_up_at_us;
@@ -102,13 +114,17 @@ void listen_wait_tick(const struct context *c, struct turn *t, struct local_inst
     poll_sockets(c, t, i, i, CHECK_OWN_SOCKETS);
 }
 
-static void end_wait(struct local_instance *i, kith_time now_us)
+static void end_wait(struct context *c, struct turn *t, struct local_instance *i)
 {
-    if (precedes_check(i))
-        health_expedite(&i->health, now_us);
-    else if (i->listening.reported)
-        local_instance_set_reason(i, "runs");
+    bool was_held_back = i->listening.gates || i->listening.reported;
+
     i->listening = (struct listen_wait){0};
+    if (precedes_check(i)) {
+        health_expedite(&i->health, t->now_us);
+    } else if (was_held_back) {
+        local_instance_set_reason(i, "runs");
+        health_probes_update_state(c, t, i);
+    }
 }
 
 void listen_wait_on_check_result(const struct local_instances *locals, struct context *c,
@@ -118,23 +134,21 @@ void listen_wait_on_check_result(const struct local_instances *locals, struct co
     if (i->phase != PHASE_UP || !listen_wait_is_active(&i->listening))
         return;
     if (e->number == CHECK_OWN_SOCKETS && i->listening.gates) {
-        if (!e->ok && t->now_us < i->health.began_us + GATE_MAX_US)
-            return;
-        end_wait(i, t->now_us);
-        local_instance_set_reason(i, "runs");
-        health_probes_update_state(c, t, i);
+        if (e->ok || t->now_us >= i->health.began_us + GATE_MAX_US)
+            end_wait(c, t, i);
     } else if (e->number == CHECK_OWN_SOCKETS) {
         const struct local_instance *other = e->ok ? NULL : find_predecessor(locals, i);
 
         if (other)
             poll_sockets(c, t, i, other, CHECK_PREDECESSOR_SOCKETS);
         else if (e->ok || !precedes_check(i) || !i->ports_n)
-            end_wait(i, t->now_us);
+            end_wait(c, t, i);
     } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !e->ok) {
-        end_wait(i, t->now_us);
+        end_wait(c, t, i);
     } else if (e->number == CHECK_PREDECESSOR_SOCKETS && !i->listening.reported &&
                !precedes_check(i) && !route_wait_is_active(&i->routing)) {
         i->listening.reported = true;
+        i->state = INSTANCE_STATE_STARTING; /* so the next version replaces it without waiting */
         local_instance_set_reason(
             i, "does not listen on a port yet; the previous instance serves until it does");
         local_instance_publish(c, t, i);

@@ -32,6 +32,8 @@ static inline bool listen_wait_is_active(const struct listen_wait *l)
 
 /* Call after the process has started and i->min_up_at_us is set. */
 void listen_wait_begin(const struct local_instances *locals, struct local_instance *i);
+/* The same for an adopted process, whose predecessor may not have been adopted yet. */
+void listen_wait_resume(struct local_instance *i);
 
 /* Brings the first readiness check forward to when the process listens. It does not wait if the old instance on this
  * host does not listen or, without such an instance, if the service declares no port. */

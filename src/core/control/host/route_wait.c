@@ -11,7 +11,6 @@
 #define CHECK_ROUTED_PORT (UINT64_C(4) << 56)
 
 #define TIMEOUT_MS 1000
-#define POLL_US    (250 * KITH_MS)
 
 static bool is_routed(const struct service_spec *spec, struct bytes port)
 {
@@ -30,7 +29,29 @@ static bool was_routed(const struct service_spec *baseline, const struct port_sp
            is_routed(baseline, old->name);
 }
 
-/* The newest version up to the instance's own that has become healthy, or else the oldest. May be NULL. */
+/* Whether the ingress forwards requests to the service's main port, which is `port`. */
+static bool is_site_port(const struct service_spec *spec, struct bytes port)
+{
+    for (uint32_t k = 0; k < ingress_routes_count(&spec->mesh); k++) {
+        struct route_spec r = ingress_routes_get(&spec->mesh, k);
+
+        if (!r.redirect_to.url.len && !r.maintenance.enabled &&
+            (!r.port.len || bytes_equal(r.port, port)))
+            return bytes_equal(spec->mesh.port, port);
+    }
+    return false;
+}
+
+/* Other unchanged ports may be closed on purpose, as in a passive replica. */
+static bool must_accept(const struct service_spec *spec, const struct service_spec *baseline,
+                        const struct port_spec *port)
+{
+    if (!was_routed(baseline, port))
+        return is_routed(spec, port->name);
+    return spec->rollback_ms != UINT32_MAX && is_site_port(spec, port->name);
+}
+
+/* The newest version that has become healthy, or else the oldest. NULL if that is the instance's own version. */
 static const struct service_spec *find_baseline(const struct state *state,
                                                 const struct local_instance *i, struct arena *mem)
 {
@@ -40,11 +61,13 @@ static const struct service_spec *find_baseline(const struct state *state,
     while ((!version_read_verdict(state, &i->service, &version, &verdict, mem) || verdict.bad) &&
            version_find_previous(state, &i->service, &version, &previous))
         version = previous;
-    return version_spec(state, &i->service, &version, mem);
+    return ulid_equal(&version, &i->spec_id) ? NULL
+                                             : version_spec(state, &i->service, &version, mem);
 }
 
-/* The index of the first newly routed port at or after `index`, or i->ports_n. */
-static uint32_t find_new_port(const struct turn *t, const struct local_instance *i, uint32_t index)
+/* The index of the first port at or after `index` that must accept connections, or i->ports_n. */
+static uint32_t find_awaited_port(const struct turn *t, const struct local_instance *i,
+                                  uint32_t index)
 {
     if (i->spec->mesh.kind == MESH_KIND_NONE)
         return i->ports_n;
@@ -56,7 +79,7 @@ static uint32_t find_new_port(const struct turn *t, const struct local_instance 
     for (; index < i->ports_n; index++) {
         const struct port_spec *port = route_find_port(i->spec, i->ports[index].name);
 
-        if (port && is_routed(i->spec, port->name) && !was_routed(baseline, port))
+        if (port && must_accept(i->spec, baseline, port))
             break;
     }
     arena_deinit(&mem);
@@ -70,14 +93,14 @@ static void wait_for_port(struct local_instance *i, uint32_t index, kith_time no
 
 void route_wait_begin(const struct turn *t, struct local_instance *i)
 {
-    wait_for_port(i, find_new_port(t, i, 0), t->now_us);
+    wait_for_port(i, find_awaited_port(t, i, 0), t->now_us);
 }
 
 void route_wait_tick(const struct context *c, struct turn *t, struct local_instance *i)
 {
     if (!route_wait_is_active(&i->routing) || t->now_us < i->routing.next_us)
         return;
-    i->routing.next_us = t->now_us + POLL_US;
+    i->routing.next_us = t->now_us + LISTEN_WAIT_POLL;
     effects_add(t->out, &(struct effect){.kind = EFFECT_CHECK,
                                          .check = {.instance = i->id,
                                                    .number = CHECK_ROUTED_PORT + i->routing.port,
@@ -101,7 +124,7 @@ void route_wait_on_check_result(struct context *c, struct turn *t, struct local_
         e->number != CHECK_ROUTED_PORT + i->routing.port)
         return;
     /* Also after a failure, because routes can change without a restart. */
-    uint32_t next = find_new_port(t, i, i->routing.port + e->ok);
+    uint32_t next = find_awaited_port(t, i, i->routing.port + e->ok);
 
     if (next != i->routing.port) {
         wait_for_port(i, next, t->now_us);

@@ -1,9 +1,9 @@
 #ifndef KITH_CONTROL_ROUTE_WAIT_H
 #define KITH_CONTROL_ROUTE_WAIT_H
 /*
- * When an update sends a service's requests to another port, a new instance is not ready before that port accepts a
- * connection. The health check may well test a different port, so a mistyped port would otherwise replace every working
- * instance. Such a version is rolled back like one that never becomes healthy.
+ * During an update, a new instance is not ready before it accepts a connection on its main port behind the ingress, and
+ * on each port that the update newly routes to. The health check may well test a different port, so a mistyped port
+ * would otherwise replace every working instance. Such a version is rolled back like one that never becomes healthy.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"

@@ -303,6 +303,8 @@ static void check(struct node *n, const struct effect_check *e)
         ok = has_listener(n, &e->requests);
     else if (e->requests.ports_n)
         ok = n->world->now_us >= n->world->busy_until_us;
+    else if (p && e->kind == CHECK_KIND_TCP && strstr(p->env, "MODE=closed"))
+        ok = n->world->opened;
     else if (p && e->kind == CHECK_KIND_TCP && strstr(p->env, "MODE=one port"))
         ok = e->port == p->ports[0].port || n->world->opened;
     else if (p && world_traits(n->world, p->service) & TRAIT_MUTE)

@@ -478,6 +478,42 @@ static void test_a_version_that_never_listens_is_rolled_back(void **state)
     world_free(w);
 }
 
+static void test_a_correction_replaces_a_version_that_never_listens(void **state)
+{
+    struct service_spec spec;
+    struct world *w = unchecked(&spec, "one");
+
+    (void)state;
+    apply_mode(w, &spec, "closed");
+    world_run(w, 20 * KITH_SEC);
+    apply_mode(w, &spec, "two");
+    world_until(w, world_with(w, "api", "MODE=two") == 2 && world_running(w, "api") == 2,
+                20 * KITH_SEC);
+    world_free(w);
+}
+
+static void test_a_restarted_daemon_still_waits_for_a_listener(void **state)
+{
+    (void)state;
+    for (kith_time after_us = 500 * KITH_MS; after_us < KITH_MIN; after_us *= 20) {
+        struct service_spec spec;
+        struct world *w = unchecked(&spec, "one");
+
+        apply_mode(w, &spec, "closed");
+        world_until(w, world_with(w, "api", "MODE=closed") == 1, 5 * KITH_SEC);
+        world_run(w, after_us);
+        for (unsigned host = 0; host < 3; host++)
+            world_restart(w, host);
+        world_run(w, KITH_MIN);
+        assert_int_equal(world_with(w, "api", "MODE=one"), 2);
+        assert_int_equal(world_with(w, "api", "MODE=closed"), 1);
+        apply_mode(w, &spec, "two");
+        world_until(w, world_with(w, "api", "MODE=two") == 2 && world_running(w, "api") == 2,
+                    KITH_MIN);
+        world_free(w);
+    }
+}
+
 static void test_a_service_that_never_listened_is_not_waited_for(void **state)
 {
     struct service_spec spec;
@@ -552,6 +588,31 @@ static void test_a_restarted_daemon_knows_the_previous_port(void **state)
     assert_true(bytes_equal_str(published.mesh[0].other_ports[0].port_name, "p"));
     world_finish(w->nodes, &t);
     world_free(w);
+}
+
+static void test_a_site_has_to_keep_listening_on_its_port(void **state)
+{
+    static const struct {
+        const char *host;
+        uint32_t rollback_ms, updated;
+    } cases[] = {{"shop.example", 20000, 0}, {"shop.example", UINT32_MAX, 2}, {"", 20000, 2}};
+
+    (void)state;
+    for (size_t k = 0; k < sizeof(cases) / sizeof(cases[0]); k++) {
+        struct world *w = world_new(1);
+        struct service_spec spec = world_mode("api", 2, "old");
+
+        spec.mesh = (struct mesh_spec){
+            .kind = MESH_KIND_HTTP, .port = spec.ports[0].name, .host = bytes_str(cases[k].host)};
+        spec.rollback_ms = cases[k].rollback_ms;
+        world_apply(w, 0, &spec, 1);
+        world_run(w, 20 * KITH_SEC);
+        apply_mode(w, &spec, "closed");
+        world_run(w, KITH_MIN);
+        assert_int_equal(world_with(w, "api", "MODE=closed"), cases[k].updated);
+        assert_int_equal(world_healthy(w, 0, "api"), 2);
+        world_free(w);
+    }
 }
 
 static void test_a_version_with_a_wrong_port_is_rolled_back(void **state)
@@ -634,9 +695,12 @@ int main(void)
         cmocka_unit_test(test_parallelism_is_honoured),
         cmocka_unit_test(test_a_successor_without_a_check_has_to_listen),
         cmocka_unit_test(test_a_version_that_never_listens_is_rolled_back),
+        cmocka_unit_test(test_a_correction_replaces_a_version_that_never_listens),
+        cmocka_unit_test(test_a_restarted_daemon_still_waits_for_a_listener),
         cmocka_unit_test(test_a_service_that_never_listened_is_not_waited_for),
         cmocka_unit_test(test_a_newly_routed_port_has_to_accept_connections),
         cmocka_unit_test(test_a_restarted_daemon_knows_the_previous_port),
+        cmocka_unit_test(test_a_site_has_to_keep_listening_on_its_port),
         cmocka_unit_test(test_a_version_with_a_wrong_port_is_rolled_back),
         cmocka_unit_test(test_the_last_healthy_one_waits_for_a_healthy_version),
         cmocka_unit_test(test_requests_are_waited_for_up_to_the_grace_period),
