@@ -13,9 +13,10 @@ static void respond(struct staged *s, struct stack_service service)
               &(struct stack_list){.stacks = &stack, .stacks_n = 1});
 }
 
-static void count_output(void *user, const struct ulid *instance, struct bytes label)
+static void count_output(void *user, const struct ulid *instance, struct bytes label,
+                         int64_t since_ms)
 {
-    *(int *)user += instance->b[0] == 1 && bytes_equal_str(label, "web");
+    *(int *)user += instance->b[0] == 1 && bytes_equal_str(label, "web") && !since_ms;
 }
 
 static const struct stack_info *follow(struct staged *s, int *shown)
