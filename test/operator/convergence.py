@@ -3,6 +3,7 @@ from __future__ import annotations
 
 import functools
 import re
+import time
 from collections.abc import Callable
 from typing import Any
 
@@ -139,6 +140,14 @@ def leftovers(server: Server) -> dict[str, str]:
     return {kind: f"{server.name}: {' '.join(sorted(names))[:400]}" for kind, names in found.items() if names}
 
 
+def lasting_leftovers(server: Server) -> dict[str, str]:
+    """The deletion of a backup's local copy may start late, so a process gets time to end."""
+    deadline = now() + 30
+    while "process" in (found := leftovers(server)) and now() < deadline:
+        time.sleep(1)
+    return found
+
+
 def remove_everything(world: World) -> None:
     world.should_serve = False
     remove_stack(world, world.servers)
@@ -162,5 +171,5 @@ def remove_stack(world: World, servers: list[Server]) -> None:
             world.log(server.shell(f"find {server.data}/data/_pool -maxdepth 3 || :"))
         if "image" in leftovers(server):
             world.kith("images", "-o", "wide", via=server)
-    for kind, detail in {kind: detail for server in servers for kind, detail in leftovers(server).items()}.items():
+    for kind, detail in {kind: detail for server in servers for kind, detail in lasting_leftovers(server).items()}.items():
         world.violate("leftover", kind, detail)
