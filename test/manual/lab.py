@@ -143,6 +143,7 @@ class ManualLab(DebianHosts):
 
     def checkout(self):
         """A terminal in this checkout, with a loopback interface of its own."""
+        fetched(["redis-server", "redis-tools"], "usr/bin/redis-server")  # for scripts/up, which has no network there
         terminal = Terminal(self, self.network.command(self.laptop, []), str(self.directory / os.urandom(4).hex()),
                             {**self.environment, "HOME": os.environ["HOME"], "KITH_DIR": str(self.directory / "home")})
         terminal.do("cd " + shlex.quote(ROOT))

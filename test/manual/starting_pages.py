@@ -95,7 +95,7 @@ def from_compose(page, lab):
     page.run("kith ps", shows="web")
     page.start("kith logs -f").await_output("listening").stop()
     page.replacements.update({"./migrate": "true"})
-    for text in ("kith exec web/0 -- sh", "kith run web -- ./migrate", "kith restart web", "kith scale web 5",
+    for text in ("kith exec web -- sh", "kith exec web/1 -- sh", "kith run web -- ./migrate", "kith restart web", "kith scale web 5",
                  "kith compose config", "kith stacks"):
         page.inline(text)
     page.run("kith apply")
