@@ -114,8 +114,11 @@ def full_disks_are_reported():
         await_problem(cluster, "cannot grow")
         expect_commits(bank, 2)
         first.lose_power()
-        await_problem(cluster, "kith volume promote")
+        # The failed pass may or may not have left room in the standby's pool.
+        remedies = ("kith volume promote", "h2 cannot take over, because its disk is full")
+        cluster.await_volume("db", "a remedy", lambda v: any(text in v["problem"] for text in remedies))
         os.unlink(second.data + "/filler")
+        await_problem(cluster, "kith volume promote")
         cluster.run("volume", "promote", "db", "--force", "--wait")
         bank.handover(3)
         expect("the standby has kept its last complete copy", bank.writers[2].found >= copied, True)

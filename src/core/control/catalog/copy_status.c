@@ -188,7 +188,11 @@ static const char *explain_missing_copy(const struct catalog *c, const struct vo
 {
     for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
         const struct ulid *node = &v->pool.standbys[k];
+        const char *fault = copy_status_find_disk_fault(c, v, node, mem);
 
+        if (fault)
+            return arena_printf(mem, BYTES_FMT " cannot take over, because %s",
+                                BYTES_ARG(node_name(c, node)), fault);
         if (node_is_alive(c, node) && volume_has_leftover_on(v, node))
             return arena_printf(mem, BYTES_FMT " is still cleaning up after the move",
                                 BYTES_ARG(node_name(c, node)));

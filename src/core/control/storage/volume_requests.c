@@ -214,10 +214,11 @@ static enum result handle_promote(struct volume_ctx *w, struct volume_request *r
     pool.promote = *host;
     if (ulid_is_zero(host) ? !copy_status_find_best(c, w->turn, v, &pool.promote)
                            : !keeps_older_data && !copy_status_can_serve(c, w->turn, v, host))
-        return set_response(
-            r, RESULT_REJECTED, "%s of " BYTES_FMT ": `kith volumes` lists the copies",
-            ulid_is_zero(host) ? "no live host has a copy" : "that host is down or has no copy",
-            BYTES_ARG(v->name));
+        return set_response(r, RESULT_REJECTED,
+                            "%s of " BYTES_FMT ": `kith volumes` lists the copies",
+                            ulid_is_zero(host) ? "no live host has a usable copy"
+                                               : "that host is down or has no copy",
+                            BYTES_ARG(v->name));
     if (!quorum_has_majority(quorum_of(c)))
         return set_response(r, RESULT_NO_MAJORITY,
                             "a promotion needs a majority of the voters: %.640s" FORCE_RISK,

@@ -736,7 +736,7 @@ static void test_a_reverted_standby_is_not_promoted_with_a_copy_that_it_has_lost
     pool_disks_revert(s.w, s.standby);
     world_restart(s.w, s.standby);
     world_pass(s.w, FAILOVER);
-    assert_problem(s.w, s.third, "no live standby has a copy");
+    assert_problem(s.w, s.third, "cannot take over, because its latest copy is missing");
     cluster_free(s.w);
 }
 
