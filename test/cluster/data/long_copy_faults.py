@@ -92,6 +92,30 @@ def no_pool_is_created_below_an_unmounted_disk():
         cluster.await_protected("db", "manual")
 
 
+def a_returning_disk_loses_its_replaced_copy():
+    """The standby is replaced while its disk is not mounted, and deletes its copy later."""
+    with CopyCluster(3) as cluster:
+        standby = cluster.peers[1]
+        disk, data = standby.data + "/disk", standby.data + "/data"
+        sh("mkdir", disk, data)
+        sh("mount", "--bind", "--make-private", disk, data)
+        bank = start(cluster)
+        cluster.run("drain", "h3")
+        cluster.deploy(bank, data=COPIES | {"failover": "manual"})
+        cluster.await_protected("db", "manual")
+        standby.shut_down()
+        standby.start()
+        cluster.wait_alive(60)
+        cluster.run("undrain", "h3")
+        cluster.await_volume("db", "another standby", lambda v: [copy["host"] for copy in v["copies"]] == ["h3"])
+        cluster.await_pass("db")
+        expect("a pool on the absent disk", os.path.exists(disk + "/_pool.img"), True)
+        standby.shut_down()
+        sh("mount", "--bind", "--make-private", disk, data)
+        standby.start()
+        wait("the deletion of the pool", lambda: not os.path.exists(disk + "/_pool.img"), 120)
+
+
 def full_disks_are_reported():
     """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
     with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
@@ -159,4 +183,4 @@ def a_pass_waits_for_its_pool_to_grow():
 if __name__ == "__main__":
     finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
                          a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow,
-                         no_pool_is_created_below_an_unmounted_disk))
+                         no_pool_is_created_below_an_unmounted_disk, a_returning_disk_loses_its_replaced_copy))
