@@ -1,6 +1,8 @@
 """Deploys the project, and compares what runs afterwards with its files."""
 from __future__ import annotations
 
+import contextlib
+import os
 import re
 import tarfile
 
@@ -48,6 +50,13 @@ def unfinished_migration(world: World, project: Project) -> str:
     return "the migration has not run" if project.migration and (project.release, project.migration) not in ran else ""
 
 
+def sync_database_settings(world: World) -> None:
+    """Like the official image, ours appends to pg_hba.conf without a sync. An early power failure would lock the clients out."""
+    for container in world.running("db"):
+        with contextlib.suppress(OSError), open(f"/proc/{container.pid}/root/var/lib/postgresql/data/pg_hba.conf", "rb") as file:
+            os.fsync(file)
+
+
 def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0, token: str = "") -> bool:
     """Deploys files that should work. Returns whether Kith has confirmed them."""
     before, was_in_effect = world.project, world.in_effect
@@ -59,6 +68,7 @@ def deploy(world: World, project: Project, *flags: str, kill_after_s: float = 0,
         world.project = project
     if outcome.ok:
         world.in_effect = world.should_serve = True
+        sync_database_settings(world)
         world.ports = {project.port}
         world.deployed_replicas.append(project.replicas)
         if accepted and was_in_effect:
