@@ -6,7 +6,8 @@
  * Each run of a daemon has a boot id, a ULID that it writes to its member row. If the previous boot id reappears with a
  * higher incarnation, both runs were alive at the same time, which no restart causes. The run with the later boot id is
  * treated as the clone, and its frames are refused. That choice depends on the two hosts' clocks, but every peer
- * reaches the same decision.
+ * reaches the same decision. A host with an outdated disk can wrongly find itself to be the clone, so it waits for
+ * another member's refusal before it exits (self_member.c).
  */
 #include "lib/base/ulid.h"
 
