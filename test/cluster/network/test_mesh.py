@@ -24,6 +24,7 @@ from fetch import fetched  # noqa: E402
 ROUNDS = int(os.environ.get("KITH_ROUNDS", "5"))
 CHANGES = ("kill", "scale", "service", "program", "daemon")
 IDLE_S = float(os.environ.get("KITH_IDLE", "2"))
+EJECTION_ERRORS = 5
 SERVICES, ENDPOINTS = int(os.environ.get("KITH_SERVICES", "10")), 10
 
 # Says who it is; answers 500, or late, while a file of that name is there.
@@ -138,6 +139,12 @@ class Lab(Cluster):
             open(path, "w", encoding="utf-8").close()
         elif os.path.exists(path):
             os.unlink(path)
+
+    def has_unread_requests(self):
+        """Whether lines of HAProxy's request log are queued in the daemon's socket."""
+        sockets = subprocess.run(["ss", "-Hax"], capture_output=True, text=True, check=True).stdout
+        [queued] = [row[2] for row in map(str.split, sockets.splitlines()) if self.peers[0].data + "/mesh/log" in row]
+        return int(queued) > 0
 
     def haproxies(self):
         """Pids of this host's HAProxy: the master, then its workers; in the order of their start, since numbers begin anew."""
@@ -440,14 +447,19 @@ def who_fails_is_left_out(lab):
     lab.mark("bad-" + bad, True)
     statuses = collections.Counter()
 
-    def is_out():
-        statuses.update(get(at, "POST")[0] for _ in range(10))
+    def has_failed_enough():
+        """Ejection is asynchronous, and a full log socket drops lines. So the client never gets far ahead of the daemon."""
+        wait("the daemon to read the request log", lambda: not lab.has_unread_requests(), 20)
+        statuses[get(at, "POST")[0]] += 1
+        return statuses[500] == EJECTION_ERRORS
+
+    def ejected():
         return [e["instance"] for e in lab.mesh("web")["endpoints"] if e["out_ms"] and not e["weight"]]
 
     try:
-        expect("who is out", wait("it is said to be out", is_out, 20), [bad])
-        if statuses[500] > 12 or set(statuses) != {200, 500}:
-            raise Failed("answers of one in three that fails: %s" % dict(statuses))
+        wait("enough errors for an ejection", has_failed_enough, 60, 0.001)
+        expect("other statuses", set(statuses) - {200, 500}, set())
+        expect("who is out", wait("it is said to be out", ejected, 20), [bad])
         expect("answers while it is out", {get(at, "POST")[0] for _ in range(20)}, {200})
     finally:
         lab.mark("bad-" + bad, False)
