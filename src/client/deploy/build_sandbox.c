@@ -331,6 +331,9 @@ bool build_sandbox_enter(struct build_sandbox *s, int *ret_status)
                            : supervise_worker(s, init, signals);
     confine_remove(&s->group);
     build_sandbox_release_builder(s);
+    /* A killed deploy may still have been exiting during the first sweep. */
+    if (set_lock(s, F_OFD_SETLKW, F_WRLCK, LOCK_DIRECTORIES))
+        sweep_directories(s);
     close(s->locks_fd);
     remove_tree(s->directory);
     close(s->directory_fd);

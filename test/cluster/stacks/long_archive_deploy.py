@@ -1,5 +1,6 @@
 #!/usr/bin/python3
 """`kith deploy --archive -`: its builds, its limits, and what it leaves on the host."""
+import fcntl
 import io
 import os
 import pathlib
@@ -166,6 +167,23 @@ def an_abandoned_build_ends(cluster):
     expect("leftovers", leftovers(cluster) + list(builds(cluster).rglob("half-built")), [])
 
 
+def a_slow_exit_leaves_nothing(cluster):
+    """A killed deploy holds the lock of its directory until after the next one has begun."""
+    abandoned = builds(cluster) / "build-killed"
+    abandoned.mkdir()
+    lock = os.open(abandoned, os.O_RDONLY)
+    fcntl.flock(lock, fcntl.LOCK_EX)
+    with start(cluster) as process:
+        try:
+            wait("the directories of both", lambda: len(leftovers(cluster)) == 2, 60)
+            os.close(lock)
+            output = process.communicate(archive(), timeout=300)[0].decode()
+        finally:
+            process.kill()
+    expect("the status after " + output, process.returncode, 0)
+    expect("leftovers", leftovers(cluster), [])
+
+
 def the_script_sends_the_same_project(cluster):
     """kith-ssh deploys those files from a directory. long_ssh_client.py tests it with a real ssh."""
     project, ssh = pathlib.Path(cluster.folder, "shop"), pathlib.Path(cluster.folder, "bin/ssh")
@@ -196,7 +214,8 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, a_project_is_built, a_second_deploy_keeps_the_data, bad_archives_are_refused, only_root_may_build,
-                         memory_is_limited, an_abandoned_build_ends, the_script_sends_the_same_project, the_cache_is_bounded))
+                         memory_is_limited, an_abandoned_build_ends, a_slow_exit_leaves_nothing, the_script_sends_the_same_project,
+                         the_cache_is_bounded))
 
 
 if __name__ == "__main__":
