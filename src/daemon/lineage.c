@@ -69,7 +69,7 @@ static void record_disk(const char *dir)
     data_disk_record(format_root(root, dir));
 }
 
-static bool check_disk(const char *dir, struct buf *why)
+bool lineage_check_disk(const char *dir, struct buf *why)
 {
     char root[PATH_SIZE];
 
@@ -428,7 +428,7 @@ int lineage_prepare(const char *dir, const struct lineage_want *want, struct lin
     }
     int error = ret->fault == DATA_FAULT_NONE ? 0 : handle_fault(dir, want, ret, why);
 
-    if (!error && want->stateful && !check_disk(dir, why))
+    if (!error && want->stateful && !lineage_check_disk(dir, why))
         error = LINEAGE_IO_ERROR;
     return error ? error : lineage_adopt(dir, &ret->data, why);
 }
@@ -481,7 +481,7 @@ void lineage_create_unused(const char *dir)
     struct stamp stamp = read_stamp(dir);
 
     if (stamp.fault == DATA_FAULT_NONE && lineage_check(dir, &stamp.lineage) == DATA_FAULT_NONE &&
-        check_disk(dir, /* why= */ NULL))
+        lineage_check_disk(dir, /* why= */ NULL))
         (void)mkdir(dir, 0700);
 }
 

@@ -38,6 +38,8 @@ bool lineage_is_unlinked(const char *dir, const struct ulid *data, struct buf *w
 /* Whether a mount hides `dir` (workload/runtime/data_disk.h), with the reason in *why. Whatever is at its path must
  * then be left alone. Blobs are exempt, because their contents never change. */
 bool lineage_is_hidden(const char *dir, struct buf *why);
+/* Returns false if a mount hides the data, or their disk is not mounted. */
+bool lineage_check_disk(const char *dir, struct buf *why);
 
 struct lineage_want {
     struct ulid instance; /* the instance that is about to start */

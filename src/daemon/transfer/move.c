@@ -9,6 +9,7 @@
 #include "daemon/transfer/rsh_call.h"
 #include "daemon/transfer/staging_dir.h"
 #include "lib/base/mem.h"
+#include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
@@ -173,15 +174,19 @@ static void finish_move(struct move *m, const char *why)
     start_next(mover);
 }
 
-static bool finish_if_hidden(struct move *m)
+/* A removal would find nothing below a disk that is not mounted, and must not pass for done. */
+static bool finish_if_unreachable(struct move *m)
 {
     struct buf why = {0};
-    bool is_hidden = lineage_is_hidden(m->dir.target, &why);
+    bool removes_data =
+        m->effect.pass == DATA_PASS_REMOVE && !bytes_equal_str(m->effect.service, BLOBS_SERVICE);
+    bool is_unreachable = removes_data ? !lineage_check_disk(m->dir.target, &why)
+                                       : lineage_is_hidden(m->dir.target, &why);
 
-    if (is_hidden)
+    if (is_unreachable)
         finish_move(m, buf_cstr(&why));
     buf_deinit(&why);
-    return is_hidden;
+    return is_unreachable;
 }
 
 /* ---- removing staged data ---- */
@@ -701,7 +706,7 @@ static void start_move(struct move *m)
     m->progress_us = clock_now_us();
     m->backoff_us = MOVE_BACKOFF_MIN_US;
     take_baseline(m);
-    if (!is_probe(&m->effect) && finish_if_hidden(m))
+    if (!is_probe(&m->effect) && finish_if_unreachable(m))
         return;
     switch (m->effect.pass) {
     case DATA_PASS_REMOVE:

@@ -289,8 +289,8 @@ static bool run_task(struct pool_set *s)
     }
     if (without_pool == RUNS)
         return tasks[order->task].run(s);
-    /* After a success the host forgets the set, which would then stay on the absent disk forever. */
-    if (order->task == POOL_TASK_DROP &&
+    /* After a success the host forgets the data, which would then stay on the absent disk forever. */
+    if ((order->task == POOL_TASK_DROP || order->task == POOL_TASK_REMOVE) &&
         !data_disk_check(arena_printf(&s->job->mem, "%s/data", s->job->data), &s->job->why))
         return false;
     if (without_pool == SUCCEEDS && !pool_exists(s->job))

@@ -5,7 +5,7 @@ import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, expect_in, finish, story, wait  # noqa: E402
+from cluster import eventually, expect, expect_in, finish, story, wait  # noqa: E402
 from copy_lab import CopyCluster, sh  # noqa: E402
 
 COPIES = {"copies": 1, "every": "1s"}
@@ -116,6 +116,35 @@ def a_returning_disk_loses_its_replaced_copy():
         wait("the deletion of the pool", lambda: not os.path.exists(disk + "/_pool.img"), 120)
 
 
+def removals_wait_for_the_disk():
+    """A pooled volume, a plain one and a data directory are removed while their disk is not mounted."""
+    with CopyCluster(1) as cluster:
+        host = cluster.peers[0]
+        disk, data = host.data + "/disk", host.data + "/data"
+        sh("mkdir", "-p", disk, data)
+        sh("mount", "--bind", "--make-private", disk, data)
+        start(cluster, data=COPIES)
+        await_problem(cluster, "no other host can be a standby")
+        cluster.run("volume", "create", "plain")
+        plain = cluster.await_volume("plain", "its creation", lambda v: v["state"] == "ready")["id"]
+        ledger = cluster.bank("ledger")
+        cluster.run("apply", "--wait", cluster.service_file(ledger.process(data="state")))
+        paths = [disk + path for path in ("/_pool.img", "/_volumes/" + plain, "/ledger/0")]
+        host.shut_down()
+        host.start()
+        cluster.wait_alive(60)
+        cluster.await_volume("plain", "the fault", lambda v: "not mounted" in v["problem"])
+        cluster.run("rm", "db", "--wait")
+        cluster.run("rm", "ledger", "--purge", "--wait")
+        for name in ("db", "plain"):
+            cluster.run("volume", "rm", name)
+            cluster.await_volume(name, "the reason to wait", lambda v: "h1: the data disk is not mounted" in v["note"])
+        expect("the data on the absent disk", list(filter(os.path.exists, paths)), paths)
+        sh("mount", "--bind", "--make-private", disk, data)
+        eventually("the data on the mounted disk", [host], lambda _: list(filter(os.path.exists, paths)), [], 120)
+        eventually("the volumes", [host], lambda peer: peer.ask("volumes"), [], 60)
+
+
 def full_disks_are_reported():
     """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
     with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
@@ -183,4 +212,5 @@ def a_pass_waits_for_its_pool_to_grow():
 if __name__ == "__main__":
     finish(lambda: story(two_hosts_take_one_command, one_host_has_no_standby, full_disks_are_reported,
                          a_pool_grows_for_uncommitted_writes, a_pass_waits_for_its_pool_to_grow,
-                         no_pool_is_created_below_an_unmounted_disk, a_returning_disk_loses_its_replaced_copy))
+                         no_pool_is_created_below_an_unmounted_disk, a_returning_disk_loses_its_replaced_copy,
+                         removals_wait_for_the_disk))

@@ -1,5 +1,6 @@
 #include "core/control/host/data_dirs.h"
 
+#include "core/control/catalog/inventory_rows.h"
 #include "core/control/common/context.h"
 #include "core/control/placement/slot_data.h"
 #include "core/state/journal.h"
@@ -401,13 +402,31 @@ void data_dirs_drop(struct local_instances *locals, struct context *c, struct tu
     struct data_row row;
 
     if (data_dirs_read(c, t, data, &row, &mem) && !is_data_in_use(locals, c, data) &&
-        !volumes_get(&c->catalog.volumes, data)) {
+        !volumes_get(&c->catalog.volumes, data) &&
+        inventory_find_fault(t->state, &c->self, &c->self) == DATA_FAULT_NONE) {
         remove_data_dir(t, data, &row, /* checked= */ false);
         data_dirs_delete_row(c, t, data);
         effect_log(t->out, LOG_INFO_, "the data %s of " BYTES_FMT "/" BYTES_FMT " is removed",
                    ulid_text(data).s, BYTES_ARG(row.service), BYTES_ARG(row.slot));
     }
     arena_deinit(&mem);
+}
+
+void data_dirs_on_disk_returned(struct local_instances *locals, struct context *c, struct turn *t)
+{
+    struct bytes self = ulid_bytes(&c->self);
+    struct buf all = {0};
+    struct ulid data;
+
+    for (const struct row *row = state_first(t->state, TABLE_ID_DATA, self); row;
+         row = state_next(t->state, row, self))
+        buf_append(&all, row->key.data + self.len, sizeof(data.b));
+    for (size_t at = 0; at < all.len; at += sizeof(data.b)) {
+        memcpy(data.b, all.data + at, sizeof(data.b));
+        if (slot_data_is_dropped(t->state, &data))
+            data_dirs_drop(locals, c, t, &data);
+    }
+    buf_deinit(&all);
 }
 
 void data_dirs_retire(struct local_instances *locals, struct context *c, struct turn *t,

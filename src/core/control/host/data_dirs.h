@@ -62,6 +62,9 @@ void data_dirs_delete_row(struct context *c, struct turn *t, const struct ulid *
 void data_dirs_drop(struct local_instances *locals, struct context *c, struct turn *t,
                     const struct ulid *data);
 
+/* Removes the data that were dropped while the data disk was not mounted. */
+void data_dirs_on_disk_returned(struct local_instances *locals, struct context *c, struct turn *t);
+
 /* Call before a finished instance is freed. Removes its data if a user dropped it while it was in use. */
 void data_dirs_retire(struct local_instances *locals, struct context *c, struct turn *t,
                       const struct local_instance *i);

@@ -377,10 +377,14 @@ void inventory_on_result(struct inventory_tasks *tasks, struct local_instances *
     tasks->is_scanning = false;
     tasks->scanned_us = t->now_us;
     if (!e->why.len && inventory_decode(&found, e->result, &mem, &err) == 0) {
+        bool lacked_disk = inventory_lacks_disk(&c->catalog, &c->self);
+
         if (is_change)
             delete_data_rows(c, t, &found, &mem);
         date_failovers(c, t, &found, &mem);
         data_faults_publish(c, t, &found);
+        if (lacked_disk)
+            data_dirs_on_disk_returned(locals, c, t);
     } else if (!is_change) {
         effect_log(t->out, LOG_WARN_, "cannot scan the data of this host: " BYTES_FMT,
                    BYTES_ARG(e->why));

@@ -226,6 +226,19 @@ void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
     }
 }
 
+/* Only one host writes the note, or several would keep replacing each other's. */
+static void note_removal_failure(struct volume_ctx *w, const struct volume *v, struct task *task)
+{
+    const struct catalog *c = &w->context->catalog;
+    uint32_t k = 0;
+
+    while (k + 1 < v->leftovers_n && !node_is_alive(c, &v->leftovers[k]))
+        k++;
+    if (v->state == VOLUME_STATE_REMOVING && ulid_equal(&v->leftovers[k], &c->self))
+        volume_ctx_set_note(w, v, BYTES_FMT ": %s", BYTES_ARG(node_name(c, &c->self)),
+                            buf_cstr(&task->error));
+}
+
 /* Returns true when nothing of the volume remains to be deleted from the pool. */
 static bool purge_from_pool(struct volume_ctx *w, const struct volume *v)
 {
@@ -235,7 +248,7 @@ static bool purge_from_pool(struct volume_ctx *w, const struct volume *v)
     struct task *task = tasks_get(w->tasks, w->turn, TASK_PURGE, &v->id, &no_move);
 
     if (task->state == TASK_FAILED)
-        volume_ctx_set_note(w, v, "%s", buf_cstr(&task->error));
+        note_removal_failure(w, v, task);
     if (pool_ops_is_task_due(w, task))
         pool_ops_start_task(w, task,
                             &(struct pool_order){.task = POOL_TASK_REMOVE, .volume = v->id},
@@ -258,11 +271,13 @@ static void delete_local_copy(struct volume_ctx *w, const struct volume *v)
         return;
     struct task *task = tasks_get(w->tasks, w->turn, TASK_REMOVE, &v->id, &v->move);
 
-    if (task->state == TASK_NEW) {
+    if (task->state == TASK_FAILED)
+        note_removal_failure(w, v, task);
+    if (pool_ops_is_task_due(w, task)) {
         stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), /* row= */ NULL);
         volume_ctx_start_pass(w, task, v, DATA_PASS_GIVE_UP);
         volume_ctx_start_pass(w, task, v, DATA_PASS_REMOVE);
-    } else if (task->state != TASK_RUNNING) {
+    } else if (task->state == TASK_DONE) {
         volume_draft_set_leftover(&w->draft, volume_draft_edit(&w->draft, v), &w->context->self,
                                   /* on= */ false);
     }
