@@ -21,6 +21,7 @@ data: state
 min_up: 100ms
 """
 DATA = "/var/lib/kith/data"
+LATER = DATA + "/copied/0/later"
 
 
 class Lab:
@@ -125,28 +126,63 @@ def stored_backups_open(lab):
         host.kill_daemon()
 
 
+def fail_over_after_backup(old, new, backup):
+    """Leaves both hosts stopped. Only the disk of `new` has the file `later`."""
+    wait("a standby copy", lambda: is_protected(old) and is_protected(new), 120)
+    old.kith("backup", backup)
+    old.kill_daemon()
+    wait("the promotion", lambda: new.kith("volume", "promote", "copied/0", "--force"), 120)
+    wait("a write", lambda: new.run("touch", LATER).returncode == 0, 120)
+    new.kill_daemon()
+    for host in (old, new):
+        shell(host, "rm /etc/kith/kithd.yaml")
+
+
+def restore_pair(founder, other, backup):
+    """Returns the messages of both."""
+    first = founder.run("kith", "setup", "--restore", backup)
+    expect("the status after " + first.stderr, first.returncode, 0)
+    return first.stderr, other.run("kith", *re.search(r"^  kith (setup .*)$", first.stdout, re.M)[1].split()).stderr
+
+
 def a_later_change_of_host_is_reported(lab):
-    """After the backup, a volume fails over. Both disks return, and each host warns about that volume"""
+    """After the backup, a volume fails over. Its previous host founds the cluster, and the status leads to the newer data"""
     old, new = lab.pair
     invitation = old.kith("setup")
     old.kith("secret", "set", "password", text="s3cret")
     old.kith("apply", "--wait", "-", text=(SERVICE % "copied").replace("data: state", "data: {copies: 1, every: 1s, failover: manual}"))
     new.kith(*re.search(r"^  kith (setup .*)$", invitation, re.M)[1].split())
-    wait("a standby copy", lambda: is_protected(old) and is_protected(new), 120)
-    backup = lab.backup + "2"
-    old.kith("backup", backup)
-    old.kill_daemon()
-    wait("the promotion", lambda: new.kith("volume", "promote", "copied/0", "--force"), 120)
-    wait("a write", lambda: new.run("touch", DATA + "/copied/0/later").returncode == 0, 120)
-    new.kill_daemon()
-    for host in (old, new):
-        shell(host, "rm /etc/kith/kithd.yaml")
-    first = old.run("kith", "setup", "--restore", backup)
-    second = new.run("kith", *re.search(r"^  kith (setup .*)$", first.stdout, re.M)[1].split())
-    expect_in("the previous host's warning", "outdated data: copied/0", first.stderr)
-    expect_in("the later host's warning", "data of copied/0 that may be newer", second.stderr)
-    expect("a warning on the wrong host", "may be newer" in first.stderr or "outdated data:" in second.stderr, False)
+    fail_over_after_backup(old, new, lab.backup + "2")
+    first, second = restore_pair(old, new, lab.backup + "2")
+    expect_in("the previous host's warning", "outdated data: copied/0", first)
+    expect_in("the later host's warning", "data of copied/0 that may be newer", second)
+    expect("a warning on the wrong host", "may be newer" in first or "outdated data:" in second, False)
     wait("the later write to be retained", lambda: "failover" in old.kith("volume", "retained"), 120)
+
+    def advice():
+        status = " ".join(old.run("kith", "status").stdout.split())
+        return re.search(r"outdated data, and (\S+) retains newer ones: `kith (.*?)`.*?`kith (.*?)`", status)
+
+    name, restore, discard = wait("the status to show it", advice, 60).groups()
+    wait("a move", lambda: old.kith("volume", "move", "copied/0", name, "--wait"), 120)
+    expect("the advice after a move", wait("the advice", advice, 60)[2], restore)
+    wait("the restore", lambda: new.kith(*restore.split()) is not None, 120)
+    shell(new, "rm " + LATER)
+    wait("the discard", lambda: new.kith(*discard.split()) is not None, 60)
+    wait("a status without it", lambda: not advice() and is_protected(old), 120)
+
+
+def the_founder_continues_with_its_later_data(lab):
+    """The volume fails over again, and this time its last host founds the cluster"""
+    new, old = lab.pair
+    fail_over_after_backup(old, new, lab.backup + "3")
+    starts = shell(new, "cat %s/copied/0/starts" % DATA).count("\n")
+    first, _ = restore_pair(new, old, lab.backup + "3")
+    expect_in("the founder's message", "copied/0 came to this disk after the backup", first)
+    wait("a start", lambda: shell(new, "cat %s/copied/0/starts" % DATA).count("\n") > starts, 120)
+    wait("a standby copy", lambda: is_protected(new), 120)
+    shell(new, "test -e " + LATER)
+    wait("the older data to be retained", lambda: "failover" in new.kith("volume", "retained"), 120)
 
 
 def main():
@@ -159,7 +195,7 @@ def main():
             stack.callback(host.end)
         return story(*on(Lab(hosts, directory), the_original_is_backed_up, wrong_inputs_change_nothing, data_and_secrets_come_back,
                          the_repository_needs_adoption, missing_data_are_restored, stored_backups_open,
-                         a_later_change_of_host_is_reported))
+                         a_later_change_of_host_is_reported, the_founder_continues_with_its_later_data))
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 /* What a host and its firewall report, the settings that it gets, the hosts of a context, --bind, and an ssh address.
  * An address that is accepted has no option and no shell syntax. */
 #include "client/admin/host_config.h"
+#include "client/admin/restore_homes.h"
 #include "client/diagnose/host_firewall.h"
 #include "client/remote/bind_choice.h"
 #include "client/remote/contexts.h"
@@ -28,6 +29,16 @@ static void check_context(struct bytes text)
             abort();
     }
     contexts_deinit(&c);
+}
+
+static void apply_surveys(struct bytes text, struct arena *mem)
+{
+    struct volume v = {.pool.set = {.b = {[15] = 1}}};
+    struct restore_homes homes = {.table = {.volumes = &v, .volumes_n = 1}, .mem = mem};
+
+    restore_homes_apply(&homes, text);
+    if (homes.table.volumes->pool.standbys_n > VOLUME_POOL_STANDBYS_MAX_ITEMS)
+        abort();
 }
 
 static void read_on_host(const char *text, struct arena *mem)
@@ -66,6 +77,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     (void)host_facts_parse_inspection(text, &mem);
     read_on_host(arena_str(&mem, text), &mem);
     check_context(text);
+    apply_surveys(text, &mem);
     if (ssh_parse(&target, arena_str(&mem, text), &mem)) {
         check_word(target.user);
         check_word(target.host);

@@ -41,7 +41,7 @@ def the_state_is_backed_up(lab):
 
 def new_hosts_take_over_the_disks(lab):
     """One new host has a whole data directory, and the other only the volumes"""
-    a, b, c, d = lab.hosts
+    a, b, c, d = lab.hosts[:4]
     b.do("sync -f /var/lib/kith/data/_pool")
     a.power_off()
     b.power_off()
@@ -56,15 +56,43 @@ def new_hosts_take_over_the_disks(lab):
     wait("a standby copy", lambda: any(v.get("copies") for v in json.loads(lab.kith("volumes", "-o", "json"))), PATIENCE_S, 1)
 
 
+def a_later_failover_is_followed(lab):
+    """The founder has the outdated disk. The other host has only the directory `data`, with the writes since the failover"""
+    c, d, e, f = lab.hosts[2:]
+
+    def copied():
+        return next(v for v in json.loads(lab.kith("volumes", "-o", "json")) if v["name"] == "shop_copied")
+
+    def execute(script):
+        return wait(script, lambda: lab.kith("exec", "shop-copied", "--", "sh", "-c", script), PATIENCE_S, 1).split()
+
+    lab.kith("volume", "move", "shop_plain", "d", "--wait")
+    wait("a current copy", lambda: not copied()["problem"], PATIENCE_S, 1)
+    c.do("kith backup /root/later")
+    run("cp", c.path("/root/later"), lab.directory)
+    d.do("sync -f /var/lib/kith/data/_pool")
+    d.power_off()
+    wait("the promotion", lambda: lab.kith("volume", "promote", "shop_copied", "--force"), PATIENCE_S, 1)
+    execute("echo later >> /rows/table; echo done")
+    c.do("sync -f /var/lib/kith/data/_pool")
+    c.power_off()
+    run("cp", "-a", "%s/data/." % d.directory, e.directory / "data")
+    run("cp", "-a", c.directory / "data/data", f.directory / "data")
+    lab.kith(*setup(lab, "--restore", "later", "root@e", "root@f"), cwd=lab.directory)
+    expect("the data at the first start", execute("cat /rows/table"), ["row", "later"])
+    wait("a current copy", lambda: not copied()["problem"], PATIENCE_S, 1)
+    expect("the host and its standby", [copied()["host"], *(copy["host"] for copy in copied()["copies"])], ["f", "e"])
+
+
 def main():
     isolate_mounts()
     with tempfile.TemporaryDirectory() as layout:
         os.chmod(layout, 0o755)
         images.write_image(layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "9999"]})
-        with DebianHosts(os.path.abspath(sys.argv[1]), ["bookworm"] * 4, "10.89.64", {"/srv/images": layout}) as lab:
+        with DebianHosts(os.path.abspath(sys.argv[1]), ["bookworm"] * 6, "10.89.64", {"/srv/images": layout}) as lab:
             for host in lab.hosts:
                 host.add_loop_devices()
-            status = story(*on(lab, the_state_is_backed_up, new_hosts_take_over_the_disks))
+            status = story(*on(lab, the_state_is_backed_up, new_hosts_take_over_the_disks, a_later_failover_is_followed))
             for command in ("status", "volumes", "events") if status else ():
                 print(lab.try_kith(command).stdout)
             return status

@@ -229,16 +229,32 @@ static int restore_backup(const struct host_setup *s, const struct cluster_keys 
     return status;
 }
 
+static int receive_bundle(struct buf *ret)
+{
+    if (host_setup_is_done())
+        return kith_failed(HOST_CONFIG_FILE " exists: this host is already set up");
+    return file_read_all(STDIN_FILENO, ret, INT32_MAX) ? kith_failed("cannot read the backup")
+                                                       : KITH_DONE;
+}
+
+int host_setup_survey_remotely(struct buf *out)
+{
+    struct buf bundle = {0};
+    int status = receive_bundle(&bundle);
+
+    if (status == KITH_DONE)
+        status = state_restore_survey(out, DATA_DIR, buf_bytes(&bundle));
+    wipe_secret(&bundle);
+    return status;
+}
+
 int host_setup_restore_remotely(bool founder)
 {
     struct buf bundle = {0};
+    int status = receive_bundle(&bundle);
 
-    if (host_setup_is_done())
-        return kith_failed(HOST_CONFIG_FILE " exists: this host is already set up");
-    int status = file_read_all(STDIN_FILENO, &bundle, INT32_MAX)
-                     ? kith_failed("cannot read the backup")
-                     : state_restore_install(DATA_DIR, buf_bytes(&bundle), founder);
-
+    if (status == KITH_DONE)
+        status = state_restore_install(DATA_DIR, buf_bytes(&bundle), founder);
     wipe_secret(&bundle);
     return status;
 }

@@ -35,7 +35,8 @@ int host_setup_join(const struct host_setup *s, const char *word);
 int host_setup_join_remotely(const struct host_setup *s, const char *token,
                              const char *founder_token);
 
-/* Precedes that step with --restore. Reads a bundle of state_restore.h from stdin. */
+/* These precede that step with --restore. They read a bundle of state_restore.h from stdin. */
+int host_setup_survey_remotely(struct buf *out);
 int host_setup_restore_remotely(bool founder);
 
 /* Convert a join token to and from a single command-line word. Reading also accepts the path of a token file, and

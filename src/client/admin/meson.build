@@ -23,6 +23,7 @@ kith_admin = static_library(
         'log_sources.c',
         'omitted_data.c',
         'recovery.c',
+        'restore_homes.c',
         'retained_data.c',
         'secret_client.c',
         'shutdown.c',

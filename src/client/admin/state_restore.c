@@ -1,5 +1,6 @@
 #include "client/admin/state_restore.h"
 
+#include "client/admin/restore_homes.h"
 #include "client/connection/connection.h"
 #include "core/control/catalog/volumes.h"
 #include "core/control/secrets/keyring.h"
@@ -10,9 +11,9 @@
 #include "daemon/store/identity.h"
 #include "daemon/store/store.h"
 #include "daemon/store/store_backup.h"
+#include "lib/base/hlc.h"
+#include "lib/base/volume_names.h"
 #include "lib/os/file.h"
-#include "workload/runtime/storage_layout.h"
-#include "workload/storage/pool_set.h"
 
 #include <string.h>
 #include <unistd.h>
@@ -20,7 +21,7 @@
 #define SEALING_KEYS_MAX 8 /* there is more than one only just after a partition or a rotation */
 #define STAMP_MAX_BYTES  4096
 
-/* The records follow, and then BUNDLE_END, which reveals a broken connection. */
+/* The records follow, and then BUNDLE_END, which reveals a broken connection. Surveys come after that. */
 struct bundle_header {
     struct ulid cluster;
     struct key32 sealing_keys[SEALING_KEYS_MAX]; /* private; the unused ones are zero */
@@ -118,7 +119,8 @@ struct installation {
     const char *aside; /* the directory for replaced files; NULL until there is one */
     struct bundle_header header;
     struct state *backup;
-    struct decision_row volume_table;
+    struct restore_homes homes;
+    struct buf surveys;
     struct identity identity;
     struct buf why;
     struct arena mem;
@@ -134,15 +136,22 @@ static int load_bundle(struct installation *in, struct bytes bundle)
         return kith_failed("the backup has not arrived");
     memcpy(&in->header, bundle.data, at);
     in->backup = new_state(&in->header.cluster, connection_new_id());
-    for (; !bytes_equal_str(bytes_of(bundle.data + at, bundle.len - at), BUNDLE_END); at += len) {
+    for (; !bytes_starts(bytes_of(bundle.data + at, bundle.len - at), bytes_str(BUNDLE_END));
+         at += len) {
         if (skim(bytes_of(bundle.data + at, bundle.len - at), &len, &why) != 0)
             return kith_failed("the backup is damaged or incomplete");
         if (state_load(in->backup, bytes_of(bundle.data + at, len)) != 0)
             kith_progress("warning: a row of the backup is unreadable, and was skipped");
     }
+    at += strlen(BUNDLE_END);
+    buf_append(&in->surveys, bundle.data + at, bundle.len - at);
     const struct row *row = state_get(in->backup, TABLE_ID_DECISION, bytes_str(VOLUMES_KEY));
 
-    if (row && decision_row_decode(&in->volume_table, row->value, &in->mem, &err) != 0)
+    in->homes =
+        (struct restore_homes){.dir = in->dir,
+                               .table_ms = row ? hlc_wall_us(row->version.minor) / KITH_MS : 0,
+                               .mem = &in->mem};
+    if (row && decision_row_decode(&in->homes.table, row->value, &in->mem, &err) != 0)
         return kith_failed("the backup's volumes are unreadable: %s: %s", err.field, err.why);
     return KITH_DONE;
 }
@@ -170,22 +179,13 @@ static bool has_stamp(struct installation *in, struct bytes service, struct byte
     return matches;
 }
 
-/* NULL if the volume's path is no link into the pool. */
-static const char *read_pool_link(struct installation *in, const struct volume *v)
-{
-    struct bytes directory = volume_is_directory(v->name) ? v->name : (struct bytes){0};
-    const char *path = storage_volume_path(&in->mem, in->dir, &v->id, directory);
-
-    return path ? pool_layout_target(path, &in->mem) : NULL;
-}
-
 static bool has_volume(struct installation *in, const struct volume *v)
 {
-    const char *target = read_pool_link(in, v);
+    struct ulid generation;
 
     /* A previous home may still link to an earlier generation. */
-    if (target)
-        return strstr(target, ulid_text(&v->pool.generation).s) != NULL;
+    if (restore_homes_read_link(&in->homes, v, &generation))
+        return ulid_equal(&generation, &v->pool.generation);
     if (volume_is_directory(v->name))
         return has_stamp(in, volume_directory_service(v->name), volume_directory_slot(v->name),
                          &v->id);
@@ -200,8 +200,8 @@ static const char *list_data_of(struct installation *in, const struct ulid *node
     struct wire_error err;
     struct ulid lineage;
 
-    for (uint32_t k = 0; k < in->volume_table.volumes_n; k++) {
-        const struct volume *v = &in->volume_table.volumes[k];
+    for (uint32_t k = 0; k < in->homes.table.volumes_n; k++) {
+        const struct volume *v = &in->homes.table.volumes[k];
 
         if (ulid_equal(&v->home, node) && has_volume(in, v))
             buf_printf(&names, " " BYTES_FMT, BYTES_ARG(v->name));
@@ -220,33 +220,41 @@ static const char *list_data_of(struct installation *in, const struct ulid *node
     return ret;
 }
 
-/* Each change of home starts a generation, and the texts of their ids sort by time. */
-static bool has_later_generation(struct installation *in, const struct volume *v)
-{
-    const char *target = read_pool_link(in, v);
-    const char *live = target ? strstr(target, POOL_LIVE) : NULL;
-    struct ulid_text known = ulid_text(&v->pool.generation);
-
-    return live && strncmp(live + strlen(POOL_LIVE), known.s, strlen(known.s)) > 0;
-}
-
-/* A failover leaves no trace on the disk of the dead host, so only the operator can rule one out. */
+/* A failover leaves no trace on the disk of the dead host, so only the operator knows whether a disk is missing. */
 static void warn_of_outdated_data(struct installation *in, const struct ulid *node)
 {
     const char *names = list_data_of(in, node);
+    struct ulid generation;
 
     if (*names)
-        kith_progress("warning: if any of these has continued on another host since the backup, "
-                      "as after a failover, its services start on outdated data:%s",
-                      names);
-    for (uint32_t k = 0; k < in->volume_table.volumes_n; k++) {
-        const struct volume *v = &in->volume_table.volumes[k];
+        kith_progress(
+            "warning: if any of these has continued on a disk that this command has not seen, "
+            "as after a failover, its services start on outdated data:%s",
+            names);
+    for (uint32_t k = 0; k < in->homes.table.volumes_n; k++) {
+        const struct volume *v = &in->homes.table.volumes[k];
 
-        if (!ulid_equal(&v->home, node) && has_later_generation(in, v))
+        if (!ulid_equal(&v->home, node) && restore_homes_read_link(&in->homes, v, &generation) &&
+            ulid_compare(&generation, &v->pool.generation) > 0)
             kith_progress("warning: this disk has data of " BYTES_FMT
                           " that may be newer than those that its services will use, "
                           "because it came here after the backup: "
                           "stop them, and see `kith volume retained`",
+                          BYTES_ARG(v->name));
+    }
+}
+
+static void follow_volumes(struct installation *in, const struct ulid *node)
+{
+    const struct volume *before = in->homes.table.volumes;
+
+    restore_homes_apply(&in->homes, buf_bytes(&in->surveys));
+    for (uint32_t k = 0; k < in->homes.table.volumes_n; k++) {
+        const struct volume *v = &in->homes.table.volumes[k];
+
+        if (ulid_equal(&v->home, node) &&
+            !ulid_equal(&v->pool.generation, &before[k].pool.generation))
+            kith_progress(BYTES_FMT " came to this disk after the backup, and continues here",
                           BYTES_ARG(v->name));
     }
 }
@@ -320,23 +328,38 @@ static int set_store_aside(struct installation *in)
     return status;
 }
 
-static int choose_identity(struct installation *in)
+/* Changes nothing. ret->id is zero for a host without data, and ret->name is empty for one that the backup does not
+ * identify. */
+static int examine_disk(struct installation *in, struct admission_row *ret, struct buf *survey)
+{
+    if (access(path_of(in, IDENTITY_FILE), F_OK) == 0 &&
+        identity_open(&in->identity, in->dir, clock_wall_us() / KITH_MS, &in->why) != 0)
+        return kith_failed("%s", buf_cstr(&in->why));
+    if (find_former_host(in, ret))
+        return KITH_FAILED;
+    restore_homes_survey(survey, &in->homes, &ret->id);
+    return KITH_DONE;
+}
+
+static int choose_identity(struct installation *in, bool founder)
 {
     int64_t now_ms = clock_wall_us() / KITH_MS;
-    struct admission_row former;
+    struct admission_row former = {0};
+    struct buf unused = {0};
+    /* Only the founder writes the state, so another host's survey counts only if it is in the bundle. */
+    int status = examine_disk(in, &former, founder ? &in->surveys : &unused);
 
-    if (access(path_of(in, IDENTITY_FILE), F_OK) == 0 &&
-        identity_open(&in->identity, in->dir, now_ms, &in->why) != 0)
-        return kith_failed("%s", buf_cstr(&in->why));
-    if (find_former_host(in, &former) || set_store_aside(in))
+    buf_deinit(&unused);
+    if (status != KITH_DONE || set_store_aside(in))
         return KITH_FAILED;
     bool is_new = ulid_is_zero(&former.id);
     struct ulid id = is_new ? connection_new_id() : former.id;
 
     if (is_new)
         kith_progress("%s has no data of a former host", in->dir);
-    else
+    else if (former.name.len)
         kith_progress("this host takes over the data of " BYTES_FMT, BYTES_ARG(former.name));
+    follow_volumes(in, &id);
     warn_of_outdated_data(in, &id);
     if (ulid_equal(&id, &in->identity.id))
         return KITH_DONE;
@@ -412,7 +435,7 @@ static int pin_lineages(struct installation *in, struct state *s)
 /* The disks are newer than the backup. What a move would overwrite or delete may be the only copy by now. */
 static int end_volume_moves(struct installation *in, struct state *s)
 {
-    struct decision_row table = in->volume_table;
+    struct decision_row table = in->homes.table;
 
     if (!table.volumes_n)
         return 0;
@@ -513,19 +536,37 @@ static int install_state(struct installation *in)
     return r ? kith_failed("cannot write into %s: %s", in->dir, strerror(-r)) : KITH_DONE;
 }
 
+static void installation_deinit(struct installation *in)
+{
+    if (in->backup)
+        state_free(in->backup);
+    buf_deinit(&in->surveys);
+    buf_deinit(&in->why);
+    arena_deinit(&in->mem);
+    keys_wipe(in, sizeof(*in));
+}
+
+int state_restore_survey(struct buf *out, const char *dir, struct bytes bundle)
+{
+    struct installation in = {.dir = dir};
+    struct admission_row former;
+    int status = load_bundle(&in, bundle);
+
+    if (status == KITH_DONE)
+        status = examine_disk(&in, &former, out);
+    installation_deinit(&in);
+    return status;
+}
+
 int state_restore_install(const char *dir, struct bytes bundle, bool founder)
 {
     struct installation in = {.dir = dir};
     int status = load_bundle(&in, bundle);
 
     if (status == KITH_DONE)
-        status = choose_identity(&in);
+        status = choose_identity(&in, founder);
     if (status == KITH_DONE && founder)
         status = install_state(&in);
-    if (in.backup)
-        state_free(in.backup);
-    buf_deinit(&in.why);
-    arena_deinit(&in.mem);
-    keys_wipe(&in, sizeof(in));
+    installation_deinit(&in);
     return status;
 }

@@ -18,6 +18,10 @@
  * opens no secrets, and serves only further hosts. */
 int state_restore_read(struct buf *ret, const char *path, const struct cluster_keys *keys);
 
+/* Appends the survey of the data directory `dir` (restore_homes.h), and changes nothing. Append those of all hosts
+ * to the bundle before you install it. */
+int state_restore_survey(struct buf *out, const char *dir, struct bytes bundle);
+
 /* Chooses the identity in the data directory `dir`, and moves previous state to DIR/before-restore-ID. The founder also
  * gets the restored state, and the file DIR/restored. */
 int state_restore_install(const char *dir, struct bytes bundle, bool founder);

@@ -362,12 +362,30 @@ static void send_token(struct provision *p, const struct provision_host *h, bool
     buf_deinit(&text);
 }
 
+/* The founder must know which disk has the newest data of each volume before it starts any service. */
+static bool survey_disks(struct provision *p)
+{
+    FOR_HOSTS (h, p) {
+        struct buf errors = {0};
+
+        if (!steps_is_new(h))
+            continue;
+        steps_start(p, h, "kith remote survey", -1);
+        ssh_send(&h->session, buf_bytes(&p->backup));
+        if (ssh_finish(&h->session, &p->surveys, &errors) != 0)
+            steps_fail(p, "%s: cannot restore:\n%s", h->name, buf_cstr(&errors));
+        buf_deinit(&errors);
+    }
+    return !p->errors.len;
+}
+
 static bool send_backup(struct provision *p, struct provision_host *h, bool founder)
 {
     struct buf messages = {0};
 
     steps_start(p, h, founder ? "kith remote restore" : "kith remote reclaim", -1);
     ssh_send(&h->session, buf_bytes(&p->backup));
+    ssh_send(&h->session, buf_bytes(&p->surveys));
     bool ok = ssh_finish(&h->session, /* output= */ NULL, &messages) == 0;
 
     if (ok)
@@ -389,6 +407,8 @@ static void clear_context(struct provision *p)
 /* `kith remote join` reads the settings, the token and, for a founder, the founder's token. NUL ends each. */
 static bool join_selected(struct provision *p, bool founder)
 {
+    if (founder && p->backup.len && !survey_disks(p))
+        return false;
     FOR_HOSTS (h, p) {
         if (h->is_selected && p->backup.len && !send_backup(p, h, founder))
             return false;
@@ -525,6 +545,7 @@ void provision_deinit(struct provision *p)
     if (p->backup.len)
         explicit_bzero(p->backup.data, p->backup.len);
     buf_deinit(&p->backup);
+    buf_deinit(&p->surveys);
     buf_deinit(&p->errors);
     arena_deinit(&p->mem);
 }

@@ -74,8 +74,9 @@ struct provision {
 
     struct provision_host hosts[CONTEXTS_HOSTS_MAX];
     uint32_t hosts_n;
-    kith_time apt_us;  /* wall time in which apt ran on any host */
-    struct buf errors; /* lines */
+    kith_time apt_us;   /* wall time in which apt ran on any host */
+    struct buf errors;  /* lines */
+    struct buf surveys; /* of the disks, for a restore: client/admin/restore_homes.h */
     const char *scratch;
     struct arena mem;
 };

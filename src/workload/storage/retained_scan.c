@@ -192,11 +192,16 @@ static void scan_generations(struct scan *s, const struct retaining_set *set)
                                              ulid_text(&set->set).s));
 
     for (size_t i = 0; i < all.count; i++) {
+        uint32_t first = s->count;
         struct ulid id;
 
-        if (parse_subvolume(&id, all.items[i].name, POOL_LIVE) &&
-            !ulid_equal(&id, &set->generation) && !ulid_equal(&id, &set->superseded))
-            scan_generation(s, all.items[i].path);
+        if (!parse_subvolume(&id, all.items[i].name, POOL_LIVE) ||
+            ulid_equal(&id, &set->generation) || ulid_equal(&id, &set->superseded))
+            continue;
+        scan_generation(s, all.items[i].path);
+        for (uint32_t k = first; k < s->count; k++)
+            s->items[k].is_newer =
+                !ulid_is_zero(&set->generation) && ulid_compare(&id, &set->generation) > 0;
     }
 }
 

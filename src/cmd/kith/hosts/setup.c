@@ -342,6 +342,8 @@ int kith_remote(struct kith *k)
         return run_settings_step(k, /* joins= */ strcmp(step, "join") == 0);
     if (strcmp(step, "inspect") == 0 || strcmp(step, "open") == 0)
         return run_inspect_step(k, /* open_firewall= */ strcmp(step, "open") == 0);
+    if (strcmp(step, "survey") == 0)
+        return host_setup_survey_remotely(&k->out) ? KITH_FAILED : kith_print(k);
     if (strcmp(step, "restore") == 0 || strcmp(step, "reclaim") == 0)
         return host_setup_restore_remotely(/* founder= */ strcmp(step, "restore") == 0);
     if (strcmp(step, "ports") == 0)

@@ -4,6 +4,7 @@
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
+#include "core/state/restore.h"
 #include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 
@@ -383,6 +384,33 @@ static void describe_retained(struct volume_info *info, const struct catalog *c,
     info->retained_on_n = n;
 }
 
+/* In a cluster that was never restored, only a wrong clock makes a retained generation look newer. */
+static const char *find_newer_data(const struct catalog *c, const struct volume *v,
+                                   struct arena *mem)
+{
+    struct ulid restored = restore_get_owner(c->state, &(struct ulid){0});
+    const struct ulid *hosts = NULL;
+    uint32_t n = ulid_is_zero(&restored) ? 0 : copy_retaining_hosts(&hosts, c->state, &v->id, mem);
+
+    for (uint32_t h = 0; h < n; h++) {
+        struct inventory found = inventory_of(c->state, &hosts[h], mem);
+
+        for (uint32_t k = 0; k < found.retained_n; k++) {
+            const struct retained_data *data = &found.retained[k];
+
+            if (data->is_newer && ulid_equal(&data->origin.id, &v->id))
+                return arena_printf(
+                    mem,
+                    "the cluster was restored with outdated data, and " BYTES_FMT
+                    " retains newer ones: `kith volume restore " BYTES_FMT
+                    " %s` continues with those. Afterwards, or to do without them, run `kith volume discard %s`",
+                    BYTES_ARG(node_display_name(c, &hosts[h])), BYTES_ARG(v->name),
+                    ulid_text(&data->id).s, ulid_text(&data->id).s);
+        }
+    }
+    return NULL;
+}
+
 static const char *find_standby_problem(const struct volume_info *info, const struct volume *v,
                                         struct arena *mem)
 {
@@ -491,6 +519,10 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
 
     if (fault)
         problem = arena_printf(mem, BYTES_FMT ": %s", BYTES_ARG(info->host), fault);
+    const char *newer = find_newer_data(c, v, mem);
+
+    if (newer)
+        problem = problem ? arena_printf(mem, "%s; %s", problem, newer) : newer;
     if (problem)
         info->problem = wire_text_sanitize(mem, bytes_str(problem), VOLUME_INFO_PROBLEM_MAX);
 }

@@ -338,7 +338,7 @@ static void delete_data_rows(struct context *c, struct turn *t, const struct inv
 }
 
 /* A failover leaves no trace in the directory that it supersedes, but begins a generation. So does a later move,
- * which is why a published time stays. */
+ * which is why a published time and order stay. */
 static void date_failovers(const struct context *c, const struct turn *t, struct inventory *found,
                            struct arena *mem)
 {
@@ -354,8 +354,10 @@ static void date_failovers(const struct context *c, const struct turn *t, struct
         if (v && ulid_ms(&v->pool.generation) > items[k].time_ms)
             items[k].time_ms = ulid_ms(&v->pool.generation);
         for (uint32_t n = 0; n < before.retained_n; n++) {
-            if (ulid_equal(&before.retained[n].id, &items[k].id))
-                items[k].time_ms = before.retained[n].time_ms;
+            if (!ulid_equal(&before.retained[n].id, &items[k].id))
+                continue;
+            items[k].time_ms = before.retained[n].time_ms;
+            items[k].is_newer |= before.retained[n].is_newer;
         }
     }
     found->retained = items;
