@@ -183,6 +183,10 @@ def the_founder_continues_with_its_later_data(lab):
     wait("a standby copy", lambda: is_protected(new), 120)
     shell(new, "test -e " + LATER)
     wait("the older data to be retained", lambda: "failover" in new.kith("volume", "retained"), 120)
+    expect_in("the volume's note", "came to this disk after the backup", new.kith("volumes"))
+    # The time of a last write has whole seconds, unlike that of the volume's latest change of host.
+    times = [data["time"] for data in json.loads(new.kith("volume", "retained", "-o", "json")) if data["reason"] == "failover"]
+    expect("the milliseconds of %r" % times, {text[-5:] for text in times}, {".000Z"})
 
 
 def main():

@@ -83,6 +83,8 @@ static void change_home(struct volume *v, const struct later_home *home, struct 
     pool->standbys = standbys;
     pool->standbys_n = n;
     v->home = home->host;
+    v->note =
+        bytes_str("it came to this disk after the backup from which the cluster was restored");
     v->move = pool->generation = home->generation;
     /* How the generation began is unknown, so no older copy may pass for its ancestor. */
     pool->base = pool->superseded = pool->promote = (struct ulid){0};

@@ -4,6 +4,7 @@
 #include "core/state/journal.h"
 #include "core/state/merge.h"
 #include "core/state/state.h"
+#include "lib/base/hlc.h"
 #include "lib/base/mem.h"
 
 #include <string.h>
@@ -90,6 +91,13 @@ struct ulid restore_get_owner(const struct state *state, const struct ulid *clus
     if (row && row->value.len == sizeof(value))
         memcpy(&value, row->value.data, sizeof(value));
     return value.id;
+}
+
+int64_t restore_get_time_ms(const struct state *state)
+{
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(OWNER_KEY));
+
+    return row ? hlc_wall_us(row->version.minor) / KITH_MS : 0;
 }
 
 struct tally {

@@ -47,5 +47,7 @@ kith_time restore_deadline(const struct restore *r); /* KITH_NEVER: there is not
  */
 int restore_put_owner(struct state *state, const struct ulid *unique);
 struct ulid restore_get_owner(const struct state *state, const struct ulid *cluster);
+/* When the state was last restored, or 0. */
+int64_t restore_get_time_ms(const struct state *state);
 
 #endif

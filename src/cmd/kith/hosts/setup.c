@@ -114,6 +114,11 @@ static int print_result(struct kith *k, const struct provision *p, kith_time too
     }
     buf_printf(&k->out, "Context %s is ready after %.1f s, of which apt took %.1f s.\n",
                k->context.name, seconds, apt_seconds);
+    if (p->backup.len)
+        buf_str(
+            &k->out,
+            "Next, run `kith deploy` in each project, because the backup has no shipped files or built images.\n"
+            "Then `kith rebalance` spreads the replicas, which have started on the first host.\n");
     if (object_is_requested(k)) {
         buf_reset(&k->out);
         object_show(k, json_pack("{s:s, s:s?, s:O, s:f, s:f}", "context", k->context.name,

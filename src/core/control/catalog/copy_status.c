@@ -388,9 +388,9 @@ static void describe_retained(struct volume_info *info, const struct catalog *c,
 static const char *find_newer_data(const struct catalog *c, const struct volume *v,
                                    struct arena *mem)
 {
-    struct ulid restored = restore_get_owner(c->state, &(struct ulid){0});
     const struct ulid *hosts = NULL;
-    uint32_t n = ulid_is_zero(&restored) ? 0 : copy_retaining_hosts(&hosts, c->state, &v->id, mem);
+    uint32_t n =
+        restore_get_time_ms(c->state) ? copy_retaining_hosts(&hosts, c->state, &v->id, mem) : 0;
 
     for (uint32_t h = 0; h < n; h++) {
         struct inventory found = inventory_of(c->state, &hosts[h], mem);

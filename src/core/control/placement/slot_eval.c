@@ -305,7 +305,7 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
 
     if (volume && !ulid_equal(&volume->home, &previous->row.node))
         host_backoff_clear(&sched->host_backoffs, previous, &volume->home);
-    eval->previous_host = node_name(c, &previous->row.node);
+    eval->previous_host = node_display_name(c, &previous->row.node);
     eval->why = "it serves another slot";
     /* Wait, or coordinator and host could swap two slots forever. */
     if (serves_other_slot(c, i, &eval->slot))

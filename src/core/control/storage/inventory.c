@@ -9,6 +9,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/backup_orders.h"
 #include "core/state/hash.h"
+#include "core/state/restore.h"
 
 #include <string.h>
 
@@ -338,7 +339,7 @@ static void delete_data_rows(struct context *c, struct turn *t, const struct inv
 }
 
 /* A failover leaves no trace in the directory that it supersedes, but begins a generation. So does a later move,
- * which is why a published time and order stay. */
+ * which is why a published time and order stay. A restored cluster has lost those, and keeps the last write. */
 static void date_failovers(const struct context *c, const struct turn *t, struct inventory *found,
                            struct arena *mem)
 {
@@ -351,7 +352,8 @@ static void date_failovers(const struct context *c, const struct turn *t, struct
         items[k] = found->retained[k];
         if (items[k].reason != RETAINED_REASON_FAILOVER)
             continue;
-        if (v && ulid_ms(&v->pool.generation) > items[k].time_ms)
+        if (v && ulid_ms(&v->pool.generation) > items[k].time_ms &&
+            ulid_ms(&v->pool.generation) > restore_get_time_ms(t->state))
             items[k].time_ms = ulid_ms(&v->pool.generation);
         for (uint32_t n = 0; n < before.retained_n; n++) {
             if (!ulid_equal(&before.retained[n].id, &items[k].id))
