@@ -37,7 +37,7 @@ struct server *server_new(const struct server_config *config)
 
 static struct caller *caller_of(struct MHD_Connection *connection)
 {
-    return MHD_get_connection_info(connection, MHD_CONNECTION_INFO_SOCKET_CONTEXT)->socket_context;
+    return connection_info_context(connection);
 }
 
 const struct server_config *server_config_of(const struct server_request *req)
@@ -46,14 +46,6 @@ const struct server_config *server_config_of(const struct server_request *req)
 }
 
 /* ---- suspended exchanges ---- */
-
-int server_request_fd(const struct server_request *req)
-{
-    const union MHD_ConnectionInfo *info =
-        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CONNECTION_FD);
-
-    return info ? info->connect_fd : -1;
-}
 
 static bool waits_for_change(const struct server_request *req)
 {
@@ -74,7 +66,7 @@ void server_suspend(struct server_request *req)
     if (req->x.state == EXCHANGE_CALLING)
         TREE_INSERT(asking_visits, &s->calling, req);
     /* If this fails, a disconnect is only noticed at the deadline. */
-    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_ADD, server_request_fd(req), &event);
+    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_ADD, connection_info_fd(req->connection), &event);
     MHD_suspend_connection(req->connection);
 }
 
@@ -87,7 +79,7 @@ static void resume_request(struct server_request *req)
     TREE_REMOVE(due_visits, &s->due, req);
     if (req->x.state == EXCHANGE_CALLING)
         TREE_REMOVE(asking_visits, &s->calling, req);
-    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_DEL, server_request_fd(req), NULL);
+    (void)epoll_ctl(s->disconnect_fd, EPOLL_CTL_DEL, connection_info_fd(req->connection), NULL);
     req->suspended = false;
     MHD_resume_connection(req->connection);
 }
@@ -356,15 +348,13 @@ static void on_connection(void *cls, struct MHD_Connection *connection, void **c
     struct server *s = cls;
 
     if (code == MHD_CONNECTION_NOTIFY_STARTED) {
-        int fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
+        int fd = connection_info_fd(connection);
         struct sockaddr_storage own = {0};
         socklen_t len = sizeof(own);
 
         (void)getsockname(fd, (struct sockaddr *)&own, &len);
-        *context = callers_add(
-            &s->callers, fd,
-            MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS)->client_addr,
-            (const struct sockaddr *)&own, clock_now_us());
+        *context = callers_add(&s->callers, fd, connection_info_client(connection),
+                               (const struct sockaddr *)&own, clock_now_us());
     } else {
         callers_remove(&s->callers, *context);
     }

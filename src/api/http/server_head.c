@@ -119,14 +119,14 @@ static const struct refusal *send_raw_431(struct server_request *req)
                                "Connection: close\r\n"
                                "\r\n"
                                "the request's path and headers exceed 12 KiB\r\n";
-    const union MHD_ConnectionInfo *tls =
-        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
+    gnutls_session_t tls = connection_info_tls(req->connection);
 
     req->x.response.status = 431;
     if (tls)
-        (void)gnutls_record_send(tls->tls_session, text, sizeof(text) - 1);
+        (void)gnutls_record_send(tls, text, sizeof(text) - 1);
     else
-        (void)send(server_request_fd(req), text, sizeof(text) - 1, MSG_DONTWAIT | MSG_NOSIGNAL);
+        (void)send(connection_info_fd(req->connection), text, sizeof(text) - 1,
+                   MSG_DONTWAIT | MSG_NOSIGNAL);
     return &server_head_too_large;
 }
 
@@ -195,19 +195,16 @@ static bool is_in_block(const struct sockaddr *client, uint32_t block)
 
 static void read_client(struct server_request *req, const char *method)
 {
-    const union MHD_ConnectionInfo *client =
-        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_CLIENT_ADDRESS);
+    const struct sockaddr *client = connection_info_client(req->connection);
 
-    req->x.client = client ? client->client_addr : NULL;
-    req->x.is_local = client && listen_is_local_client(client->client_addr, server_request_fd(req));
+    req->x.client = client;
+    req->x.is_local = client && listen_is_local_client(client, connection_info_fd(req->connection));
     req->x.from_container =
-        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_DAEMON)->daemon ==
-            req->server->containers.daemon ||
+        connection_info_daemon(req->connection) == req->server->containers.daemon ||
         (!req->x.is_local && is_in_block(req->x.client, req->server->containers.block));
     if (server_config_of(req)->log) {
         snprintf(req->method, sizeof(req->method), "%s", method);
-        listen_format_address(req->client, sizeof(req->client),
-                              client ? client->client_addr : NULL);
+        listen_format_address(req->client, sizeof(req->client), client);
     }
 }
 
@@ -241,8 +238,7 @@ void server_read_head(struct server_request *req, const char *method, const char
         req->x.trace = traceparent_id(bytes_str(h.values[TRACEPARENT]));
     req->x.session = read_session_cookie(req, &h);
     req->x.session_key = copy_value(req, h.values[SESSION_KEY]);
-    req->x.secure =
-        MHD_get_connection_info(req->connection, MHD_CONNECTION_INFO_GNUTLS_SESSION) != NULL;
+    req->x.secure = connection_info_tls(req->connection) != NULL;
     req->x.cross_site = is_cross_site(&h);
     req->x.wants_upgrade = upgrade && strcasecmp(upgrade, "websocket") == 0;
     /* Browsers always send Host. */

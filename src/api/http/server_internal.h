@@ -3,6 +3,7 @@
 /* Internal declarations of the HTTP server (server.h). */
 #include "api/http/access_log.h"
 #include "api/http/callers.h"
+#include "api/http/connection_info.h"
 #include "api/http/server.h"
 #include "lib/base/tree.h"
 
@@ -114,7 +115,6 @@ void server_suspend(struct server_request *req);
 bool server_is_stopping(const struct server_request *req);
 
 struct websockets *server_sockets(struct server_request *req);
-int server_request_fd(const struct server_request *req);
 const struct server_config *server_config_of(const struct server_request *req);
 
 /* server_head.c: these read the request line, then the headers. */

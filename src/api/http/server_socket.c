@@ -344,14 +344,12 @@ static void on_upgraded(void *cls, struct MHD_Connection *connection, void *cont
     struct server_request *req = cls;
     struct websockets *all = server_sockets(req);
     struct websocket *ws = mem_alloc(sizeof(*ws));
-    const union MHD_ConnectionInfo *tls =
-        MHD_get_connection_info(connection, MHD_CONNECTION_INFO_GNUTLS_SESSION);
 
     (void)context;
     ws->request = req;
     ws->fd = fd;
-    ws->out_fd = MHD_get_connection_info(connection, MHD_CONNECTION_INFO_CONNECTION_FD)->connect_fd;
-    ws->tls = tls ? tls->tls_session : NULL;
+    ws->out_fd = connection_info_fd(connection);
+    ws->tls = connection_info_tls(connection);
     ws->handle = handle;
     ws->check_us = clock_now_us() + SOCKET_PING_US;
     buf_append(&ws->preread, preread, preread_len);
