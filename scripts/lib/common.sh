@@ -43,7 +43,9 @@ build_release() {
     if [ ! -e "$2" ]; then
         git -C "$root" worktree add -q -f --detach "$2" "$1"
     fi
-    if [ -d "$2/src/cmd/kith-backup" ]; then
+    if [ -d "$2/src/cmd/kith-selftest" ]; then
+        "$2/scripts/build" installed
+    elif [ -d "$2/src/cmd/kith-backup" ]; then
         "$2/scripts/build" kithd kith kith-run kith-image kith-init kith-backup kith-profile kith-bus kith-earn
     elif [ -e "$2/src/cmd/kith_image.c" ]; then
         "$2/scripts/build" kithd kith kith-run kith-image kith-init
