@@ -16,6 +16,9 @@ struct queue_limits {
 
 #define QUEUE_FRAME_COST 64 /* per-frame overhead, so that empty frames count too */
 
+/* For a byte stream, which must lose nothing. Its sender waits while the queue has frames. */
+#define QUEUE_UNLIMITED ((struct queue_limits){.bytes = SIZE_MAX, .age_us = KITH_NEVER})
+
 struct queue_limits queue_limits_of(enum wire_lane lane);
 
 struct queue_frame;

@@ -331,28 +331,18 @@ bool transport_add_bypass(struct transport *t, const struct effect_stream *e)
     return bypass_add_route(&t->bypass, e->route, &e->key);
 }
 
-static bool send_bypass_frame(struct transport *t, uint64_t route, zmq_msg_t *frame)
+static enum bypass_outcome send_bypass_frame(void *arg, uint64_t route, zmq_msg_t *frame)
 {
+    struct transport *t = arg;
     uint32_t socket;
     struct bytes id;
     if (!routes_find(t->routes, route, &socket, &id) || t->sockets.by_role[socket].socket == NULL)
-        return false;
+        return BYPASS_BROKEN;
     struct server_socket *s = &t->sockets.by_role[socket];
     pollset_touch(&s->item);
     if (zmq_send(s->socket, id.data, id.len, ZMQ_DONTWAIT | ZMQ_SNDMORE) < 0)
-        return false;
-    return zmq_msg_send(frame, s->socket, ZMQ_DONTWAIT) >= 0;
-}
-
-static void forward_bypass_frames(struct transport *t)
-{
-    zmq_msg_t frame;
-    uint64_t route;
-    zmq_msg_init(&frame);
-    for (int i = 0; i < BYPASS_BUDGET && bypass_next_outgoing(&t->bypass, &route, &frame); i++)
-        if (!send_bypass_frame(t, route, &frame))
-            bypass_on_send_failure(&t->bypass, route);
-    zmq_msg_close(&frame);
+        return errno == EAGAIN || errno == EINTR ? BYPASS_FULL : BYPASS_BROKEN;
+    return zmq_msg_send(frame, s->socket, ZMQ_DONTWAIT) >= 0 ? BYPASS_SENT : BYPASS_BROKEN;
 }
 
 /* ---- a turn ---- */
@@ -379,8 +369,8 @@ void transport_process(struct transport *t, kith_time now_us)
     zap_process(t->zap, now_us);
     poll_server_sockets(t);
     links_process(t->links, now_us);
-    if (pollset_ready(&t->bypass.item) != 0)
-        forward_bypass_frames(t);
+    if (pollset_ready(&t->bypass.item) != 0 || now_us >= bypass_deadline(&t->bypass))
+        bypass_forward(&t->bypass, send_bypass_frame, t, now_us);
     if (now_us >= t->rebind_us)
         rebind_due_sockets(t, now_us);
     if (now_us >= t->tick_us) {
@@ -394,6 +384,7 @@ kith_time transport_deadline(const struct transport *t)
 {
     kith_time at_us = kith_time_min(t->tick_us + TICK_SLACK_US, t->rebind_us);
     at_us = kith_time_min(at_us, zap_deadline(t->zap));
+    at_us = kith_time_min(at_us, bypass_deadline(&t->bypass));
     return kith_time_min(at_us, links_deadline(t->links));
 }
 

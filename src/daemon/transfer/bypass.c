@@ -18,20 +18,30 @@ static void *open_pair_socket(void *context)
     return socket;
 }
 
-static bool send_route(void *socket, uint64_t route)
+static bool send_header(void *socket, uint64_t route, enum bypass_kind kind)
 {
-    return zmq_send(socket, &route, sizeof(route), ZMQ_DONTWAIT | ZMQ_SNDMORE) >= 0;
+    struct bypass_header header = {route, kind};
+
+    return zmq_send(socket, &header, sizeof(header),
+                    ZMQ_DONTWAIT | (kind == BYPASS_FRAME ? ZMQ_SNDMORE : 0)) >= 0;
 }
 
-bool bypass_send(void *socket, uint64_t route, struct bytes frame)
+void bypass_send(void *socket, uint64_t route, struct bytes frame)
 {
-    return send_route(socket, route) && zmq_send(socket, frame.data, frame.len, ZMQ_DONTWAIT) >= 0;
+    if (send_header(socket, route, BYPASS_FRAME))
+        zmq_send(socket, frame.data, frame.len, ZMQ_DONTWAIT);
 }
 
-bool bypass_receive(void *socket, uint64_t *ret_route, zmq_msg_t *ret)
+void bypass_signal(void *socket, uint64_t route, enum bypass_kind kind)
 {
-    return zmq_recv(socket, ret_route, sizeof(*ret_route), ZMQ_DONTWAIT) >= 0 &&
-           zmq_msg_recv(ret, socket, ZMQ_DONTWAIT) >= 0;
+    assert(kind != BYPASS_FRAME);
+    send_header(socket, route, kind);
+}
+
+bool bypass_receive(void *socket, struct bypass_header *ret, zmq_msg_t *ret_frame)
+{
+    return zmq_recv(socket, ret, sizeof(*ret), ZMQ_DONTWAIT) >= 0 &&
+           (ret->kind != BYPASS_FRAME || zmq_msg_recv(ret_frame, socket, ZMQ_DONTWAIT) >= 0);
 }
 
 void *bypass_connect(void *context)
@@ -60,7 +70,9 @@ void bypass_close(struct bypass *b)
 {
     pollset_remove(&b->item);
     sockets_close(&b->socket);
-    b->count = 0;
+    while (b->count > 0)
+        queue_deinit(&b->routes[--b->count].unsent);
+    b->retry_us = 0;
 }
 
 static struct bypass_route *find_route(struct bypass *b, uint64_t route)
@@ -78,18 +90,12 @@ bool bypass_add_route(struct bypass *b, uint64_t route, const struct key32 *key)
 
     if (!r && b->count == BYPASS_ROUTES_MAX)
         return false;
-    if (!r)
-        r = &b->routes[b->count++];
-    *r = (struct bypass_route){.id = route, .key = *key};
-    return true;
-}
-
-static void remove_route(struct bypass *b, uint64_t route)
-{
-    struct bypass_route *r = find_route(b, route);
-
     if (r)
-        *r = b->routes[--b->count];
+        queue_deinit(&r->unsent);
+    else
+        r = &b->routes[b->count++];
+    *r = (struct bypass_route){.id = route, .key = *key, .unsent.limits = QUEUE_UNLIMITED};
+    return true;
 }
 
 bool bypass_divert(struct bypass *b, uint64_t route, const struct key32 *key, zmq_msg_t *msg)
@@ -99,23 +105,78 @@ bool bypass_divert(struct bypass *b, uint64_t route, const struct key32 *key, zm
     if (!r || key32_compare(&r->key, key) != 0)
         return false;
     pollset_touch(&b->item);
-    if (send_route(b->socket, route))
+    if (send_header(b->socket, route, BYPASS_FRAME))
         zmq_msg_send(msg, b->socket, ZMQ_DONTWAIT);
     return true;
 }
 
-bool bypass_next_outgoing(struct bypass *b, uint64_t *ret_route, zmq_msg_t *ret)
+static void forward_frame(struct bypass *b, struct bypass_route *r, zmq_msg_t *frame,
+                          bypass_sender *send, void *arg, kith_time now_us)
 {
-    while (b->socket && bypass_receive(b->socket, ret_route, ret)) {
-        if (zmq_msg_size(ret) > 0)
-            return true;
-        remove_route(b, *ret_route);
+    if (queue_is_empty(&r->unsent)) {
+        enum bypass_outcome outcome = send(arg, r->id, frame);
+
+        if (outcome == BYPASS_BROKEN)
+            bypass_signal(b->socket, r->id, BYPASS_CLOSE);
+        if (outcome != BYPASS_FULL)
+            return;
+        bypass_signal(b->socket, r->id, BYPASS_PAUSE);
     }
-    return false;
+    queue_push(&r->unsent, bytes_of(zmq_msg_data(frame), zmq_msg_size(frame)), now_us);
 }
 
-void bypass_on_send_failure(struct bypass *b, uint64_t route)
+static void retry_unsent(struct bypass *b, struct bypass_route *r, bypass_sender *send, void *arg,
+                         kith_time now_us)
 {
+    enum bypass_outcome outcome = BYPASS_SENT;
+    struct bytes next;
+
+    while (outcome == BYPASS_SENT && queue_peek(&r->unsent, &next, now_us)) {
+        zmq_msg_t frame;
+        int rc = zmq_msg_init_size(&frame, next.len);
+
+        assert(rc == 0);
+        memcpy(zmq_msg_data(&frame), next.data, next.len);
+        outcome = send(arg, r->id, &frame);
+        zmq_msg_close(&frame);
+        if (outcome == BYPASS_FULL)
+            return;
+        queue_pop(&r->unsent);
+    }
+    queue_deinit(&r->unsent);
+    bypass_signal(b->socket, r->id, outcome == BYPASS_SENT ? BYPASS_RESUME : BYPASS_CLOSE);
+}
+
+void bypass_forward(struct bypass *b, bypass_sender *send, void *arg, kith_time now_us)
+{
+    struct bypass_header header;
+    zmq_msg_t frame;
+
     pollset_touch(&b->item);
-    bypass_send(b->socket, route, bytes_of(NULL, 0));
+    zmq_msg_init(&frame);
+    for (int i = 0; i < BYPASS_BUDGET && bypass_receive(b->socket, &header, &frame); i++) {
+        struct bypass_route *r = find_route(b, header.route);
+
+        if (r && header.kind == BYPASS_FRAME)
+            forward_frame(b, r, &frame, send, arg, now_us);
+        else if (r)
+            r->ended = true;
+    }
+    zmq_msg_close(&frame);
+    b->retry_us = 0;
+    for (size_t i = b->count; i-- > 0;) {
+        struct bypass_route *r = &b->routes[i];
+
+        if (!queue_is_empty(&r->unsent))
+            retry_unsent(b, r, send, arg, now_us);
+        if (!queue_is_empty(&r->unsent))
+            b->retry_us = now_us + BYPASS_RETRY_US;
+        else if (r->ended)
+            *r = b->routes[--b->count];
+    }
+}
+
+kith_time bypass_deadline(const struct bypass *b)
+{
+    return b->retry_us ? b->retry_us : KITH_NEVER;
 }

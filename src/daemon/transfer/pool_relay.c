@@ -3,6 +3,7 @@
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/copy.h"
 #include "lib/base/mem.h"
+#include "lib/os/log.h"
 
 #include <unistd.h>
 
@@ -29,6 +30,8 @@ static void on_sent(void *arg, const struct event_data_moved *e)
     struct transfer *t = arg;
 
     t->task = NULL;
+    if (e && e->why.len)
+        log_line(LOG_WARN_, "cannot send a snapshot to a standby: " BYTES_FMT, BYTES_ARG(e->why));
     stream_finish(t->stream,
                   e && !e->why.len ? NULL : "the volume's host has not sent all of the snapshot");
 }

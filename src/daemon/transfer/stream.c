@@ -56,6 +56,8 @@ void stream_close(struct stream *s, const char *why, bool notify)
     if (s->closed)
         return;
     s->closed = true;
+    if (why)
+        buf_str(&s->failure, why);
     if (notify)
         send_end(s, /* half= */ false, why);
     close_from_fd(s);
@@ -96,8 +98,7 @@ static void send_data(struct stream *s, const void *data, size_t len, kith_time 
     struct stream_data d = {.offset = s->flow.sent, .data = bytes_of(data, len)};
 
     stream_data_encode(&payload, &d);
-    if (!stream_send(s, WIRE_STREAM_DATA, buf_bytes(&payload)))
-        stream_close_retryable(s, "its connection accepts no more data", /* notify= */ false);
+    stream_send(s, WIRE_STREAM_DATA, buf_bytes(&payload));
     buf_deinit(&payload);
     s->flow.sent += len;
     s->last_sent_us = now_us;
@@ -120,7 +121,7 @@ static void finish_sending(struct stream *s)
 static size_t send_allowance(struct stream *s, kith_time now_us)
 {
     struct pacer *shared = stream_shared_pacer(s);
-    size_t window = flow_sendable(&s->flow, STREAM_DATA_DATA_MAX);
+    size_t window = s->paused ? 0 : flow_sendable(&s->flow, STREAM_DATA_DATA_MAX);
     size_t allowed = pacer_allowance(shared, pacer_allowance(&s->pacer, window, now_us), now_us);
 
     s->next_send_us = KITH_NEVER;
@@ -145,7 +146,7 @@ static int forward_chunk(struct stream *s, size_t allowed, kith_time now_us)
         send_data(s, chunk, (size_t)n, now_us);
     else
         finish_sending(s);
-    if (n > 0 && n < SMALL_FRAME_BYTES && s->flow.narrow && !s->closed) {
+    if (n > 0 && n < SMALL_FRAME_BYTES && s->flow.narrow) {
         pollset_want(&s->from_item, 0);
         s->next_send_us = now_us + SMALL_FRAME_PAUSE_US;
         return 1;

@@ -6,6 +6,7 @@
  * The interface for users is in stream_set.h.
  */
 #include "core/wire/frame.h"
+#include "daemon/net/queue.h"
 #include "daemon/pollset.h"
 #include "daemon/transfer/stream_set.h"
 #include "lib/base/buf.h"
@@ -16,12 +17,14 @@ struct stream {
     struct stream_set *owner;
     TAILQ_ENTRY(stream) link;
     struct ulid node;
+    const char *purpose;      /* of an accepted stream; otherwise NULL */
     struct envelope envelope; /* for outgoing frames */
 
     /* The transport: a route of the peer's ROUTER if the stream was accepted, otherwise its own connection. */
     uint64_t route;
     struct dial dial;
-    struct buf open_frame; /* the stream_open frame, until the connection accepts it */
+    struct queue unsent; /* frames that `dial` has not accepted yet */
+    bool paused;         /* the transport is full, so the user is not read */
     /* Instead of those, for a stream with another cluster, whose id is `node`. */
     struct {
         struct ulid id;   /* zero: the stream stays within this cluster */
@@ -36,7 +39,8 @@ struct stream {
     bool finishing;              /* stream_finish() was called */
     struct buf why;              /* the local or remote user's error; empty: none */
     bool retryable;              /* the failure is transient, such as a lost connection */
-    bool closed;                 /* freed by the next stream_set_tick() */
+    struct buf failure;          /* the error that it was closed with */
+    bool closed;                 /* stream_set_tick() frees it after its last frame */
 
     struct stream_user user;
     struct pollset_item from_item, to_item;
@@ -68,8 +72,8 @@ void stream_close_retryable(struct stream *s, const char *why, bool notify);
 
 /* ---- implemented in stream_set.c ---- */
 
-/* Returns false if the transport does not accept the frame. */
-bool stream_send(struct stream *s, enum wire_kind kind, struct bytes payload);
+/* A frame that the transport cannot take yet is queued, and the stream is then paused. */
+void stream_send(struct stream *s, enum wire_kind kind, struct bytes payload);
 struct pacer *stream_shared_pacer(const struct stream *s);
 
 #endif

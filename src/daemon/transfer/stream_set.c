@@ -5,6 +5,7 @@
 #include "daemon/transfer/stream.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
+#include "lib/os/log.h"
 
 #include <assert.h>
 #include <string.h>
@@ -42,10 +43,37 @@ static struct bytes pack_frame(struct stream *s, enum wire_kind kind, struct byt
     return buf_bytes(frame);
 }
 
-static bool send_dialled(struct stream *s, struct bytes frame)
+static bool try_dialled(struct stream *s, struct bytes frame)
 {
     pollset_touch(&s->dial.item);
-    return s->dial.socket && zmq_send(s->dial.socket, frame.data, frame.len, ZMQ_DONTWAIT) >= 0;
+    return s->dial.up && zmq_send(s->dial.socket, frame.data, frame.len, ZMQ_DONTWAIT) >= 0;
+}
+
+static void send_dialled(struct stream *s, struct bytes frame)
+{
+    if (!s->paused && try_dialled(s, frame))
+        return;
+    queue_push(&s->unsent, frame, clock_now_us());
+    s->paused = true;
+    pollset_want_out(&s->dial.item, s->dial.up);
+}
+
+static void set_paused(struct stream *s, bool paused)
+{
+    s->paused = paused;
+    stream_pump(s, clock_now_us());
+}
+
+static void retry_unsent(struct stream *s)
+{
+    struct bytes frame;
+
+    for (; queue_peek(&s->unsent, &frame, clock_now_us()); queue_pop(&s->unsent)) {
+        if (!try_dialled(s, frame))
+            return;
+    }
+    pollset_want_out(&s->dial.item, false);
+    set_paused(s, false);
 }
 
 static bool is_bridged(const struct stream *s)
@@ -70,19 +98,16 @@ static void send_bridged(struct stream *s, enum wire_kind kind, struct bytes pay
     c->send_bridged(c->arg, buf_bytes(message));
 }
 
-bool stream_send(struct stream *s, enum wire_kind kind, struct bytes payload)
+void stream_send(struct stream *s, enum wire_kind kind, struct bytes payload)
 {
     if (is_bridged(s)) {
         send_bridged(s, kind, payload);
-        return true;
+    } else if (s->route) {
+        pollset_touch(&s->owner->bypass_item);
+        bypass_send(s->owner->bypass, s->route, pack_frame(s, kind, payload));
+    } else {
+        send_dialled(s, pack_frame(s, kind, payload));
     }
-    struct stream_set *streams = s->owner;
-    struct bytes frame = pack_frame(s, kind, payload);
-
-    if (!s->route)
-        return send_dialled(s, frame);
-    pollset_touch(&streams->bypass_item);
-    return bypass_send(streams->bypass, s->route, frame);
 }
 
 /* ---- adding and removing streams ---- */
@@ -100,6 +125,7 @@ static struct stream *add_stream(struct stream_set *streams, const struct ulid *
                          .last_sent_us = now_us,
                          .next_send_us = KITH_NEVER,
                          .user = {.from_fd = -1, .to_fd = -1},
+                         .unsent.limits = QUEUE_UNLIMITED,
                          .dial.set = c->set};
     s->envelope = (struct envelope){.format = FRAME_FORMAT,
                                     .cluster = *cluster,
@@ -119,7 +145,7 @@ static void free_stream(struct stream *s)
 
     if (s->route) {
         pollset_touch(&streams->bypass_item);
-        bypass_send(streams->bypass, s->route, bytes_of(NULL, 0));
+        bypass_signal(streams->bypass, s->route, BYPASS_CLOSE);
     } else {
         if (s->dial.socket)
             sockets_set(s->dial.socket, ZMQ_LINGER, LINGER_MS);
@@ -127,7 +153,8 @@ static void free_stream(struct stream *s)
     }
     TAILQ_REMOVE(&streams->list, s, link);
     streams->count--;
-    buf_deinit(&s->open_frame);
+    queue_deinit(&s->unsent);
+    buf_deinit(&s->failure);
     buf_deinit(&s->bridged.subject);
     buf_deinit(&s->why);
     mem_free(s);
@@ -135,7 +162,7 @@ static void free_stream(struct stream *s)
 
 /* ---- outgoing streams ---- */
 
-/* Sends the pending stream_open once the connection is up, and passes received frames to the stream. */
+/* Sends the queued frames once the connection takes them, and passes received frames to the stream. */
 static void on_dial_readable(void *arg)
 {
     struct stream *s = arg;
@@ -143,14 +170,14 @@ static void on_dial_readable(void *arg)
     struct wire_error err;
     zmq_msg_t msg;
 
-    if (s->open_frame.len > 0 && s->dial.up && send_dialled(s, buf_bytes(&s->open_frame))) {
-        s->open_frame.len = 0;
-        pollset_want_out(&s->dial.item, false);
-    }
+    if (s->paused)
+        retry_unsent(s);
     zmq_msg_init(&msg);
-    while (!s->closed && zmq_msg_recv(&msg, s->dial.socket, ZMQ_DONTWAIT) >= 0) {
+    while (zmq_msg_recv(&msg, s->dial.socket, ZMQ_DONTWAIT) >= 0) {
         struct bytes in = bytes_of(zmq_msg_data(&msg), zmq_msg_size(&msg));
 
+        if (s->closed)
+            continue;
         if (frame_unpack(&frame, in, &s->envelope.cluster, &err) != 0)
             stream_close(s, "the host at that address is not a member of this cluster", false);
         else if (!ulid_equal(&frame.envelope.sender, &s->node))
@@ -167,8 +194,7 @@ static void on_dial_event(void *arg)
     const char *why = "its connection broke";
     enum dial_event event;
 
-    while (!s->closed &&
-           (event = dial_next_event(&s->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
+    while ((event = dial_next_event(&s->dial, clock_now_us(), &why)) != DIAL_NOTHING) {
         if (event == DIAL_UP)
             pollset_want_out(&s->dial.item, true);
         else if (event == DIAL_DOWN || !s->dial.socket) /* otherwise libzmq keeps retrying */
@@ -187,13 +213,7 @@ static void queue_open_frame(struct stream *s, const struct stream_call *call)
 
     s->flow.advertised = open.window;
     stream_open_encode(&payload, &open);
-    if (is_bridged(s)) {
-        send_bridged(s, WIRE_STREAM_OPEN, buf_bytes(&payload));
-    } else {
-        struct bytes frame = pack_frame(s, WIRE_STREAM_OPEN, buf_bytes(&payload));
-
-        buf_append(&s->open_frame, frame.data, frame.len);
-    }
+    stream_send(s, WIRE_STREAM_OPEN, buf_bytes(&payload));
     buf_deinit(&payload);
 }
 
@@ -263,6 +283,7 @@ static void handle_open(struct stream *s, const struct stream_open *open, kith_t
         stream_send_window(s, now_us);
         stream_pump(s, now_us);
         s->established = true;
+        s->purpose = purpose->name;
     }
     if (!s->established)
         stream_close(s, buf_cstr(&why), /* notify= */ true);
@@ -364,17 +385,19 @@ static void on_bypass(void *arg)
     struct ulid any_cluster = {0};
     struct frame frame;
     struct wire_error err;
-    uint64_t route;
+    struct bypass_header header;
     zmq_msg_t msg;
 
     zmq_msg_init(&msg);
-    while (bypass_receive(streams->bypass, &route, &msg)) {
-        struct stream *s = find_by_route(streams, route);
+    while (bypass_receive(streams->bypass, &header, &msg)) {
+        struct stream *s = find_by_route(streams, header.route);
         struct bytes in = bytes_of(zmq_msg_data(&msg), zmq_msg_size(&msg));
 
         if (!s || s->closed)
             continue;
-        if (in.len == 0)
+        if (header.kind == BYPASS_PAUSE || header.kind == BYPASS_RESUME)
+            set_paused(s, header.kind == BYPASS_PAUSE);
+        else if (header.kind == BYPASS_CLOSE)
             stream_close_retryable(s, "its connection broke", /* notify= */ false);
         else if (frame_unpack(&frame, in, &any_cluster, &err) != 0)
             stream_close(s, "the other side sent an invalid frame", /* notify= */ true);
@@ -403,6 +426,22 @@ static void run_stream_timers(struct stream *s, kith_time now_us)
         stream_pump(s, now_us);
 }
 
+/* Returns when a closed stream can be freed. Its last frames may still wait for the connection. */
+static kith_time find_release_time(const struct stream *s)
+{
+    bool is_draining = s->dial.up && !s->retryable && !queue_is_empty(&s->unsent);
+
+    return is_draining ? s->last_received_us + STREAMS_TIMEOUT_US : 0;
+}
+
+/* The opener reports a failure to its user, but after a broken transport it cannot know this side's reason. */
+static void log_failure(struct stream *s)
+{
+    if (s->purpose && s->retryable)
+        log_line(LOG_WARN_, "a transfer (%s) to %s broke after %llu bytes: %s", s->purpose,
+                 ulid_text(&s->node).s, (unsigned long long)s->flow.sent, buf_cstr(&s->failure));
+}
+
 void stream_set_tick(struct stream_set *streams, kith_time now_us)
 {
     struct stream *s, *next;
@@ -411,8 +450,10 @@ void stream_set_tick(struct stream_set *streams, kith_time now_us)
     {
         if (!s->closed)
             run_stream_timers(s, now_us);
-        if (s->closed)
+        if (s->closed && now_us >= find_release_time(s)) {
+            log_failure(s);
             free_stream(s);
+        }
     }
 }
 
@@ -423,8 +464,10 @@ kith_time stream_set_deadline(const struct stream_set *streams)
 
     TAILQ_FOREACH(s, &streams->list, link)
     {
-        if (s->closed)
-            return 0;
+        if (s->closed) {
+            at_us = kith_time_min(at_us, find_release_time(s));
+            continue;
+        }
         at_us = kith_time_min(at_us, s->next_send_us);
         at_us = kith_time_min(at_us, s->last_received_us + STREAMS_TIMEOUT_US);
         at_us = kith_time_min(at_us, s->established ? s->last_sent_us + STREAMS_KEEPALIVE_US

@@ -164,16 +164,21 @@ static void play_machine(struct stage *st)
     }
 }
 
-static void turn(struct stage *st)
+static void turn_waiting(struct stage *st, kith_time wait_us)
 {
     struct side *sides[] = {&st->caller, &st->called};
-    pollset_wait(transport_pollset(st->peer), clock_now_us() + KITH_MS);
+    pollset_wait(transport_pollset(st->peer), clock_now_us() + wait_us);
     transport_process(st->peer, clock_now_us());
     play_machine(st);
     for (size_t i = 0; i < 2; i++) {
-        pollset_wait(&sides[i]->set, clock_now_us() + KITH_MS);
+        pollset_wait(&sides[i]->set, clock_now_us() + wait_us);
         stream_set_tick(sides[i]->streams, clock_now_us());
     }
+}
+
+static void turn(struct stage *st)
+{
+    turn_waiting(st, KITH_MS);
 }
 
 #define AWAIT(st, condition)                                                                       \
@@ -312,6 +317,52 @@ static void a_reader_that_stops_stops_the_writer(void **state)
     close_stage(&st);
 }
 
+/* Writes one small frame in each turn of the sender, while the receiver stalls, until the sender stops reading. */
+static void fill_connection(struct stage *st, struct side *sender, struct end *from,
+                            uint32_t *words)
+{
+    for (int blocked = 0; blocked < 20;) {
+        uint32_t before = *words;
+        assert_string_equal(from->why, "");
+        push(from, words, before + 16);
+        blocked = *words == before ? blocked + 1 : 0;
+        pollset_wait(&sender->set, blocked ? clock_now_us() + KITH_MS : 0);
+        pollset_wait(transport_pollset(st->peer), 0);
+        transport_process(st->peer, clock_now_us());
+    }
+}
+
+static void a_full_queue_makes_the_sender_wait(void **state)
+{
+    (void)state;
+    for (int caller_sends = 0; caller_sends < 2; caller_sends++) {
+        struct stage st;
+        struct end here;
+        struct end *from = caller_sends ? &here : &st.taken, *to = caller_sends ? &st.taken : &here;
+        uint32_t words = 0;
+        uint64_t received = 0;
+        open_stage(&st);
+        call_for(&st, &here, "test");
+        AWAIT(&st, st.taken.in > 0);
+        put(to, "request");
+        AWAIT(&st, has(from, "request"));
+        fill_connection(&st, caller_sends ? &st.caller : &st.called, from, &words);
+        assert_true(words > 16 * SOCKETS_HWM);
+        shutdown(from->out, SHUT_WR);
+        while (!has_ended(to)) {
+            turn_waiting(&st, 0);
+            pull(to, &received);
+        }
+        shutdown(to->out, SHUT_WR);
+        AWAIT(&st, from->over && to->over);
+        assert_string_equal(from->why, "");
+        assert_string_equal(to->why, "");
+        assert_int_equal(received, 4ull * words);
+        close_end(&here);
+        close_stage(&st);
+    }
+}
+
 static void refused_stream_receives_the_reason(void **state)
 {
     (void)state;
@@ -409,6 +460,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(both_directions_flow_and_close_independently),
         cmocka_unit_test(a_reader_that_stops_stops_the_writer),
+        cmocka_unit_test(a_full_queue_makes_the_sender_wait),
         cmocka_unit_test(refused_stream_receives_the_reason),
         cmocka_unit_test(pending_data_arrives_before_the_close_reason),
         cmocka_unit_test(a_member_that_dies_loses_its_streams),
