@@ -221,6 +221,17 @@ shared_module(
     build_by_default: not fuzz,
 )
 
+# It runs in containers whose images have no libraries.
+executable(
+    'container-probe',
+    'cluster/container_probe.c',
+    c_args: '-D_GNU_SOURCE',
+    link_args: '-static-pie',
+    implicit_include_directories: false,
+    override_options: kith_init_options,
+    build_by_default: not fuzz,
+)
+
 # Of test/cluster/test_healing.py.
 shared_module(
     'false-clock',

@@ -18,24 +18,28 @@ static const struct {
     const char *name;
     uint64_t capabilities;
 } restricted[] = {
+    {"bpf", HAS(SYS_ADMIN) | HAS(BPF)},
     {"fsconfig", HAS(SYS_ADMIN)},
     {"fsmount", HAS(SYS_ADMIN)},
     {"fsopen", HAS(SYS_ADMIN)},
     {"fspick", HAS(SYS_ADMIN)},
     {"get_mempolicy", HAS(SYS_NICE)},
     {"keyctl", 0},
+    {"lsm_get_self_attr", HAS(SYS_ADMIN)},
+    {"lsm_list_modules", HAS(SYS_ADMIN)},
+    {"lsm_set_self_attr", HAS(SYS_ADMIN)},
     {"mbind", HAS(SYS_NICE)},
     {"mount", HAS(SYS_ADMIN)},
     {"mount_setattr", HAS(SYS_ADMIN)},
     {"move_mount", HAS(SYS_ADMIN)},
-    {"name_to_handle_at", HAS(SYS_ADMIN)},
     {"open_tree", HAS(SYS_ADMIN)},
+    {"perf_event_open", HAS(SYS_ADMIN) | HAS(PERFMON)},
     {"pidfd_getfd", HAS(SYS_PTRACE)},
     {"pivot_root", 0},
-    {"process_vm_readv", HAS(SYS_PTRACE)},
-    {"process_vm_writev", HAS(SYS_PTRACE)},
+    {"quotactl_fd", HAS(SYS_ADMIN)},
     {"reboot", HAS(SYS_BOOT)},
     {"set_mempolicy", HAS(SYS_NICE)},
+    {"set_mempolicy_home_node", HAS(SYS_NICE)},
     {"setns", HAS(SYS_ADMIN)},
     {"syslog", HAS(SYS_ADMIN) | HAS(SYSLOG)},
     {"umount", HAS(SYS_ADMIN)},
@@ -43,10 +47,16 @@ static const struct {
     {"unshare", HAS(SYS_ADMIN)},
 };
 
+/* Docker allows these, which some versions of the profile lack or deny. runc skips a name that it does not know. */
+static const char *const allowed[] = {
+    "cachestat",   "fchmodat2",        "futex_requeue", "futex_wait",           "futex_waitv",
+    "futex_wake",  "getxattrat",       "io_pgetevents", "io_pgetevents_time64", "listmount",
+    "listxattrat", "map_shadow_stack", "mseal",         "removexattrat",        "setxattrat",
+    "statmount",   "uretprobe",        "vmsplice"};
+
 /* These get the default, ENOSYS. Most are obsolete forms on 32-bit systems. */
-static const char *const absent[] = {"pkey_alloc", "pkey_free", "pkey_mprotect", "readdir",
-                                     "sigaction",  "signal",    "sigpending",    "sigsuspend",
-                                     "syscall",    "timerfd"};
+static const char *const absent[] = {"query_module", "readdir",    "sigaction", "signal",
+                                     "sigpending",   "sigsuspend", "syscall",   "timerfd"};
 
 static void remove_call(json_t *rules, const char *name)
 {
@@ -96,14 +106,15 @@ static void forbid_namespaces(json_t *rules)
             json_pack("[o]", test_argument(0, "SCMP_CMP_MASKED_EQ", left & -left, left & -left)));
 }
 
-/* A vsock leads to the hypervisor, whatever the network namespace is. As in the profile, the audit socket is hidden
- * from a container that may not write to it, or su and sudo would fail. */
-static void forbid_vsock(json_t *rules, uint64_t capabilities)
+/* AF_VSOCK leads to the hypervisor, whatever the network namespace is. AF_ALG has let containers write to the host's
+ * page cache (CVE-2026-31431). As in the profile, the audit socket is hidden from a container that may not write to it,
+ * or su and sudo would fail. */
+static void restrict_sockets(json_t *rules, uint64_t capabilities)
 {
     remove_call(rules, "socket");
     for (int family = 0; family < AF_MAX; family++) {
         if (family != AF_NETLINK || (capabilities & HAS(AUDIT_WRITE)))
-            add_rule(rules, "socket", family == AF_VSOCK ? EPERM : 0,
+            add_rule(rules, "socket", family == AF_VSOCK || family == AF_ALG ? EPERM : 0,
                      json_pack("[o]", test_argument(0, "SCMP_CMP_EQ", family, 0)));
     }
     if (capabilities & HAS(AUDIT_WRITE))
@@ -119,14 +130,17 @@ static void forbid_vsock(json_t *rules, uint64_t capabilities)
 void image_seccomp_harden(json_t *rules, uint64_t capabilities)
 {
     for (size_t i = 0; i < sizeof(restricted) / sizeof(*restricted); i++) {
-        if (capabilities & restricted[i].capabilities)
-            continue;
         remove_call(rules, restricted[i].name);
-        add_rule(rules, restricted[i].name, EPERM, /* conditions= */ NULL);
+        add_rule(rules, restricted[i].name, capabilities & restricted[i].capabilities ? 0 : EPERM,
+                 /* conditions= */ NULL);
+    }
+    for (size_t i = 0; i < sizeof(allowed) / sizeof(*allowed); i++) {
+        remove_call(rules, allowed[i]);
+        add_rule(rules, allowed[i], 0, /* conditions= */ NULL);
     }
     for (size_t i = 0; i < sizeof(absent) / sizeof(*absent); i++)
         remove_call(rules, absent[i]);
     if (!(capabilities & HAS(SYS_ADMIN)))
         forbid_namespaces(rules);
-    forbid_vsock(rules, capabilities);
+    restrict_sockets(rules, capabilities);
 }

@@ -12,12 +12,13 @@
 #include <unistd.h>
 
 /* A changed profile needs a new name, because a loaded one is not replaced. */
-#define NAME         "kith-container-1"
+#define NAME         "kith-container-2"
 #define LIST_MAX     ((size_t)16 << 20)
 #define LOAD_TIMEOUT (1 * KITH_MIN)
 
 /* What no rule allows is denied: mounts, and signals and tracing beyond this profile. Signals are accepted from every
- * sender, because runc has a profile of its own on some systems. */
+ * sender, because runc has a profile of its own on some systems. The socket families are those that seccomp refuses:
+ * it cannot see the arguments of socketcall(), which 32-bit programs use. */
 static const char profile[] =
     "profile " NAME " flags=(attach_disconnected, mediate_deleted) {\n"
     "  capability,\n"
@@ -29,6 +30,8 @@ static const char profile[] =
     "  signal send peer=" NAME ",\n"
     "  ptrace (readby, tracedby),\n"
     "  ptrace (read, trace) peer=" NAME ",\n"
+    "  deny network alg,\n"
+    "  deny network vsock,\n"
     "  deny /proc/[^0-9]** w,\n"
     "  deny /proc/{kcore,sysrq-trigger} rklx,\n"
     "  deny /sys/{[^f],f[^s],fs/[^c],fs/c[^g]}** wklx,\n"

@@ -213,7 +213,7 @@ void images_seccomp_name(char ret[IMAGES_SECCOMP_NAME_MAX], uint64_t capabilitie
     struct stat st;
 
     snprintf(ret, IMAGES_SECCOMP_NAME_MAX, "seccomp-%s%" PRIx64 "-%" PRIx64 ".json",
-             hardened ? "hardened-" : "", capabilities,
+             hardened ? "hardened2-" : "", capabilities,
              stat(IMAGES_SECCOMP_PROFILE, &st) == 0 ? (uint64_t)st.st_mtime : 0);
 }
 

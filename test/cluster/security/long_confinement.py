@@ -1,6 +1,7 @@
 #!/usr/bin/python3
 """New containers are confined as Docker's are, and their labels and logs belong to their stack."""
 import ctypes
+import errno
 import json
 import os
 import pathlib
@@ -19,7 +20,16 @@ from networked import NetworkedCluster  # noqa: E402
 
 DOCKER_PROFILE = "usr/share/gocode/src/github.com/docker/docker/profiles/seccomp/default.json"
 CAPABILITIES = {"DAC_READ_SEARCH": 2, "SYS_RAWIO": 17, "SYS_CHROOT": 18, "SYS_PTRACE": 19, "SYS_ADMIN": 21, "SYS_BOOT": 22, "SYS_NICE": 23,
-                "AUDIT_WRITE": 29, "SYSLOG": 34}
+                "AUDIT_WRITE": 29, "SYSLOG": 34, "SYS_MODULE": 16, "SYS_PACCT": 20, "SYS_TIME": 25, "SYS_TTY_CONFIG": 26,
+                "PERFMON": 38, "BPF": 39}
+# How github.com/moby/profiles has changed since Docker 20.10, which Debian 12 has. The key is the capability that a call needs.
+ALLOWED_SINCE = {None: "cachestat fchmodat2 futex_requeue futex_wait futex_wake getxattrat listmount listxattrat map_shadow_stack mseal "
+                       "name_to_handle_at pkey_alloc pkey_free pkey_mprotect process_vm_readv process_vm_writev removexattrat setxattrat "
+                       "statmount uretprobe",
+                 "SYS_ADMIN": "lsm_get_self_attr lsm_list_modules lsm_set_self_attr", "SYS_NICE": "set_mempolicy_home_node",
+                 "SYS_TIME": "clock_settime64", "PERFMON": "perf_event_open", "BPF": "bpf"}
+RESTRICTED_SINCE = {"io_uring_enter", "io_uring_register", "io_uring_setup", "socket"}
+PROBE = "test/container-probe"
 CLONE_NEWNS = 0x20000
 
 
@@ -36,22 +46,35 @@ def deploy(lab, stack, services, *flags):
 
 def applies(rule, capability):
     own = {"caps": "CAP_" + capability, "arches": {"x86_64": "amd64", "aarch64": "arm64"}[platform.machine()]}
-    return all(value in rule["includes"].get(key, [value]) and value not in rule["excludes"].get(key, []) for key, value in own.items())
+    return all(value in rule.get("includes", {}).get(key, [value]) and value not in rule.get("excludes", {}).get(key, [])
+               for key, value in own.items())
 
 
 def always_allowed(rules):
     return {name for rule in rules if rule["action"] == "SCMP_ACT_ALLOW" and not rule.get("args") for name in rule["names"]}
 
 
-def the_filter_is_within_dockers(lab):
-    """With each capability, it allows no system call that Docker's profile denies."""
+def the_filter_matches_dockers(lab):
+    """With each capability, it allows the system calls that Docker's profile allows."""
     docker = json.loads(pathlib.Path(fetched(["golang-github-docker-docker-dev"], DOCKER_PROFILE)).read_text())["syscalls"]
     for capability, bit in CAPABILITIES.items():
         with tempfile.TemporaryDirectory() as store:
             subprocess.run([lab.program("kith-image"), "seccomp", store, "%x" % (1 << bit), "hardened"], check=True)
             allowed = always_allowed(json.loads(next(pathlib.Path(store).glob("*.json")).read_text())["syscalls"])
-        expect("calls beyond Docker's with " + capability, allowed - always_allowed(r for r in docker if applies(r, capability)), set())
+        reference = always_allowed(r for r in docker if applies(r, capability)) - RESTRICTED_SINCE
+        reference.update(ALLOWED_SINCE[None].split(), ALLOWED_SINCE.get(capability, "").split())
+        expect("calls beyond Docker's with " + capability, allowed - reference, set())
+        expect("missing calls with " + capability, reference - allowed, set())
         expect("mounts with " + capability, "mount" in allowed, capability == "SYS_ADMIN")
+
+
+def crypto_sockets_are_refused(lab):
+    """The kernel refuses AF_ALG unless the service opts out, and lets a profiler read memory."""
+    deploy(lab, "calls", {"default": {}, "open": {"security_opt": ["seccomp=unconfined", "apparmor=unconfined"]}})
+    confined, unconfined = (kith(lab, "exec", "calls-" + name, "--", "/probe", "calls") for name in ("default", "open"))
+    expect("errors by default", json.loads(confined), {"AF_INET": 0, "AF_ALG": errno.EPERM, "process_vm_readv": 0})
+    expect("errors after opting out", json.loads(unconfined), json.loads(subprocess.check_output([lab.program(PROBE), "calls"])))
+    kith(lab, "down", "calls")
 
 
 def namespaces_need_a_privilege(lab):
@@ -122,12 +145,13 @@ def main():
     subprocess.run(["mount", "--make-rprivate", "/"], check=True)
     with NetworkedCluster(1) as lab:
         layout = os.path.join(lab.folder, "images")
-        images.write_image(layout, "confined", [images.layer({})], {"Env": ["PATH=/bin"]})
+        probe = pathlib.Path(lab.program(PROBE)).read_bytes()
+        images.write_image(layout, "confined", [images.layer({"probe": probe})], {"Env": ["PATH=/bin"]})
         lab.image = "oci:%s:confined" % layout
         os.makedirs(os.path.join(lab.folder, "bin"), exist_ok=True)
         os.environ["PATH"] = "%s/bin:%s" % (lab.folder, os.environ["PATH"])
         lab.start().wait_alive(60)
-        return story(*on(lab, the_filter_is_within_dockers, namespaces_need_a_privilege, labels_are_not_published,
+        return story(*on(lab, the_filter_matches_dockers, crypto_sockets_are_refused, namespaces_need_a_privilege, labels_are_not_published,
                          logs_stay_with_their_stack, the_apparmor_profile_compiles))
 
 
