@@ -17,7 +17,6 @@
  *     kith-run inspect DIR DATA             reports on the mounts of a service, see workload/runner/inspect.h
  */
 #include "lib/base/version.h"
-#include "workload/runner/call.h"
 #include "workload/runner/check.h"
 #include "workload/runner/connect.h"
 #include "workload/runner/disk_space.h"
@@ -44,7 +43,7 @@ int main(int argc, char **argv)
     if (argc >= 5 && strcmp(argv[1], "check") == 0)
         return check_run(argv[2], argv[3], argv + 4);
     if (argc >= 4 && strcmp(argv[1], "call") == 0)
-        return call_run(argv[2], argv + 3);
+        return enter_call(argv[2], argv + 3);
     if (argc >= 6 && strcmp(argv[1], "enter") == 0)
         return enter_run(argv[2], argv[3], argv[4], argv + 5);
     if (argc == 5 && strcmp(argv[1], "connect") == 0)

@@ -78,7 +78,10 @@ int call_run(const char *bundle, char **argv)
     prctl(PR_SET_PDEATHSIG, SIGKILL);
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL); /* kithd stops this process with a signal */
-    int status = call_run_over(connect_to_init(bundle), argv, &number);
+    int fd = connect_to_init(bundle);
+    if (fd < 0 && errno == ECONNREFUSED)
+        return CALL_NO_SERVER;
+    int status = call_run_over(fd, argv, &number);
     return call_mirror_exit(number, status);
 }
 

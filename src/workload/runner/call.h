@@ -6,8 +6,10 @@
  * this process.
  */
 
+#define CALL_NO_SERVER 256
+
 /* Returns the program's exit status, or dies by the same signal. If the program cannot be run, prints an error and
- * returns 127. */
+ * returns 127. Returns CALL_NO_SERVER, and prints nothing, if kith-init has exited. */
 int call_run(const char *bundle, char **argv);
 
 /* The same over a connection to kith-init, but stores the signal, or 0. If `fd` is -1, it reports errno. */

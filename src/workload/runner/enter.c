@@ -125,14 +125,14 @@ static bool start_init(struct entry *e)
     return status == 0;
 }
 
-static bool send_variables(struct entry *e)
+static bool send_variables(struct entry *e, char **env)
 {
     char why[256];
     if (secrets_send_to_container(&e->secrets, e->control, why, sizeof why) != 0) {
         buf_str(&e->why, why);
         return false;
     }
-    for (char **variable = root_env_of_service(environ, &e->mem); *variable != NULL; variable++) {
+    for (char **variable = root_env_of_service(env, &e->mem); *variable != NULL; variable++) {
         const char *packet = arena_printf(&e->mem, "%c%s", INIT_CALL_SET, *variable);
         if (send(e->control, packet, strlen(packet), MSG_NOSIGNAL) < 0)
             return fail_entry(e, "cannot set the variables");
@@ -159,7 +159,8 @@ static void stop_init(const struct entry *e)
     wait(NULL);
 }
 
-int enter_run(const char *data, const char *instance, const char *user, char **argv)
+static int enter_container(const char *data, const char *instance, const char *user, char **env,
+                           char **argv)
 {
     struct entry e = {0};
     int status = 127, number = 0;
@@ -170,7 +171,8 @@ int enter_run(const char *data, const char *instance, const char *user, char **a
     sigprocmask(SIG_SETMASK, &none, NULL);
     e.bundle = arena_printf(&e.mem, "%s/boxes/%s", data, instance);
     if (read_instance(&e, arena_printf(&e.mem, "%s/run/%s", data, instance)) &&
-        write_process_file(&e, user) && open_sockets(&e) && start_init(&e) && send_variables(&e)) {
+        write_process_file(&e, user) && open_sockets(&e) && start_init(&e) &&
+        send_variables(&e, env)) {
         signal(SIGRTMIN, on_cancel);
         status = call_run_over(call_fd, argv, &number);
         if (status == 127) /* the call may not have been sent */
@@ -182,4 +184,20 @@ int enter_run(const char *data, const char *instance, const char *user, char **a
     buf_deinit(&e.why);
     arena_deinit(&e.mem);
     return call_mirror_exit(number, status);
+}
+
+int enter_run(const char *data, const char *instance, const char *user, char **argv)
+{
+    return enter_container(data, instance, user, environ, argv);
+}
+
+int enter_call(const char *bundle, char **argv)
+{
+    struct arena mem = {0};
+    int status = call_run(bundle, argv);
+    if (status == CALL_NO_SERVER) /* the bundle is DATA/boxes/INSTANCE */
+        status = enter_container(arena_printf(&mem, "%s/../..", bundle), basename(bundle),
+                                 /* user= */ "", /* env= */ (char *[]){NULL}, argv);
+    arena_deinit(&mem);
+    return status;
 }

@@ -9,7 +9,11 @@
  * this call and never gets INIT_CALL_GO. That also works in containers that an earlier release has started.
  */
 
-/* Returns as call_run() does. */
+/* Returns as call_run() does, but never CALL_NO_SERVER. */
 int enter_run(const char *data, const char *instance, const char *user, char **argv);
+
+/* Tries call_run(), and enters the container if its kith-init is gone. Unless that is process 1, the container outlives
+ * it, and the program or the OOM killer can kill it. */
+int enter_call(const char *bundle, char **argv);
 
 #endif

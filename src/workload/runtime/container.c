@@ -241,6 +241,8 @@ static void put_process(struct buf *out, const struct container_plan *p)
     buf_str(out, ",\"args\":[\"" CONTAINER_INIT "\",");
     if (container_is_direct(&in->container))
         buf_str(out, "\"" INIT_CALL_DIRECT "\",");
+    else if (in->container.in_stack)
+        buf_str(out, "\"" INIT_CALL_CHILD "\",");
     else
         buf_printf(out, "\"%u\",", in->stop.grace_ms);
     put_texts(out, argv, n);

@@ -25,6 +25,7 @@
 #define INIT_CALL_FD     3
 #define INIT_CALL_MAX    65536
 #define INIT_CALL_DIRECT "direct"
+#define INIT_CALL_CHILD  "child" /* as the first argument: only the program gets signals */
 /* Subdirectory of the container's directory: workload/runner/attach.h. */
 #define INIT_CALL_ATTACH "attach"
 

@@ -36,6 +36,7 @@ struct exec_session { /* a command that runs next to the service, as with `docke
 struct init {
     int signals, listener, runner_fd; /* runner_fd: kith-run's connection */
     char command;                     /* INIT_CALL_GO, INIT_CALL_ENDED if kith-run is gone, or 0 */
+    enum init_mode mode;
     long grace_ms;
     pid_t main_pid;
     int status; /* wait status of `main_pid`, once it has exited */
@@ -114,8 +115,9 @@ static void on_signal(struct init *init, int signo)
 {
     if (signo == SIGCHLD || init->main_pid <= 0 || init->main_exited)
         return;
-    kill(is_for_group(signo) ? -init->main_pid : init->main_pid, signo);
-    if (!is_for_group(signo))
+    bool stops_all = init->mode == INIT_MODE_GROUP && is_for_group(signo);
+    kill(stops_all ? -init->main_pid : init->main_pid, signo);
+    if (!stops_all)
         return;
     init->stop_signal = signo;
     init->signal_others_ms = now_ms() + init->grace_ms / 2;
@@ -127,6 +129,10 @@ static void on_main_exit(struct init *init, int status)
 {
     init->main_exited = true;
     init->status = status;
+    if (init->mode == INIT_MODE_CHILD) {
+        init->exit_at_ms = now_ms();
+        return;
+    }
     if (init->stop_signal != 0 && init->signal_others_ms != NO_TIME)
         signal_others(init, init->stop_signal);
     else if (init->stop_signal == 0)
@@ -272,20 +278,35 @@ static void await_start_command(struct init *init)
     }
 }
 
+/* Waits for them, because process 1 may never reap an orphan. */
+static void cancel_execs(struct init *init)
+{
+    for (int i = 0; i < EXECS_MAX; i++) {
+        pid_t pid = init->execs[i].pid;
+        if (pid > 0) {
+            end_exec(&init->execs[i]);
+            waitpid(pid, NULL, 0);
+        }
+    }
+}
+
 /* Forks a child that serves execs while the program runs. The child has no exit signal, so the program's wait() does
- * not see it. */
+ * not see it. The parent-death signal only wakes it: Linux also sends that when the program's first thread ends, as in
+ * an execve() from another thread. */
 static int fork_exec_server(struct init *init)
 {
+    pid_t program = getpid();
     long pid = syscall(SYS_clone, 0, NULL, NULL, NULL, NULL);
     if (pid != 0)
         return pid < 0;
-    prctl(PR_SET_PDEATHSIG, SIGKILL);
+    prctl(PR_SET_PDEATHSIG, SIGCHLD);
     setsid();
     close(init->runner_fd);
-    for (;;) {
+    while (getppid() == program) {
         poll_once(init);
         reap_children(init);
     }
+    _exit(0);
 }
 
 static int exec_program(struct init *init, char **argv)
@@ -302,10 +323,10 @@ static int exec_program(struct init *init, char **argv)
     return 127;
 }
 
-int init_run(char **argv, bool direct, long grace_ms)
+int init_run(char **argv, enum init_mode mode, long grace_ms)
 {
     struct init init = {
-        .listener = INIT_CALL_FD, .signal_others_ms = NO_TIME, .exit_at_ms = NO_TIME};
+        .mode = mode, .listener = INIT_CALL_FD, .signal_others_ms = NO_TIME, .exit_at_ms = NO_TIME};
     sigset_t all;
     sigfillset(&all);
     sigprocmask(SIG_BLOCK, &all, NULL);
@@ -318,11 +339,13 @@ int init_run(char **argv, bool direct, long grace_ms)
     if (init.runner_fd < 0)
         return 1;
     await_start_command(&init);
-    /* By now runc has exited, so the parent-death signal refers to kith-run. */
-    if (init.command != INIT_CALL_GO)
+    if (init.command != INIT_CALL_GO) {
+        cancel_execs(&init);
         return 1;
+    }
+    /* By now runc has exited, so the parent-death signal refers to kith-run. */
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    if (direct)
+    if (mode == INIT_MODE_DIRECT)
         return exec_program(&init, argv);
     init.main_pid = start_service(argv, init.runner_fd);
     if (init.main_pid < 0)

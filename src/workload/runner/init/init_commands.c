@@ -147,6 +147,7 @@ static _Noreturn void run_command(char **argv, const int fds[3], int fd)
 {
     char text[512];
     int failure[2];
+    close(INIT_CALL_FD); /* if the server dies, later calls must be refused rather than wait */
     prctl(PR_SET_CHILD_SUBREAPER, 1);
     pid_t program = pipe2(failure, O_CLOEXEC) == 0 ? fork() : -1;
     if (program == 0)
