@@ -2,6 +2,7 @@
 """scripts/release in a small repository, with a throwaway key and stand-ins for soaks and packages. apt judges the result."""
 import os
 import pathlib
+import re
 import shutil
 import subprocess
 import sys
@@ -14,9 +15,12 @@ from cluster import Skipped  # noqa: E402
 from fetch import from_conda  # noqa: E402
 
 KEY = "release@example.invalid"
+RESULTS = "test/soak-results.tsv"
+SOAKS = re.findall(r"^    (\w+)\)", (ROOT / "scripts/soak").read_text(), re.M)
 STAND_INS = {
     "setup": "true",
-    "soak": 'echo "$1" >>build/soaks; eval "${SOAK-}"',
+    "build": "true",
+    "test": 'echo "$1" >>build/soaks; eval "${SOAK-}"',  # which the soaks `long` and `slow` run
     "package": r"""mkdir -p build/deb/DEBIAN "$3"
         printf 'Package: kith\nVersion: 9.0.0\nArchitecture: %s\nMaintainer: test\nDescription: test\n' "$2" >build/deb/DEBIAN/control
         dpkg-deb -Zzstd --build build/deb "$3" """,
@@ -27,11 +31,14 @@ class Release(unittest.TestCase):
     def setUp(self):
         self.tree = pathlib.Path(self.enterContext(tempfile.TemporaryDirectory()))
         self.shell("git init && mkdir -p scripts/lib test/compat docs build && mkdir -m 700 build/gpg && touch test/compat/released")
-        for path in ("scripts/release", "scripts/version", "scripts/lib/common.sh", ".gitignore"):
+        (self.tree / RESULTS).touch()
+        for path in ("scripts/release", "scripts/version", "scripts/soak", "scripts/lib/common.sh", "scripts/lib/evidence.py",
+                     "scripts/lib/layers.py", "scripts/lib/skips.py", "test/allowed-skips.txt", ".gitignore"):
             shutil.copy(ROOT / path, self.tree / path)
         for name, script in STAND_INS.items():
             (self.tree / "scripts" / name).write_text(f"#!/bin/sh -e\n{script}\n")
         self.commit("""chmod +x scripts/* && echo "    version: '9.0.0'," >meson.build && echo '## 9.0.0' >docs/releases.md""")
+        self.record_passes()
         self.addCleanup(self.shell, "gpgconf --kill gpg-agent")
         self.shell(f"gpg --batch --passphrase '' --quick-generate-key {KEY} ed25519 sign")
 
@@ -44,6 +51,9 @@ class Release(unittest.TestCase):
 
     def commit(self, script):
         self.shell(script + " && git add . && git -c user.name=test -c user.email=test@example.com commit -qm .")
+
+    def record_passes(self):
+        self.commit(f"for soak in {' '.join(SOAKS)}; do echo $soak passed $(git rev-parse HEAD) 2027-01-01 1; done >{RESULTS}")
 
     def download(self, arch, fails=False):
         """Follows the manual on a new apt root, and downloads the package instead of installing it."""
@@ -63,10 +73,6 @@ class Release(unittest.TestCase):
 
     def test_apt_accepts_the_repository_until_it_is_modified(self):
         self.shell(f"scripts/release --key {KEY}")
-        soaks = self.shell("cat build/soaks").split()
-        self.assertLess({"data", "upgrade"}, set(soaks))
-        for soak in soaks:
-            self.assertIn(f"\n    {soak})", (ROOT / "scripts/soak").read_text())
         self.shell("cd build/kith-9.0.0; gpg --verify SHA256SUMS.asc SHA256SUMS; sha256sum -c SHA256SUMS")
         for arch in "amd64", "arm64":
             self.assertNotIn("\nW: ", self.download(arch))
@@ -76,20 +82,42 @@ class Release(unittest.TestCase):
         self.shell("sed -i s/Kith/Kiss/ build/kith-9.0.0/dists/stable/InRelease")
         self.assertIn("BADSIG", self.download("amd64", fails=True))
 
-    def test_mistakes_are_found_before_the_soaks(self):
+    def test_mistakes_are_refused(self):
         self.expect_refusal("cannot sign", key="other@example.invalid")
         self.expect_refusal("uncommitted changes", "touch new.c;")
         self.commit("echo '## Unreleased' >docs/releases.md")
         self.expect_refusal("no section for 9.0.0")
         self.commit("echo $(git rev-parse HEAD) 9.0.0 >test/compat/released")
         self.expect_refusal("released already")
-        self.assertFalse((self.tree / "build/soaks").exists())
 
-    def test_only_what_the_soaks_have_tested_is_released(self):
-        self.expect_refusal("has failed", "SOAK=false")
-        self.expect_refusal("has skipped steps", "SOAK='echo skipped: no btrfs'")
-        self.expect_refusal("uncommitted changes", "SOAK='touch new.c'")
-        self.shell(f"rm new.c; SOAK=false scripts/release --key {KEY} --skip-soaks")
+    def test_every_soak_needs_a_result(self):
+        self.commit(f": >{RESULTS}")
+        self.assertCountEqual(self.shell("scripts/soak --status").splitlines(), [soak + " has never run" for soak in SOAKS])
+        self.expect_refusal("upgrade has never run", key=KEY + " --skip-soaks")
+
+    def test_the_latest_run_must_have_passed(self):
+        self.commit("! SOAK=false scripts/soak slow long")
+        self.expect_refusal("long has failed")
+        self.commit("SOAK='echo skipped: no btrfs' scripts/soak slow")
+        self.expect_refusal("slow has skipped steps")
+        self.commit("rm build/soaks && scripts/soak --missing")
+        self.assertEqual(self.shell("cat build/soaks").split(), ["quick", "slow"])
+        self.shell(f"scripts/release --key {KEY} && cmp {RESULTS} build/kith-9.0.0/soak-results.tsv")
+
+    def test_only_a_whole_run_of_a_commit_ends_a_failure(self):
+        self.commit("! KITH_MINUTES=1 SOAK=false scripts/soak slow")
+        for prefix in ("KITH_MINUTES=1", "SOAK='touch new.c'", "SOAK='rm new.c'"):
+            self.assertIn("not recorded", self.shell(prefix + " scripts/soak slow"))
+        self.expect_refusal("slow has failed")
+
+    def test_results_of_other_releases_and_branches_do_not_count(self):
+        self.commit("echo $(git rev-parse HEAD~) 8.0.0 >test/compat/released")
+        self.expect_refusal("has not run since the previous release")
+        self.commit("git switch -qc other && touch new.c")
+        self.record_passes()
+        self.assertEqual(self.shell("scripts/soak --status"), "")
+        self.commit(f"git switch -q - && git checkout other {RESULTS}")
+        self.expect_refusal("not in the history")
 
 
 class Workflow(unittest.TestCase):
