@@ -2,6 +2,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
 #include "lib/os/procfs.h"
+#include "workload/runtime/host_paths.h"
 #include <errno.h>
 #include <poll.h>
 #include <signal.h>
@@ -84,6 +85,9 @@ bool shell_adopt(struct adopted *ret, const char *data, const char *name, struct
     ret->dir = arena_str(mem, bytes_str(dir));
     while (is_locked(dir)) {
         ret->running = rundir_read_state(dir, &ret->state, mem) && open_runner(ret);
+        if (ret->running && ret->state.pid != 0 && !host_paths_adopt(data, &ret->intent))
+            log_line(LOG_WARN_, "instance %s: cannot record its host paths: %s", name,
+                     strerror(errno));
         if (ret->running)
             return !kill_if_fetching(ret, until_us);
         if (clock_now_us() >= until_us)

@@ -16,6 +16,7 @@
 #include "workload/runner/tool.h"
 #include "workload/runtime/confine.h"
 #include "workload/runtime/container.h"
+#include "workload/runtime/host_paths.h"
 #include "workload/runtime/init_call.h"
 #include "workload/runtime/portmap.h"
 #include "workload/runtime/rundir.h"
@@ -23,6 +24,7 @@
 #include <dirent.h>
 #include <errno.h>
 #include <fcntl.h>
+#include <poll.h>
 #include <signal.h>
 #include <stddef.h>
 #include <stdio.h>
@@ -32,11 +34,14 @@
 #include <sys/mount.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
+#include <sys/signalfd.h>
 #include <sys/socket.h>
 #include <sys/stat.h>
 #include <sys/un.h>
 #include <termios.h>
 #include <unistd.h>
+
+#define HOST_PATH_POLL_MS 1000
 
 struct start { /* state shared by the steps of a start */
     struct container_run *run;
@@ -437,10 +442,43 @@ static int run_runc(const struct start *s, pid_t *ret_pid)
 
 /* ---- lifecycle ---- */
 
+/* Returns false if a signal asks kith-run to stop. */
+static bool pause_unless_stopped(int signals)
+{
+    struct signalfd_siginfo info;
+    return poll(&(struct pollfd){.fd = signals, .events = POLLIN}, 1, HOST_PATH_POLL_MS) <= 0 ||
+           read(signals, &info, sizeof info) != (ssize_t)sizeof info || info.ssi_signo == SIGCHLD;
+}
+
+/* The user of an attached container gets the error at once. */
+static int wait_for_host_paths(const struct start *s)
+{
+    struct buf cause = {0}, reported = {0};
+    int rc = 0;
+    while (rc == 0 && !host_paths_check(s->data, s->intent, &cause)) {
+        if (!bytes_equal(buf_bytes(&cause), buf_bytes(&reported))) {
+            buf_reset(&reported);
+            buf_str(&reported, buf_cstr(&cause));
+            s->fetch.on_progress(
+                arena_printf(s->mem, "waits for its host path %s", buf_cstr(&cause)));
+        }
+        if (s->intent->container.attached || !pause_unless_stopped(s->fetch.signals)) {
+            snprintf(s->why, s->why_size, "the host path %s", buf_cstr(&cause));
+            rc = CHILD_INVALID;
+        }
+        buf_reset(&cause);
+    }
+    buf_deinit(&cause);
+    buf_deinit(&reported);
+    return rc;
+}
+
 static int set_up_container(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
-    int rc = spec->attached ? 0 : open_streams(s);
+    int rc = wait_for_host_paths(s);
+    if (rc == 0 && !spec->attached)
+        rc = open_streams(s);
     if (rc == 0)
         rc = make_bundle(s);
     if (rc == 0)
@@ -452,6 +490,8 @@ static int set_up_container(struct start *s)
         rc = create_dockerenv(s);
     if (rc == 0)
         rc = write_config(s);
+    if (rc == 0 && !host_paths_record(s->data, s->intent))
+        rc = fail_start(s, CHILD_HOST_ERROR, "cannot record its host paths");
     if (rc == 0)
         rc = open_control_socket(s);
     if (rc == 0 && spec->attached)

@@ -7,6 +7,7 @@
 #include "workload/runner/devices.h"
 #include "workload/runner/fetch.h"
 #include "workload/runner/network.h"
+#include "workload/runtime/host_paths.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 
@@ -17,6 +18,7 @@
 #include <unistd.h>
 
 struct probe_run {
+    const char *data;
     struct run_intent intent;
     struct fetch_options fetch;
     struct arena mem;
@@ -54,6 +56,16 @@ static int require_path(struct probe_run *p, struct bytes path)
     return path.len == 0 || access(text, F_OK) == 0 ? 0 : report_missing(p, text);
 }
 
+static int require_host_data(struct probe_run *p)
+{
+    struct buf cause = {0};
+    bool ok = host_paths_check(p->data, &p->intent, &cause);
+    if (!ok)
+        snprintf(p->why, sizeof p->why, "the host path %s", buf_cstr(&cause));
+    buf_deinit(&cause);
+    return ok ? 0 : CHILD_HOST_ERROR;
+}
+
 static int probe_container(struct probe_run *p)
 {
     const struct container_spec *spec = &p->intent.container;
@@ -67,6 +79,8 @@ static int probe_container(struct probe_run *p)
     for (uint32_t i = 0; rc == 0 && i < spec->mounts_n; i++)
         if (spec->mounts[i].kind == MOUNT_KIND_HOST && spec->mounts[i].must_exist)
             rc = require_path(p, spec->mounts[i].host);
+    if (rc == 0)
+        rc = require_host_data(p);
     if (rc == 0)
         rc = devices_find(spec, &plan.devices, &plan.devices_n, &p->mem, p->why, sizeof p->why);
     if (rc == 0)
@@ -120,7 +134,7 @@ bool probe_read_intent(struct run_intent *ret, struct arena *mem)
 
 int probe_run(const char *data, const char *image_bytes)
 {
-    struct probe_run p = {.why = "kith-run probe was given no instance description"};
+    struct probe_run p = {.data = data, .why = "kith-run probe was given no instance description"};
     p.fetch = (struct fetch_options){.store = arena_printf(&p.mem, "%s/images", data),
                                      .max_bytes = strtoull(image_bytes, NULL, 10),
                                      .signals = -1,

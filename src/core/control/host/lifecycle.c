@@ -211,7 +211,7 @@ static void handle_start_failure(struct local_instances *locals, struct context 
     start_intent_delete(t, i);
     if (i->fetching == FETCHING_CANCELLED) {
         i->started_ms = 0;
-        local_instance_set_reason(i, "was stopped while its image or artifact was being fetched");
+        local_instance_set_reason(i, "was stopped before its process had started");
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
     } else if (e->data_fault && !i->scheduled_run_ms) {
         i->retry_us = t->now_us + DATA_FAULT_RETRY;
@@ -466,7 +466,7 @@ kith_time lifecycle_deadline(const struct local_instance *i)
     return i->phase == PHASE_UP ? health_probes_deadline(i) : KITH_NEVER;
 }
 
-/* ---- waiting for an image ---- */
+/* ---- waiting for an image or a host path ---- */
 
 void lifecycle_cancel_fetch(struct turn *t, struct local_instance *i)
 {
@@ -476,15 +476,27 @@ void lifecycle_cancel_fetch(struct turn *t, struct local_instance *i)
     lifecycle_signal(t, &i->id, SIGNAL_KILL);
 }
 
+/* Whether a start of either version would wait for the same things. */
+static bool has_same_inputs(const struct service_spec *a, const struct service_spec *b)
+{
+    const struct container_spec *x = &a->container, *y = &b->container;
+    bool same = bytes_equal(x->image, y->image) && bytes_equal(a->artifact.url, b->artifact.url) &&
+                bytes_equal(a->artifact.sha256, b->artifact.sha256) && x->mounts_n == y->mounts_n &&
+                x->volumes_n == y->volumes_n;
+
+    for (uint32_t k = 0; same && k < x->mounts_n; k++)
+        same = bytes_equal(x->mounts[k].host, y->mounts[k].host);
+    for (uint32_t k = 0; same && k < x->volumes_n; k++)
+        same = bytes_equal(x->volumes[k].host, y->volumes[k].host);
+    return same;
+}
+
 void lifecycle_cancel_stale_fetch(struct context *c, struct turn *t, struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
     const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
 
     if (i->fetching == FETCHING && !i->on_fallback && spec &&
-        !rolling_has_startable_version(c, t, s, i) &&
-        (!bytes_equal(spec->container.image, i->spec->container.image) ||
-         !bytes_equal(spec->artifact.url, i->spec->artifact.url) ||
-         !bytes_equal(spec->artifact.sha256, i->spec->artifact.sha256)))
+        !rolling_has_startable_version(c, t, s, i) && !has_same_inputs(spec, i->spec))
         lifecycle_cancel_fetch(t, i);
 }

@@ -22,7 +22,8 @@ uint64_t preflight_start(struct context *c, struct turn *t, const struct service
     if (spec)
         run_intent_encode(
             &encoded,
-            &(struct run_intent){.argv = spec->argv,
+            &(struct run_intent){.service = spec_data_dir(spec),
+                                 .argv = spec->argv,
                                  .argv_n = spec->argv_n ? 1 : 0,
                                  .user = dedicated_uid_format_user(spec, &t->out->mem),
                                  .container = spec->container,
