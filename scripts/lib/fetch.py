@@ -2,11 +2,14 @@
 import fcntl
 import glob
 import os
+import platform
 import shutil
 import subprocess
 
 from cluster import FIRST_NETWORK, ROOT, Failed, Skipped
 
+DEBIAN_13 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "trixie"  # as in test/support/labs/debian13.py
+POSTGRES_VERSION = 17 if DEBIAN_13 else 15
 STRICT = False  # for benchmarks, which no continuous integration runs on a fresh machine
 _requested = set()
 
@@ -21,7 +24,7 @@ def check_network(name):
 def fetched(packages, program):
     """The program's path below build/PACKAGE, where the packages are unpacked once."""
     check_network(packages[0])
-    folder = os.path.join(ROOT, "build", packages[0])
+    folder = os.path.join(ROOT, "build/debian13" if DEBIAN_13 else "build", packages[0])
     os.makedirs(folder, exist_ok=True)
     with open(folder + ".lock", "w", encoding="utf-8") as lock:
         fcntl.flock(lock, fcntl.LOCK_EX)  # another test may be unpacking it

@@ -6,9 +6,10 @@
 
 The cause of a failure goes to the file `error`, because lego's last message has only the exit status.
 
-lexicon's command is not used. It derives the zone from the public suffix list, and takes only one Cloudflare token.
+lexicon's command is not used. It derives the zone from the public suffix list. Debian 13 has no lexicon, so Cloudflare, the
+most common provider, has a client of its own.
 """
-import importlib
+import importlib.util
 import os
 import pathlib
 import re
@@ -59,15 +60,56 @@ class Failure(BaseException):
         self.status = status
 
 
+class UnknownZone(Exception):
+    pass
+
+
+class CloudflareClient:
+    """The methods of a lexicon provider that Account calls, on https://developers.cloudflare.com/api/."""
+
+    def __init__(self, zone: str, options: dict[str, str], ttl_s: int) -> None:
+        self.zone, self.ttl_s, self.domain_id = zone, ttl_s, ""
+        self.headers = ({"X-Auth-Email": options["auth_username"], "X-Auth-Key": options["auth_token"]} if "auth_username" in options
+                        else {"Authorization": "Bearer " + options["auth_token"]})
+
+    def call(self, method: str, path: str, **arguments: Any) -> Any:
+        response = importlib.import_module("requests").request(method, "https://api.cloudflare.com/client/v4/zones" + path,
+                                                               headers=self.headers, **arguments)
+        response.raise_for_status()
+        return response.json()["result"]
+
+    def authenticate(self) -> None:
+        zones = self.call("GET", "", params={"name": self.zone, "status": "active"})
+        if not zones:
+            raise UnknownZone("the account has no such active zone")
+        self.domain_id = zones[0]["id"]
+
+    def find_records(self, kind: str, name: str, value: str) -> list[str]:
+        records = self.call("GET", "/%s/dns_records" % self.domain_id, params={"type": kind, "name": name, "per_page": 1000})
+        return [record["id"] for record in records if record["content"].strip('"') == value]
+
+    def create_record(self, kind: str, name: str, value: str) -> None:
+        if not self.find_records(kind, name, value):  # an interrupted order may have left it, and a duplicate is refused
+            self.call("POST", "/%s/dns_records" % self.domain_id, json={"type": kind, "name": name, "content": value, "ttl": self.ttl_s})
+
+    def delete_record(self, _identifier: None, kind: str, name: str, value: str) -> None:
+        for identifier in self.find_records(kind, name, value):
+            self.call("DELETE", "/%s/dns_records/%s" % (self.domain_id, identifier))
+
+
 def import_provider(name: str) -> Any:
     if name not in PROVIDERS:
         raise Failure(UNSUPPORTED, "this lego lacks the provider: check its name, or install a complete lego 4")
+    if name == "cloudflare":
+        if not importlib.util.find_spec("requests"):
+            raise Failure(UNSUPPORTED, "this lego lacks the provider: run `apt install python3-requests` on the ingress hosts")
+        return CloudflareClient
     for package in ("lexicon.providers.", "lexicon._private.providers."):  # Debian 12, and later
         try:
             return importlib.import_module(package + PROVIDERS[name].module).Provider
         except ImportError:
             continue
-    raise Failure(UNSUPPORTED, "this lego lacks the provider: run `apt install lexicon` on the ingress hosts")
+    raise Failure(UNSUPPORTED, "this lego lacks the provider: on the ingress hosts, install a complete lego 4, or Debian 12's lexicon")
 
 
 class Account:
@@ -105,9 +147,11 @@ class Account:
     def make_client(self, zone: str, options: dict[str, str]) -> Any:
         if not all(value.isprintable() for value in options.values()):  # an HTTP library would quote it in its error
             raise Failure(FAILED, "a credential has a line break or another control character")
+        ttl_s = self.read_seconds("TTL", self.provider.ttl_s)
+        if self.client_class is CloudflareClient:
+            return CloudflareClient(zone, options, ttl_s)
         client = self.client_class(importlib.import_module("lexicon.config").ConfigResolver().with_dict(
-            {"provider_name": self.provider.module, "domain": zone, "ttl": self.read_seconds("TTL", self.provider.ttl_s),
-             self.provider.module: options}))
+            {"provider_name": self.provider.module, "domain": zone, "ttl": ttl_s, self.provider.module: options}))
         if self.name == "porkbun":  # Debian 12's lexicon has the former address
             client.api_endpoint = "https://api.porkbun.com/api/json/v3"
         return client
@@ -148,7 +192,7 @@ class Account:
         elif self.name == "cloudflare":
             try:
                 self.open_zone("example.com")
-            except importlib.import_module("lexicon.exceptions").AuthenticationError:
+            except UnknownZone:
                 pass  # the search was allowed and found nothing; wrong credentials give an HTTP error
 
 

@@ -16,7 +16,7 @@ run_logged() {
 # `/bin/sh present NAME VALUE`, and Python reads the hook from its standard input.
 run_with_lexicon() {
     if [ ! -x /usr/bin/python3 ]; then
-        echo "this lego lacks the provider $KITH_DNS_PROVIDER: run \`apt install lexicon\`" >error
+        echo "this lego lacks the provider $KITH_DNS_PROVIDER: run \`apt install python3-requests\`, and try again" >error
         return $unsupported
     fi
     for action in present cleanup check verify; do

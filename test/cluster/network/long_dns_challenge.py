@@ -10,6 +10,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from cluster import expect, expect_in, expect_not_in, finish, on, story, wait  # noqa: E402
 from drivers.cloudflare import EMAIL, Cloudflare  # noqa: E402
 from drivers.pebble import HttpsLab  # noqa: E402
+from fetch import DEBIAN_13  # noqa: E402
 
 WILDCARD = "*.apps.shop.example"
 PASSED = "found no problem"
@@ -47,7 +48,7 @@ def a_provider_is_tested_when_it_is_set(lab):
     expect_in("a former API", "shut down", set_provider(lab, "hetzner", stored=False, HETZNER_API_KEY="wrong"))
     expect_in("the first settings", "missing: CF_DNS_API_TOKEN", set_provider(lab, "cloudflare"))
     expect_in("a provider of lego", "DO_AUTH_TOKEN", set_provider(lab, "digitalocean", stored=False))
-    expect_in("one of lexicon", "PORKBUN_SECRET_API_KEY", set_provider(lab, "porkbun", stored=False))
+    expect_in("one of lexicon", "complete lego" if DEBIAN_13 else "PORKBUN_SECRET_API_KEY", set_provider(lab, "porkbun", stored=False))
     expect("the provider", lab.peers[0].ask("certs", "settings")["provider"], "cloudflare")
     set_provider(lab, "porkbun", "--force")
     expect_in("complete variables", PASSED, set_provider(lab, "digitalocean", DO_AUTH_TOKEN="wrong"))
