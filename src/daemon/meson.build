@@ -43,6 +43,7 @@ kith_daemon_sources = files(
     'metrics/bus_sample.c',
     'metrics/demand_watch.c',
     'metrics/disk_trend.c',
+    'metrics/firewall_watch.c',
     'metrics/history_answer.c',
     'metrics/history_file.c',
     'metrics/host_metrics.c',

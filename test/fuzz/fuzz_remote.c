@@ -2,11 +2,11 @@
  * An address that is accepted has no option and no shell syntax. */
 #include "client/admin/host_config.h"
 #include "client/admin/restore_homes.h"
-#include "client/diagnose/host_firewall.h"
 #include "client/remote/bind_choice.h"
 #include "client/remote/contexts.h"
 #include "client/remote/host_facts.h"
 #include "client/remote/ssh.h"
+#include "workload/runtime/host_firewall.h"
 
 #include <stdlib.h>
 #include <string.h>
@@ -51,6 +51,8 @@ static void read_on_host(const char *text, struct arena *mem)
     host_firewall_read_zones(&firewall, &(struct config){0}, text, "public",
                              /* permanent= */ false);
     host_firewall_deinit(&firewall);
+    (void)host_firewall_ufw_closes(text, 80);
+    (void)host_firewall_zones_close(text, "public", 80);
     if (host_settings_parse(&settings, text, mem))
         host_config_print(&config, &settings, /* name= */ NULL, /* user= */ NULL);
     else

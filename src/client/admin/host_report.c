@@ -3,11 +3,11 @@
 #include "client/admin/host_config.h"
 #include "client/connection/connection.h"
 #include "client/diagnose/host_checks.h"
-#include "client/diagnose/host_firewall.h"
 #include "client/diagnose/host_programs.h"
 #include "client/remote/bind_choice.h"
 #include "client/remote/host_facts.h"
 #include "lib/os/own_addr.h"
+#include "workload/runtime/host_firewall.h"
 
 #include <string.h>
 

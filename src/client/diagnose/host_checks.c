@@ -1,12 +1,13 @@
 #include "client/diagnose/host_checks.h"
 
-#include "client/diagnose/host_firewall.h"
 #include "client/diagnose/host_programs.h"
 #include "core/mesh/haproxy_config.h"
 #include "lib/base/default_ports.h"
 #include "lib/os/clock.h"
 #include "lib/os/file.h"
+#include "lib/os/system_tool.h"
 #include "lib/os/tcp.h"
+#include "workload/runtime/host_firewall.h"
 
 #include <errno.h>
 #include <linux/magic.h>
@@ -59,7 +60,7 @@ void host_check_kernel(struct findings *f)
     else if (access("/sys/fs/cgroup/cgroup.controllers", F_OK) != 0)
         findings_add(f, FINDING_WARNING, "kernel", "Boot with systemd.unified_cgroup_hierarchy=1.",
                      "cgroups v2 are missing, which are needed to isolate the services of teams");
-    if (!has_module(f, "wireguard") && !host_programs_find("wireguard-go", &f->mem))
+    if (!has_module(f, "wireguard") && !system_tool_find("wireguard-go", &f->mem))
         findings_add(f, FINDING_WARNING, "kernel", "Run `apt install wireguard-go`.",
                      "WireGuard is missing, which is needed for private networks across hosts");
     if ((access("/sys/fs/btrfs", F_OK) != 0 && !has_module(f, "btrfs")) ||
@@ -287,8 +288,7 @@ void host_check_firewall(struct findings *f, const struct config *config)
     else if (firewall.name)
         findings_add(f, FINDING_OK, "firewall", NULL, "%s has the rules for Kith", firewall.name);
     else
-        host_check_chains(f, config,
-                          host_programs_run("nft list chains", &f->mem, /* why= */ NULL));
+        host_check_chains(f, config, system_tool_run("nft list chains", &f->mem, /* why= */ NULL));
     host_firewall_deinit(&firewall);
     buf_deinit(&why);
 }

@@ -1,15 +1,12 @@
 #include "client/diagnose/host_programs.h"
 
-#include "lib/os/spawn.h"
+#include "lib/os/system_tool.h"
 #include "workload/runtime/images.h"
 
-#include <limits.h>
 #include <string.h>
 #include <unistd.h>
 
-#define RUN_TIMEOUT_US (60 * KITH_SEC)
-#define OUTPUT_MAX     (4 << 20)
-#define DIGITS         "0123456789"
+#define DIGITS "0123456789"
 
 /* The oldest versions are those of Debian 12, on which the tests run. */
 static const struct needed_program {
@@ -28,33 +25,6 @@ static const struct needed_program {
     {"mkfs.btrfs", "--version", "btrfs-progs", "fast standby copies and snapshots", "6.2", NULL},
 };
 
-const char *host_programs_find(const char *name, struct arena *mem)
-{
-    char path[PATH_MAX];
-
-    return spawn_find_program(path, sizeof(path), name) ? arena_str(mem, bytes_str(path)) : NULL;
-}
-
-const char *host_programs_run(const char *command, struct arena *mem, struct buf *why)
-{
-    char *rest = arena_printf(mem, "/usr/bin/env LC_ALL=C LANGUAGE=C %s", command);
-    const char **argv = arena_array(mem, strlen(rest), sizeof(*argv)), **program = argv + 3;
-    struct spawn_plan plan = {
-        .argv = argv, .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_PIPE}, .fds_n = 3};
-    struct buf output = {0};
-
-    for (size_t n = 0; rest; n++)
-        argv[n] = strsep(&rest, " ");
-    *program = host_programs_find(*program, mem);
-    bool ok = *program && spawn_capture(&output, &plan, OUTPUT_MAX, RUN_TIMEOUT_US).status == 0;
-    const char *text = arena_str(mem, buf_bytes(&output));
-
-    buf_deinit(&output);
-    if (!ok && why)
-        buf_printf(why, "`%s` failed: %.*s", command, (int)strcspn(text, "\n"), text);
-    return ok ? text : NULL;
-}
-
 /* Returns the first dotted number of the first line, or NULL. */
 static const char *find_version(const char *text, struct arena *mem)
 {
@@ -72,12 +42,11 @@ static const char *read_version(const struct needed_program *p, struct arena *me
 {
     const char *own = arena_printf(mem, "%s %s", p->name, p->version_argument);
     const char *packaged = arena_printf(mem, "dpkg-query --show %s", p->package);
-    const char *output = host_programs_run(own, mem, /* why= */ NULL);
+    const char *output = system_tool_run(own, mem, /* why= */ NULL);
     const char *version = find_version(output, mem);
 
-    return version || !output
-               ? version
-               : find_version(host_programs_run(packaged, mem, /* why= */ NULL), mem);
+    return version || !output ? version
+                              : find_version(system_tool_run(packaged, mem, /* why= */ NULL), mem);
 }
 
 static void check_version(struct findings *f, const struct needed_program *p)
@@ -105,7 +74,7 @@ void host_programs_check(struct findings *f)
     for (size_t i = 0; i < sizeof(programs) / sizeof(*programs); i++) {
         const struct needed_program *p = &programs[i];
 
-        if (host_programs_find(p->name, &f->mem))
+        if (system_tool_find(p->name, &f->mem))
             check_version(f, p);
         else
             findings_add(f, FINDING_WARNING, "programs",

@@ -1,12 +1,11 @@
 # Layer 8: the checks of `kith status`, `kith doctor` and `kith probe`.
-kith_diagnose_deps = [kith_client_dep, kith_os_dep, kith_spec_dep, kith_view_dep, jansson]
+kith_diagnose_deps = [kith_client_dep, kith_os_dep, kith_runtime_dep, kith_spec_dep, kith_view_dep, jansson]
 kith_diagnose = static_library(
     'kith_diagnose',
     files(
         'cluster_checks.c',
         'findings.c',
         'host_checks.c',
-        'host_firewall.c',
         'host_programs.c',
         'peer_probe.c',
         'probe_output.c',

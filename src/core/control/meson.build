@@ -286,6 +286,7 @@ kith_control_sources = files(
     'network/spec_isolation.c',
     'network/floating_service.c',
     'network/host_subnets.c',
+    'network/inbound_ports.c',
     'network/network.c',
     'network/network_planner.c',
     'network/flow_owners.c',

@@ -5,6 +5,7 @@
 #include "daemon/metrics/bus_sample.h"
 #include "daemon/metrics/demand_watch.h"
 #include "daemon/metrics/disk_trend.h"
+#include "daemon/metrics/firewall_watch.h"
 #include "daemon/metrics/history_answer.h"
 #include "daemon/metrics/host_metrics.h"
 #include "daemon/metrics/needs.h"
@@ -38,6 +39,7 @@ struct recorder {
     struct anomaly_watch anomalies;
     struct demand_watch demand;
     struct needs_watch needs;
+    struct firewall_watch firewall;
 };
 
 /* ---- writing ---- */
@@ -102,8 +104,8 @@ static void add_duration(struct event_measure *m, struct metric_value *metrics, 
 }
 
 /* Builds the next EVENT_MEASURE, for alerts: the points collected so far, the time until the disk is full and the
- * certificate expires, anomalies, forecasts and resource needs. e->anomaly_series and e->recommend_series are patterns
- * of the series to watch for anomalies and to estimate needs for. */
+ * certificate expires, closed ports, anomalies, forecasts and resource needs. e->anomaly_series and e->recommend_series
+ * are patterns of the series to watch for anomalies and to estimate needs for. */
 static void prepare_measure_event(struct recorder *r, const struct effect_metrics *e,
                                   size_t first_usage)
 {
@@ -111,7 +113,7 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
     struct event_measure *m = &next->event.measure;
     struct metric_value *metrics = arena_array(
         &next->mem,
-        r->points_n + 2 + DEMAND_WATCH_MAX + (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
+        r->points_n + 3 + DEMAND_WATCH_MAX + (e->anomaly_series_n > 0 ? ANOMALY_WATCH_MAX : 0) +
             (e->recommend_series_n > 0 ? NEEDS_MAX : 0),
         sizeof *metrics);
     uint64_t full_in =
@@ -130,6 +132,8 @@ static void prepare_measure_event(struct recorder *r, const struct effect_metric
         add_duration(m, metrics, "host/disk_full_in", full_in);
     if (ends_s > 0)
         add_duration(m, metrics, "kith/certificate_left", left_us > 0 ? (uint64_t)left_us : 0);
+    m->metrics_n += firewall_watch_update(&r->firewall, e->inbound_ports, e->inbound_ports_n,
+                                          metrics + m->metrics_n, &next->mem);
     m->metrics_n += anomaly_watch_update(&r->anomalies, history_file_content(r->config->file),
                                          e->anomaly_series, e->anomaly_series_n, r->step_end_s,
                                          metrics + m->metrics_n, &next->mem);
@@ -277,6 +281,7 @@ static void run_actor(zsock_t *pipe, void *arg)
     shell_host_sampler_deinit(&r.host.sampler);
     usage_free(r.usage);
     anomaly_watch_deinit(&r.anomalies);
+    firewall_watch_deinit(&r.firewall);
     needs_watch_deinit(&r.needs);
     demand_watch_deinit(&r.demand);
     report_free(r.next_report);

@@ -14,6 +14,7 @@ kith_os_sources = files(
     'procfs.c',
     'resolve.c',
     'spawn.c',
+    'system_tool.c',
     'tcp.c',
 )
 kith_os_deps = [

@@ -9,6 +9,7 @@ kith_runtime_sources = files(
     'data_disk.c',
     'exec_plan.c',
     'file_copy.c',
+    'host_firewall.c',
     'host_paths.c',
     'images.c',
     'netdev.c',

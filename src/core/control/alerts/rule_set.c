@@ -191,6 +191,13 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("the mesh of {subject} cannot connect to TCP port 5481 of"),
      .advice = TEXT("Allow that port between the hosts, in their firewalls and in the provider's."
                     " `kith setup --open-firewall` does it for ufw and firewalld.")},
+    {.name = TEXT("firewall-closed"),
+     .series = TEXT("kith/firewall_closed"),
+     .condition = TEXT("kith/firewall_closed > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("the firewall of {subject} admits no new connections"),
+     .advice = TEXT("Run `kith setup --open-firewall` for that host, or allow these ports from the "
+                    "addresses that need them.")},
     {.name = TEXT("address-lost"),
      .series = TEXT("kith/address_lost"),
      .condition = TEXT("kith/address_lost > 0"),

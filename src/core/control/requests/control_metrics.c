@@ -4,6 +4,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/host/local_instance.h"
+#include "core/control/network/inbound_ports.h"
 #include "core/control/scaling/autoscaler.h"
 #include "core/control/scaling/vertical_scale.h"
 #include "core/control/services/bus_series.h"
@@ -215,6 +216,8 @@ void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mes
         rule_set_anomaly_series(&alerts->rules, &col.mem, &anomaly_series_n);
     uint32_t resize_series_n;
     const struct bytes *resize_series = list_resize_patterns(&col, &resize_series_n);
+    uint32_t ports_n;
+    const uint16_t *ports = inbound_ports_list(c, t->state, &col.mem, &ports_n);
 
     col.metrics =
         arena_array(&col.mem,
@@ -244,7 +247,9 @@ void control_metrics_measure(struct control_metrics *cm, struct mesh_report *mes
                                                      .anomaly_series = anomaly_series,
                                                      .anomaly_series_n = anomaly_series_n,
                                                      .recommend_series = resize_series,
-                                                     .recommend_series_n = resize_series_n}});
+                                                     .recommend_series_n = resize_series_n,
+                                                     .inbound_ports = ports,
+                                                     .inbound_ports_n = ports_n}});
     arena_deinit(&col.mem);
 }
 

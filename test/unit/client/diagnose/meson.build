@@ -1,1 +1,1 @@
-unit_modules = ['cluster_checks', 'host_checks', 'host_firewall', 'peer_probe']
+unit_modules = ['cluster_checks', 'host_checks', 'peer_probe']

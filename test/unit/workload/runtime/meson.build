@@ -3,6 +3,7 @@ unit_modules = [
     'cgroup',
     'confine',
     'container',
+    'host_firewall',
     'images',
     'numa',
     'outlog',

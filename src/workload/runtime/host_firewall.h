@@ -1,5 +1,5 @@
-#ifndef KITH_DIAGNOSE_HOST_FIREWALL_H
-#define KITH_DIAGNOSE_HOST_FIREWALL_H
+#ifndef KITH_RUNTIME_HOST_FIREWALL_H
+#define KITH_RUNTIME_HOST_FIREWALL_H
 /*
  * Finds the rules that ufw or firewalld lacks for Kith on this host, as the commands that add them.
  *
@@ -28,5 +28,16 @@ void host_firewall_read_ufw(struct host_firewall *f, const struct config *config
                             const char *status);
 void host_firewall_read_zones(struct host_firewall *f, const struct config *config,
                               const char *zones, const char *default_zone, bool permanent);
+
+/* ---- closed ports ---- */
+
+bool host_firewall_is_installed(struct arena *mem);
+/* Replaces *ret by a description of the TCP ports that are certainly closed, which is empty if none is. A rule for some
+ * sources or interfaces opens a port. Returns false with the reason in *why, and then leaves *ret as it is. */
+bool host_firewall_find_closed(struct buf *ret, const uint16_t *ports, uint32_t ports_n,
+                               struct buf *why);
+/* The same for one port, and the output of the commands above. */
+bool host_firewall_ufw_closes(const char *status, uint16_t port);
+bool host_firewall_zones_close(const char *zones, const char *default_zone, uint16_t port);
 
 #endif

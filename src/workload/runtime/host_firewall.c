@@ -1,9 +1,9 @@
-#include "client/diagnose/host_firewall.h"
+#include "workload/runtime/host_firewall.h"
 
-#include "client/diagnose/host_programs.h"
 #include "core/network/ipv6_edge.h"
 #include "lib/base/default_ports.h"
 #include "lib/os/file.h"
+#include "lib/os/system_tool.h"
 #include "workload/runtime/netdev.h"
 
 #include <ctype.h>
@@ -22,6 +22,15 @@ struct needed_port {
     const char *service; /* its name in firewalld, or NULL */
 };
 
+static struct needed_port tcp_port(unsigned number)
+{
+    const char *service = number == PORT_INGRESS       ? "http"
+                          : number == PORT_INGRESS_TLS ? "https"
+                                                       : NULL;
+
+    return (struct needed_port){number, "tcp", service};
+}
+
 static size_t count_needed_ports(const struct host_firewall *f)
 {
     return PORTS + f->published.len / sizeof(uint16_t);
@@ -32,19 +41,19 @@ static struct needed_port needed_port_at(const struct host_firewall *f, const st
 {
     unsigned base = config->port_base ? config->port_base : PORT_BASE;
     const struct needed_port all[PORTS] = {
-        {PORT_INGRESS, "tcp", "http"},
-        {PORT_INGRESS_TLS, "tcp", "https"},
-        {PORT_MESH_TLS, "tcp", NULL},
-        {base, "tcp", NULL},
-        {base + PORT_OFFSET(PORT_BROADCAST), "tcp", NULL},
-        {base + PORT_OFFSET(PORT_CLIENT), "tcp", NULL},
+        tcp_port(PORT_INGRESS),
+        tcp_port(PORT_INGRESS_TLS),
+        tcp_port(PORT_MESH_TLS),
+        tcp_port(base),
+        tcp_port(base + PORT_OFFSET(PORT_BROADCAST)),
+        tcp_port(base + PORT_OFFSET(PORT_CLIENT)),
         {config->network_port ? config->network_port : PORT_WIREGUARD, "udp", NULL}};
     uint16_t published;
 
     if (index < PORTS)
         return all[index];
     memcpy(&published, f->published.data + (index - PORTS) * sizeof(published), sizeof(published));
-    return (struct needed_port){published, "tcp", NULL};
+    return tcp_port(published);
 }
 
 /* Returns the text after the next separator, or the empty string. */
@@ -135,6 +144,46 @@ void host_firewall_read_ufw(struct host_firewall *f, const struct config *config
     arena_deinit(&mem);
 }
 
+/* `to` is the first column of a rule, such as "80/tcp", "192.0.2.1 80 on eth1" or "Anywhere". */
+static bool ufw_rule_covers(const char *to, struct needed_port port, struct arena *mem)
+{
+    for (const char *at = to; *at && *at != '(' && strncmp(at, "on ", 3) != 0;
+         at = skip_past(at, " ")) {
+        const char *word = copy_until(at, " ", mem);
+        size_t digits = strspn(word, "0123456789,:");
+
+        if (digits &&
+            (!word[digits] || (word[digits] == '/' && isalpha((unsigned char)word[digits + 1]))) &&
+            !strstr(word, "::"))
+            return covers_port(word, port);
+    }
+    return !strstr(to, "/udp");
+}
+
+bool host_firewall_ufw_closes(const char *status, uint16_t port)
+{
+    struct arena mem = {0};
+    bool closes = strstr(status, "Status: active") && !strstr(status, "allow (incoming)");
+
+    for (const char *at = normalize_status(status, &mem); *at; at = skip_past(at, "\n")) {
+        char *to = copy_until(at, "\n", &mem), *direction = strstr(to, " IN ");
+
+        if (!direction || strstr(to, "(v6)") || strstr(to, " on " NETDEV_PREFIX))
+            continue;
+        bool allows = strstr(to, " ALLOW IN ") || strstr(to, " LIMIT IN ");
+        bool is_general =
+            strcmp(direction, " IN Anywhere") == 0 && !strstr(to, " on ") && !strchr(to, '.');
+
+        *direction = '\0';
+        if ((allows || is_general) && ufw_rule_covers(to, tcp_port(port), &mem)) {
+            closes = !allows;
+            break;
+        }
+    }
+    arena_deinit(&mem);
+    return closes;
+}
+
 /* ---- firewalld ---- */
 
 static const char *zone_field(const char *zone, const char *key, struct arena *mem)
@@ -211,23 +260,74 @@ void host_firewall_read_zones(struct host_firewall *f, const struct config *conf
     arena_deinit(&mem);
 }
 
+/* The listing does not give the ports of services, and rich rules are not evaluated. */
+static bool zone_may_allow(const char *zone, struct needed_port port, struct arena *mem)
+{
+    static const char known[] =
+        " cockpit dhcpv6-client http https mdns samba-client ssh wireguard ";
+
+    for (const char *at = zone_field(zone, "services", mem); *at; at = skip_past(at, " ")) {
+        if (!strstr(known, arena_printf(mem, " %s ", copy_until(at, " ", mem))))
+            return true;
+    }
+    return zone_allows(zone, port, mem) || zone_lists(zone, "target", "ACCEPT", mem) ||
+           zone_lists(zone, "protocols", "tcp", mem) || strstr(zone, " accept");
+}
+
+static bool zone_has_outside_clients(const char *zone, struct arena *mem)
+{
+    const char *interfaces = zone_field(zone, "interfaces", mem);
+
+    return *zone_field(zone, "sources", mem) ||
+           (*interfaces && strcmp(interfaces, ALL_LINKS) != 0 &&
+            !zone_lists(zone, "interfaces", "docker0", mem));
+}
+
+bool host_firewall_zones_close(const char *zones, const char *default_zone, uint16_t port)
+{
+    struct arena mem = {0};
+    bool closes = *zones != '\0';
+
+    while (*zones && closes) {
+        const char *zone = take_zone(&zones, &mem);
+
+        if (strcmp(copy_until(zone, " \n", &mem), default_zone) == 0 ||
+            zone_has_outside_clients(zone, &mem))
+            closes = !zone_may_allow(zone, tcp_port(port), &mem);
+    }
+    arena_deinit(&mem);
+    return closes;
+}
+
 /* ---- this host ---- */
+
+/* Empty without ufw, and NULL if it fails. */
+static const char *read_ufw_status(struct arena *mem, struct buf *why)
+{
+    return system_tool_find("ufw", mem) ? system_tool_run("ufw status verbose", mem, why) : "";
+}
+
+/* NULL unless firewalld is running. */
+static const char *read_default_zone(struct arena *mem)
+{
+    const char *line = system_tool_run("firewall-cmd --get-default-zone", mem, /* why= */ NULL);
+
+    return line ? copy_until(line, "\n", mem) : NULL;
+}
 
 static bool inspect_firewalld(struct host_firewall *f, const struct config *config,
                               struct arena *mem, struct buf *why)
 {
-    /* This fails unless firewalld is running. */
-    const char *zone = host_programs_run("firewall-cmd --get-default-zone", mem, /* why= */ NULL);
+    const char *zone = read_default_zone(mem);
 
     for (int permanent = 0; zone && permanent <= 1; permanent++) {
-        const char *zones =
-            host_programs_run(permanent ? "firewall-cmd --permanent --list-all-zones"
-                                        : "firewall-cmd --list-all-zones",
-                              mem, why);
+        const char *zones = system_tool_run(permanent ? "firewall-cmd --permanent --list-all-zones"
+                                                      : "firewall-cmd --list-all-zones",
+                                            mem, why);
 
         if (!zones)
             return false;
-        host_firewall_read_zones(f, config, zones, copy_until(zone, "\n", mem), permanent);
+        host_firewall_read_zones(f, config, zones, zone, permanent);
     }
     return true;
 }
@@ -252,14 +352,42 @@ static void read_published_ports(struct host_firewall *f, const struct config *c
 bool host_firewall_inspect(struct host_firewall *f, const struct config *config, struct buf *why)
 {
     struct arena mem = {0};
-    const char *status =
-        host_programs_find("ufw", &mem) ? host_programs_run("ufw status verbose", &mem, why) : "";
+    const char *status = read_ufw_status(&mem, why);
 
     read_published_ports(f, config, &mem);
     if (status)
         host_firewall_read_ufw(f, config, status);
     bool ok = status && inspect_firewalld(f, config, &mem, why);
 
+    arena_deinit(&mem);
+    return ok;
+}
+
+bool host_firewall_is_installed(struct arena *mem)
+{
+    return system_tool_find("ufw", mem) || system_tool_find("firewall-cmd", mem);
+}
+
+bool host_firewall_find_closed(struct buf *ret, const uint16_t *ports, uint32_t ports_n,
+                               struct buf *why)
+{
+    struct arena mem = {0};
+    const char *status = read_ufw_status(&mem, why), *zone = read_default_zone(&mem);
+    const char *zones = zone ? system_tool_run("firewall-cmd --list-all-zones", &mem, why) : "";
+    bool ok = status && zones;
+
+    if (ok)
+        buf_reset(ret);
+    for (uint32_t i = 0; ok && i < ports_n; i++) {
+        bool by_ufw = host_firewall_ufw_closes(status, ports[i]);
+
+        if (!by_ufw && !(zone && host_firewall_zones_close(zones, zone, ports[i])))
+            continue;
+        if (ret->len)
+            buf_printf(ret, ", %u", ports[i]);
+        else
+            buf_printf(ret, "%s blocks TCP %u", by_ufw ? "ufw" : "firewalld", ports[i]);
+    }
     arena_deinit(&mem);
     return ok;
 }
@@ -271,7 +399,7 @@ bool host_firewall_open(const struct host_firewall *f, struct buf *why)
     bool ok = true;
 
     for (; ok && *at; at = skip_past(at, "\n"))
-        ok = host_programs_run(copy_until(at, "\n", &mem), &mem, why);
+        ok = system_tool_run(copy_until(at, "\n", &mem), &mem, why);
     arena_deinit(&mem);
     return ok;
 }
