@@ -147,8 +147,10 @@ endif
 
 subdir('bench')
 
+cluster_helpers = []
+
 # The example of deploy/examples/lookup, against the shared library as an application would be.
-executable(
+cluster_helpers += executable(
     'example-lookup',
     '../deploy/examples/lookup/lookup.c',
     implicit_include_directories: false,
@@ -157,7 +159,7 @@ executable(
 )
 
 # The load of test/cluster/test_crash.py.
-executable(
+cluster_helpers += executable(
     'register-load',
     ['cluster/register_load.c', 'bench/bench_dealer.c'],
     include_directories: kith_inc,
@@ -168,7 +170,7 @@ executable(
 )
 
 # What hosts show each other, for test/cluster/network/test_mesh_tls.py.
-executable(
+cluster_helpers += executable(
     'mesh-papers',
     'cluster/network/mesh_papers.c',
     include_directories: kith_inc,
@@ -179,7 +181,7 @@ executable(
 )
 
 # The configurations of containers, for test/cluster/test_generated_configs.py.
-executable(
+cluster_helpers += executable(
     'config-writer',
     'cluster/config_writer.c',
     link_args: fast_linker,
@@ -191,7 +193,7 @@ executable(
 )
 
 # Of test/cluster/test_power_loss.py: the store under a writer, and what writes down its system calls.
-executable(
+cluster_helpers += executable(
     'power-writer',
     'cluster/power_writer.c',
     link_args: fast_linker,
@@ -201,7 +203,7 @@ executable(
     dependencies: [kith_daemon_dep, kith_store_dep, kith_base_dep],
     build_by_default: not fuzz,
 )
-shared_module(
+cluster_helpers += shared_module(
     'record-writes',
     'cluster/record_writes.c',
     implicit_include_directories: false,
@@ -212,7 +214,7 @@ shared_module(
 )
 
 # Of test/cluster/test_still_disk.py.
-shared_module(
+cluster_helpers += shared_module(
     'hold-syncs',
     'cluster/hold_syncs.c',
     implicit_include_directories: false,
@@ -222,7 +224,7 @@ shared_module(
 )
 
 # It runs in containers whose images have no libraries.
-executable(
+cluster_helpers += executable(
     'container-probe',
     'cluster/container_probe.c',
     c_args: '-D_GNU_SOURCE',
@@ -233,7 +235,7 @@ executable(
 )
 
 # Of test/cluster/test_healing.py.
-shared_module(
+cluster_helpers += shared_module(
     'false-clock',
     'cluster/false_clock.c',
     implicit_include_directories: false,
@@ -243,7 +245,7 @@ shared_module(
 )
 
 # For test/cluster/data/test_data_moves.py: a kithd that copies data directories on request.
-executable(
+cluster_helpers += executable(
     'kithd-moving',
     ['cluster/data/ask_moves.c', programs['kithd']['sources']],
     include_directories: kith_inc,
@@ -255,7 +257,7 @@ executable(
 )
 
 # Of test/cluster/add_ons/test_profile.py.
-executable(
+cluster_helpers += executable(
     'hot-program',
     'cluster/add_ons/hot_program.c',
     c_args: system_args + '-fomit-frame-pointer',
@@ -266,7 +268,7 @@ executable(
 )
 
 # A service and a caller that notices when it is away.
-executable(
+cluster_helpers += executable(
     'service-caller',
     'cluster/add_ons/call_service.c',
     c_args: system_args,
@@ -276,10 +278,12 @@ executable(
 )
 
 # The application of test/cluster/test_lookup.py.
-executable(
+cluster_helpers += executable(
     'lookup-reader',
     'cluster/lookup_reader.c',
     implicit_include_directories: false,
     dependencies: [libkith_dep, threads],
     build_by_default: not fuzz,
 )
+
+alias_target('cluster-helpers', cluster_helpers)

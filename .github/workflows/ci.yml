@@ -34,12 +34,12 @@ jobs:
           path: ~/.cache/ccache
           key: ccache-${{ github.sha }}
           restore-keys: ccache-
-      # A hosted runner lacks the reference data, so skipped tests do not fail here.
+      # A hosted runner is not the machine that .ci/run describes, so skipped tests do not fail here.
       - run: CI=false .ci/run quick
 
   # Needs the machine that .ci/run describes. The repository variable KITH_RUNNER is the label of that runner.
   # The tests run as root, so this job is not for pull requests.
-  long:
+  selection:
     if: github.event_name == 'push' && vars.KITH_RUNNER != ''
     runs-on: ${{ vars.KITH_RUNNER }}
     timeout-minutes: 180
@@ -49,3 +49,5 @@ jobs:
           fetch-depth: 0
           persist-credentials: false
       - run: .ci/run
+        env:
+          KITH_BASE: ${{ github.event.before }}

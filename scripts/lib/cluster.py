@@ -6,6 +6,7 @@ the thing itself until a deadline. What was started here is stopped here, by pid
 import functools
 import json
 import os
+import re
 import shutil
 import signal
 import socket
@@ -29,6 +30,11 @@ SANITIZER = "quarantine_size_mb=1:thread_local_quarantine_size_kb=64"
 # A sanitized kith takes five times the CPU time to start. In the long tier, a poll that is repeated uses this program instead.
 POLLING_KITH = os.environ.get("KITH_POLLING")
 FIRST_NETWORK = os.readlink("/proc/thread-self/ns/net")
+# scripts/test never repeats a test that has printed one of these.
+CRASH_MARK = "CRASHED: "
+WRONG_VALUE_MARK = "the last value was wrong: "
+CRASH_REPORT = re.compile(r"==ERROR: \w+Sanitizer.*|\.[ch]:\d+:\d+: runtime error: .*|: Assertion `.*' failed\.")
+CRASH_SIGNALS = {signal.SIGSEGV, signal.SIGBUS, signal.SIGILL, signal.SIGFPE, signal.SIGABRT}
 
 _polling = threading.local()
 
@@ -37,8 +43,20 @@ class Failed(Exception):
     """Something did not happen, or `kith` said no."""
 
 
+class WrongValue(Failed):
+    """A check has seen something that must not be."""
+
+
 class Skipped(Exception):
     """This machine lacks what the test needs."""
+
+
+def report_crash(who, status, output):
+    """To the test itself, a crash may look like a timeout, or go unnoticed. scripts/test fails on this line."""
+    if found := CRASH_REPORT.search(output):
+        print("%s%s: %s\n%s" % (CRASH_MARK, who, found.group(), output[found.end():][:3000]), flush=True)
+    elif status and -status in CRASH_SIGNALS:
+        print("%s%s: %s" % (CRASH_MARK, who, signal.Signals(-status).name), flush=True)
 
 
 def wait(what, look, seconds, poll_s=POLL_S):
@@ -54,7 +72,7 @@ def wait(what, look, seconds, poll_s=POLL_S):
             if found:
                 return found
         except Failed as e:
-            last = e
+            last = WRONG_VALUE_MARK + str(e) if isinstance(e, WrongValue) else e
         finally:
             _polling.repeated = outer
         repeated = True
@@ -67,18 +85,18 @@ def wait(what, look, seconds, poll_s=POLL_S):
 def expect(what, found, wanted):
     """Failed when it was not."""
     if found != wanted:
-        raise Failed("%s: %r, not %r" % (what, found, wanted))
+        raise WrongValue("%s: %r, not %r" % (what, found, wanted))
 
 
 def expect_in(what, part, whole):
     """Failed, with both values, unless the text or collection has this part."""
     if part not in whole:
-        raise Failed("%s: %r is not in %r" % (what, part, whole))
+        raise WrongValue("%s: %r is not in %r" % (what, part, whole))
 
 
 def expect_not_in(what, part, whole):
     if part in whole:
-        raise Failed("%s: %r is in %r" % (what, part, whole))
+        raise WrongValue("%s: %r is in %r" % (what, part, whole))
 
 
 def expect_error(peer, code, *words):
@@ -117,6 +135,7 @@ class Peer:
         self.data = os.path.join(cluster.folder, self.name)
         self.log = os.path.join(cluster.folder, self.name + ".log")
         self.process = None
+        self.started = []  # all its processes so far
 
     @property
     def socket(self):
@@ -142,7 +161,15 @@ class Peer:
         with open(self.log, "ab") as log:
             self.process = subprocess.Popen(self.command(*flags), stdin=subprocess.DEVNULL, stdout=log, stderr=log, env=env,
                                             start_new_session=True)  # a Ctrl-C at the terminal is for the caller
+        self.started.append(self.process)
         return self
+
+    def report_crashes(self):
+        for process in self.started:
+            report_crash("kithd of " + self.name, process.poll(), "")
+        if os.path.isfile(self.log):
+            with open(self.log, errors="replace") as log:
+                report_crash("the log of " + self.name, None, log.read())
 
     def signal(self, number):
         if self.process:
@@ -218,6 +245,8 @@ class Cluster:
 
     def __exit__(self, kind, *_):
         self.stop_hard()
+        for peer in self.peers:
+            peer.report_crashes()
         if kind is None and not self.keep:
             shutil.rmtree(self.folder, ignore_errors=True)
         elif kind is not None:
@@ -273,6 +302,7 @@ class Cluster:
                                   timeout=timeout, env=env, check=False)
         except subprocess.TimeoutExpired as e:
             raise Failed("kith %s: no end after %g s" % (" ".join(words), timeout)) from e
+        report_crash("kith", done.returncode, done.stderr)
         if check and done.returncode != 0:
             raise Failed("kith %s: %s" % (" ".join(words), (done.stderr or done.stdout).strip()))
         return done.stdout if check else done

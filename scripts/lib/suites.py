@@ -6,6 +6,7 @@ A test reports in one of three ways, looked for in this order:
 - its exit status: 0 passed, 77 skipped, anything else failed.
 """
 import collections
+import dataclasses
 import os
 import re
 import subprocess
@@ -13,19 +14,24 @@ import sys
 import tempfile
 import time
 
+import changed_areas
+import repeats
 import scheduler
 import skips
 import testplan
+from cluster import CRASH_MARK
 from layers import ROOT, SKIPPED
 from testplan import SUITES, TIERS, suite_of
 
 OPTIONS = ["--coverage", "--list", "--record"]
 SANITIZED = {"unit", "sim", "cluster"}  # these need build-test; lint and fuzz make what they need
 COVERED = ["unit", "sim"]  # what --coverage runs
+CI = "ci"  # selects like a tier
+CI_ALWAYS = ["unit", "lint", "sim", "debian13", "cluster/long_installation.py"]  # of the long tier
+REPEATS_MAX = 5  # more timeouts than this are no accident
 SLOW_S = 30  # a test that takes longer is reported with its duration
 TALLY = re.compile(r"^(\d+) passed, (\d+) failed, (\d+) skipped$")
 CMOCKA = re.compile(r"^\[  (PASSED|FAILED|SKIPPED) +\] (\d+) test", re.M)
-FAILURE = re.compile(r"^(FAILED: |SUMMARY: |killed after|[\w.]+(Error|Failed|Exception|Expired): |\[ +(ERROR|LINE) +\])")
 SUMMARY_LINES = 5
 SUMMARY_WIDTH = 600
 
@@ -91,11 +97,10 @@ def report(result, tally):
                 say(f"    {name}: {line.strip()}")
 
 
-def summarize_failure(result):
+def summarize_failure(result, verdict="failed"):
     """The lines that name what failed, or else the last ones."""
-    lines = result.output.strip().splitlines()
-    named = [line for line in lines if FAILURE.search(line)] or lines
-    return "\n".join([f"failed: {result.job.name}", *(f"    {line[:SUMMARY_WIDTH]}" for line in named[-SUMMARY_LINES:])])
+    named = repeats.failure_lines(result.output) or result.output.strip().splitlines()
+    return "\n".join([f"{verdict}: {result.job.name}", *(f"    {line[:SUMMARY_WIDTH]}" for line in named[-SUMMARY_LINES:])])
 
 
 def fail_unlisted_skips(result, tally):
@@ -118,15 +123,42 @@ def keep_failures(failures):
     say(f"their output is also in {file.name}")
 
 
+def judge(result):
+    """Reports the result, and returns its tally."""
+    is_build = result.job.name in testplan.BUILDS
+    tally = Tally() if is_build and result.status == 0 else tally_of(result.output, result.status)
+    if re.search("^" + CRASH_MARK, result.output, re.M):
+        tally.failed = tally.failed or 1
+    if os.environ.get("CI") == "true":
+        fail_unlisted_skips(result, tally)
+    report(result, tally)
+    return tally
+
+
+def final_results(jobs):
+    """Yields each job's result and tally. One that has only timed out is repeated once, after all others."""
+    timed_out, recovered = [], []
+    for result in scheduler.run(jobs, len(os.sched_getaffinity(0))):
+        tally = judge(result)
+        if tally.failed and repeats.only_timed_out(result) and len(timed_out) < REPEATS_MAX:
+            timed_out.append(result)
+        else:
+            yield result, tally
+    for first in timed_out:
+        say(f"--- {first.job.name} has timed out, and is repeated alone")
+        [second] = scheduler.run([dataclasses.replace(first.job, after=())], 1)
+        tally = judge(second)
+        if not tally.failed:
+            recovered.append(summarize_failure(first, f"timed out after {first.seconds:.0f} s, and passed alone in {second.seconds:.0f} s"))
+        yield second, tally
+    for summary in recovered:
+        say(summary)
+
+
 def run_tests(tests):
     """Their total, and the result of each job."""
     total, by_suite, results, failures = Tally(), collections.defaultdict(Tally), [], []
-    for result in scheduler.run(testplan.ready_to_run(tests), len(os.sched_getaffinity(0))):
-        is_build = result.job.name in testplan.BUILDS
-        tally = Tally() if is_build and result.status == 0 else tally_of(result.output, result.status)
-        if os.environ.get("CI") == "true":
-            fail_unlisted_skips(result, tally)
-        report(result, tally)
+    for result, tally in final_results(testplan.ready_to_run(tests)):
         total.add(tally)
         by_suite[suite_of(result.job.name)].add(tally)
         results.append(result)
@@ -151,8 +183,8 @@ def build_or_say(options):
 
 def suites_named(words, default):
     for word in words:
-        if word not in TIERS and suite_of(word) not in SUITES:
-            raise UsageError(f"no tier or suite {suite_of(word)}; there are: {' '.join(TIERS + SUITES)}")
+        if word not in [CI, *TIERS] and suite_of(word) not in SUITES:
+            raise UsageError(f"no tier or suite {suite_of(word)}; there are: {' '.join([*TIERS, CI, *SUITES])}")
     return [suite for suite in SUITES if suite in map(suite_of, words)] or default
 
 
@@ -161,17 +193,30 @@ def is_named(test, name):
     return test.name == name or test.name.startswith(name.rstrip("/") + "/")
 
 
+def select_for_ci(tests):
+    long = testplan.in_tiers(tests, ["long"])
+    always = [test for test in long if any(is_named(test, name) for name in CI_ALWAYS)]
+    affected = changed_areas.affected([test for test in long if test not in always], changed_areas.changed_files())
+    closest = changed_areas.within_budget(affected)
+    if len(closest) < len(affected):
+        print(f"running the closest {len(closest)} of {len(affected)} cluster tests in the changed areas: `scripts/test long` runs all",
+              file=sys.stderr)
+    return testplan.in_tiers(tests, ["quick"]) + always + closest
+
+
 def select(words, suites, build):
     """Without words, the quick tier. A suite, area or test that is named without a tier is taken from all."""
     tests = testplan.tests(suites, build)
     stale = testplan.stale_entries(suites, tests)
     if stale:
-        raise UsageError(f"{' or '.join(testplan.TIER_LISTS.values())} lists tests that do not exist: {' '.join(stale)}")
-    names = [word for word in words if word not in TIERS]
+        raise UsageError(f"{' or '.join(testplan.TIER_LISTS)} lists tests that do not exist: {' '.join(stale)}")
+    names = [word for word in words if word not in [CI, *TIERS]]
     for name in names:
         if name not in SUITES and not any(is_named(test, name) for test in tests):
             raise UsageError(f"no test {name}; `scripts/test --list {suite_of(name)}` shows the names")
-    tests = testplan.in_tiers(tests, [word for word in words if word in TIERS] or (TIERS if names else ["quick"]))
+    if tiers := [word for word in words if word not in names] or ([] if names else ["quick"]):
+        selected = {test.name for test in testplan.in_tiers(tests, tiers) + (select_for_ci(tests) if CI in tiers else [])}
+        tests = [test for test in tests if test.name in selected]
     return [test for test in tests if not names or any(is_named(test, name) for name in names)]
 
 
@@ -187,7 +232,7 @@ def main(arguments):
     if "--list" in arguments:
         print("\n".join(test.name for test in tests))
         return 0
-    if testplan.in_tiers(tests, ["long", "slow"]):
+    if len(testplan.in_tiers(tests, ["quick"])) < len(tests):
         subprocess.run(["scripts/setup", "long"], cwd=ROOT, check=True)
     if coverage:
         import coverage as rows  # scripts/lib/coverage.py

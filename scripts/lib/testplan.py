@@ -3,7 +3,10 @@
 A test is named SUITE/NAME or SUITE/AREA/NAME. It belongs to the tier `slow` if test/slow.txt lists it, to `long` if
 NAME starts with `long_` or test/long.txt lists it, and otherwise to `quick`. test/durations.txt has the measured
 durations, which decide only the order and the number of tests that run at the same time.
+
+The suite debian13 repeats the cluster tests on Debian 13. Those of test/debian13.txt belong to `long`, and the others to no tier.
 """
+import dataclasses
 import glob
 import json
 import os
@@ -14,15 +17,17 @@ from layers import ROOT
 from scheduler import Job, Result
 
 TIERS = ["quick", "long", "slow"]
-SUITES = ["unit", "lint", "sim", "cluster", "fuzz"]
+SUITES = ["unit", "lint", "sim", "cluster", "debian13", "fuzz"]
 # In test/sim and test/cluster. The pattern for areas skips __pycache__.
 PROGRAM_NAMES = ["test_*", "long_*", "[!_]*/test_*", "[!_]*/long_*"]
-TIER_LISTS = {"long": "test/long.txt", "slow": "test/slow.txt"}
+TIER_LISTS = {"test/long.txt": "long", "test/slow.txt": "slow", "test/debian13.txt": "long"}
+ON_DEBIAN_13 = "test/support/labs/debian13.py"
 RELEASES = "test/compat/released"
 DURATIONS = "test/durations.txt"
 DURATIONS_HEADER = "# Written by `scripts/test --record`: name, seconds, CPU seconds. Unit tests under a second are omitted.\n"
 UNMEASURED = {"unit": (0.5, 0.25)}  # seconds and CPU seconds
 UNMEASURED_DEFAULT = (60.0, 30.0)
+WITHOUT_SANITIZERS = 0.6  # of a cluster test's CPU time
 
 REAL_TIME_TIMEOUT_S = 1800
 BATCH_TIMEOUT_S = 3600  # a batch job gets only the CPU time that real-time jobs leave
@@ -38,17 +43,21 @@ USE_MESH_ADDRESSES = {"cluster/network/test_mesh.py", "cluster/network/test_mesh
 BUILDS = {
     "build/release": ["scripts/build", "kith-sim", "kith-sim-planted", "kithd", "kith", "kith-run", "kith-bus", "kith-earn",
                       "kith-init", "kith-selftest", "kith-image", "kith-backup", "test/test-control-copy_seeds",
-                      "test/test-control-volumes", "test/test-control-release_seeds", "test/release-seeds-planted"],
+                      "test/test-control-volumes", "test/test-control-release_seeds", "test/release-seeds-planted",
+                      "cluster-helpers"],
     "build/replays": ["scripts/build", "replays"],
     "build/436b2a3": ["scripts/build", "--release", "436b2a3"],
     "build/30dba99e": ["scripts/build", "--release", "30dba99e"],
+    "build/21175617": ["scripts/build", "--release", "21175617"],
     "build/fuzz": ["scripts/fuzz", "--quick", "--build-only"],
     "build/packages": ["scripts/package"],
     # These fill caches at a low priority. On a machine where they are skipped, the tests skip themselves too.
     "build/hosts": ["sh", "-c", "test/cluster/long_installation.py --prepare || [ $? = 77 ]"],
     "build/images": ["sh", "-c", "test/support/labs/app_images.py || [ $? = 77 ]"],
+    "build/debian13": ["sh", "-c", ON_DEBIAN_13 + " --prepare || [ $? = 77 ]"],
 }
-BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages"}  # the packages reuse the release's objects
+# The packages reuse the release's objects.
+BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages", "build/debian13": "build/packages"}
 FURTHER_BUILDS = {
     "cluster/long_cost.py": ("build/replays",),
     "cluster/long_ssh_client.py": ("build/packages",),
@@ -58,11 +67,13 @@ FURTHER_BUILDS = {
     "cluster/stacks/long_applications.py": ("build/images",),
 }
 NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "sim/long_release_seeds", "sim/long_volume_seeds"}
-# The release that each test upgrades from. The test finds its programs in a variable such as $KITH_BUILD_0_2_0.
+# The releases that each test upgrades from. The test finds their programs in variables such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
+    "cluster/data/long_host_paths.py": "0.4.0",
     "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/data/long_standby_limits.py": "0.3.0",
-    "cluster/long_operator.py": "0.3.0",
+    "cluster/long_operator.py": "0.3.0 0.4.0",
+    "cluster/long_realm_upgrade.py": "0.4.0",
     "cluster/long_stack_upgrade.py": "0.3.0",
     "cluster/network/long_published_ports.py": "0.3.0",
     "cluster/network/long_routes.py": "0.3.0",
@@ -133,9 +144,14 @@ def test_programs(suite: str, build: str) -> list[Job]:
     for found in in_tiers(jobs, ["long", "slow"]) if suite == "cluster" else []:
         found.after = ("build/release", *FURTHER_BUILDS.get(found.name, ()))
         found.environment["KITH_POLLING"] = os.path.join(ROOT, "build/kith")
-        if found.name in TEST_UPGRADES:
-            provide_release(found, TEST_UPGRADES[found.name])
+        for version in TEST_UPGRADES.get(found.name, "").split():
+            provide_release(found, version)
     return jobs
+
+
+def on_debian_13(test: Job) -> Job:
+    return dataclasses.replace(test, name=test.name.replace("cluster/", "debian13/", 1), command=[ON_DEBIAN_13, *test.command],
+                               after=(*test.after, "build/release", "build/packages", "build/debian13"))
 
 
 def sweeps(build: str) -> list[Job]:
@@ -161,7 +177,8 @@ def fuzzing() -> list[Job]:
 def tests(suites: list[str], build: str) -> list[Job]:
     """All tests of these suites, in both tiers. For the unit suite, `build` must be configured."""
     listers = {"unit": lambda: unit_tests(build), "lint": lints, "sim": lambda: test_programs("sim", build) + sweeps(build),
-               "cluster": lambda: test_programs("cluster", build), "fuzz": fuzzing}
+               "cluster": lambda: test_programs("cluster", build), "fuzz": fuzzing,
+               "debian13": lambda: [on_debian_13(test) for test in test_programs("cluster", build)]}
     return [found for suite in suites for found in listers[suite]()]
 
 
@@ -175,12 +192,18 @@ def rows(path: str) -> list[list[str]]:
 
 
 def listed_tiers() -> dict[str, str]:
-    return {row[0]: tier for tier, path in TIER_LISTS.items() for row in rows(path)}
+    return {row[0]: tier for path, tier in TIER_LISTS.items() for row in rows(path)}
+
+
+def unlisted_tier(name: str) -> str | None:
+    if suite_of(name) == "debian13":
+        return None
+    return "long" if "/long_" in name else "quick"
 
 
 def in_tiers(jobs: list[Job], tiers: list[str]) -> list[Job]:
     listed = listed_tiers()
-    return [found for found in jobs if listed.get(found.name, "long" if "/long_" in found.name else "quick") in tiers]
+    return [found for found in jobs if listed.get(found.name, unlisted_tier(found.name)) in tiers]
 
 
 def stale_entries(suites: list[str], jobs: list[Job]) -> list[str]:
@@ -192,13 +215,20 @@ def durations() -> dict[str, tuple[float, float]]:
     return {name: (float(seconds), float(cpu_seconds)) for name, seconds, cpu_seconds in rows(DURATIONS)}
 
 
+def expected_duration(name: str, measured: dict[str, tuple[float, float]]) -> tuple[float, float]:
+    if name not in measured and suite_of(name) == "debian13":
+        seconds, cpu_seconds = expected_duration(name.replace("debian13/", "cluster/", 1), measured)
+        return seconds, cpu_seconds * WITHOUT_SANITIZERS
+    return measured.get(name, UNMEASURED.get(suite_of(name), UNMEASURED_DEFAULT))
+
+
 def ready_to_run(jobs: list[Job]) -> list[Job]:
     """The tests with the builds that they need, and with their expected durations."""
     needed = {name for found in jobs for name in found.after}
     jobs = jobs + [job(name, command, after=BUILT_AFTER.get(name, "")) for name, command in BUILDS.items() if name in needed]
     measured = durations()
     for found in jobs:
-        found.seconds, found.cpu_seconds = measured.get(found.name, UNMEASURED.get(suite_of(found.name), UNMEASURED_DEFAULT))
+        found.seconds, found.cpu_seconds = expected_duration(found.name, measured)
     return jobs
 
 

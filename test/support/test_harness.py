@@ -13,6 +13,7 @@ from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 import addresses  # noqa: E402
+import changed_areas  # noqa: E402
 import cluster  # noqa: E402
 import fetch  # noqa: E402
 import scheduler  # noqa: E402
@@ -176,6 +177,79 @@ class Selection(unittest.TestCase):
         self.assertEqual([test.name for test in suites.select([], self.SUITES, "build-test") if test.after], [])
 
 
+class ChangedAreas(unittest.TestCase):
+    def selected(self, *files):
+        """What the change adds to continuous integration."""
+        def names(changed):
+            with mock.patch("changed_areas.changed_files", return_value=changed), contextlib.redirect_stderr(io.StringIO()):
+                return {test.name for test in suites.select(["ci"], [*Selection.SUITES, "debian13"], "build-test")}
+
+        always = names([])
+        self.assertLess({"lint/static.py", "sim/long_sweep", "cluster/long_installation.py", "cluster/test_services.py"}, always)
+        self.assertLess({row[0] for row in testplan.rows("test/debian13.txt")}, always)
+        return names(list(files)) - always
+
+    def test_a_document_selects_nothing(self):
+        self.assertEqual(self.selected("README.md", "docs/releases.md"), set())
+
+    def test_a_source_selects_its_area_and_first_its_namesakes(self):
+        names = self.selected("src/core/control/storage/backup_runs.c")
+        self.assertEqual({os.path.dirname(name) for name in names}, {"cluster/data"})
+        self.assertIn("cluster/data/long_backups.py", names)
+
+    def test_a_wide_change_keeps_to_the_budget_and_has_the_changed_test(self):
+        names, measured = self.selected("src/lib/base/buf.c", "test/cluster/stacks/test_push.py"), testplan.durations()
+        self.assertIn("cluster/stacks/test_push.py", names)
+        self.assertLessEqual(sum(testplan.expected_duration(name, measured)[1] for name in names), changed_areas.BUDGET_CPU_S)
+
+    def test_the_table_has_existing_paths_and_all_areas(self):
+        table = testplan.rows(changed_areas.AREAS)
+        self.assertEqual([row[0] for row in table if not os.path.isdir(os.path.join(testplan.ROOT, row[0]))], [])
+        self.assertEqual(set(changed_areas.areas_of("src/lib/base/buf.c", table)),
+                         {os.path.dirname(test.name) for test in testplan.tests(["cluster"], "build-test")})
+
+
+class Repeats(unittest.TestCase):
+    """Real programs with one step, which fails in its first runs."""
+    TIMEOUT = "wait('a host', lambda: False, 0)"
+    PROGRAM = """from cluster import *
+def step():
+    with open('runs', 'a') as runs:
+        runs.write('x')
+    if os.path.getsize('runs') <= %d:
+        with Cluster(1, secure=False) as lab:
+            def daemon(script):
+                lab.peers[0].command = lambda: ['sh', '-c', 'ulimit -c 0; ' + script]
+                lab.peers[0].start().wait_end(60)
+            %s
+sys.exit(story(step))
+"""
+
+    def outcome(self, code, failing_runs=1):
+        """The number of runs, and whether it counts as failed."""
+        directory = self.enterContext(tempfile.TemporaryDirectory())
+        job = Job("cluster/a", [sys.executable, "-c", self.PROGRAM % (failing_runs, code)], directory, 60, real_time=True,
+                  environment={"PYTHONPATH": os.path.dirname(cluster.__file__), "TMPDIR": directory})
+        with contextlib.redirect_stdout(io.StringIO()) as self.printed:
+            [(_, tally)] = suites.final_results([job])
+        return os.path.getsize(os.path.join(directory, "runs")), bool(tally.failed)
+
+    def test_a_timeout_is_repeated_once_and_both_results_are_printed(self):
+        self.assertEqual(self.outcome(self.TIMEOUT), (2, False))
+        self.assertRegex(self.printed.getvalue(), r"passed alone in \d+ s: cluster/a\n +FAILED: step: waited 0 s in vain for: a host")
+        self.assertEqual(self.outcome(self.TIMEOUT, failing_runs=2), (2, True))
+
+    def test_a_broken_check_is_not_repeated(self):
+        for code in ("expect('writers', 2, 1)", "wait('rows', lambda: expect('rows', 0, 9), 0)", "1 / 0", "os._exit(1)",
+                     "raise Failed('lost-write: waited 9 s in vain')", "story(lambda: expect('writers', 2, 1)); " + self.TIMEOUT):
+            self.assertEqual(self.outcome(code), (1, True), code)
+
+    def test_a_crash_fails_at_once_whether_or_not_the_test_notices(self):
+        for script in ("kill -SEGV $$", "echo ==7==ERROR: AddressSanitizer: use", "echo a.c:1:2: runtime error: shift"):
+            for then in (self.TIMEOUT, "daemon('true')"):
+                self.assertEqual(self.outcome(f"daemon('{script}'); {then}"), (1, True), script)
+
+
 class Skips(unittest.TestCase):
     KINDS = [("skipped: no root\n", 77), ("", 77), ("ok: a\nskipped: b: no btrfs\n1 passed, 0 failed, 1 skipped\n", 0),
              ("1 passed, 0 failed, 1 skipped\n", 0), ("skipped: power loss\n1 passed, 0 failed, 0 skipped\n", 0), ("OK (skipped=1)\n", 0),
@@ -199,6 +273,12 @@ class Skips(unittest.TestCase):
                 self.assertEqual(self.outcome(*kind, allowed=line.replace("unit/a", "unit/b"))[0], 1)
                 self.assertEqual(self.outcome(*kind, allowed="unit/a | another skip | a reason")[0], 1)
                 self.assertEqual(self.outcome(*kind, ci="")[0], 0)
+
+    def test_reference_data_may_be_absent_but_not_incomplete(self):
+        for directory, failures in (("/nonexistent", 0), ("/", 1)):
+            with mock.patch("skips.REFERENCE_DATA", directory):
+                self.assertEqual(self.outcome("skipped: no vectors.json (set KITH_DATA)\n", 77)[0], failures)
+                self.assertEqual(self.outcome("skipped: no root\n", 77)[0], 1)
 
     def test_the_list_is_well_formed(self):
         skips.parse(pathlib.Path(testplan.ROOT, skips.ALLOWED).read_text())

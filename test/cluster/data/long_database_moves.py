@@ -8,7 +8,7 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, finish, on, story  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import POSTGRES_VERSION, fetched  # noqa: E402
 from separate_hosts import SeparateHosts  # noqa: E402
 
 ROUNDS = 13
@@ -19,8 +19,8 @@ def postgres_programs(cluster):
     """The service's user may not be allowed into the checkout, so unpacked programs are copied."""
     if installed := glob.glob("/usr/lib/postgresql/*/bin/initdb"):
         return os.path.dirname(installed[0])
-    path = "usr/lib/postgresql/15/bin"
-    unpacked = fetched(["postgresql-15", "postgresql-client-15"], path)
+    path = f"usr/lib/postgresql/{POSTGRES_VERSION}/bin"
+    unpacked = fetched([f"postgresql-{POSTGRES_VERSION}", f"postgresql-client-{POSTGRES_VERSION}"], path)
     return os.path.join(shutil.copytree(unpacked.removesuffix(path), os.path.join(cluster.folder, "postgresql"), symlinks=True), path)
 
 

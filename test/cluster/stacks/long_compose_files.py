@@ -22,7 +22,7 @@ import images  # noqa: E402
 from cluster import Failed, Skipped, expect, expect_in, finish, story, wait  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 
-DATA = ROOT.parent / "shared/data/compose"
+DATA = pathlib.Path(os.environ.get("KITH_DATA") or ROOT.parent / "shared/data", "compose")
 PORT = 8099  # every probe listens there, and no project publishes it
 WHO = '#!/bin/sh\nprintf "\\r\\n%s" "$PROBE"\n'
 MAY_BE_REFUSED = {"volumes.source", "networks.ipv4_address", "networks.ipam.config"}

@@ -22,16 +22,17 @@ from typing import Any
 
 import images
 from cluster import ROOT, Cluster, Failed, Peer, Skipped, wait
-from fetch import fetched
+from fetch import DEBIAN_13, POSTGRES_VERSION, fetched
 
 CLONE_NEWNS = 0x20000
 FS_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 USER = 4242
 # The file that is hidden from a host that lacks something. It is replaced by one that cannot do its job.
 HIDDEN = {"btrfs-progs": shutil.which("mkfs.btrfs") or "", "loop": "/dev/loop-control"}
-PACKAGES = {"postgres": (["postgresql-15", "postgresql-client-15"], "usr/lib/postgresql/15/bin"),
+PACKAGES = {"postgres": ([f"postgresql-{POSTGRES_VERSION}", f"postgresql-client-{POSTGRES_VERSION}"],
+                         f"usr/lib/postgresql/{POSTGRES_VERSION}/bin"),
             "mariadb": (["mariadb-server-core", "mariadb-client-core", "libmariadb3", "liburing2", "libpmem1", "libndctl6", "libdaxctl1",
-                         "libaio1", "libnuma1", "libkmod2", "libncurses6", "libedit2"], "usr/sbin/mariadbd")}
+                         "libaio1t64" if DEBIAN_13 else "libaio1", "libnuma1", "libkmod2", "libncurses6", "libedit2"], "usr/sbin/mariadbd")}
 
 
 def sh(*words: str) -> str:

@@ -13,7 +13,7 @@ import unittest
 
 KITH = os.path.abspath(sys.argv.pop(1))
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-SHARED = ROOT.parent / "shared"
+DATA = pathlib.Path(os.environ.get("KITH_DATA") or ROOT.parent / "shared/data")
 DOCKER = os.environ.get("DOCKER_COMPOSE") or shutil.which("docker-compose")
 ENV = {"HOME": "/nonexistent", "OUTER": "outer", "EMPTY": ""}
 
@@ -61,14 +61,16 @@ class Case(unittest.TestCase):
 
 
 class RealFiles(Case):
-    @unittest.skipUnless((SHARED / "data/compose").is_dir(), "the reference files are absent")
     def test_public_projects_equal_dockers_model(self):
-        with open(SHARED / "data/compose/SOURCES.tsv", encoding="utf-8") as table:
+        if not DATA.is_dir():
+            print(f"no {DATA} (set KITH_DATA)")
+            self.skipTest("the reference files are absent")
+        with open(DATA / "compose/SOURCES.tsv", encoding="utf-8") as table:
             rows = list(csv.DictReader(table, delimiter="\t"))
         self.assertGreaterEqual(len(rows), 50)
         for row in rows:
             with self.subTest(row["name"]):
-                where = (SHARED / "data/compose" / row["name"]).resolve()
+                where = (DATA / "compose" / row["name"]).resolve()
                 args = [] if (where / "docker-compose.override.yml").exists() else ["-f", row["file"]]
                 self.assertEqual(self.model(where, *args), ordered(json.loads((where / "reference.json").read_text())))
 

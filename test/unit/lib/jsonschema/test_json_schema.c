@@ -102,8 +102,10 @@ static void run_suite_dir(const char *name, enum json_schema_draft draft, struct
     test_data_path(root, sizeof(root), part);
     DIR *dir = opendir(root);
 
-    if (!dir)
+    if (!dir) {
+        fprintf(stderr, "skipped: no %s (set KITH_DATA)\n", root);
         skip();
+    }
     while ((e = readdir(dir))) {
         snprintf(path, sizeof(path), "%s/%s", root, e->d_name);
         json_t *groups =
