@@ -40,6 +40,7 @@ struct loop {
     /* each is NULL until its first use */
     zactor_t *streams, *alerts, *mesh, *network, *acme, *logs, *audit;
     struct telemetry *telemetry;
+    struct shutdown_query shutdown;
     struct ulid self, boot;
     kith_time overdue_since_us; /* since when a backlog has delayed EVENT_TIME, or KITH_NEVER */
     kith_time heartbeat_us;     /* the next heartbeat in the lookup file */
@@ -438,26 +439,40 @@ static void receive_reports(struct loop *l, zactor_t *actor, const struct pollse
     }
 }
 
+static void deliver_stop(struct loop *l, bool leave)
+{
+    struct event event = {
+        .kind = EVENT_STOP, .leave = leave, .return_within_us = l->parts->downtime_us};
+    shutdown_query_cancel(&l->shutdown); /* its result must not override a later SIGINT */
+    l->keep_services = !leave;
+    notify_stopping(l->parts->notify);
+    log_line(LOG_INFO_, leave ? "leaving the cluster (send SIGINT again to exit immediately)"
+                              : "stopping; services stay up for the next start");
+    step_machine(l, &event);
+}
+
+static void stop_if_known(struct loop *l, enum shutdown_scope scope)
+{
+    if (scope != SHUTDOWN_UNKNOWN)
+        deliver_stop(l, /* leave= */ scope == SHUTDOWN_SYSTEM);
+}
+
 static void handle_signals(struct loop *l)
 {
     struct signalfd_siginfo s;
     while (read(l->parts->signal_fd, &s, sizeof s) == (ssize_t)sizeof s) {
         bool interrupt = s.ssi_signo == SIGINT;
-        struct event event = {.kind = EVENT_STOP,
-                              .leave = interrupt || pid1_is_ours() || system_is_going_down(),
-                              .return_within_us = l->parts->downtime_us};
         if (interrupt && l->interrupted) {
             log_line(LOG_WARN_, "interrupted again: exiting immediately");
             exit_with_error(l);
             return;
         }
         l->interrupted = l->interrupted || interrupt;
-        l->keep_services = !event.leave;
-        notify_stopping(l->parts->notify);
-        log_line(LOG_INFO_, event.leave
-                                ? "leaving the cluster (send SIGINT again to exit immediately)"
-                                : "stopping; services stay up for the next start");
-        step_machine(l, &event);
+        if (interrupt || pid1_is_ours())
+            deliver_stop(l, /* leave= */ true);
+        else
+            stop_if_known(
+                l, shutdown_query_start(&l->shutdown, shutdown_query_program(), clock_now_us()));
     }
 }
 
@@ -578,6 +593,7 @@ static kith_time next_deadline(const struct loop *l)
 {
     kith_time at_us = kith_time_min(peer_deadline(l->peer), transport_deadline(l->transport));
     at_us = kith_time_min(at_us, l->heartbeat_us);
+    at_us = kith_time_min(at_us, shutdown_query_deadline(&l->shutdown, clock_now_us()));
     return kith_time_min(at_us, l->sample_us);
 }
 
@@ -604,6 +620,7 @@ static void run_turn(struct loop *l)
     receive_reports(l, l->audit, &l->audit_item);
     if (pollset_ready(&l->signal) != 0)
         handle_signals(l);
+    stop_if_known(l, shutdown_query_poll(&l->shutdown, clock_now_us()));
     deliver_sample(l);
     deliver_time(l, backlog);
     send_heartbeat(l);
@@ -665,6 +682,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     malloc_trim(/* pad= */ 0); /* loading took a third of all memory */
     while (!l.ended)
         run_turn(&l);
+    shutdown_query_cancel(&l.shutdown);
     remove_poll_items(&l);
     actor_msg_stop(&l.streams);
     actor_msg_stop(&l.alerts);

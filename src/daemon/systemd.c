@@ -4,11 +4,13 @@
 #include "lib/os/spawn.h"
 
 #include <errno.h>
+#include <signal.h>
 #include <stddef.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/socket.h>
 #include <sys/un.h>
+#include <sys/wait.h>
 #include <unistd.h>
 #include <utmpx.h>
 
@@ -93,20 +95,6 @@ void notify_keepalive(struct notify *n, kith_time now_us)
 
 #define BOOTED_BY_SYSTEMD "/run/systemd/system" /* sd_booted(3) */
 
-bool system_reports_stopping(const char *program)
-{
-    static const char stopping[] = "stopping\n";
-    struct spawn_plan plan = {.argv = (const char *const[]){program, "is-system-running", NULL},
-                              .fds = {SPAWN_NULL, SPAWN_PIPE, SPAWN_NULL},
-                              .fds_n = 3,
-                              .sets_mask = true};
-    struct buf text = {0};
-    (void)spawn_capture(&text, &plan, strlen(stopping), SYSTEM_DOWN_TIMEOUT);
-    bool is_stopping = bytes_equal_str(buf_bytes(&text), stopping);
-    buf_deinit(&text);
-    return is_stopping;
-}
-
 /* Whether init(8) has recorded run level 0 or 6. */
 static bool is_shutdown_runlevel(void)
 {
@@ -118,8 +106,71 @@ static bool is_shutdown_runlevel(void)
     return level == '0' || level == '6';
 }
 
-bool system_is_going_down(void)
+const char *shutdown_query_program(void)
 {
-    return access(BOOTED_BY_SYSTEMD, F_OK) == 0 ? system_reports_stopping("systemctl")
-                                                : is_shutdown_runlevel();
+    return access(BOOTED_BY_SYSTEMD, F_OK) == 0 ? "systemctl" : NULL;
+}
+
+static enum shutdown_scope report_query_failure(int error)
+{
+    log_line(LOG_WARN_, "cannot query systemd, assuming that the system stays up: %s",
+             strerror(error));
+    return SHUTDOWN_DAEMON;
+}
+
+enum shutdown_scope shutdown_query_start(struct shutdown_query *q, const char *program,
+                                         kith_time now_us)
+{
+    if (q->pid != 0)
+        return SHUTDOWN_UNKNOWN;
+    if (program == NULL)
+        return is_shutdown_runlevel() ? SHUTDOWN_SYSTEM : SHUTDOWN_DAEMON;
+    int fd = spawn_create_memfd(bytes_str(""));
+    if (fd < 0)
+        return report_query_failure(errno);
+    struct spawn_plan plan = {.argv = (const char *const[]){program, "is-system-running", NULL},
+                              .fds = {SPAWN_NULL, fd, SPAWN_NULL},
+                              .fds_n = 3,
+                              .sets_mask = true};
+    pid_t pid;
+    int error = spawn_start(&pid, &plan);
+    if (error != 0) {
+        close(fd);
+        return report_query_failure(error);
+    }
+    *q = (struct shutdown_query){
+        .pid = pid, .output_fd = fd, .expires_us = now_us + SHUTDOWN_QUERY_TIMEOUT_US};
+    return SHUTDOWN_UNKNOWN;
+}
+
+enum shutdown_scope shutdown_query_poll(struct shutdown_query *q, kith_time now_us)
+{
+    if (q->pid == 0)
+        return SHUTDOWN_UNKNOWN;
+    if (waitpid(q->pid, NULL, WNOHANG) == 0) {
+        if (now_us < q->expires_us)
+            return SHUTDOWN_UNKNOWN;
+        shutdown_query_cancel(q);
+        return report_query_failure(ETIMEDOUT);
+    }
+    char state[16] = "";
+    (void)!pread(q->output_fd, state, sizeof state - 1, 0);
+    close(q->output_fd);
+    q->pid = 0;
+    return strcmp(state, "stopping\n") == 0 ? SHUTDOWN_SYSTEM : SHUTDOWN_DAEMON;
+}
+
+kith_time shutdown_query_deadline(const struct shutdown_query *q, kith_time now_us)
+{
+    return q->pid != 0 ? now_us + SHUTDOWN_QUERY_POLL_US : KITH_NEVER;
+}
+
+void shutdown_query_cancel(struct shutdown_query *q)
+{
+    if (q->pid == 0)
+        return;
+    kill(q->pid, SIGKILL);
+    (void)spawn_wait(q->pid);
+    close(q->output_fd);
+    q->pid = 0;
 }

@@ -4,6 +4,7 @@
 #include "lib/base/time.h"
 
 #include <stdbool.h>
+#include <sys/types.h>
 
 /* ---- notifications ---- */
 
@@ -33,14 +34,37 @@ void notify_keepalive(struct notify *n, kith_time now_us);
 
 /*
  * Detects whether a SIGTERM is part of a reboot or shutdown of the whole system, or stops only this daemon. It runs
- * `systemctl is-system-running`, and checks the run level on hosts without systemd.
+ * `systemctl is-system-running`, and checks the run level on hosts without systemd. A host is busy while it shuts down,
+ * so the query can take seconds. The caller polls it, and keeps responding to other hosts meanwhile.
  */
 
-#define SYSTEM_DOWN_TIMEOUT (10 * KITH_SEC) /* a host is busy while it shuts down */
+#define SHUTDOWN_QUERY_TIMEOUT_US (60 * KITH_SEC)
+#define SHUTDOWN_QUERY_POLL_US    (10 * KITH_MS)
 
-bool system_is_going_down(void);
+enum shutdown_scope {
+    SHUTDOWN_UNKNOWN, /* there is no new result */
+    SHUTDOWN_DAEMON,  /* also if systemctl fails or times out */
+    SHUTDOWN_SYSTEM,
+};
 
-/* Whether `PROGRAM is-system-running` prints "stopping". The program is searched for in PATH. */
-bool system_reports_stopping(const char *program);
+/* A zeroed query is idle. */
+struct shutdown_query {
+    pid_t pid; /* of systemctl, or 0 */
+    int output_fd;
+    kith_time expires_us;
+};
+
+/* Returns "systemctl", or NULL on a host without systemd. */
+const char *shutdown_query_program(void);
+
+/* Starts `PROGRAM is-system-running` unless it is running. Returns the result if it is known at once, as it is without
+ * a program. */
+enum shutdown_scope shutdown_query_start(struct shutdown_query *q, const char *program,
+                                         kith_time now_us);
+/* Returns the result once, and the query is then idle. */
+enum shutdown_scope shutdown_query_poll(struct shutdown_query *q, kith_time now_us);
+/* The time of the next poll, or KITH_NEVER if the query is idle. */
+kith_time shutdown_query_deadline(const struct shutdown_query *q, kith_time now_us);
+void shutdown_query_cancel(struct shutdown_query *q);
 
 #endif

@@ -105,9 +105,8 @@ static void without_systemd_nothing_is_sent(void **state)
     unsetenv("NOTIFY_SOCKET");
 }
 
-/* Whether SIGTERM is for the daemon or for the whole system, as a program says that stands in for systemctl. */
-/* What it does when it is run. */
-static bool says(const char *script)
+/* Runs a query with this script as systemctl, and polls it at the time `now_us`. */
+static enum shutdown_scope run_query(const char *script, kith_time now_us)
 {
     char *dir = rig_temp_dir();
     char path[512];
@@ -117,27 +116,37 @@ static bool says(const char *script)
     fprintf(file, "#!/bin/sh\n%s\n", script);
     fclose(file);
     chmod(path, 0755);
-    bool stopping = system_reports_stopping(path);
+    struct shutdown_query q = {0};
+    enum shutdown_scope scope;
+    assert_int_equal(shutdown_query_start(&q, path, 0), SHUTDOWN_UNKNOWN);
+    assert_int_equal(shutdown_query_start(&q, "/nowhere/second-signal", 0), SHUTDOWN_UNKNOWN);
+    assert_int_equal(shutdown_query_deadline(&q, 0), SHUTDOWN_QUERY_POLL_US);
+    while ((scope = shutdown_query_poll(&q, now_us)) == SHUTDOWN_UNKNOWN)
+        usleep(1000);
+    assert_int_equal(shutdown_query_poll(&q, now_us), SHUTDOWN_UNKNOWN);
+    assert_int_equal(shutdown_query_deadline(&q, now_us), KITH_NEVER);
     rig_remove(dir);
     free(dir);
-    return stopping;
+    return scope;
 }
 
 static void system_shutdown_is_detected(void **state)
 {
     (void)state;
-    assert_true(says("[ \"$1\" = is-system-running ] && echo stopping; exit 1"));
-    assert_false(says("echo running"));
-    assert_false(says("echo degraded; exit 1"));
-    assert_false(says("echo stopping by and by"));
-    assert_false(says("exit 1"));
+    assert_int_equal(run_query("[ \"$1\" = is-system-running ] && echo stopping; exit 1", 0),
+                     SHUTDOWN_SYSTEM);
+    assert_int_equal(run_query("echo running", 0), SHUTDOWN_DAEMON);
+    assert_int_equal(run_query("echo degraded; exit 1", 0), SHUTDOWN_DAEMON);
+    assert_int_equal(run_query("echo stopping by and by", 0), SHUTDOWN_DAEMON);
+    assert_int_equal(run_query("exit 1", 0), SHUTDOWN_DAEMON);
 }
 
 static void failing_systemctl_means_no_shutdown(void **state)
 {
     (void)state;
-    assert_false(system_reports_stopping("/nowhere/systemctl"));
-    assert_false(says("sleep 1000"));
+    struct shutdown_query q = {0};
+    assert_int_equal(shutdown_query_start(&q, "/nowhere/systemctl", 0), SHUTDOWN_DAEMON);
+    assert_int_equal(run_query("exec sleep 1000", SHUTDOWN_QUERY_TIMEOUT_US), SHUTDOWN_DAEMON);
 }
 
 int main(void)
