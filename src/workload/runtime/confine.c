@@ -24,6 +24,10 @@
 #define WEIGHT_DEFAULT 100u    /* of cpu.weight */
 #define WEIGHT_MAX     10000u
 
+#define SCOPE_POLL_NS      (20L * 1000 * 1000)
+#define SCOPE_POLLS_MAX    1500 /* 30 s, for systemd or another kith-run on a busy host */
+#define SCOPE_REFUSALS_MAX 50
+
 static const char *const names[CONFINE_KINDS] = {"CPU", "memory", "processes"};
 
 bool confine_has_limits(const struct usage_limits *l)
@@ -92,8 +96,9 @@ static void find_parent_v2(char ret[PATH_MAX], const char *root, const struct cg
         ret[0] = '\0';
 }
 
-/* Requests a delegated transient scope with this process in it. Fails harmlessly if the scope exists. */
-static void request_scope(void)
+/* Requests a delegated transient scope with this process in it. Returns whether systemd has queued the job. It
+ * refuses if the scope exists. */
+static bool request_scope(void)
 {
     char pid[16];
     const char *argv[] = {
@@ -135,23 +140,35 @@ static void request_scope(void)
         /* no auxiliary units */ "0",
         NULL};
     snprintf(pid, sizeof pid, "%d", (int)getpid());
-    (void)spawn_run(&(struct spawn_plan){.argv = argv});
+    return spawn_run(&(struct spawn_plan){.argv = argv}).status == 0;
+}
+
+static bool has_processes(const char *dir)
+{
+    char pids[4];
+    read_control(pids, sizeof pids, dir, "cgroup.procs");
+    return pids[0] != '\0';
 }
 
 /* cgroup v2 allows processes only in leaves, so kith-run moves into a sibling of the instance's group. That also
- * keeps the scope alive. Returns 0, or 1 with errno. */
+ * keeps the scope alive. systemd first creates the scope's group, and then moves the requester into it. The leaf must
+ * not exist in between, or systemd would pull the requester out of it again. Returns 0, or 1 with errno. */
 static int enter_scope(const char *parent)
 {
     char leaf[PATH_MAX + 8];
     snprintf(leaf, sizeof leaf, "%s/" RUNNER_GROUP, parent);
-    for (int tries = 0; tries < 50; tries++) {
-        if ((mkdir(leaf, 0755) == 0 || errno == EEXIST) &&
+    bool requested = false;
+    for (int polls = 0, refusals = 0;; polls++) {
+        if ((!has_processes(parent) || mkdir(leaf, 0755) == 0 || errno == EEXIST) &&
             write_control(leaf, "cgroup.procs", "0") == 0)
             return 0;
-        request_scope(); /* repeated, because the previous scope may be shutting down */
-        nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
+        if (polls == SCOPE_POLLS_MAX || refusals == SCOPE_REFUSALS_MAX)
+            return 1;
+        /* A refused request is repeated, because the previous scope may be shutting down. */
+        requested = requested || request_scope();
+        refusals += !requested;
+        nanosleep(&(struct timespec){.tv_nsec = SCOPE_POLL_NS}, NULL);
     }
-    return 1;
 }
 
 /* A write enables all controllers or none. If one is missing, enable them singly, so that only the limits that need
@@ -166,9 +183,9 @@ static int enable_controllers(const char *dir)
                 (void)write_control(dir, "cgroup.subtree_control", controllers[i]);
             break;
         }
-        if (errno != EBUSY || tries == 50)
+        if (errno != EBUSY || tries == SCOPE_POLLS_MAX)
             return 1;
-        nanosleep(&(struct timespec){.tv_nsec = 20 * 1000 * 1000}, NULL);
+        nanosleep(&(struct timespec){.tv_nsec = SCOPE_POLL_NS}, NULL);
     }
     return 0;
 }
@@ -203,12 +220,11 @@ static bool all_are_idle(const char *parent)
     DIR *groups = opendir(parent);
     bool all = groups != NULL;
     for (const struct dirent *e; all && (e = readdir(groups)) != NULL;) {
-        char dir[PATH_MAX + 264], pids[4];
+        char dir[PATH_MAX + 264];
         if (e->d_type != DT_DIR || e->d_name[0] == '.' || strcmp(e->d_name, RUNNER_GROUP) == 0)
             continue;
         snprintf(dir, sizeof dir, "%s/%s", parent, e->d_name);
-        read_control(pids, sizeof pids, dir, "cgroup.procs");
-        all = pids[0] == '\0' || is_idle(dir);
+        all = !has_processes(dir) || is_idle(dir);
     }
     if (groups != NULL)
         closedir(groups);

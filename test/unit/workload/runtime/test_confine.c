@@ -137,7 +137,7 @@ static const char *limit_memory_in_scope(int busy_writes, const char *absent)
     put(root, "/proc/self/cgroup", "0::/\n");
     put(root, "/run/systemd/system/unit", "");
     put(root, "/sys/fs/cgroup/cgroup.controllers", "memory pids\n");
-    put(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/cgroup.procs", "");
+    put(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/cgroup.procs", "42\n");
     kernel.busy_writes = busy_writes;
     kernel.absent = absent;
     kernel.enabled[0] = '\0';
@@ -158,6 +158,38 @@ static void a_runner_that_is_still_in_the_scopes_top_group_is_waited_for(void **
     (void)state;
     assert_string_equal(limit_memory_in_scope(3, NULL), "+cpu +memory +pids;");
     assert_int_equal(kernel.busy_writes, 0);
+}
+
+/* Like a busy systemd, it creates the group at once, and moves the process later. `found` lists the group by then. */
+static const char slow_busctl[] =
+    "#!/bin/sh\n"
+    "export PATH=/usr/bin:/bin\n"
+    "cd \"${0%/*}\" && scope=sys/fs/cgroup/system.slice/kith-instances.scope\n"
+    "mkdir -p $scope && printf once >>requests\n"
+    "(sleep 0.2; printf '[%s]' $(ls $scope) >found; echo $PPID >$scope/cgroup.procs) &\n";
+
+static void the_leaf_is_entered_after_systemd_has_moved_the_runner(void **state)
+{
+    (void)state;
+    char *root = rig_temp_dir(), why[256] = "", busctl[PATH_MAX], path[PATH_MAX];
+    const char *inherited = getenv("PATH");
+    struct confined c;
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/run/systemd/system/unit", "");
+    put(root, "/sys/fs/cgroup/cgroup.controllers", "memory pids\n");
+    put(root, "/busctl", slow_busctl);
+    snprintf(busctl, sizeof busctl, "%s/busctl", root);
+    assert_int_equal(chmod(busctl, 0755), 0);
+    snprintf(path, sizeof path, "%s", inherited != NULL ? inherited : "/usr/bin:/bin");
+    setenv("PATH", root, 1);
+    int rc = confine_make(&c, root, &(struct usage_limits){.processes = 5}, "a", why, sizeof why);
+    setenv("PATH", path, 1);
+    assert_int_equal(rc, 0);
+    assert_file(root, "/found", "[]");
+    assert_file(root, "/requests", "once");
+    assert_file(root, "/sys/fs/cgroup/system.slice/kith-instances.scope/hold/cgroup.procs", "0");
+    rig_remove(root);
+    free(root);
 }
 
 static void a_missing_controller_does_not_fail_the_other_limits(void **state)
@@ -299,6 +331,7 @@ int main(void)
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
         cmocka_unit_test(v2_has_one_group_for_all),
         cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
+        cmocka_unit_test(the_leaf_is_entered_after_systemd_has_moved_the_runner),
         cmocka_unit_test(a_missing_controller_does_not_fail_the_other_limits),
         cmocka_unit_test(parent_group_is_idle_while_all_its_instances_are),
         cmocka_unit_test(unsupported_limits_are_reported),
