@@ -7,7 +7,10 @@
 #include "lib/os/tcp.h"
 
 #include <errno.h>
+#include <ifaddrs.h>
 #include <jansson.h>
+#include <net/if.h>
+#include <netdb.h>
 #include <netinet/in.h>
 #include <poll.h>
 #include <stdio.h>
@@ -23,6 +26,9 @@
 #define PEER_PORTS   3 /* of the daemon, between hosts */
 #define TCP_PORTS    4 /* with that of the mesh */
 #define OWN_PORTS    5 /* with HTTP and DNS */
+
+/* All hosts start at once, so the handshakes of an idle WireGuard tunnel can cross. Both ends then retry every 5 s. */
+#define TUNNEL_CHECK_US (20 * KITH_SEC)
 
 /* Offsets of the daemon's ports below its client port. */
 static const uint16_t below_client[OWN_PORTS] = {4, 3, 0, 2, 1};
@@ -201,9 +207,30 @@ static void print_result(const struct check *c)
     json_decref(failed);
 }
 
+static bool is_tunnel_address(const char *address)
+{
+    struct ifaddrs *all;
+    char text[INET6_ADDRSTRLEN];
+    bool found = false;
+
+    if (getifaddrs(&all) != 0)
+        return false;
+    for (const struct ifaddrs *i = all; i && !found; i = i->ifa_next) {
+        if (!i->ifa_addr || !(i->ifa_flags & IFF_POINTOPOINT))
+            continue;
+        socklen_t len = i->ifa_addr->sa_family == AF_INET6 ? sizeof(struct sockaddr_in6)
+                                                           : sizeof(struct sockaddr_in);
+
+        found = getnameinfo(i->ifa_addr, len, text, sizeof(text), NULL, 0, NI_NUMERICHOST) == 0 &&
+                strcmp(text, address) == 0;
+    }
+    freeifaddrs(all);
+    return found;
+}
+
 static void check_until_closed(struct check *c)
 {
-    kith_time until_us = clock_now_us() + CHECK_US;
+    kith_time until_us = clock_now_us() + (is_tunnel_address(c->bind) ? TUNNEL_CHECK_US : CHECK_US);
     bool printed = false;
 
     connect_all(c);
