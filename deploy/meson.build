@@ -24,12 +24,22 @@ foreach name, page : pages
 endforeach
 alias_target('installed', installed) # for scripts/package, which builds nothing else
 
-configure_file(
-    input: 'systemd/kithd.service.in',
-    output: 'kithd.service',
-    configuration: {'sbindir': get_option('prefix') / get_option('sbindir')},
-    install_dir: 'lib/systemd/system',
-)
+unitdir = 'lib/systemd/system'
+foreach unit : ['kithd.service', 'kith-shutdown.service']
+    configure_file(
+        input: 'systemd' / unit + '.in',
+        output: unit,
+        configuration: {
+            'sbindir': get_option('prefix') / get_option('sbindir'),
+            'libexecdir': get_option('prefix') / get_option('libexecdir'),
+        },
+        install_dir: unitdir,
+    )
+endforeach
+install_data('systemd/kith-shutdown', install_dir: get_option('libexecdir') / 'kith')
+install_data('systemd/kith-shutdown.conf', install_dir: unitdir / 'service.d')
+install_data('systemd/kith-shutdown.conf', install_dir: unitdir / 'mount.d')
+install_data('systemd/kith-shutdown-self.conf', rename: 'kith-shutdown.conf', install_dir: unitdir / 'kith-shutdown.service.d')
 install_data('systemd/kith.sysusers', rename: 'kith.conf', install_dir: 'lib/sysusers.d')
 install_data('kith-ssh', install_dir: get_option('bindir'))
 install_data('debian/get-nats-server', install_dir: datadir / 'kith')

@@ -60,6 +60,7 @@ BUILDS = {
 BUILT_AFTER = {"build/packages": "build/release", "build/hosts": "build/packages", "build/debian13": "build/packages"}
 FURTHER_BUILDS = {
     "cluster/long_cost.py": ("build/replays",),
+    "cluster/long_shutdown_order.py": ("build/packages",),
     "cluster/long_ssh_client.py": ("build/packages",),
     "cluster/long_installation.py": ("build/packages", "build/hosts"),
     "cluster/long_operator.py": ("build/images",),
