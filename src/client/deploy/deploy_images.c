@@ -73,6 +73,10 @@ static void note_omitted_caches(const struct image_builder *builder,
 {
     const char *noted = "";
 
+    if (image_builder_has_unsafe_cache(builder, build))
+        kith_progress(
+            "note: %s is built without the cache: %s would miss changes of files that `RUN --mount` reads",
+            build->service, image_builder_name(builder->kind));
     for (const struct build_option *o = build->options; o; o = o->next) {
         if (!image_builder_omits(builder, o) || strcmp(o->key, noted) == 0)
             continue;

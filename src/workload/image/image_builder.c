@@ -1,5 +1,6 @@
 #include "workload/image/image_builder.h"
 
+#include "lib/base/mem.h"
 #include "lib/os/file.h"
 #include "workload/runtime/architecture.h"
 
@@ -9,12 +10,13 @@
 #include <string.h>
 #include <unistd.h>
 
-#define BUILDKIT            "DOCKER_BUILDKIT"
-#define REGISTRIES_CONF     "CONTAINERS_REGISTRIES_CONF"
-#define SEARCH_KEY          "unqualified-search-registries"
-#define CONF_MAX_BYTES      (1 << 20)
-#define ID_MAX_BYTES        256
-#define FIXED_ARGUMENTS_MAX 16
+#define BUILDKIT             "DOCKER_BUILDKIT"
+#define REGISTRIES_CONF      "CONTAINERS_REGISTRIES_CONF"
+#define SEARCH_KEY           "unqualified-search-registries"
+#define CONF_MAX_BYTES       (1 << 20)
+#define DOCKERFILE_MAX_BYTES (16 << 20)
+#define ID_MAX_BYTES         256
+#define FIXED_ARGUMENTS_MAX  16
 
 static const char *const names[] = {"docker", "podman", "buildah"};
 
@@ -91,6 +93,63 @@ bool image_builder_find(struct image_builder *ret, struct image_work *w, enum bu
         w,
         "`build` needs a builder that works on this machine:%s\nInstall one, such as with `apt install buildah`, build on a host with --builder host, or deploy with --no-build",
         reasons);
+}
+
+/* ---- the cache ---- */
+
+/* The default type is `bind`. */
+static bool is_file_mount(char *options)
+{
+    static const char *const others[] = {"type=cache", "type=secret", "type=ssh", "type=tmpfs"};
+    bool is_bind = true;
+
+    for (const char *option; (option = strsep(&options, ",\"'\\")) != NULL;) {
+        if (bytes_starts(bytes_str(option), bytes_str("from=")))
+            return true;
+        for (size_t i = 0; i < sizeof(others) / sizeof(*others); i++)
+            is_bind = is_bind && strcmp(option, others[i]) != 0;
+    }
+    return is_bind;
+}
+
+bool image_builder_mounts_files(struct bytes dockerfile)
+{
+    const struct bytes flag = bytes_str("--mount=");
+    char *text = bytes_to_str(dockerfile), *rest = text;
+    bool found = false;
+
+    for (char *line; !found && (line = strsep(&rest, "\n")) != NULL;) {
+        if (line[strspn(line, " \t")] == '#')
+            continue;
+        for (char *word; !found && (word = strsep(&line, " \t\r")) != NULL;)
+            found = bytes_starts(bytes_str(word), flag) && is_file_mount(word + flag.len);
+    }
+    mem_free(text);
+    return found;
+}
+
+static bool read_dockerfile(struct buf *out, const struct compose_build *build)
+{
+    if (build->dockerfile_inline) {
+        buf_str(out, build->dockerfile_inline);
+        return true;
+    }
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        if (bytes_starts(bytes_str(o->argument), bytes_str("--file=/")))
+            return file_read(out, o->argument + strlen("--file="), DOCKERFILE_MAX_BYTES) == 0;
+    }
+    return false;
+}
+
+bool image_builder_has_unsafe_cache(const struct image_builder *b,
+                                    const struct compose_build *build)
+{
+    struct buf text = {0};
+    bool is_unsafe = b->kind != BUILDER_DOCKER && (!read_dockerfile(&text, build) ||
+                                                   image_builder_mounts_files(buf_bytes(&text)));
+
+    buf_deinit(&text);
+    return is_unsafe;
 }
 
 /* ---- building ---- */
@@ -222,7 +281,7 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
     *next++ = arena_printf(&w->mem, "--iidfile=%s", id_file);
     *next++ = platform_flag(b, platform, &w->mem);
     *next++ = arena_printf(&w->mem, "--tag=%s", build->image);
-    if (!cached)
+    if (!cached || image_builder_has_unsafe_cache(b, build))
         *next++ = "--no-cache";
     if (*dockerfile)
         *next++ = arena_printf(&w->mem, "--file=%s", dockerfile);

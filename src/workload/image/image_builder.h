@@ -28,6 +28,13 @@ bool image_builder_omits(const struct image_builder *b, const struct build_optio
 bool image_builder_check(const struct image_builder *b, struct image_work *w,
                          const struct compose_build *build);
 
+/* Whether a Dockerfile may have a `RUN --mount` of files from a context or a stage. It errs towards true. */
+bool image_builder_mounts_files(struct bytes dockerfile);
+/* Whether the builder's cache could yield a stale image. podman and buildah leave mounted files out of their cache
+ * keys. A Dockerfile that cannot be read here, as in a remote context, may have such mounts. */
+bool image_builder_has_unsafe_cache(const struct image_builder *b,
+                                    const struct compose_build *build);
+
 /* Returns the ID of the image. The builder's output goes to standard error. */
 const char *image_builder_build(const struct image_builder *b, struct image_work *w,
                                 const struct compose_build *build, const char *platform,

@@ -36,6 +36,21 @@ def podman(cluster):
     builds_and_pushes(cluster, Workstation(cluster, "podman", "podman"))
 
 
+def mounted_files(cluster):
+    """A change is built although only `RUN --mount` reads it, from the context or from a stage."""
+    images.need("buildah")
+    for name, mount in (("context", "type=bind"), ("stage", "type=bind,from=source")):
+        w = Workstation(cluster, name, "buildah")
+        w.env["BUILDAH_ISOLATION"] = "chroot"
+        steps = DOCKERFILE.replace("COPY version", "RUN --mount=%s,target=/in /bin/busybox cp /in/version" % mount)
+        w.write({"base.tar": images.layer({}), "Dockerfile": "FROM scratch AS source\nCOPY version /\n" + steps})
+        compose(w, build=".")
+        for version in (b"1", b"2"):
+            w.write({"version": version})
+            has(w.kith("deploy"), "without the cache")
+            runs(cluster, name + "-web", version)
+
+
 def docker(cluster):
     """Docker builds. Layers come from its storage, and from `docker save` if that cannot be read."""
     with subprocess.Popen(["unshare", "--net", "sh", "-c", "echo; exec cat"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as holder:
@@ -58,7 +73,7 @@ def main():
     images.need()
     with Cluster(1) as cluster:
         cluster.start().wait_alive(60)
-        return story(*on(cluster, podman, docker))
+        return story(*on(cluster, podman, mounted_files, docker))
 
 
 finish(main)
