@@ -345,7 +345,7 @@ static void update_proxy_state(struct mesh_actor *a, kith_time now_us)
         ingress_certs_remove_copy(&a->certs); /* an unused mesh keeps no private keys */
     if (before != PROXY_LOADING || a->state != PROXY_UP)
         return;
-    a->load_took_us = now_us - a->loaded_us;
+    a->load_took_us = kith_time_min(now_us - a->loaded_us, PROXY_LOAD_TIMEOUT);
     a->periodic_us = now_us; /* report now: the state machine may be waiting for this load */
     struct mesh_service *s;
     TREE_FOREACH (s, mesh_services, &a->mesh.services)

@@ -28,6 +28,7 @@
 #define CHECK_FILE        "check.cfg"
 #define SERVICE           "haproxy"
 #define SLOT              "0"
+#define MAPS_MAX_BYTES    (1 << 20)
 #define GRACE_MS          10000u
 #define PROBE_TIMEOUT_MS  200  /* a starting worker may listen without responding yet */
 #define OUTPUT_TAIL_BYTES 2000 /* the amount of output that is searched for an error */
@@ -249,11 +250,32 @@ static struct program_file stat_program(void)
     return (struct program_file){st.st_dev, st.st_ino, st.st_mtim.tv_sec};
 }
 
+/* A package upgrade unlinks the old file. The master executes itself at each reload, and so maps the new one. */
+static bool has_replaced_library(const struct proxy *p)
+{
+    char path[64];
+    struct buf maps = {0};
+    bool found = false;
+    snprintf(path, sizeof path, "/proc/%d/maps", proxy_master_pid(p));
+    if (p->state == PROXY_UP && file_read(&maps, path, MAPS_MAX_BYTES) == 0) {
+        buf_byte(&maps, '\0');
+        for (char *rest = (char *)maps.data, *line;
+             !found && (line = strsep(&rest, "\n")) != NULL;) {
+            const char *name = strrchr(line, '/');
+            found =
+                name != NULL && strstr(name, ".so") != NULL && strstr(name, " (deleted)") != NULL;
+        }
+    }
+    buf_deinit(&maps);
+    return found;
+}
+
 bool proxy_is_outdated(struct proxy *p)
 {
     struct program_file now = stat_program(), was = p->program;
     return now.inode != 0 && was.inode != 0 &&
-           (now.inode != was.inode || now.device != was.device || now.mtime != was.mtime);
+           (now.inode != was.inode || now.device != was.device || now.mtime != was.mtime ||
+            has_replaced_library(p));
 }
 
 /* Accepts request log lines from this worker from now on. */
@@ -452,10 +474,10 @@ enum exclusion_verdict proxy_check(const struct proxy *p, struct bytes config,
     return status == 0 || status == 2 ? EXCLUSION_ACCEPTED : EXCLUSION_UNKNOWN;
 }
 
-/* Sets the error to the first alert in HAProxy's output since its last reload. */
-static void read_problem(struct proxy *p)
+/* Sets the error to the first alert in HAProxy's output since its last reload, or else to `fallback`. */
+static void read_problem(struct proxy *p, const char *fallback)
 {
-    char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], why[512] = "HAProxy did not start";
+    char run[RUNDIR_PATH_MAX], dir[RUNDIR_PATH_MAX], why[512] = "";
     struct outlog_reader reader;
     struct buf text = {0};
     if (rundir_path(run, p->dir, "run", NULL) &&
@@ -470,7 +492,7 @@ static void read_problem(struct proxy *p)
         if (alert.len > 0)
             snprintf(why, sizeof why, "HAProxy reports: " BYTES_FMT, BYTES_ARG(alert));
     }
-    set_problem(p, why);
+    set_problem(p, *why ? why : fallback);
     buf_deinit(&text);
 }
 
@@ -494,7 +516,7 @@ static void handle_process_event(struct proxy *p, const struct event *e, kith_ti
     if (e->kind != EVENT_EXITED && !failed)
         return;
     if (!p->stopping && !failed)
-        read_problem(p);
+        read_problem(p, p->starting ? "HAProxy did not start" : "HAProxy has exited");
     if (failed) {
         char why[600];
         snprintf(why, sizeof why, "HAProxy did not start: " BYTES_FMT, BYTES_ARG(e->started.why));
@@ -529,11 +551,16 @@ static bool has_load_failed(struct proxy *p, kith_time now_us)
 }
 
 /* Keep waiting for a first start: if it had failed, the process would have exited. A reload attempt would kill a
- * process that has no signal handlers yet. */
-static bool is_slow_to_start(const struct proxy *p, kith_time now_us)
+ * process that has no signal handlers yet. Also wait for a reload in progress, because another would be as slow: the
+ * master is silent until it has read the configuration, and has then bound the new worker's socket. */
+static bool is_slow_to_load(struct proxy *p, kith_time now_us)
 {
     kith_time took_us = now_us - p->loaded_us;
-    return p->starting && took_us > PROXY_LOAD_TIMEOUT && took_us < PROXY_START_TIMEOUT;
+    bool failed;
+    if (took_us <= PROXY_LOAD_TIMEOUT || took_us >= PROXY_START_TIMEOUT)
+        return false;
+    return p->starting || count_reloads(p, &failed) < 0 ||
+           (!failed && proxy_socket_find(p->work_dir) == p->next_socket);
 }
 
 static void poll_new_worker(struct proxy *p, kith_time now_us)
@@ -542,15 +569,19 @@ static void poll_new_worker(struct proxy *p, kith_time now_us)
     p->poll_us = now_us + PROXY_POLL_US;
     if (worker != 0) {
         p->state = PROXY_UP;
+        p->starting = false;
         p->socket = p->next_socket;
         proxy_socket_clean(p->work_dir, p->socket);
         set_problem(p, NULL);
         allow_log_sender(p, worker);
-    } else if (is_slow_to_start(p, now_us)) {
-        set_problem(p, "HAProxy is slow to start; the host may be overloaded");
+    } else if (is_slow_to_load(p, now_us)) {
+        set_problem(p, p->starting
+                           ? "HAProxy is slow to start; the host may be overloaded"
+                           : "HAProxy is slow to reload, and still has its previous configuration");
         p->poll_us = now_us + PROXY_MASTER_POLL_US;
     } else if (has_load_failed(p, now_us)) {
-        read_problem(p);
+        read_problem(p, p->starting ? "HAProxy did not start"
+                                    : "HAProxy did not load its new configuration");
         bool has_old_worker = worker_pid_at(p, p->socket) != 0;
         p->state = has_old_worker ? PROXY_UP : PROXY_OFF;
         p->retry_us = now_us + (has_old_worker ? PROXY_RELOAD_RETRY_US : PROXY_RETRY_US);

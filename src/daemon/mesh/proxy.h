@@ -17,7 +17,7 @@
 
 #define PROXY_TIMEOUT_MS     1000
 #define PROXY_LOAD_TIMEOUT   (20 * KITH_SEC) /* timeout for a new worker to come up */
-#define PROXY_START_TIMEOUT  (5 * KITH_MIN)  /* the same for the first worker */
+#define PROXY_START_TIMEOUT  (5 * KITH_MIN)  /* the same while it is still loading */
 #define PROXY_POLL_US        (10 * KITH_MS)  /* poll interval for a new worker */
 #define PROXY_MASTER_POLL_US (300 * KITH_MS) /* poll interval for a failed reload */
 #define PROXY_STABLE_US      (10 * KITH_SEC) /* uptime after which a restart is immediate */
@@ -95,7 +95,7 @@ const char *proxy_log_path(const struct proxy *p);
 unsigned proxy_read_requests(struct proxy *p, struct buf *ret);
 void proxy_watch_requests(struct proxy *p);
 
-/* Whether the HAProxy binary has changed since the last load. A reload switches to the new binary. */
+/* Whether HAProxy's binary or one of its libraries has changed since the last load. A reload switches to them. */
 bool proxy_is_outdated(struct proxy *p);
 
 #endif

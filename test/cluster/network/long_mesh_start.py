@@ -1,12 +1,16 @@
 #!/usr/bin/python3
-"""The first start of the mesh on a host."""
+"""The first start of the mesh on a host, and reloads after an upgrade or on a slow host."""
 import os
 import pathlib
+import re
+import shutil
+import signal
+import subprocess
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
-from cluster import expect, expect_in, finish, story, wait  # noqa: E402
+from cluster import expect, expect_in, expect_not_in, finish, story, wait  # noqa: E402
 from ingress_lab import IngressLab, Repeated  # noqa: E402
 from networked import NetworkedCluster  # noqa: E402
 from proxied import debian_haproxy  # noqa: E402
@@ -52,4 +56,33 @@ def the_first_request_of_a_host_succeeds():
             expect_in("TLS between hosts", ":5481 ssl ", pathlib.Path(peer.data, "mesh", "haproxy.cfg").read_text())
 
 
-finish(lambda: story(a_slow_start_is_awaited, the_first_request_of_a_host_succeeds))
+def a_new_library_is_loaded_however_slowly():
+    """A replaced library causes a reload. If that is slow, kithd says so, and neither repeats it nor calls it a failure."""
+    original = re.search(r"/\S+/libssl\S+", subprocess.check_output(["ldd", debian_haproxy()], text=True))[0]
+    with IngressLab() as lab:
+        peer, wrapper = lab.peers[0], pathlib.Path(lab.folder, "upgraded/haproxy")
+        wrapper.parent.mkdir()
+        wrapper.write_text('#!/bin/sh\necho $$ >$0.pid\nLD_LIBRARY_PATH=%s exec %s "$@"\n' % (wrapper.parent, debian_haproxy()))
+        wrapper.chmod(0o755)
+        library, log = shutil.copy(original, wrapper.parent), pathlib.Path(peer.log)
+        peer.prefix = ["env", "PATH=%s:%s" % (wrapper.parent, os.environ["PATH"])]
+        lab.start().wait_alive(60)
+        peer.kith("ingress", "set", "--hosts", "h1")
+        lab.apply(lab.plain_service("shop", "v1"))
+        wait("the site", lambda: lab.fetch(peer.addr, "shop") == "v1", 120)
+        master = int(wrapper.with_suffix(".pid").read_text())
+        os.kill(master, signal.SIGSTOP)
+        try:
+            os.rename(shutil.copy(original, library + ".new"), library)
+            wait("the delay in the log", lambda: "slow to reload" in log.read_text(), 120)
+            expect("the site meanwhile", lab.fetch(peer.addr, "shop"), "v1")
+            wait("the delay in `kith why`", lambda: "slow to reload" in peer.kith("why", "shop"), 60)
+        finally:
+            os.kill(master, signal.SIGCONT)
+        wait("the new library", lambda: library + "\n" in pathlib.Path("/proc/%d/maps" % master).read_text(), 120)
+        wait("the end of the problem", lambda: "slow to reload" not in peer.kith("why", "shop"), 120)
+        expect_not_in("the log", "HAProxy did not", log.read_text())
+        expect("the site", lab.fetch(peer.addr, "shop"), "v1")
+
+
+finish(lambda: story(a_slow_start_is_awaited, a_new_library_is_loaded_however_slowly, the_first_request_of_a_host_succeeds))
