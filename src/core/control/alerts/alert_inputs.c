@@ -576,6 +576,8 @@ bool alert_inputs_can_evaluate(const struct alert_inputs *f, const struct contex
 
     if (bus_series_matches(series) && catalog_find(&c->catalog, bytes_str(BUS_SERVICE)))
         return is_bus_reporter(c) && is_fresh(f, t);
+    if (!evaluator_is_per_host(series) && !ulid_is_zero(node) && node_is_alive(&c->catalog, node))
+        return ulid_equal(node, &c->self) && is_fresh(f, t); /* only that host has measured it */
     if (!evaluator_is_per_host(series)) {
         s = service_of(&c->catalog, series);
         return coordinator_is_self(&c->catalog, s ? &s->id : &cluster_scope);

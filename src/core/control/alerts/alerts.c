@@ -208,12 +208,22 @@ static const struct alert *find_alert(const struct eval_pass *pass, uint64_t id)
     return low < pass->rows_n && pass->rows[low].id == id ? &pass->rows[low] : NULL;
 }
 
+/* Each host measures the requests that it sends to a service. The service's coordinator may see none of them, and
+ * must not resolve the alert of another host. */
+static bool is_measured_only_here(const struct eval_pass *pass, struct bytes series)
+{
+    return evaluator_is_per_host(series) ||
+           (bytes_starts(series, bytes_str("service/")) &&
+            !alert_inputs_can_evaluate(&pass->alerts->inputs, pass->context, pass->turn, series,
+                                       &(struct ulid){0}));
+}
+
 static void raise_alert(const struct eval_pass *pass, const struct alert_match *f)
 {
     struct alert alert = {.id = f->id, .row = {.since_ms = pass->turn->wall_us / KITH_MS}};
     struct arena mem = {0};
 
-    if (evaluator_is_per_host(f->metric->series))
+    if (is_measured_only_here(pass, f->metric->series))
         alert.row.node = pass->context->self;
     alert_text_fill(&alert.row, f, node_name(&pass->context->catalog, &pass->context->self), &mem);
     write_row(pass, &alert, ALERT_ROW_TTL);

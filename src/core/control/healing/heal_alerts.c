@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_inputs.h"
 #include "core/control/alerts/alert_rows.h"
+#include "core/control/alerts/evaluator.h"
 #include "core/control/healing/heal_pass.h"
 
 #include <string.h>
@@ -103,8 +104,9 @@ static void check_alert(struct heal_pass *pass, const struct alert *alert,
 
     if (row->resolved_ms && (!remediation || remediation->row.resolved_ms))
         return;
-    target.problem =
-        (struct heal_row){.subject = row->subject, .node = row->node, .text = row->text};
+    target.problem = (struct heal_row){.subject = row->subject, .text = row->text};
+    if (evaluator_is_per_host(row->series)) /* otherwise `node` has only observed the problem */
+        target.problem.node = row->node;
     target.observed = (struct heal_observation){
         .health = row->resolved_ms ? HEAL_HEALTHY : HEAL_UNHEALTHY, .since_ms = row->resolved_ms};
     resolve_slot(pass, row->series, &target.problem);

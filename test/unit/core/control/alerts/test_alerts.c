@@ -670,6 +670,33 @@ static void failing_requests_raise_an_alert(void **state)
     world_free(w);
 }
 
+static void one_outage_is_one_alert_whichever_host_sees_it(void **state)
+{
+    (void)state;
+    for (unsigned ingress = 0; ingress < 3; ingress++) {
+        struct world *w = world_new(3);
+        struct mesh_info web = {.service = bytes_str("web")};
+        int64_t since_ms = 0;
+
+        for (int step = 0; step < 36; step++) {
+            web.requests += 100;
+            web.errors += step < 30 ? 100 : 0;
+            say_of_mesh(w, ingress, (struct mesh_status){.services = &web, .services_n = 1});
+            struct turn t = world_begin(&w->nodes[ingress]);
+
+            control_on_measurements(w->nodes[ingress].control, &t, &(struct event_measure){0});
+            world_finish(&w->nodes[ingress], &t);
+            pass(w, 10 * KITH_SEC);
+            since_ms = since_ms ? since_ms : begun(w, "requests-failing");
+            if (step < 30)
+                assert_int_equal(begun(w, "requests-failing"), since_ms);
+        }
+        assert_true(since_ms);
+        assert_int_equal(count(w, 0), 0);
+        world_free(w);
+    }
+}
+
 static void test_broken_mesh_raises_an_alert(void **state)
 {
     (void)state;
@@ -961,6 +988,7 @@ int main(void)
         cmocka_unit_test(test_alertmanager_gets_an_alert_until_it_resolves_even_if_silenced),
         cmocka_unit_test(test_silenced_or_acknowledged_alerts_do_not_notify),
         cmocka_unit_test(test_unknown_names_cause_a_warning),
+        cmocka_unit_test(one_outage_is_one_alert_whichever_host_sees_it),
         cmocka_unit_test(failing_requests_raise_an_alert),
         cmocka_unit_test(test_broken_mesh_raises_an_alert),
         cmocka_unit_test(test_stuck_bus_expansion_raises_an_alert),
