@@ -27,7 +27,7 @@ static bool is_fresh(const struct clock_sample *s, kith_time own_wall_us)
 
 /* Computes the median skew. In the sorted offsets, the elements from index (n - 1) / 2 onwards are a majority, and
  * so are those up to index n / 2. */
-static void update_skew(struct clocks *c, kith_time own_wall_us)
+kith_time clocks_measure_skew(const struct clocks *c, kith_time own_wall_us, size_t *ret_fresh_n)
 {
     kith_time ahead[CLOCKS_MAX];
     size_t n = 0;
@@ -43,12 +43,10 @@ static void update_skew(struct clocks *c, kith_time own_wall_us)
             ahead[at] = ahead[at - 1];
         ahead[at] = by_us;
     }
-    c->fresh_n = n;
-    c->skew_us = 0;
+    *ret_fresh_n = n;
     if (n > 0 && ahead[(n - 1) / 2] > HLC_MAX_AHEAD)
-        c->skew_us = ahead[(n - 1) / 2];
-    else if (n > 0 && ahead[n / 2] < -HLC_MAX_AHEAD)
-        c->skew_us = ahead[n / 2];
+        return ahead[(n - 1) / 2];
+    return n > 0 && ahead[n / 2] < -HLC_MAX_AHEAD ? ahead[n / 2] : 0;
 }
 
 void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_wall_ms,
@@ -66,7 +64,7 @@ void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_
     };
     off_us = own_wall_us - their_wall_ms * KITH_MS;
     if (c->skew_us != 0 || off_us > HLC_MAX_AHEAD || off_us < -HLC_MAX_AHEAD)
-        update_skew(c, own_wall_us); /* rare: usually there is no skew */
+        c->skew_us = clocks_measure_skew(c, own_wall_us, &c->fresh_n); /* rare */
 }
 
 kith_time clocks_skew(const struct clocks *c)

@@ -34,6 +34,8 @@ void clocks_add_sample(struct clocks *c, const struct ulid *node, int64_t their_
 /* Returns a lower bound on how far this clock is ahead of a majority of the fresh samples; negative if it is behind,
  * and 0 if the skew is within HLC_MAX_AHEAD. Updated only by clocks_add_sample(). */
 kith_time clocks_skew(const struct clocks *c);
+/* The same from the samples that are fresh now, which excludes those from before a step of this clock. */
+kith_time clocks_measure_skew(const struct clocks *c, kith_time own_wall_us, size_t *ret_fresh_n);
 /* Returns how far this clock is behind the majority, or 0 if it is not behind. */
 kith_time clocks_lag(const struct clocks *c);
 /* Whether the skew is based on at least two peers. With only two hosts, either clock could be the wrong one. */

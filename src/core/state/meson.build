@@ -4,6 +4,7 @@ kith_state = static_library(
     files(
         'batch.c',
         'clocks.c',
+        'cluster_time.c',
         'conflicts.c',
         'content.c',
         'digest.c',

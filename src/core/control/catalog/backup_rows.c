@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/spec_items.h"
+#include "core/state/cluster_time.h"
 #include "core/state/hash.h"
 
 #include <string.h>
@@ -99,7 +100,8 @@ bool backup_find_request(struct backup_request_row *ret, const struct turn *t,
 {
     return read_row(ret, &backup_request_row_struct, t->state,
                     backup_key(BACKUP_KEY_REQUEST, service, slot), mem) &&
-           !ulid_equal(&ret->id, &status->request) && t->wall_us / KITH_MS < ret->until_ms;
+           !ulid_equal(&ret->id, &status->request) &&
+           cluster_time_now(t->state) / KITH_MS < ret->until_ms;
 }
 
 struct backup_source backup_source_of(const struct backup_spec *backup, struct bytes service,

@@ -7,6 +7,7 @@
 #include "core/control/services/schedule.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/storage/image_tags.h"
+#include "core/state/cluster_time.h"
 #include "core/wire/gen/image.h"
 #include "core/wire/image_reference.h"
 #include "core/wire/text.h"
@@ -46,11 +47,11 @@ const char *auto_update_configure(struct context *c, struct turn *t, struct byte
             return arena_printf(mem, "the stack has no service " BYTES_FMT,
                                 BYTES_ARG(schedule->services[k]));
     }
-    stack_row_put(
-        c, t, STACK_UPDATE_SCHEDULE, stack,
-        &(struct stack_row){.name = stack,
-                            .updates = &(struct update_status){.schedule = *schedule,
-                                                               .since_ms = t->wall_us / KITH_MS}});
+    stack_row_put(c, t, STACK_UPDATE_SCHEDULE, stack,
+                  &(struct stack_row){.name = stack,
+                                      .updates = &(struct update_status){
+                                          .schedule = *schedule,
+                                          .since_ms = cluster_time_now(t->state) / KITH_MS}});
     return NULL;
 }
 
@@ -71,9 +72,12 @@ const struct update_status *auto_update_describe(const struct turn *t, struct by
         *ret = *last.updates;
     ret->schedule = settings.updates->schedule;
     ret->since_ms = settings.updates->since_ms;
-    schedule_compute(&job, /* tz= */ NULL, ret->since_ms,
-                     ret->checked_ms > ret->since_ms ? ret->checked_ms : ret->since_ms,
-                     t->wall_us / KITH_MS, &times);
+    int64_t after_ms = cluster_time_is_future(t->state, ret->since_ms) ? 0 : ret->since_ms;
+
+    if (ret->checked_ms > after_ms && !cluster_time_is_future(t->state, ret->checked_ms))
+        after_ms = ret->checked_ms;
+    schedule_compute(&job, /* tz= */ NULL, ret->since_ms, after_ms,
+                     cluster_time_now(t->state) / KITH_MS, &times);
     ret->next_ms = times.due_ms ? times.due_ms : times.next_ms == INT64_MAX ? 0 : times.next_ms;
     return ret;
 }
@@ -106,7 +110,7 @@ static void store_status(const struct check_run *run)
 
 static void finish_check(struct check_run *run, const char *problem)
 {
-    run->status.checked_ms = run->update.turn->wall_us / KITH_MS;
+    run->status.checked_ms = cluster_time_now(run->update.turn->state) / KITH_MS;
     run->status.problem =
         wire_text_sanitize(run->update.mem, bytes_str(problem), UPDATE_STATUS_PROBLEM_MAX);
     store_status(run);
@@ -277,7 +281,7 @@ kith_time auto_update_reconcile(struct control *c, struct turn *t)
     for (uint32_t k = 0; k < stacks.count; k++) {
         if (!read_check(&run, c, t, stacks.items[k], &mem))
             continue;
-        kith_time left_us = run.status.next_ms * KITH_MS - t->wall_us;
+        kith_time left_us = run.status.next_ms * KITH_MS - cluster_time_now(t->state);
 
         wait_us = kith_time_min(wait_us, left_us > 0 ? left_us : RETRY_TIME);
         if (left_us <= 0 &&

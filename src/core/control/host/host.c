@@ -503,7 +503,7 @@ static bool retire_instance(struct local_instances *locals, struct context *c, s
     if (i->phase != PHASE_IDLE || i->state == INSTANCE_STATE_PENDING || local_own_placement(c, i) ||
         i->lease.releasing || i->files.awaited || c->leaving ||
         (s && s->has_row &&
-         (local_job_is_in_history(locals, i) || local_job_has_unused_grant(locals, c, t, i) ||
+         (local_job_is_in_history(locals, t, i) || local_job_has_unused_grant(locals, c, t, i) ||
           local_migration_was_last_holder(t, i) || has_leftover_data(c, i))))
         return false;
     /* After its volume has moved, its row tells the successor that depends_on was met (start_order_has_begun()). */

@@ -92,6 +92,11 @@ bool local_job_may_start(struct local_instances *locals, struct context *c, stru
         lifecycle_set_idle(locals, c, t, i, INSTANCE_STATE_STOPPED);
         return false;
     }
+    if (job_runs_is_premature(t->state, i->spec, i->scheduled_run_ms)) {
+        local_instance_set_reason(i, "it was scheduled by a clock that is ahead");
+        local_instance_publish(c, t, i);
+        return false;
+    }
     i->run_previous_host = grant.node;
     i->run_previous_attempt = grant.attempt;
     locals->has_requests = i->awaits_grant = true;
@@ -195,17 +200,20 @@ bool local_job_is_withdrawn(const struct context *c, const struct turn *t,
     return !is_granted_here(c, &grant);
 }
 
-bool local_job_is_in_history(const struct local_instances *locals, const struct local_instance *i)
+bool local_job_is_in_history(const struct local_instances *locals, const struct turn *t,
+                             const struct local_instance *i)
 {
     uint32_t later_runs = 0;
     struct local_instance *other;
 
     if (!i->done)
         return false;
+    int64_t rank = job_runs_rank(t->state, i->spec, i->scheduled_run_ms);
+
     TREE_FOREACH_FROM(other, local_tree, local_instances_first(locals))
     {
-        later_runs += other->done && other->scheduled_run_ms > i->scheduled_run_ms &&
-                      ulid_equal(&other->service, &i->service);
+        later_runs += other->done && ulid_equal(&other->service, &i->service) &&
+                      job_runs_rank(t->state, i->spec, other->scheduled_run_ms) > rank;
     }
     return later_runs < LOCAL_JOB_HISTORY_MAX;
 }

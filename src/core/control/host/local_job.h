@@ -24,7 +24,8 @@ bool local_job_may_retry(const struct context *c, const struct turn *t,
 bool local_job_is_withdrawn(const struct context *c, const struct turn *t,
                             const struct local_instance *i);
 /* For PHASE_IDLE. Whether this is one of the job's last LOCAL_JOB_HISTORY_MAX finished runs. */
-bool local_job_is_in_history(const struct local_instances *locals, const struct local_instance *i);
+bool local_job_is_in_history(const struct local_instances *locals, const struct turn *t,
+                             const struct local_instance *i);
 
 /* Reports a run that this host was granted and will not start: because it may have started it before, or because the
  * other side of a partition placed a run for another time. */

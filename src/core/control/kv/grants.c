@@ -1,6 +1,7 @@
 #include "core/control/kv/grants.h"
 
 #include "core/control/services/run_grants.h"
+#include "core/state/cluster_time.h"
 #include "core/state/state.h"
 #include "core/wire/gen/batch.h"
 
@@ -19,7 +20,7 @@ static const char *grant_run(struct grants *g, struct turn *t, const struct key_
     if (!g->job_loaded)
         g->job = run_grants_read(t->state, &service, mem);
     g->job_loaded = true;
-    if (run_grants_add(&g->job, &run, t->wall_us / KITH_MS, mem))
+    if (run_grants_add(&g->job, &run, cluster_time_now(t->state) / KITH_MS, mem))
         g->job_changed = true;
     return NULL;
 }

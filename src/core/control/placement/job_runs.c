@@ -7,6 +7,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/run_grants.h"
 #include "core/control/services/schedule.h"
+#include "core/state/cluster_time.h"
 #include "core/state/journal.h"
 #include "lib/base/hlc.h"
 #include "lib/base/plant.h"
@@ -29,9 +30,27 @@ static void load_job(struct job *j, const struct context *c, const struct turn *
     *j = (struct job){.service = s,
                       .spec = &service_spec(&c->catalog, s)->job,
                       .slot = slot_ordinal(0),
-                      .now_ms = t->wall_us / KITH_MS};
+                      .now_ms = cluster_time_now(t->state) / KITH_MS};
     j->placement = catalog_placement(s, &j->slot);
     j->grants = run_grants_read(t->state, &s->id, &j->mem);
+    run_grants_correct_floor(&j->grants, j->now_ms);
+}
+
+/* The time of a `once` job's run only identifies its version. */
+static bool is_postdated(const struct state *state, const struct service_spec *spec, int64_t run_ms)
+{
+    return spec && spec->job.kind != JOB_KIND_ONCE && cluster_time_is_future(state, run_ms);
+}
+
+bool job_runs_is_premature(const struct state *state, const struct service_spec *spec,
+                           int64_t run_ms)
+{
+    return is_postdated(state, spec, run_ms) && cluster_time_is_confirmed(state);
+}
+
+int64_t job_runs_rank(const struct state *state, const struct service_spec *spec, int64_t run_ms)
+{
+    return run_ms > 0 && is_postdated(state, spec, run_ms) ? run_ms - INT64_MAX : run_ms;
 }
 
 static void schedule_check(struct scheduler *scheduler, const struct turn *t, kith_time in_us)
@@ -167,7 +186,8 @@ static enum run_progress check_ungranted_run(struct scheduler *scheduler, struct
     const struct placement *p = j->placement;
     const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
-    if (p->row.scheduled_ms <= j->grants.floor_ms)
+    if (p->row.scheduled_ms <= j->grants.floor_ms ||
+        job_runs_is_premature(t->state, service_spec(&c->catalog, j->service), p->row.scheduled_ms))
         return RUN_OVER;
     if (is_missed(j, ready_ms(j, t, p->row.scheduled_ms))) {
         journal_missed_run(t, j);
@@ -364,7 +384,7 @@ static void start_due_run(struct scheduler *scheduler, struct context *c, struct
     schedule_compute(j->spec, tz, ulid_ms(&j->service->id), watermark_ms(j), j->now_ms, &schedule);
     if (schedule.next_ms != INT64_MAX) {
         j->next_ms = schedule.next_ms;
-        schedule_check(scheduler, t, schedule.next_ms * KITH_MS - t->wall_us);
+        schedule_check(scheduler, t, schedule.next_ms * KITH_MS - cluster_time_now(t->state));
     }
     run = run_grants_run_id(&j->service->id, schedule.due_ms);
     if (!schedule.due_ms || run_grants_find(&j->grants, &run))
@@ -403,7 +423,7 @@ int64_t job_runs_next_ms(struct context *c, struct turn *t, const struct service
     if (spec && service_is_active(&c->catalog, s) &&
         tz_cache_get(&c->time_zones, t, spec->job.zone, &tz) == TZ_CACHE_FOUND)
         schedule_compute(&spec->job, tz, ulid_ms(&s->id), /* after_ms= */ INT64_MAX,
-                         t->wall_us / KITH_MS, &schedule);
+                         cluster_time_now(t->state) / KITH_MS, &schedule);
     return schedule.next_ms == INT64_MAX ? 0 : schedule.next_ms;
 }
 

@@ -14,7 +14,7 @@
  * - If the host with the grant is lost, the run may continue there. The slot is free after JOB_RUN_LOST_TIMEOUT, and
  *   the run is not repeated.
  *
- * Schedules use the wall clock, which may jump, so they are checked every JOB_RUN_POLL_INTERVAL.
+ * Schedules use core/state/cluster_time.h, which may jump, so they are checked every JOB_RUN_POLL_INTERVAL.
  */
 #include "core/control/placement/slot_eval.h"
 
@@ -33,6 +33,13 @@ void job_runs_reconcile(struct scheduler *scheduler, struct context *c, struct t
  * message for the user. */
 const char *job_runs_start(struct scheduler *scheduler, struct context *c, struct turn *t,
                            struct service *s, struct ulid *ret);
+
+/* Whether other hosts confirm that a run's time has not come. A coordinator can place such a run before it notices
+ * that its clock is ahead. */
+bool job_runs_is_premature(const struct state *state, const struct service_spec *spec,
+                           int64_t run_ms);
+/* Returns the sort key of a run in the job's history. Runs with future dates count as the oldest. */
+int64_t job_runs_rank(const struct state *state, const struct service_spec *spec, int64_t run_ms);
 
 /* The job's next scheduled time; 0 if it has none, or if its time zone is unknown on this host. */
 int64_t job_runs_next_ms(struct context *c, struct turn *t, const struct service *s);

@@ -16,7 +16,7 @@ uint32_t service_count_missing(const struct catalog *c, const struct service *s)
 static bool last_run_failed(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
-    int64_t last_ms = 0;
+    int64_t last_rank = INT64_MIN;
     bool failed = false;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
@@ -24,9 +24,10 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
         const struct instance_row *reported = instance_decode(i, &mem);
         bool lost = instance_state_has_process(reported->state) &&
                     !node_is_alive(c, instance_node(i)) && !node_is_restarting(c, instance_node(i));
+        int64_t rank = job_runs_rank(c->state, service_spec(c, s), reported->scheduled_ms);
 
-        if (reported->scheduled_ms > last_ms && (reported->done || lost)) {
-            last_ms = reported->scheduled_ms;
+        if (reported->scheduled_ms && rank > last_rank && (reported->done || lost)) {
+            last_rank = rank;
             failed = lost || reported->exit_status != 0;
         }
         arena_deinit(&mem);

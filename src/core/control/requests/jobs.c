@@ -47,13 +47,18 @@ static bool is_actual_run(const struct instance *i)
     return result;
 }
 
+struct ranked_run {
+    int64_t rank;
+    struct job_info info;
+};
+
 static int compare_newest_first(const void *a, const void *b)
 {
-    const struct job_info *x = a, *y = b;
+    const struct ranked_run *x = a, *y = b;
 
-    if (x->scheduled_ms != y->scheduled_ms)
-        return x->scheduled_ms > y->scheduled_ms ? -1 : 1;
-    return -ulid_compare(&x->node, &y->node);
+    if (x->rank != y->rank)
+        return x->rank > y->rank ? -1 : 1;
+    return -ulid_compare(&x->info.node, &y->info.node);
 }
 
 /* Lists a job's runs, newest first. A job without runs yields one entry with a zero id. */
@@ -62,18 +67,23 @@ static uint32_t list_runs(struct context *c, struct turn *t, const struct servic
 {
     struct job_info base = describe_job(c, t, s);
     struct job_info *items = arena_array(mem, s->instances.count + 1, sizeof(*items));
+    struct ranked_run *runs = arena_array(mem, s->instances.count + 1, sizeof(*runs));
     struct instance *i;
     uint32_t n = 0;
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         if (!is_actual_run(i))
             continue;
-        items[n] = base;
-        add_run(c, i, mem, &items[n++]);
+        struct ranked_run *run = &runs[n++];
+
+        run->info = base;
+        add_run(c, i, mem, &run->info);
+        run->rank = job_runs_rank(t->state, service_spec(&c->catalog, s), run->info.scheduled_ms);
     }
-    if (n)
-        qsort(items, n, sizeof(*items), compare_newest_first);
-    else
+    qsort(runs, n, sizeof(*runs), compare_newest_first);
+    for (uint32_t k = 0; k < n; k++)
+        items[k] = runs[k].info;
+    if (!n)
         items[n++] = base;
     *ret = items;
     return n;

@@ -1,5 +1,6 @@
 #include "core/control/services/run_grants.h"
 
+#include "core/control/services/schedule.h"
 #include "core/state/hash.h"
 
 #include <string.h>
@@ -56,12 +57,19 @@ static bool replaces_grant(const struct job_run *run, const struct job_run *exis
            (!run->attempt || run->previous_attempt == existing->attempt);
 }
 
+void run_grants_correct_floor(struct job_row *row, int64_t now_ms)
+{
+    if (row->floor_ms > 0 && row->floor_ms - SCHEDULE_CORRECTION_MS > now_ms)
+        row->floor_ms = now_ms - SCHEDULE_CORRECTION_MS;
+}
+
 bool run_grants_add(struct job_row *row, const struct job_run *run, int64_t now_ms,
                     struct arena *mem)
 {
     const struct job_run *existing = run_grants_find(row, &run->id);
     struct job_run *runs = arena_array(mem, RUN_GRANTS_MAX + 1, sizeof(*runs));
 
+    run_grants_correct_floor(row, now_ms);
     if (existing ? !replaces_grant(run, existing) : run->scheduled_ms <= row->floor_ms)
         return false;
     if (row->runs && row->runs_n)

@@ -33,6 +33,9 @@ struct job_row run_grants_read(const struct state *state, const struct ulid *ser
 /* Returns NULL if the row has no grant for the run. */
 const struct job_run *run_grants_find(const struct job_row *row, const struct ulid *run);
 
+/* Lowers a floor that a clock has left far in the future, where it would stop the job until then. */
+void run_grants_correct_floor(struct job_row *row, int64_t now_ms);
+
 /* Grants the run, unless it is too old or has a grant that `run` does not explicitly replace. Returns true if the
  * row changed. Allocates in `mem`. */
 bool run_grants_add(struct job_row *row, const struct job_run *run, int64_t now_ms,

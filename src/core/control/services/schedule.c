@@ -39,6 +39,8 @@ void schedule_compute(const struct job_spec *job, const struct tz *tz, int64_t f
     int64_t every_ms = (int64_t)job->interval_ms;
 
     *ret = (struct schedule){.next_ms = INT64_MAX};
+    if (job->kind == JOB_KIND_EVERY && first_ms - SCHEDULE_CORRECTION_MS > now_ms)
+        first_ms %= every_ms;
     if (job->kind == JOB_KIND_CRON) {
         compute_cron(job, tz, after_ms, now_ms, ret);
     } else if (job->kind == JOB_KIND_EVERY && now_ms < first_ms) {

@@ -7,6 +7,10 @@
 #include "core/wire/gen/service.h"
 #include "lib/calendar/tz.h"
 
+/* As in cron, a clock that goes back by less than this repeats no run. A larger step is a correction, after which the
+ * schedule follows the new time. */
+#define SCHEDULE_CORRECTION_MS (INT64_C(3) * 3600 * 1000)
+
 struct schedule {
     int64_t due_ms;  /* the latest scheduled time in (after_ms, now_ms]; 0 if none */
     int64_t next_ms; /* the next scheduled time; INT64_MAX if none */

@@ -13,6 +13,7 @@
 #include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/stored_rows.h"
+#include "core/state/cluster_time.h"
 #include "core/state/hash.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
@@ -481,6 +482,8 @@ static void on_uploaded(struct slot_ctx *v)
         if (!status->suspension.snapshot.len)
             add_journal_entry(v, "expiry-suspended", text);
     }
+    if (cluster_time_is_future(v->t->state, status->verify_due_ms - BACKUP_VERIFY_INTERVAL_MS))
+        status->verify_due_ms = v->now_ms;
     if (!status->verify_due_ms || backup_is_new_repository(v->service, v->spec->backup, status)) {
         status->verify_due_ms = v->now_ms + BACKUP_VERIFY_INTERVAL_MS;
         status->verified_ms = 0;
@@ -489,7 +492,8 @@ static void on_uploaded(struct slot_ctx *v)
     status->suspension = result.suspension;
     if (status->failures)
         add_journal_entry(v, "backup-recovered", "a backup has succeeded again");
-    if (!status->pruned_ms || (v->run->prunes_repository && !result.text.len))
+    if (!status->pruned_ms || status->pruned_ms > v->now_ms ||
+        (v->run->prunes_repository && !result.text.len))
         status->pruned_ms = v->now_ms;
     if (!result.text.len)
         result.text = decode_result(v, &v->run->prepared).text;
@@ -822,7 +826,8 @@ static void reconcile_slot(struct slot_ctx *v)
         advance_run(v);
     if (requested && v->run->step == STEP_IDLE)
         refuse_if_pool_failed(v, &request);
-    if (!are_volumes_open(v))
+    /* With a clock that is ahead the status cannot be written, so whatever starts would be repeated. */
+    if (!are_volumes_open(v) || state_is_clock_ahead(v->t->state))
         return;
     if (requested && v->run->step < STEP_FETCH)
         start_request(v, &request);
@@ -933,8 +938,11 @@ static bool has_rows(const struct turn *t)
 void backup_runs_tick(struct backup_runs *runs, struct local_instances *locals, struct context *c,
                       struct turn *t)
 {
-    struct slot_ctx v = {
-        .runs = runs, .locals = locals, .c = c, .t = t, .now_ms = t->wall_us / KITH_MS};
+    struct slot_ctx v = {.runs = runs,
+                         .locals = locals,
+                         .c = c,
+                         .t = t,
+                         .now_ms = cluster_time_now(t->state) / KITH_MS};
     const struct service *s;
 
     runs->tick_due = false;

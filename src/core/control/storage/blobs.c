@@ -6,6 +6,7 @@
 #include "core/control/placement/ranking.h"
 #include "core/control/stacks/stack_contents.h"
 #include "core/control/storage/stored_rows.h"
+#include "core/state/cluster_time.h"
 #include "core/wire/stream_names.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
@@ -440,7 +441,7 @@ static void fetch_remote_blobs(struct blobs *b, struct context *c, struct turn *
 static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
                        struct blob_references *refs, bool disk_pressure)
 {
-    int64_t now_ms = t->wall_us / KITH_MS;
+    int64_t now_ms = cluster_time_now(t->state) / KITH_MS;
     struct stored_row row;
 
     if (!stored_rows_read(t, &c->self, digest, &row))
@@ -448,7 +449,7 @@ static void sweep_blob(struct context *c, struct turn *t, struct bytes digest,
     if (has_reference(refs, RETENTION_PROTECTED, digest) ||
         (!disk_pressure && has_reference(refs, RETENTION_RECLAIMABLE, digest)))
         row.unused_ms = 0;
-    else if (!row.unused_ms)
+    else if (!row.unused_ms || cluster_time_is_future(t->state, row.unused_ms))
         row.unused_ms = now_ms;
     kith_time keep_us = disk_pressure && is_obsolete(refs, digest) ? BLOBS_GC_INTERVAL
                         : row.transient                            ? BLOBS_KEEP_TRANSIENT

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/versions.h"
+#include "core/state/cluster_time.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
 
@@ -73,7 +74,7 @@ struct volume_snapshot *snapshot_editor_add(struct snapshot_editor *editor,
             ids[s.volumes_n++] = volumes->items[k].id;
     }
     s.volumes = ids;
-    s.time_ms = editor->turn->wall_us / KITH_MS;
+    s.time_ms = cluster_time_now(editor->turn->state) / KITH_MS;
     editor->snapshots[editor->row.snapshots_n] = s;
     return &editor->snapshots[editor->row.snapshots_n++];
 }

@@ -37,7 +37,8 @@ void reap_on_time(struct reaper *r, struct gossip_ctx *core, struct turn *t)
     if (t->now_us < r->next_check_us)
         return;
     r->next_check_us = t->now_us + kith_time_min(REAP_INTERVAL, horizon_us(r));
-    if (!core->is_member || core->leaving || !has_lowest_live_id(core))
+    if (!core->is_member || core->leaving || !has_lowest_live_id(core) ||
+        state_is_clock_ahead(t->state))
         return;
     const struct member *m = members_first(core->members);
     for (; m; m = members_next(core->members, m)) {

@@ -6,6 +6,7 @@
 #include "core/control/placement/job_runs.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/services/run_grants.h"
+#include "core/control/services/schedule.h"
 #include "lib/calendar/civil.h"
 
 #include <stdio.h>
@@ -611,9 +612,37 @@ static void test_the_instances_of_a_forgotten_host_leave_the_catalog(void **stat
     world_free(w);
 }
 
+static void test_jobs_recover_from_a_clock_that_was_ahead(void **state)
+{
+    (void)state;
+    struct world *w = world_new(1);
+    struct service_spec spec = every(10000);
+    struct turn t = world_begin(&w->nodes[0]);
+    int64_t now_ms = t.wall_us / KITH_MS, wrong_ms = now_ms + 2 * SCHEDULE_CORRECTION_MS;
+    struct job_run run = {.id = {{1}}, .scheduled_ms = now_ms};
+    struct schedule schedule;
+    struct arena mem = {0};
+
+    assert_false(run_grants_add(&(struct job_row){.floor_ms = now_ms + SCHEDULE_CORRECTION_MS},
+                                &run, now_ms, &mem));
+    assert_true(run_grants_add(&(struct job_row){.floor_ms = wrong_ms}, &run, now_ms, &mem));
+    schedule_compute(&spec.job, NULL, /* first_ms= */ wrong_ms, now_ms, now_ms, &schedule);
+    assert_int_equal(schedule.next_ms, now_ms + 10000);
+    assert_true(job_runs_rank(t.state, &spec, wrong_ms) < job_runs_rank(t.state, &spec, now_ms));
+    for (uint8_t witness = 1; witness <= 2; witness++) {
+        assert_false(job_runs_is_premature(t.state, &spec, wrong_ms));
+        state_add_clock_sample(t.state, &(struct ulid){{witness}}, now_ms);
+    }
+    assert_true(job_runs_is_premature(t.state, &spec, wrong_ms));
+    world_finish(&w->nodes[0], &t);
+    arena_deinit(&mem);
+    world_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_jobs_recover_from_a_clock_that_was_ahead),
         cmocka_unit_test(test_claims),
         cmocka_unit_test(test_job_runs_on_schedule),
         cmocka_unit_test(test_a_run_that_no_host_can_start_has_failed),
