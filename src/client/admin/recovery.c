@@ -70,6 +70,13 @@ static int check_has_backup(struct backup_client *b, const struct backup_info *i
     for (uint32_t i = 0; i < all->snapshots_n; i++) {
         const struct snapshot_info *s = &all->snapshots[i];
 
+        if (!s->slot.len && !source->snapshot.len) /* unreadable ones come first */
+            return kith_failed(
+                "the snapshot " BYTES_FMT " of " BYTES_FMT
+                " is unreadable, and may be the newest, so nothing was changed: choose another with --snapshot",
+                BYTES_ARG(s->id), BYTES_ARG(info->service));
+        if (!s->slot.len)
+            continue;
         if (source->snapshot.len
                 ? bytes_starts(s->id, source->snapshot) || bytes_starts(source->snapshot, s->id)
                 : bytes_equal(s->slot, info->slot) &&

@@ -63,8 +63,11 @@ COLUMNS(backup, backup_info);
 
 static json_t *make_warning(const void *item)
 {
-    const struct backup_suspension *s = &((const struct snapshot_info *)item)->suspension;
+    const struct snapshot_info *info = item;
+    const struct backup_suspension *s = &info->suspension;
 
+    if (!info->slot.len)
+        return json_string("unreadable");
     if (!s->snapshot.len)
         return json_string("");
     return json_sprintf("%s since " BYTES_FMT, s->reverted ? "gone back in time" : "emptied",

@@ -100,6 +100,8 @@ static bool is_written_by(const struct restic_snapshot *s, const struct ulid *cl
 
 bool backup_history_check_owner(struct backup_job *job, const struct restic_snapshots *all)
 {
+    if (!restic_check_complete(job, all))
+        return false;
     /* During an upgrade, the order can come from a kithd of version 0.3.0, which names no cluster. */
     if (ulid_is_zero(&job->order.cluster))
         return true;

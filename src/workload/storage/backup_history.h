@@ -16,7 +16,7 @@
  */
 #include "workload/storage/restic.h"
 
-/* Fails if the repository belongs to another cluster, unless the order adopts it. */
+/* Fails if the repository belongs to another cluster, unless the order adopts it, or if a snapshot is unreadable. */
 bool backup_history_check_owner(struct backup_job *job, const struct restic_snapshots *all);
 /* Sets job->result.plan. Fails as above, or if the last backup is of other data and the order does not allow that. */
 bool backup_history_plan(struct backup_job *job, const struct restic_snapshots *all);

@@ -8,6 +8,7 @@
  *             copy/PART/                        the local copy that restic reads (local_copy.h)
  *             stamp                             when that copy was last brought up to date
  *             serial                            that of the last backup from this disk (backup_history.h)
+ *             latest                            the latest date in the repository before this backup (expiry.h)
  *             restore/PART/                     a snapshot that is about to replace the data
  *         cache/                                restic's
  *         replaced/REQUEST.SLOT/PART/           the data that a restore has replaced (retained_scan.h)
@@ -22,6 +23,7 @@
 #define BACKUP_COPY     "copy"
 #define BACKUP_STAMP    "stamp"
 #define BACKUP_SERIAL   "serial"
+#define BACKUP_LATEST   "latest"
 #define BACKUP_RESTORE  "restore"
 
 /* `order` is kithd's request. It is about one slot (a replica position of a service), and lists the parts of the

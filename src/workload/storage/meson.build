@@ -7,6 +7,7 @@ kith_storage = static_library(
         'backup_job.c',
         'backup_snapshot.c',
         'backup_task.c',
+        'expiry.c',
         'local_copy.c',
         'pausing.c',
         'pool.c',

@@ -1,6 +1,8 @@
 #include "workload/storage/restic.h"
 
 #include "formats/view/rfc3339.h"
+#include "lib/base/ascii.h"
+#include "lib/os/clock.h"
 #include "lib/os/outbound_proxy.h"
 #include "workload/runtime/procenv.h"
 
@@ -13,6 +15,7 @@
 #include <unistd.h>
 
 #define ENV_MAX      12
+#define LIST_TRIES   2
 #define LOCK_TRIES   10u
 #define LOCK_WAIT_US 2000000u /* the random delay is at most this times the attempt's number */
 
@@ -159,6 +162,19 @@ static bool fail_restic(struct restic *r, const struct subprocess *p)
                                    : subprocess_reason(p, mem));
 }
 
+/* With --json, restic 0.18 prints its last error as JSON, and may put a stack trace into it. */
+static void decode_exit_error(struct subprocess *call, struct arena *mem)
+{
+    const char *at = strstr(call->errors, "{\"message_type\":\"exit_error\"");
+    json_t *error = at ? json_loads(at, JSON_DISABLE_EOF_CHECK, NULL) : NULL;
+    const char *message = json_string_value(json_object_get(error, "message"));
+
+    if (message)
+        call->errors =
+            arena_printf(mem, "%.*sFatal: %s", (int)(at - call->errors), call->errors, message);
+    json_decref(error);
+}
+
 static int run_once(struct restic *r, struct subprocess *call, const char *const *arguments)
 {
     size_t n = 0, at = 0;
@@ -179,7 +195,9 @@ static int run_once(struct restic *r, struct subprocess *call, const char *const
     call->env = r->env;
     if (call->input)
         lseek(call->input, 0, SEEK_SET);
-    return subprocess_run(call, &r->job->mem);
+    if (subprocess_run(call, &r->job->mem) != 0)
+        decode_exit_error(call, &r->job->mem);
+    return call->status;
 }
 
 static int run_with_either_password(struct restic *r, struct subprocess *call,
@@ -249,8 +267,23 @@ static int compare_by_time(const void *a, const void *b)
     return x->time_ms != y->time_ms ? (x->time_ms < y->time_ms ? -1 : 1) : strcmp(x->id, y->id);
 }
 
+/* restic exits with 0 after these warnings. One about a single file starts with "could not" in version 0.14, and with
+ * "failed to" in 0.18. */
+static bool read_warnings(struct backup_job *job, struct restic_snapshots *ret, const char *errors)
+{
+    static const char skipped[] = " load snapshot ";
+    const char *unlisted = find_last_line(errors, "could not load snapshots: ", &job->mem);
+    const char **ids = arena_array(&job->mem, strlen(errors) / strlen(skipped), sizeof(*ids));
+
+    for (const char *at = errors; (at = strstr(at, skipped)) != NULL; at += strcspn(at, "\n"))
+        ids[ret->unreadable_n++] =
+            arena_printf(&job->mem, "%.*s", RESTIC_SHORT_ID, at + strlen(skipped));
+    ret->unreadable = ids;
+    return !unlisted || backup_job_fail(job, "restic cannot list the snapshots: %s", unlisted);
+}
+
 /* Without a lock, so that a full or read-only target can be read. */
-bool restic_list(struct restic *r, struct restic_snapshots *ret)
+static bool list_once(struct restic *r, struct restic_snapshots *ret)
 {
     struct subprocess call = {.argv = (const char *[]){"snapshots", "--no-lock", "--json", NULL},
                               .timeout_us = RESTIC_QUICK_US};
@@ -261,6 +294,8 @@ bool restic_list(struct restic *r, struct restic_snapshots *ret)
                       strstr(call.errors, "bucket does not exist");
         return false;
     }
+    if (!read_warnings(r->job, ret, call.errors))
+        return false;
     /* With --cleanup-cache a line about that may come first. */
     const uint8_t *line =
         call.output.len ? memrchr(call.output.data, '\n', call.output.len - 1) : NULL;
@@ -281,15 +316,77 @@ bool restic_list(struct restic *r, struct restic_snapshots *ret)
     return ok || backup_job_fail(r->job, "cannot read restic's list of snapshots");
 }
 
+/* restic 0.14 caches a file that it has read wrongly, and then never reads the intact one. */
+static void evict_snapshot(struct backup_job *job, const char *id)
+{
+    struct backup_entries caches =
+        backup_job_list(job, arena_printf(&job->mem, "%s/" BACKUP_CACHE, job->root));
+
+    for (size_t i = 0; i < caches.count; i++) {
+        struct backup_entries files = backup_job_list(
+            job, arena_printf(&job->mem, "%s/snapshots/%.2s", caches.items[i].path, id));
+
+        for (size_t k = 0; k < files.count; k++) {
+            if (strncmp(files.items[k].name, id, RESTIC_SHORT_ID) == 0)
+                unlink(files.items[k].path);
+        }
+    }
+}
+
+/* The expiry of another replica can remove a snapshot while restic lists them. */
+bool restic_list(struct restic *r, struct restic_snapshots *ret)
+{
+    for (int tries = 1; list_once(r, ret); tries++) {
+        for (size_t i = 0; i < ret->unreadable_n; i++)
+            evict_snapshot(r->job, ret->unreadable[i]);
+        if (!ret->unreadable_n || tries == LIST_TRIES)
+            return true;
+    }
+    return false;
+}
+
+bool restic_check_complete(struct backup_job *job, const struct restic_snapshots *all)
+{
+    return !all->unreadable_n ||
+           backup_job_fail(
+               job,
+               "the snapshot %s is unreadable, and may be the newest. `kith restore --snapshot` takes another one. "
+               "If it is damaged, move the file snapshots/%s* out of the repository",
+               all->unreadable[0], all->unreadable[0]);
+}
+
+static bool read_serial(uint64_t *ret, const struct restic_snapshot *s)
+{
+    struct bytes text = restic_find_label(
+        s, strcmp(s->host, RESTIC_SECRETS) == 0 ? RESTIC_SECRETS_SERIAL : "serial");
+
+    return text.len && ascii_read_number(text, INT64_MAX, ret) && *ret;
+}
+
+/* Whether `s` was made before `other`, although its date is later. Older versions wrote no serials. */
+static bool is_postdated(const struct restic_snapshot *s, const struct restic_snapshot *other)
+{
+    int64_t future_ms = (clock_wall_us() + KITH_MIN) / KITH_MS;
+    uint64_t serial, other_serial;
+
+    if (!read_serial(&other_serial, other))
+        return false;
+    return read_serial(&serial, s) ? serial < other_serial : s->time_ms > future_ms;
+}
+
 const struct restic_snapshot *restic_find_newest(const struct restic_snapshots *all,
                                                  const char *host, int64_t until_ms)
 {
-    for (size_t i = all->count; i-- > 0;) {
-        if (strcmp(all->items[i].host, host) == 0 &&
-            (!until_ms || all->items[i].time_ms <= until_ms))
-            return &all->items[i];
+    const struct restic_snapshot *newest = NULL;
+
+    for (size_t i = 0; i < all->count; i++) {
+        const struct restic_snapshot *s = &all->items[i];
+
+        if (strcmp(s->host, host) == 0 &&
+            (until_ms ? s->time_ms <= until_ms : !newest || !is_postdated(s, newest)))
+            newest = s;
     }
-    return NULL;
+    return newest;
 }
 
 const struct backup_part *restic_find_part(const struct restic_snapshot *s, struct bytes name)

@@ -13,8 +13,10 @@
 #define RESTIC_SLOT_PREFIX  "slot-"
 #define RESTIC_SECRETS      "secrets"
 #define RESTIC_SECRETS_FILE "secrets.json"
-#define RESTIC_SHORT_ID     8
-#define RESTIC_QUICK_US     (90 * KITH_SEC) /* timeout for commands that transfer little data */
+/* The label of secrets that has the serial of their backup. Version 0.4.0 would take `serial` for a sign of data. */
+#define RESTIC_SECRETS_SERIAL "backup"
+#define RESTIC_SHORT_ID       8
+#define RESTIC_QUICK_US       (90 * KITH_SEC) /* timeout for commands that transfer little data */
 
 struct restic {
     struct backup_job *job;
@@ -43,12 +45,17 @@ struct restic_snapshot {
 struct restic_snapshots {
     const struct restic_snapshot *items; /* oldest first */
     size_t count;
+    const char *const *unreadable; /* the short ids of the snapshots that restic has skipped */
+    size_t unreadable_n;
     bool absent; /* after a failure: restic has found no repository, or has not reached it */
 };
 
 bool restic_list(struct restic *r, struct restic_snapshots *ret);
+/* Fails if a snapshot is unreadable. It may be the newest, so whatever depends on that one must call this first. */
+bool restic_check_complete(struct backup_job *job, const struct restic_snapshots *all);
 
-/* Returns the newest snapshot with this host name, or NULL. A nonzero `until_ms` excludes later ones. */
+/* Returns the snapshot with this host name that was made last, even if a clock was wrong, or NULL. With a nonzero
+ * `until_ms`, it returns the one with the latest date up to then. */
 const struct restic_snapshot *restic_find_newest(const struct restic_snapshots *all,
                                                  const char *host, int64_t until_ms);
 /* Finds one of the snapshot's parts (directories) by name. Returns NULL if there is none. */

@@ -100,6 +100,8 @@ static const struct restic_snapshot *find_by_id(struct backup_job *job,
     }
     if (matches == 1)
         return found;
+    if (!matches && !restic_check_complete(job, all))
+        return NULL;
     backup_job_fail(job, "%s snapshot starts with " BYTES_FMT ": `kith backups ls` lists them",
                     matches ? "more than one" : "no", BYTES_ARG(job->order.snapshot));
     return NULL;
@@ -110,6 +112,8 @@ static const struct restic_snapshot *choose_snapshot(struct backup_job *job,
 {
     if (job->order.snapshot.len)
         return find_by_id(job, all);
+    if (!restic_check_complete(job, all))
+        return NULL;
     const struct restic_snapshot *found =
         restic_find_newest(all, restic_host(job), job->order.at_ms);
 
@@ -366,11 +370,15 @@ bool restoring_list(struct backup_job *job, struct buf *out)
 
     if (!list_repository(&r, &all, job))
         return false;
-    if (all.count > SNAPSHOT_LIST_SNAPSHOTS_MAX_ITEMS)
+    if (all.count + all.unreadable_n > SNAPSHOT_LIST_SNAPSHOTS_MAX_ITEMS)
         return backup_job_fail(job, "the repository has too many snapshots: use restic itself");
-    struct snapshot_info *infos = arena_array(&job->mem, all.count, sizeof(*infos));
+    struct snapshot_info *infos =
+        arena_array(&job->mem, all.count + all.unreadable_n, sizeof(*infos));
     struct snapshot_list list = {.snapshots = infos};
 
+    for (size_t i = 0; i < all.unreadable_n; i++) /* these have no slot and no time */
+        infos[list.snapshots_n++].id =
+            wire_text_sanitize(&job->mem, bytes_str(all.unreadable[i]), RESTIC_SHORT_ID);
     for (size_t i = 0; i < all.count; i++) {
         if (is_data_snapshot(&all.items[i]))
             infos[list.snapshots_n++] = describe_snapshot(&all.items[i], &job->mem);
@@ -384,7 +392,7 @@ bool restoring_read_secrets(struct backup_job *job)
     struct restic_snapshots all;
     struct restic r;
 
-    if (!list_repository(&r, &all, job))
+    if (!list_repository(&r, &all, job) || !restic_check_complete(job, &all))
         return false;
     const struct restic_snapshot *s = restic_find_newest(&all, RESTIC_SECRETS, /* until_ms= */ 0);
 

@@ -6,12 +6,14 @@
 #include "workload/runtime/exec_plan.h"
 #include "workload/storage/backup_history.h"
 #include "workload/storage/backup_snapshot.h"
+#include "workload/storage/expiry.h"
 #include "workload/storage/local_copy.h"
 #include "workload/storage/pausing.h"
 #include "workload/storage/restic.h"
 #include "workload/storage/secrets_file.h"
 
 #include <errno.h>
+#include <inttypes.h>
 #include <jansson.h>
 #include <string.h>
 #include <sys/stat.h>
@@ -94,7 +96,7 @@ bool saving_prepare(struct backup_job *job)
     bool is_last = !job->order.pause_ms;
 
     if (!backup_snapshot_delete(job, job->order.workspace) || !restic_open(&r, job) ||
-        !open_or_create(&r, &all) || !backup_history_plan(job, &all))
+        !open_or_create(&r, &all) || !backup_history_plan(job, &all) || !expiry_prepare(job, &all))
         return false;
     if (!backup_job_remove(job, backup_job_path(job, BACKUP_RESTORE)) ||
         (job->order.instances_n && !run_before_hook(job)))
@@ -135,6 +137,14 @@ static bool read_snapshot_id(struct backup_job *job, struct bytes output)
     return job->result.snapshot.len || backup_job_fail(job, "restic has reported no snapshot");
 }
 
+/* In restic's time zone, which is UTC. Go also reads a fraction after the seconds. */
+static const char *format_time_flag(struct backup_job *job)
+{
+    struct rfc3339 time = rfc3339_text(job->order.at_ms);
+
+    return arena_printf(&job->mem, "--time=%.10s %.12s", time.s, time.s + strlen("2026-12-24T"));
+}
+
 static bool save_data(struct restic *r)
 {
     struct backup_job *job = r->job;
@@ -142,16 +152,13 @@ static bool save_data(struct restic *r)
     struct subprocess call = {.argv = argv,
                               .cwd = job->order.plan.from_pool ? backup_snapshot_parts_path(job)
                                                                : backup_job_path(job, BACKUP_COPY)};
-    struct rfc3339 time = rfc3339_text(job->order.at_ms);
     size_t n = 0;
 
     argv[n++] = "backup";
     argv[n++] = "--json";
     argv[n++] = "--quiet";
     argv[n++] = arena_printf(&job->mem, "--host=%s", restic_host(job));
-    /* In restic's time zone, which is UTC. Go also reads a fraction after the seconds. */
-    argv[n++] =
-        arena_printf(&job->mem, "--time=%.10s %.12s", time.s, time.s + strlen("2026-12-24T"));
+    argv[n++] = format_time_flag(job);
     for (uint32_t i = 0; i < job->order.parts_n; i++) {
         const struct backup_part *part = &job->order.parts[i];
 
@@ -169,9 +176,12 @@ static bool save_data(struct restic *r)
 static bool save_secrets(struct restic *r)
 {
     struct backup_job *job = r->job;
+    const char *label =
+        arena_printf(&job->mem, "--tag=" RESTIC_SECRETS_SERIAL ":%" PRIu64, job->order.plan.serial);
     struct subprocess call = {
         .argv = (const char *[]){"backup", "--quiet", "--stdin", "--host=" RESTIC_SECRETS,
-                                 "--stdin-filename=" RESTIC_SECRETS_FILE, NULL},
+                                 "--stdin-filename=" RESTIC_SECRETS_FILE, format_time_flag(job),
+                                 label, NULL},
         .cwd = "/",
         .input = spawn_create_memfd(
             secrets_file_write(job->order.secrets, job->order.secrets_n, &job->mem))};
@@ -179,31 +189,6 @@ static bool save_secrets(struct restic *r)
     if (call.input < 0)
         return backup_job_fail(job, "cannot create a file in memory: %s", strerror(errno));
     return restic_run(r, &call);
-}
-
-/* Only the snapshots of this slot, and those of secrets. Without a policy restic removes nothing. */
-static bool apply_retention(struct restic *r)
-{
-    struct backup_job *job = r->job;
-    const struct backup_retention *keep = &job->order.keep;
-    struct arena *mem = &job->mem;
-    const char *argv[] = {"forget",
-                          "--quiet",
-                          "--group-by=host",
-                          arena_printf(mem, "--host=%s", restic_host(job)),
-                          arena_printf(mem, "--host=%s", RESTIC_SECRETS),
-                          arena_printf(mem, "--keep-last=%u", keep->last),
-                          arena_printf(mem, "--keep-hourly=%u", keep->hourly),
-                          arena_printf(mem, "--keep-daily=%u", keep->daily),
-                          arena_printf(mem, "--keep-weekly=%u", keep->weekly),
-                          arena_printf(mem, "--keep-monthly=%u", keep->monthly),
-                          arena_printf(mem, "--keep-yearly=%u", keep->yearly),
-                          NULL};
-
-    return restic_run(r, &(struct subprocess){.argv = argv}) &&
-           (!job->order.prune ||
-            restic_run(r,
-                       &(struct subprocess){.argv = (const char *[]){"prune", "--quiet", NULL}}));
 }
 
 bool saving_upload(struct backup_job *job)
@@ -216,7 +201,7 @@ bool saving_upload(struct backup_job *job)
     (void)backup_snapshot_delete(job, job->order.workspace); /* the next backup tries again */
     if (!saved)
         return backup_job_fail(job, "%s", why);
-    if (!job->result.suspension.snapshot.len && !apply_retention(&r))
+    if (!job->result.suspension.snapshot.len && !expiry_run(&r))
         job->result.text =
             wire_text_sanitize(&job->mem,
                                bytes_str(arena_printf(&job->mem, "old backups were not removed: %s",

@@ -22,13 +22,17 @@ async function restore(b) {
     const reading = note("wait", "Reading the repository…");
     /** @type {Array<{id: string, time: string, slot: string, parts: string[], warning: string}>} */
     const all = await get(pathOf(b) + "/snapshots?timeout=2m").finally(() => closeNote(reading));
-    const snapshots = all.filter((s) => s.slot === b.slot).sort((x, y) => Date.parse(y.time) - Date.parse(x.time));
+    // A backup from a clock that was ahead must not be the default.
+    const isFuture = (s) => Date.parse(s.time) > Date.now() + 3600e3;
+    const snapshots = all.filter((s) => s.slot === b.slot)
+        .sort((x, y) => isFuture(x) - isFuture(y) || Date.parse(y.time) - Date.parse(x.time));
+    const label = all.some((s) => !s.slot) ? "Backup (an unreadable one may be newer)" : "Backup";
     if (!snapshots.length)
         throw new Error(`${b.service} has no backup yet.`);
     const chosen = {snapshot: snapshots[0].id};
     confirm({
         title: `Restore ${b.service}`, does: "Replace the data", danger: true,
-        field: (redraw) => choiceField("Backup", chosen, "snapshot", snapshots.map((s) => [s.id, `${clock(Date.parse(s.time))} (${ago(Date.parse(s.time))})`]), redraw),
+        field: (redraw) => choiceField(label, chosen, "snapshot", snapshots.map((s) => [s.id, `${clock(Date.parse(s.time))} (${ago(Date.parse(s.time))})`]), redraw),
         preview: () => snapshots.filter((s) => s.id === chosen.snapshot).map((s) => [
             `${b.service} loses everything that was written to ${list(s.parts, 12)} since ${clock(Date.parse(s.time))}.`,
             "It is stopped while its data are replaced.", s.warning && said(s.warning, "problem"),
