@@ -20,12 +20,17 @@ def years_ahead(date):
     return round((datetime.datetime.fromisoformat(date).timestamp() - time.time()) / YEAR)
 
 
-def start(cluster):
-    """h1 has the service `db`, and a clock that set_clock() changes."""
-    lab, peer = Backups(cluster), cluster.peers[0]
+def add_false_clock(peer):
     command = peer.command
-    peer.command = lambda *flags: ["env", "LD_PRELOAD=" + cluster.program("test/false-clock.so"), f"FALSE_CLOCK={cluster.folder}/offset",
+    peer.command = lambda *flags: ["env", "LD_PRELOAD=" + peer.cluster.program("test/false-clock.so"), f"FALSE_CLOCK={peer.data}.offset",
                                    "ASAN_OPTIONS=verify_asan_link_order=0:" + SANITIZER, *command(*flags)]
+
+
+def start(cluster):
+    """h1 has the service `db`."""
+    lab = Backups(cluster)
+    for peer in cluster.peers:
+        add_false_clock(peer)
     cluster.start().wait_alive(60)
     lab.kith("backups", "init")
     service = {"service": "db", "run": {"exec": ["/bin/sleep", "9999"]}, "data": "state", "min_up": "100ms",
@@ -35,8 +40,9 @@ def start(cluster):
     return lab
 
 
-def set_clock(lab, years):
-    os.rename(lab.write("offset.new", str(years * YEAR)), lab.directory / "offset")
+def set_clock(peer, years):
+    pathlib.Path(peer.data + ".new").write_text(str(years * YEAR))
+    os.rename(peer.data + ".new", peer.data + ".offset")
 
 
 def await_backup(lab, years):
@@ -65,7 +71,7 @@ def a_single_host_recovers():
         lab = start(cluster)
         for years in (1, 0):
             (lab.data("db") / "row").write_text(f"year {years}")
-            set_clock(lab, years)
+            set_clock(cluster.peers[0], years)
             await_backup(lab, years)
         newest = save(lab, "newest")
         expect("the years of the backups", list_years(lab), [0, 1])
@@ -92,7 +98,7 @@ def a_known_wrong_clock_dates_nothing():
             job = {"service": name, "run": {"exec": ["/bin/true"]}, "job": {"every": "5s"}, "place": {"require": {"node.hostname": "h2"}}}
             lab.kith("apply", lab.write("job.yaml", json.dumps(job)))
         wrong.kill()
-        set_clock(lab, 1)
+        set_clock(wrong, 1)
         wrong.start()
         dates = {name: set() for name in jobs}
 
@@ -106,4 +112,28 @@ def a_known_wrong_clock_dates_nothing():
                ({0}, [0]))
 
 
-finish(lambda: story(a_single_host_recovers, a_known_wrong_clock_dates_nothing))
+def run_job_beside(wrong, right):
+    job = pathlib.Path(right.cluster.folder, "job.yaml")
+    job.write_text(json.dumps({"service": "on-" + right.name, "run": {"exec": ["/bin/true"]}, "job": "once",
+                               "place": {"require": {"node.hostname": right.name}}}))
+    set_clock(wrong, 1)
+    wait("the wrong clock to be known", lambda: [m["name"] for m in right.ask("members") if m["clock_off_ms"]] == [wrong.name], 120, 1)
+    right.kith("apply", str(job))
+    wait("a run while %s is ahead" % wrong.name, lambda: right.ask("jobs", "on-" + right.name)[0].get("ended"), 120, 1)
+    set_clock(wrong, 0)
+    wait("the correction", lambda: not any(m["clock_off_ms"] for m in right.ask("members")), 120, 1)
+
+
+def the_majority_decides_whichever_clock_is_ahead():
+    """Another host takes over from a proposer whose clock is ahead, so runs are still granted."""
+    with Cluster(3) as cluster:
+        for peer in cluster.peers:
+            add_false_clock(peer)
+        cluster.start().wait_alive(60)
+        wait("three voters", lambda: all(m["votes"] for m in cluster.peers[0].ask("members")), 120, 1)
+        for n, peer in enumerate(cluster.peers):
+            run_job_beside(peer, cluster.peers[n - 1])
+
+
+if __name__ == "__main__":
+    finish(lambda: story(a_single_host_recovers, a_known_wrong_clock_dates_nothing, the_majority_decides_whichever_clock_is_ahead))

@@ -75,6 +75,7 @@ static uint64_t score_of_voter(const struct catalog *c, uint32_t i, const struct
     return cached->score;
 }
 
+/* A host whose clock is ahead cannot propose (state_draft()), so it comes last. */
 bool coordinator_find_voter(const struct catalog *c, const struct ulid *service, struct ulid *ret)
 {
     struct election e = {0};
@@ -88,7 +89,8 @@ bool coordinator_find_voter(const struct catalog *c, const struct ulid *service,
          * the set, and every voter would reject that. */
         if (m && m->row && m->row->feature_level >= FEATURE_VOTERS && is_eligible(c, &m->id) &&
             voters_can_vote(c, &m->id))
-            consider_candidate(&e, m, score_of_voter(c, i, service, m), ret);
+            consider_candidate(
+                &e, m, m->row->clock_offset_ms > 0 ? 0 : score_of_voter(c, i, service, m), ret);
     }
     return e.found;
 }
