@@ -7,7 +7,7 @@
 #include "core/wire/gen/service.h"
 #include "lib/calendar/tz.h"
 
-/* As in cron, a clock that goes back by less than this repeats no run. A larger step is a correction, after which the
+/* As in cron, a backward clock step of less than this repeats no run. A larger step is a correction, after which the
  * schedule follows the new time. */
 #define SCHEDULE_CORRECTION_MS (INT64_C(3) * 3600 * 1000)
 
