@@ -35,7 +35,7 @@ TOGETHER = {"core/control/control_internal.h": {"commands", "requests", "access"
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}
 # What layers that touch the world may take from libc beyond that (with sys/, linux/, net/, netinet/, arpa/).
-POSIX = {"dirent", "dlfcn", "endian", "fcntl", "fnmatch", "fts", "ftw", "getopt", "glob", "grp", "ifaddrs", "libgen", "locale",
+POSIX = {"dirent", "dlfcn", "endian", "fcntl", "fnmatch", "fts", "ftw", "getopt", "glob", "grp", "ifaddrs", "libgen", "locale", "mntent",
          "malloc", "math", "netdb",
          "poll", "pthread", "pty", "pwd", "regex", "resolv", "sched", "setjmp", "signal", "spawn", "stdatomic", "strings", "syslog",
          "termios", "threads", "time", "unistd", "utmp", "utmpx", "wchar", "wordexp"}
