@@ -77,6 +77,7 @@ def main():
             peer.wait_end(30)
             if plain:
                 continue
+            sh("fstrim", peer.pool)  # the image is preallocated, so tar would not find it sparse
             wait("the pool of %s to be free" % peer.name, lambda p=peer: sh("umount", p.pool) == "", 60)
             sh("fallocate", "--dig-holes", peer.pool + ".img")
         path = os.path.join(HERE, "pools", name + ".tar.xz")
