@@ -43,6 +43,8 @@ class Pages(http.server.BaseHTTPRequestHandler):
                     time.sleep(0.5)
             except OSError:
                 pass
+        elif self.path == "/short":
+            self.say(200, b"x", **{"Content-Length": "2"})
         elif self.path == "/host":
             self.say(200, b"Host: " + self.headers["Host"].encode())
         elif self.path in ("/circle", "/go", "/away"):
@@ -162,6 +164,9 @@ def a_check_by_tls_asks_for_the_name_that_is_given(cluster):
     wait("its states", lambda: found(peer, "tls") == {"any": "passing", "sure": "critical"}, 15)
     wait("they are told", lambda: "Host: %s:%d" % (ADDR, HTTPS) in logged(peer, "any") and "certificate" in outputs(peer)["sure"], 10)
     expect("the name", set(names), {"inner.test"})
+    register(peer, "tls", {**check, "CheckID": "short", "TLSSkipVerify": True, "HTTP": check["HTTP"].replace("/host", "/short")})
+    wait("the result of a truncated response", lambda: outputs(peer).get("short"), 30)
+    expect("its state", found(peer, "tls")["short"], "critical")
     expect("no name", register(peer, "tls", {**check, "TLSServerName": "a/b"})[0], 400)
     put(peer, "/v1/agent/service/deregister/tls")
     server.shutdown()

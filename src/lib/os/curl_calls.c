@@ -3,6 +3,7 @@
 #include <dlfcn.h>
 #include <pthread.h>
 #include <stdbool.h>
+#include <string.h>
 
 static bool load_library(struct curl_calls *c)
 {
@@ -34,4 +35,24 @@ const struct curl_calls *curl_calls_load(void)
 
     pthread_mutex_unlock(&lock);
     return ret;
+}
+
+CURLcode curl_calls_accept_eof(CURL *easy, CURLcode code, const char *error)
+{
+    /* The message is all that tells the end of the connection from a reset or a damaged record. */
+    if (code != CURLE_RECV_ERROR ||
+        (!strstr(error, "unexpected eof") && !strstr(error, "SSL_ERROR_SYSCALL, errno 0")))
+        return code;
+    const struct curl_calls *c = curl_calls_load();
+    struct curl_header *header;
+    long status = 0, version = 0;
+
+    c->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
+    c->easy_getinfo(easy, CURLINFO_HTTP_VERSION, &version);
+    bool has_length =
+        version > CURL_HTTP_VERSION_1_1 ||
+        c->easy_header(easy, "Content-Length", 0, CURLH_HEADER, -1, &header) == CURLHE_OK ||
+        c->easy_header(easy, "Transfer-Encoding", 0, CURLH_HEADER, -1, &header) == CURLHE_OK;
+
+    return status >= 200 && !has_length ? CURLE_OK : code;
 }

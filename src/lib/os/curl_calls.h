@@ -16,6 +16,7 @@
     X(easy_setopt)                                                                                 \
     X(easy_perform)                                                                                \
     X(easy_getinfo)                                                                                \
+    X(easy_header)                                                                                 \
     X(easy_strerror)                                                                               \
     X(easy_cleanup)                                                                                \
     X(multi_init)                                                                                  \
@@ -38,5 +39,11 @@ struct curl_calls {
 
 /* Loads and initializes libcurl. Thread-safe. Returns NULL if it is unavailable; a later call tries again. */
 const struct curl_calls *curl_calls_load(void);
+
+/* Returns the result of a finished transfer. `error` is its CURLOPT_ERRORBUFFER.
+ *
+ * A response without a length ends with its connection, and servers such as Python's close that without TLS's
+ * close_notify. Debian 12's libcurl accepts this, and Debian 13's reports an error. Here it is CURLE_OK on both. */
+CURLcode curl_calls_accept_eof(CURL *easy, CURLcode code, const char *error);
 
 #endif

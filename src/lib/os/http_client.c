@@ -205,6 +205,7 @@ static struct http_response end_request(struct http_client *c, CURLcode code)
     const char *type = NULL;
     curl_off_t after_s = 0;
 
+    code = curl_calls_accept_eof(c->easy, code, c->error);
     r.failure = failure_of(code);
     r.summary = c->curl->easy_strerror(code);
     r.why = c->error[0] != '\0' ? c->error : r.summary;

@@ -168,7 +168,7 @@ int artifact_download(const char *url, const char *file)
         bypass_proxy_for_loopback(c, easy);
     c->easy_setopt(easy, CURLOPT_CONNECTTIMEOUT, CONNECT_S);
     c->easy_setopt(easy, CURLOPT_USERAGENT, "kith");
-    CURLcode code = c->easy_perform(easy);
+    CURLcode code = curl_calls_accept_eof(easy, c->easy_perform(easy), why);
     c->easy_getinfo(easy, CURLINFO_RESPONSE_CODE, &status);
     if (fclose(out) != 0 && code == CURLE_OK)
         code = CURLE_WRITE_ERROR;
