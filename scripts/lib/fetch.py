@@ -10,6 +10,7 @@ from cluster import FIRST_NETWORK, ROOT, Failed, Skipped
 
 DEBIAN_13 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "trixie"  # as in test/support/labs/debian13.py
 POSTGRES_VERSION = 17 if DEBIAN_13 else 15
+MOVED_IN_DEBIAN_13 = {"usr/bin/promtool": ["promtool"]}
 STRICT = False  # for benchmarks, which no continuous integration runs on a fresh machine
 _requested = set()
 
@@ -23,6 +24,8 @@ def check_network(name):
 
 def fetched(packages, program):
     """The program's path below build/PACKAGE, where the packages are unpacked once."""
+    if DEBIAN_13:
+        packages = MOVED_IN_DEBIAN_13.get(program, packages)
     check_network(packages[0])
     folder = os.path.join(ROOT, "build/debian13" if DEBIAN_13 else "build", packages[0])
     os.makedirs(folder, exist_ok=True)

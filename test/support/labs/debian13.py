@@ -24,6 +24,8 @@ BUILD = pathlib.Path(ROOT, "build")
 PROGRAMS = BUILD / "packaged"
 ONLY_IN_DEBIAN_12 = {"libpython3.11", "grpc-proto"}
 NOT_FOR_CLUSTER_TESTS = {"clang-format"}
+# Release 0.2.0 and the replays of the fuzz targets are linked with these. The packages are not.
+HELPER_LIBRARIES = ["libmsgpackc.so.2", "libldns.so.3", "libcmocka.so.0"]
 FETCHERS = ["npm", "micromamba"]  # they only download, so this machine's are used
 # $0: Debian 13's root. Name resolution and trusted certificates belong to the machine, and not to a distribution.
 # Debian 13 lacks gRPC's protocol definitions.
@@ -68,11 +70,18 @@ def unpack_programs() -> None:
             (fetchers / name).chmod(0o755)
 
 
+def lend_libraries(directory: pathlib.Path) -> None:
+    for name in HELPER_LIBRARIES:
+        if not (directory / "usr/lib" / name).exists():
+            shutil.copy(run("gcc", "-print-file-name=" + name).strip(), directory / "usr/lib")
+
+
 def main(arguments: list[str]) -> int:
     images.need("mmdebstrap", "unshare", "nsenter")
     directory = root()
     if arguments == ["--prepare"]:
         unpack_programs()
+        lend_libraries(directory)
         return 0
     environment = {**os.environ, "KITH_BUILD": str(PROGRAMS), "PATH": f"/usr/sbin:/usr/bin:{PROGRAMS}/fetchers",
                    "KITH_OUTER_MOUNTS": f"/proc/{os.getpid()}/ns/mnt"}
