@@ -18,11 +18,10 @@ import subprocess
 import tempfile
 from typing import Any, Callable, Optional
 
-import machine
 from cluster import ROOT, Failed, Skipped, wait
 from hosts import Namespaces
 
-CACHE = pathlib.Path(machine.CACHE)
+CACHE = pathlib.Path(os.environ.get("KITH_IMAGES") or pathlib.Path(os.environ.get("XDG_CACHE_HOME") or "~/.cache", "kith").expanduser())
 BASE = "systemd-sysv,dbus,openssh-server,sudo"
 # These units would change the kernel, which the hosts share with this machine, or wait for hardware.
 MASKED = ["systemd-sysctl.service", "systemd-binfmt.service", "systemd-modules-load.service", "systemd-random-seed.service",

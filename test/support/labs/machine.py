@@ -1,196 +1,191 @@
-"""A whole Debian 12 with systemd as process 1, in qemu: an image that is built once, a machine that starts from it and forgets.
+"""A whole Debian machine in qemu, with its own kernel. It is controlled through qemu's monitor and ssh. Root only.
 
-The machine has no network but a card that leads nowhere. It is told what to do through a channel with a root shell at its other
-end, and what its console prints goes to a file.
+The caller provides a network namespace with the tap device `tap-NAME`. The CPU is emulated, unless KITH_KVM is set: some
+virtual machines offer /dev/kvm and then hang.
+
+On a shared emulated CPU, timer interrupts and heartbeats alone can saturate a machine, and ordinary timeouts expire. So its time
+runs KITH_SLOWDOWN times slower, which makes the CPU seem that much faster. Timeouts in the tests are in real time.
 """
-import hashlib
+import json
 import os
-import shutil
+import pathlib
 import socket
 import subprocess
-import tempfile
 import time
+from typing import Any, Optional
 
-from cluster import Failed, Skipped
+import machine_images
+from cluster import Failed, expect, wait
+from debian_hosts import run
 
-CACHE = os.environ.get("KITH_IMAGES") or os.path.join(os.environ.get("XDG_CACHE_HOME") or os.path.expanduser("~/.cache"), "kith")
-SIZE_MIB = 8192  # sparse; two pools of standby copies need room
+NET = "10.99.0"
+SLOWDOWN = 1 if os.environ.get("KITH_KVM") else int(os.environ.get("KITH_SLOWDOWN", "4"))
+TIMEOUT_S = 1200  # for anything that happens on an emulated CPU
 MEMORY_MIB = 1536
-BOOT_S = 900  # emulated, on a machine with other work
-KVM_BOOT_S = 60  # some machines offer KVM and cannot: then the kernel stands still, before or after its first lines
-PROGRAMS = ["qemu-system-x86_64", "mmdebstrap", "mkfs.ext4"]
-PACKAGES = ["systemd-sysv", "udev", "dbus", "iproute2", "procps", "linux-image-cloud-amd64",
-            "docker.io", "apparmor", "busybox-static", "curl", "haproxy", "nftables", "runc", "skopeo", "umoci", "wireguard-tools"]
-
-# What the image has beside Debian's packages: path, text.
-FILES = {
-    "etc/hostname": "one\n",
-    "etc/hosts": "127.0.0.1 localhost\n10.0.0.1 one\n",
-    "etc/systemd/system/card.service": """[Unit]
-Description=the only address of this machine
-Before=network.target
-Wants=network.target
-[Service]
-Type=oneshot
-RemainAfterExit=yes
-ExecStart=/bin/sh -c 'ip link add card type dummy && ip addr add 10.0.0.1/24 dev card && ip link set card up'
-[Install]
-WantedBy=multi-user.target
-""",
-    "etc/systemd/system/orders.service": """[Unit]
-Description=a root shell for who runs this machine
-After=multi-user.target
-[Service]
-ExecStart=/bin/sh -c 'exec <>/dev/virtio-ports/orders >&0 2>&1 && echo ready && exec /bin/sh'
-KillMode=process
-Restart=always
-RestartSec=1
-[Install]
-WantedBy=multi-user.target
-""",
-}
-# Only what the disk needs is in the first file system, which is most of an emulated boot.
-BEFORE_KERNEL = """mkdir -p "$1/etc/initramfs-tools/conf.d"
-echo MODULES=list >"$1/etc/initramfs-tools/conf.d/small"
-printf 'virtio_pci\\nvirtio_blk\\n' >"$1/etc/initramfs-tools/modules"
-"""
-AT_THE_END = """cp "$1"/boot/vmlinuz-* "$FOLDER/kernel"
-cp "$1"/boot/initrd.img-* "$FOLDER/initrd"
-cp -r "$FOLDER/files/." "$1/"
-chroot "$1" systemctl enable card orders
-chroot "$1" systemctl disable docker.service docker.socket containerd.service haproxy.service
-chroot "$1" systemctl mask e2scrub_reap.service getty@tty1.service serial-getty@ttyS0.service
-mkdir -p "$1/var/log/journal"
+# qemu translates code again for each virtual address, so randomised addresses would multiply the cost of every new process.
+KERNEL_FLAGS = ("console=ttyS0 quiet norandmaps nokaslr init_on_alloc=0 mitigations=off no_timer_check tsc=reliable "
+                "cryptomgr.notests nowatchdog systemd.default_timeout_start_sec=900")
+SSH_CONFIG = """Host {name}
+    HostName {address}
+    User root
+    IdentityFile {key}
+    BatchMode yes
+    StrictHostKeyChecking no
+    UserKnownHostsFile /dev/null
+    LogLevel error
+    ConnectTimeout 60
+    KexAlgorithms curve25519-sha256
+    StreamLocalBindUnlink yes
+    ControlPath {control}
 """
 
 
-def image(cache: str, packages: list[str]) -> str:
-    """The folder with kernel, initrd and disk, of Debian with these packages: made when there is none."""
-    for program in PROGRAMS:
-        if not shutil.which(program):
-            raise Skipped("no %s: apt install qemu-system-x86 mmdebstrap e2fsprogs" % program)
-    recipe = repr((PACKAGES, sorted(packages), sorted(FILES.items()), BEFORE_KERNEL, AT_THE_END, SIZE_MIB))
-    folder = os.path.join(cache, "debian-12-" + hashlib.sha256(recipe.encode()).hexdigest()[:12])
-    if not os.path.exists(folder):
-        os.makedirs(cache, exist_ok=True)
-        with tempfile.TemporaryDirectory(dir=cache, prefix="making-") as work:
-            make_image(work, PACKAGES + packages)
-            os.mkdir(folder + ".new")
-            for name in ("kernel", "initrd", "disk"):
-                os.rename(os.path.join(work, name), os.path.join(folder + ".new", name))
-        os.rename(folder + ".new", folder)
-    return folder
+class Clock:
+    """The wall clock that the machines share. It starts at the real time, and falls behind."""
 
+    def __init__(self) -> None:
+        self.catch_up()
 
-def make_image(work: str, packages: list[str]) -> None:
-    for path, text in FILES.items():
-        path = os.path.join(work, "files", path)
-        os.makedirs(os.path.dirname(path), exist_ok=True)
-        with open(path, "w", encoding="utf-8") as file:
-            file.write(text)
-    root = os.path.join(work, "root")
-    command = ["mmdebstrap", "--variant=minbase", "--include=" + ",".join(packages), "--aptopt=APT::Install-Recommends \"false\"",
-               "--essential-hook=" + BEFORE_KERNEL, "--customize-hook=" + AT_THE_END, "bookworm", root]
-    done = subprocess.run(command, env=dict(os.environ, FOLDER=work), capture_output=True, text=True, check=False, timeout=1800)
-    if done.returncode:
-        raise Skipped("no image of Debian, whose packages come by network: " + done.stderr[-600:])
-    disk = os.path.join(work, "disk")
-    with open(disk, "wb") as file:
-        file.truncate(SIZE_MIB << 20)
-    subprocess.run(["mkfs.ext4", "-q", "-F", "-d", root, disk], check=True, timeout=300)
+    def catch_up(self) -> None:
+        self.start = int(time.time())
+
+    def now(self) -> float:
+        return self.start + (time.time() - self.start) / SLOWDOWN
 
 
 class Machine:
-    """Runs from an image, of which it changes nothing. `extra` is a file that it sees as its second disk."""
+    """Its files are NAME.* in `directory`. `suite` selects the kernel of the next power_on()."""
 
-    def __init__(self, folder: str, extra: str, console: str) -> None:
-        self.folder = folder
-        self.extra = extra
-        self.console = console
-        self.work = tempfile.mkdtemp(prefix="kith-machine-")
-        self.process: subprocess.Popen[bytes]
-        self.channel: socket.socket
-        self.heard = b""
+    def __init__(self, directory: pathlib.Path, number: int, suite: str, clock: Clock) -> None:
+        self.directory, self.number, self.suite, self.clock = directory, number, suite, clock
+        self.name = chr(ord("a") + number - 1)
+        self.address = "%s.%d" % (NET, 10 + number)
+        self.qemu: Optional[subprocess.Popen[bytes]] = None
+        self.connection: Optional[subprocess.Popen[bytes]] = None
+        self.file("ssh_config").write_text(
+            SSH_CONFIG.format(name=self.name, address=self.address, key=machine_images.ssh_key(), control=self.file("ssh")))
+        self.ssh = ["ssh", "-F", str(self.file("ssh_config")), self.name]
 
-    def __enter__(self) -> "Machine":
+    def file(self, kind: str) -> pathlib.Path:
+        return self.directory / ("%s.%s" % (self.name, kind))
+
+    def spawn(self, *argv: str) -> "subprocess.Popen[bytes]":
+        """Linux divides the CPU among sessions first, so machines in one session would starve together."""
+        with open(self.file("log"), "ab") as log:
+            return subprocess.Popen(argv, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    # ---- hardware ----
+
+    def create_disk(self, image: pathlib.Path) -> None:
+        run("qemu-img", "create", "-f", "qcow2", "-F", "raw", "-b", image, self.file("disk"))
+
+    def power_on(self, *options: str) -> None:
+        kernel = machine_images.kernel(self.suite)
+        cpu = ["-accel", "kvm", "-cpu", "host"] if os.environ.get("KITH_KVM") else ["-accel", "tcg", "-cpu", "qemu64"]
+        self.qemu = self.spawn(
+            "env", "LD_PRELOAD=%s" % machine_images.slow_clock(SLOWDOWN),
+            "qemu-system-x86_64", *cpu, "-m", str(MEMORY_MIB), "-nodefaults", "-no-user-config", "-display", "none", "-no-reboot",
+            "-rtc", time.strftime("clock=vm,base=%Y-%m-%dT%H:%M:%S", time.gmtime(self.clock.now())),
+            "-kernel", str(kernel / "vmlinuz"), "-initrd", str(kernel / "initrd"),
+            "-append", "%s systemd.hostname=%s" % (KERNEL_FLAGS, self.name),
+            "-drive", "id=root,file=%s,if=virtio,cache=unsafe" % self.file("disk"), "-device", "virtio-rng-pci",
+            "-netdev", "tap,id=lan,ifname=tap-%s,script=no,downscript=no" % self.name,
+            "-device", "virtio-net-pci,netdev=lan,romfile=,mac=52:54:00:00:00:%d" % (10 + self.number),
+            "-chardev", "file,id=console,append=on,path=%s" % self.file("log"), "-serial", "chardev:console",
+            "-qmp", "unix:%s,server=on,wait=off" % self.file("qmp"), *options)
+        wait("qemu's monitor", lambda: self.monitor("info status"), 120)
+
+    def power_off(self) -> None:
+        """A power cut: the page cache is lost."""
+        if self.qemu:
+            self.qemu.kill()
+            self.qemu.wait()
+            self.qemu = None
+        self.disconnect()
+
+    def monitor(self, command: str) -> str:
+        requests = [{"execute": "qmp_capabilities"}, {"execute": "human-monitor-command", "arguments": {"command-line": command}, "id": 1}]
         try:
-            if not os.access("/dev/kvm", os.R_OK | os.W_OK) or not self.starts_by_kvm():
-                self.start("tcg")
-                self.wait_boot(BOOT_S)
-        except BaseException:
-            self.__exit__()
-            raise
-        return self
+            with socket.socket(socket.AF_UNIX) as channel, channel.makefile() as replies:
+                channel.settimeout(TIMEOUT_S)
+                channel.connect(str(self.file("qmp")))
+                channel.sendall("".join(map(json.dumps, requests)).encode())
+                return str(next(reply for reply in map(json.loads, replies) if "id" in reply)["return"]).strip()
+        except (OSError, StopIteration) as e:
+            raise Failed("the monitor of %s: %r" % (self.name, e)) from e
 
-    def starts_by_kvm(self) -> bool:
-        self.start("kvm")
+    def control(self, command: str) -> None:
+        """A command of the monitor that prints only errors."""
+        expect(command, self.monitor(command), "")
+
+    def attach_disk(self, image: pathlib.Path) -> None:
+        """Plugs in a second disk, until the next boot."""
+        expect("drive_add", self.monitor("drive_add 0 if=none,id=second,format=raw,file=%s" % image), "OK")
+        self.control("device_add virtio-blk-pci,drive=second")
+
+    # ---- the operating system ----
+
+    def connect(self) -> None:
+        """Opens the ssh connection that all commands share. It forwards kithd's socket to NAME.sock."""
+        def is_connected() -> bool:
+            if not self.connection or self.connection.poll() is not None:
+                self.connection = self.spawn(*self.ssh, "-MNq", "-L", "%s:/run/kith/kithd.sock" % self.file("sock"))
+            return self.file("ssh").exists()
+
+        wait("ssh on " + self.name, is_connected, TIMEOUT_S, 1)
+
+    def disconnect(self) -> None:
+        if self.connection:
+            self.connection.terminate()
+            self.connection.wait()
+            self.connection = None
+
+    def run(self, script: str, data: bytes = b"", timeout_s: float = TIMEOUT_S) -> tuple[int, str]:
+        """The exit status and the output of a shell script."""
         try:
-            self.wait_boot(KVM_BOOT_S)
-        except (Failed, OSError):
-            self.end()
-            self.heard = b""
-            return False
-        return True
+            done = subprocess.run([*self.ssh, script], input=data, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, check=False,
+                                  timeout=timeout_s)
+        except subprocess.TimeoutExpired as e:
+            raise Failed("%s: %s" % (self.name, e)) from e
+        return done.returncode, done.stdout.decode(errors="replace").strip()
 
-    def __exit__(self, *_: object) -> None:
-        self.end()
-        shutil.rmtree(self.work)
-
-    def start(self, accelerator: str) -> None:
-        listener = socket.socket(socket.AF_UNIX)
-        listener.bind(os.path.join(self.work, accelerator))
-        listener.listen()
-        open(self.console, "wb").close()
-        self.process = subprocess.Popen([
-            "qemu-system-x86_64", "-accel", accelerator, "-cpu", "host" if accelerator == "kvm" else "max", "-m", str(MEMORY_MIB),
-            "-nodefaults", "-no-user-config", "-display", "none", "-kernel", os.path.join(self.folder, "kernel"),
-            "-initrd", os.path.join(self.folder, "initrd"), "-append", "root=/dev/vda rw console=ttyS0 earlyprintk=serial",
-            "-drive", "file=%s,format=raw,if=virtio,snapshot=on" % os.path.join(self.folder, "disk"),
-            "-drive", "file=%s,format=raw,if=virtio,readonly=on" % self.extra,
-            "-device", "virtio-rng-pci", "-device", "virtio-serial-pci", "-device", "virtserialport,chardev=orders,name=orders",
-            "-chardev", "socket,id=orders,path=" + listener.getsockname(),
-            "-chardev", "file,id=console,path=" + self.console, "-serial", "chardev:console"], stdin=subprocess.DEVNULL)
-        listener.settimeout(30)
-        with listener:
-            self.channel = listener.accept()[0]
-
-    def end(self) -> None:
-        self.process.kill()
-        self.process.wait()
-        self.channel.close()
-
-    def hear(self, mark: bytes, seconds: float) -> str:
-        """What the shell said up to this mark."""
-        end = time.monotonic() + seconds
-        while mark not in self.heard:
-            self.channel.settimeout(max(end - time.monotonic(), 0.01))
-            try:
-                more = self.channel.recv(65536)
-            except socket.timeout:
-                more = b""
-            if not more:
-                raise Failed("waited %g s for the machine, which said: %s" % (seconds, self.heard[-800:].decode(errors="replace")))
-            self.heard += more
-        said, _, self.heard = self.heard.partition(mark)
-        return said.decode(errors="replace")
-
-    def wait_boot(self, seconds: float = BOOT_S) -> None:
-        self.hear(b"ready\n", seconds)
-        self.channel.sendall(b"export HOME=/root\n")  # as for who logs in
-
-    def run(self, command: str, seconds: float = 120) -> tuple[int, str]:
-        """A shell's command: its exit status, and what it said."""
-        self.channel.sendall(("(%s\n) </dev/null 2>&1; echo \"status=$?=end\"\n" % command).encode())
-        said, _, status = self.hear(b"=end\n", seconds).rpartition("status=")
-        return int(status), said
-
-    def do(self, command: str, seconds: float = 240) -> str:
-        """The output of a command that has to succeed."""
-        status, said = self.run(command, seconds)
+    def do(self, script: str, **options: Any) -> str:
+        """The output of a script that must succeed."""
+        status, output = self.run(script, **options)
         if status:
-            raise Failed("%s: status %d: %s" % (command, status, said[-800:]))
-        return said.strip()
+            raise Failed("%s: %s: status %d: %s" % (self.name, script, status, output[-1500:]))
+        return output
+
+    def write(self, path: str, content: str | bytes) -> None:
+        self.do("mkdir -p %s && cat >%s" % (os.path.dirname(path), path), data=content.encode() if isinstance(content, str) else content)
+
+    def apt(self, words: str, **options: Any) -> str:
+        return self.do("DEBIAN_FRONTEND=noninteractive NEEDRESTART_MODE=a apt-get -qy --no-install-recommends -o Dpkg::Use-Pty=0 "
+                       "-o Dpkg::Options::=--force-confold " + words, **options)
+
+    def set_clock(self) -> None:
+        """Does what NTP would after a pause. The time is sent once the shell is waiting for it."""
+        with subprocess.Popen([*self.ssh, "date; read now; date -s @$now"], stdin=subprocess.PIPE, stdout=subprocess.PIPE) as shell:
+            assert shell.stdout
+            shell.stdout.readline()
+            shell.communicate(b"%f\n" % self.clock.now(), TIMEOUT_S)
+        expect("the status of date", shell.returncode, 0)
+
+    def boot(self) -> None:
+        self.power_on()
+        self.connect()
+        wait(self.name + " to boot", lambda: self.do("systemctl is-active multi-user.target"), TIMEOUT_S, 10)
+        self.set_clock()
+
+    def shut_down(self) -> None:
+        """The first half of `systemctl reboot`. qemu exits at the reset."""
+        qemu = self.qemu
+        assert qemu
+        request = self.spawn(*self.ssh, "systemctl reboot")  # its response may never arrive
+        wait(self.name + " to shut down", lambda: qemu.poll() is not None, TIMEOUT_S, 1)
+        self.power_off()
+        request.wait()
 
     def reboot(self) -> None:
-        self.channel.sendall(b"systemctl reboot\n")
-        self.wait_boot()
+        self.shut_down()
+        self.boot()
