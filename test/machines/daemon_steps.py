@@ -73,7 +73,7 @@ def out_of_memory(lab):
     pid, pids = daemon(host), sleepers(host)
     host.do("printf '%s' | kith apply -" % HOG)
     until("it to hold memory", lambda: int(host.run("ps -C tail -o rss=")[1] or 0) > 140000)
-    # The kernel is told to choose one now: an emulated machine takes many minutes to run out of memory.
+    # This makes the kernel choose a victim now: an emulated machine takes many minutes to run out of memory.
     host.do("echo f >/proc/sysrq-trigger")
     until("the kernel to kill it", lambda: host.run("dmesg | grep -q 'Killed process.*(tail)'")[0] == 0)
     host.do("kith rm hog")
