@@ -19,8 +19,7 @@ def replay_step(runner, path):
 
 
 def main():
-    runner = Runner(os.environ.get("KITH_RELEASE", ROOT / "build"),
-                    os.environ.get("KITH_BUILD_0_3_0", ROOT / "build/release-30dba99e/build"), ROOT / "build/operator")
+    runner = Runner(os.environ.get("KITH_RELEASE", ROOT / "build"), ROOT / "build/operator")
     known = {fault.replay for fault in known_faults()}
     return story(*(replay_step(runner, path) for path in sorted(REPLAYS.iterdir()) if path.stem not in known))
 

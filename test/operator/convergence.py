@@ -1,20 +1,24 @@
 """What has to hold once the faults have stopped, and once everything is removed."""
 from __future__ import annotations
 
+import dataclasses
 import functools
 import re
 import time
 from collections.abc import Callable
 from typing import Any
 
-from deploying import deploy, differences
+from deploying import deploy, differences, has_releases
+from disks import find_retained
+from incidents import Incident
 from lab import wait
-from project import APP_IMAGE, STACK, STAND_IN_IMAGE
+from project import APP_IMAGE, STACK, STAND_IN_IMAGE, STORES
 from servers import Server
-from watchers import excuse_reported_losses, keeper_of, status_problems
-from world import STORES, TIMEOUT_S, Broken, World, now
+from watchers import status_problems
+from world import TIMEOUT_S, Broken, World, now
 
 CONVERGE_S = 90
+STALL_EFFECT_S = 10  # a failover may follow so long after a stall
 # The commands that a status may recommend, the least destructive first.
 REMEDIES = (r"volume promote [\w./-]+", r"(?:volume )?move [\w./-]+ --empty", r"forget h\d+")
 
@@ -27,13 +31,17 @@ def persists(problem: Callable[[], object], seconds: float = CONVERGE_S, interva
 def await_service(world: World, seconds: float = CONVERGE_S) -> str:
     """Waits for a new write to each store through each server. Returns what still fails."""
     began = now()
-    return persists(lambda: [f"{store} through {server.name}: {world.failing.get((server.name, store), (0, 'no response'))[1]}"
-                             for server in world.servers for store in STORES
-                             if server.init and world.should_serve and world.served.get((server.name, store), 0) < began], seconds, 0.1)
+    while True:
+        failing = [f"{store} through {server.name}: {world.failing.get((server.name, store), (0, 'no response'))[1]}"
+                   for server in world.servers for store in STORES
+                   if server.init and world.should_serve and world.served.get((server.name, store), 0) < began]
+        if not failing or world.clock.since(began) > seconds:
+            return "; ".join(failing)
+        time.sleep(0.1)
 
 
 def follow_remedies(world: World) -> None:
-    """Runs what `kith status` recommends for a lost host. Each command has to work, and only --empty announces a total loss."""
+    """Runs what `kith status` recommends for a lost host. Each command has to work, and none adds to the permitted loss."""
     followed: list[str] = []
     for _ in range(8):
         text = " ".join(status_problems(world))
@@ -42,20 +50,45 @@ def follow_remedies(world: World) -> None:
             return
         followed.append(remedy)
         if "--empty" in remedy:
-            world.excuse_loss(keeper_of(remedy))
             world.emptied = True
         outcome = world.kith(*remedy.split(), may_fail=True)
         if not outcome.ok and persists(lambda: remedy in " ".join(status_problems(world)), 30):
             world.violate("remedy", remedy.removeprefix("volume ").split()[0], f"kith {remedy}: {outcome.output}\nThe status was: {text}")
 
 
-def check_ledgers(world: World) -> None:
-    excuse_reported_losses(world)
+def check_incidents(world: World) -> list[Incident]:
+    """Compares each fault with its budget, and passes the permitted losses to the ledgers. Returns the faults."""
+    incidents, world.incidents = world.incidents, []
+    for began, ended in world.clock.stalls:
+        if ended > world.converged - STALL_EFFECT_S:
+            world.log(f"the test machine stalled for {ended - began:.1f} s at {began - world.started:.1f}")
+            incidents.append(dataclasses.replace(world.describe_incident("machine-stall", world.servers, began), alone_until=began))
+    for incident in incidents:
+        world.log(incident.summarize(now()))
+        for found in incident.check(now()):
+            world.violate(found.check, found.subject, found.detail, f"budget={incident.fault}", *found.facts,
+                          *(f"hit={role}" for role in incident.placement if incident.hits(role)))
+        for store, role in STORES.items():
+            if allowance := incident.permitted_loss(role, world.project, now()):
+                world.ledgers[store].allowances.append(allowance)
+    return incidents
+
+
+def check_budgets(world: World, all_disks_work: bool = True) -> None:
+    incidents = check_incidents(world)
     for store, ledger in world.ledgers.items():
         emptied = "yes" if all(loss.emptied for loss in ledger.losses) else "no"
-        if lost := ledger.take_unexcused():
+        written = {number: at for loss in ledger.losses for number, at in loss.writes.items()}
+        lost, retained = ledger.take_losses()
+        if lost:
+            needless = any(incident.explains_loss(STORES[store], min(written.get(n, 0) for n in lost), now()) for incident in incidents)
             world.violate("lost-write", store, f"{len(lost)} acknowledged writes are missing, from number {lost[0]} to {lost[-1]}",
-                          f"emptied={emptied}")
+                          f"emptied={emptied}", *["failover=needless"] * needless)
+        if retained and all_disks_work and has_releases(world):
+            if missing := persists(lambda: sorted(retained - find_retained(world)), interval_s=2):
+                world.violate("not-retained", store, f"of {len(retained)} lost writes, the retained data lack {missing}")
+            else:
+                world.log(f"the retained data have all {len(retained)} lost {store}")
 
 
 def disagreement(world: World) -> str:
@@ -114,19 +147,20 @@ def converge(world: World) -> None:
     else:
         wait(lambda: not world.running("migrate") and not status_problems(world), 30 if world.recovering else 0, 1)
         world.recovering = False
+        world.overlap_incidents()
         if not deploy(world, world.project):
             raise Broken()
     if world.has_realm:
         began = now()
         demand(world, "no-recovery", "standby", persists(lambda: standby_problem(world, began)))
-    if alarm := persists(lambda: unexplained_problems(world)):
+    if alarm := persists(lambda: unexplained_problems(world), world.clock.stretch(CONVERGE_S)):
         world.violate("false-alarm", "status", alarm)
         raise Broken()
     demand(world, "no-recovery", "site", await_service(world))
     demand(world, "no-effect", "plain-pool", unwanted_btrfs(world))
-    check_ledgers(world)
+    check_budgets(world)
     for ledger in world.ledgers.values():
-        ledger.end_excuses(now())
+        ledger.allowances.clear()
     world.recovering, world.recent, world.converged = False, [], now()
 
 

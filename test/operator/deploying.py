@@ -28,7 +28,8 @@ def differences(world: World, project: Project, only_role: str = "") -> str:
 
 
 def has_releases(world: World) -> bool:
-    return all(server.build == world.build for server in world.servers)
+    """Whether no host runs release 0.3.0."""
+    return not world.may_be_mixed or all(server.build == world.build for server in world.servers)
 
 
 def push_and_deploy(world: World, checkout: Checkout, project: Project, *flags: str, kill_after_s: float = 0,

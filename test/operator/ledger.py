@@ -1,4 +1,4 @@
-"""The acknowledged writes of one store, kept outside the cluster, and the losses that have a valid excuse."""
+"""The acknowledged writes of one store, kept outside the cluster, and the losses that the operator permits."""
 from __future__ import annotations
 
 import dataclasses
@@ -8,11 +8,15 @@ from collections.abc import Iterable
 
 
 @dataclasses.dataclass
-class Excuse:
-    """Writes from `written_since` on may be missing in a loss that is noticed between `begins` and `ends`."""
-    written_since: float
+class Allowance:
+    """The writes of that period may be missing in a loss that is noticed after `begins`."""
     begins: float
-    ends: float = math.inf
+    written_since: float
+    written_until: float = math.inf
+    retained: bool = False  # their disk survives, and nobody has asked to discard them
+
+    def covers(self, written: float) -> bool:
+        return self.written_since <= written <= self.written_until
 
 
 @dataclasses.dataclass
@@ -28,7 +32,7 @@ class Ledger:
         self.acknowledged: dict[int, float] = {}  # when; a write leaves this once it is found missing
         self.total = 0
         self.losses: list[Loss] = []
-        self.excuses: list[Excuse] = []
+        self.allowances: list[Allowance] = []
 
     def acknowledge(self, number: int, sent: float, received: float, present: Iterable[int]) -> None:
         """`present` is what the store held after that write. It has to include all that was acknowledged before the request."""
@@ -42,20 +46,16 @@ class Ledger:
             self.acknowledged[number] = received
             self.total += 1
 
-    def excuse(self, written_since: float, begins: float) -> Excuse:
-        self.excuses.append(Excuse(written_since, begins))
-        return self.excuses[-1]
-
-    def end_excuses(self, at: float) -> None:
-        """Call it when the store has settled, so that an old excuse cannot hide a later loss."""
-        for excuse in self.excuses:
-            excuse.ends = min(excuse.ends, at)
-
-    def take_unexcused(self) -> list[int]:
+    def take_losses(self) -> tuple[list[int], set[int]]:
+        """The lost writes that no allowance covers, and those that have to be in the retained data."""
         with self.lock:
-            lost, self.losses = self.unexcused(), []
-        return lost
-
-    def unexcused(self) -> list[int]:
-        return sorted(n for loss in self.losses for n, at in loss.writes.items()
-                      if not any(e.begins <= loss.noticed <= e.ends and at >= e.written_since for e in self.excuses))
+            lost = [(number, written, loss.noticed) for loss in self.losses for number, written in loss.writes.items()]
+            self.losses = []
+        forbidden, retained = [], set()
+        for number, written, noticed in lost:
+            covering = [allowance for allowance in self.allowances if allowance.covers(written)]
+            if not any(allowance.begins <= noticed for allowance in covering):
+                forbidden.append(number)
+            elif all(allowance.retained for allowance in covering):  # a later command may have deleted the retained data too
+                retained.add(number)
+        return sorted(forbidden), retained

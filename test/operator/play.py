@@ -10,9 +10,10 @@ import traceback
 from concurrent.futures import Future, ThreadPoolExecutor
 from pathlib import Path
 
-from convergence import await_service, check_ledgers, converge, demand, remove_everything
+from convergence import await_service, check_budgets, converge, demand, remove_everything
 from docker_reference import DockerReference
 from project import STACK, Checkout, Project
+from receiver import receive_alerts
 from sequences import Sequence, kind_of
 from servers import Server, make_network
 from steps.clusters import remove_second_cluster
@@ -22,9 +23,6 @@ from world import Broken, NotApplicable, World
 
 HEAD_START_S = 2  # of a step that the next one overlaps
 DIAGNOSTICS = (["status"], ["instances"], ["volumes"], ["standby", "-o", "yaml"], ["events", "-n", "80"])
-NEED_QUIET = ("repair", "replace-host", "revert-disk", "clone", "restore-state", "lose-pools", "realm", "takeover",
-              "takeover-lost", "takeover-rollback", "takeover-forced", "drill", "residency", "definitions-only",
-              "takeover-from-dead-host", "remove-realm", "call-remote")
 
 
 @dataclasses.dataclass
@@ -37,7 +35,8 @@ class Setup:
 class Player:
     def __init__(self, directory: Path, setup: Setup, sequence: Sequence) -> None:
         start = sequence.start
-        project = Project(start["database"] == "postgres", start["notes"], "good-1" * (start["migrate"] == "yes"), start["copies"])
+        project = Project(start["database"] == "postgres", start["notes"], "good-1" * (start["migrate"] == "yes"), start["copies"],
+                          start["pooled"] == "yes")
         (directory / "backups").mkdir()
         self.world = World(directory, setup.build, project, Checkout(directory / STACK, STACK, setup.debian_images, directory / "backups"))
         self.setup, self.sequence = setup, sequence
@@ -46,8 +45,9 @@ class Player:
 
     def start_cluster(self) -> None:
         world, start = self.world, self.sequence.start
-        world.may_be_mixed = world.checkout.for_old_hosts = self.sequence.has("upgrade")
-        build = self.setup.previous_build if world.may_be_mixed else self.setup.build
+        world.upgrades = self.sequence.has("upgrade")
+        world.may_be_mixed = world.checkout.for_old_hosts = world.upgrades and start["from"] == "0.3.0"
+        build = self.setup.previous_build if world.upgrades else self.setup.build
         make_network(world.directory)
         subprocess.run([f"{build}/kith", "cluster", "init"], env=world.environment, capture_output=True, check=True)
         world.servers += [Server(world.directory, n + 1, build, int(start["disks"]), n < int(start["plain"]))
@@ -58,6 +58,7 @@ class Player:
             join(world, server, founder=server.number == 1)
         await_voters(world)
         world.kith("backups init")
+        self.cleanup.enter_context(receive_alerts(world))
         if start["docker"] == "yes":
             world.after_deploy = self.cleanup.enter_context(contextlib.closing(DockerReference(world))).compare
         self.cleanup.callback(Watchers(world, len(world.servers)).stopped.set)
@@ -72,6 +73,8 @@ class Player:
         world.steps_begun += 1
         world.log(f"STEP {line}")
         if kind.family:
+            if not kind.quiet:
+                world.overlap_incidents()
             world.recent += dict.fromkeys([kind.name, "-".join([kind.name, *arguments[:1]])])
         try:
             kind.action(world, *arguments)
@@ -105,7 +108,7 @@ class Player:
             converge(self.world)
         else:
             demand(self.world, "no-recovery", "site", await_service(self.world))
-            check_ledgers(self.world)
+            check_budgets(self.world)
 
     def play(self) -> None:
         world = self.world
@@ -118,7 +121,7 @@ class Player:
                 remove_second_cluster(world)
                 remove_everything(world)
             except Broken:
-                check_ledgers(world)
+                check_budgets(world, all_disks_work=False)
                 for via, words in itertools.product([None, *world.remote[:1]], DIAGNOSTICS):
                     with contextlib.suppress(NotApplicable):
                         world.log(world.execute(words, via, 20)[1])
@@ -127,4 +130,4 @@ class Player:
 
 
 def can_overlap(first: str, second: str) -> bool:
-    return kind_of(second).name not in NEED_QUIET and not (kind_of(first).changes_stack and kind_of(second).changes_stack)
+    return not kind_of(second).quiet and not (kind_of(first).changes_stack and kind_of(second).changes_stack)

@@ -8,9 +8,12 @@ import json
 import os
 import re
 import threading
+import time
 from collections.abc import Callable
 from pathlib import Path
 
+from incidents import Start
+from project import STACK
 from servers import Server
 
 MAIN_COMMAND = re.compile(rb"(python3\0/app/application.py|postgres)\0")
@@ -73,9 +76,23 @@ def ancestors(pid: int) -> list[int]:
     return [int(fields[1]), *ancestors(int(fields[1]))] if fields else []
 
 
+def list_pids() -> list[int]:
+    return [int(name) for name in os.listdir("/proc") if name.isdigit()]
+
+
+def descendants(roots: set[int]) -> list[int]:
+    return [pid for pid in list_pids() if not roots.isdisjoint(ancestors(pid))]
+
+
+def send_signal(pids: list[int], number: int) -> None:
+    for pid in pids:
+        with contextlib.suppress(ProcessLookupError):
+            os.kill(pid, number)
+
+
 class ProcessTable:
-    def __init__(self, list_servers: Callable[[], list[Server]]) -> None:
-        self.list_servers = list_servers
+    def __init__(self, list_servers: Callable[[], list[Server]], starts: list[Start]) -> None:
+        self.list_servers, self.starts = list_servers, starts
         self.seen: dict[int, Container] = {}  # in the order of their starts, including those that have exited
         self.cgroups: set[str] = set()
         self.lock = threading.Lock()
@@ -90,12 +107,14 @@ class ProcessTable:
         # A backend of PostgreSQL has the command line of its parent for a moment.
         if "APP_ROLE" in variables and parents and parents[0] not in self.seen and is_main_process(pid):
             self.seen[pid] = container
+            if container.server and container.stack == STACK:
+                self.starts.append(Start(time.time(), container.role, container.server.name))
             self.cgroups |= {line.split(":", 2)[2] for line in read_proc(pid, "cgroup").decode().split() if "kith-instances/" in line}
 
     def scan(self) -> list[Container]:
         """The containers that run now. All of them ran at one instant."""
         with self.lock:
-            pids = [pid for pid in map(int, filter(str.isdigit, os.listdir("/proc"))) if is_main_process(pid)]
+            pids = [pid for pid in list_pids() if is_main_process(pid)]
             for pid in pids:
                 if pid not in self.seen:
                     self.inspect(pid)

@@ -14,6 +14,8 @@ import images
 from copy_lab import host_image, sh
 
 STACK, DOMAIN = "shop", "shop.example"
+STORES = {"orders": "db", "notes": "worker"}  # and the role that keeps each
+STORE_NAMES = {"orders": f"{STACK}[-_](db|store|orders)", "notes": f"{STACK}[-_](worker|notes|dir)"}  # of their services and volumes
 APP_IMAGE, STAND_IN_IMAGE = "shop-app:latest", "shop-records:latest"
 NOTES_MOUNTS = {"volume": "notes:/state", "anonymous": "/state", "directory": "./state:/state", "file": "./notes.db:/state/notes.db"}
 UPLOADS_MOUNTS: dict[str, list[str]] = {"none": [], "volume": ["uploads:/uploads"],
@@ -23,13 +25,14 @@ TUNING = {"mem_limit": "256m", "memswap_limit": "512m", "cpu_shares": 512, "exte
           "pre_stop": [{"command": ["python3", "-c", "pass"], "working_dir": "/app"}], "x-kith": {"place": {"follow_traffic": True}}}
 
 
-def list_routes(password: str) -> list[dict[str, Any]]:
-    user = "ann:{SHA}" + base64.b64encode(hashlib.sha1(password.encode()).digest()).decode()
-    return [{"host": DOMAIN, "port": 8000, "compress": True, "response_headers": {"X-Frame-Options": "DENY"}},
+def list_routes(project: Project) -> list[dict[str, Any]]:
+    user = "ann:{SHA}" + base64.b64encode(hashlib.sha1(project.password.encode()).digest()).decode()
+    protection = {} if project.own_login else {"basic_auth": {"users": [user]}}
+    return [{"host": project.domain, "port": 8000, "compress": True, "response_headers": {"X-Frame-Options": "DENY"}},
             {"host": f"www.{DOMAIN}", "redirect_to": DOMAIN, "access_log": True},
             {"host": f"office.{DOMAIN}", "port": 8000, "allow_from": ["192.0.2.0/24"]},
             {"host": f"closed.{DOMAIN}", "port": 8000, "maintenance": True},
-            {"host": f"staff.{DOMAIN}", "port": 8000, "basic_auth": {"users": [user]}, "rate_limit": 1000}]
+            {"host": f"staff.{DOMAIN}", "port": 8000, **protection, "rate_limit": 1000}]
 
 
 @dataclasses.dataclass(frozen=True)
@@ -39,7 +42,9 @@ class Project:
     notes: str  # a key of NOTES_MOUNTS
     migration: str  # KIND-NUMBER; empty without the service
     copies: str = "off"  # or the kind of failover
+    pooled: bool = False  # the site keeps its connections to the database
     backups: bool = False
+    backup_hook: bool = False  # the worker has one that works only in this release's image
     release: int = 1
     crashes: bool = False
     greeting: str = "hello"
@@ -49,6 +54,8 @@ class Project:
     port: int = 8080
     ingress: bool = False
     password: str = ""  # with one, the ingress has the routes of list_routes()
+    own_login: bool = False  # the application asks for that password, and the ingress does not
+    domain: str = DOMAIN
     ipv6: bool | None = None  # `enable_ipv6` of the default network
     cache: bool = False
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
@@ -66,6 +73,12 @@ class Project:
     def protects(self, role: str) -> bool:
         """Whether `copies` and `backups` apply to that role. Version 0.3.0 does not make a mounted file a volume."""
         return role == "db" or self.notes != "file"
+
+    def has_copy(self, role: str) -> bool:
+        return self.copies != "off" and self.protects(role)
+
+    def fails_over(self, role: str) -> bool:
+        return self.copies == "automatic" and self.protects(role)
 
 
 class Checkout:
@@ -124,9 +137,10 @@ class Checkout:
         for role, mounts in {"web": UPLOADS_MOUNTS[project.uploads], "worker": [NOTES_MOUNTS[project.notes]]}.items():
             roles[role] = {**self.container(project, role, ["./app.conf:/etc/app.conf:ro", *mounts], APP_GREETING="${GREETING}"),
                            "depends_on": after}
-        ingress = DOMAIN if self.for_old_hosts else {"host": DOMAIN, "port": 8000}
+        roles["web"]["environment"].update(APP_POOLED="yes" * project.pooled, APP_LOGIN="yes" * project.own_login)
+        ingress = project.domain if self.for_old_hosts else {"host": project.domain, "port": 8000}
         roles["web"].update({"ports": [f"{project.port}:8000"], "deploy": {"replicas": project.replicas},
-                             "x-kith": {"ingress": list_routes(project.password) if project.password else ingress}
+                             "x-kith": {"ingress": list_routes(project) if project.password else ingress}
                              if project.ingress else {}})
         if project.uploads == "volume" and not self.for_old_hosts:  # with a volume each and no `build`, they look like databases
             for role in ("web", "worker"):
@@ -140,6 +154,8 @@ class Checkout:
                     roles[role]["x-kith"]["data"]["lease"] = "8s"
             if project.backups:
                 roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
+        if project.backup_hook:
+            roles["worker"]["x-kith"]["backup"]["before"] = {"exec": ["grep", "-qw", str(project.release), "/app/release.json"]}
         volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]
         networks = {} if project.ipv6 is None else {"networks": {"default": {"enable_ipv6": project.ipv6}}}
         setting = rewrite_for_traefik(roles) if project.traefik and isinstance(roles["web"]["x-kith"].get("ingress"), dict) else {}

@@ -3,6 +3,7 @@
 
 Without FILEs it draws sequences for $KITH_MINUTES (default: 60), from new seeds or from $KITH_SEED onwards. A sequence with
 a violation that known-faults.txt does not list is shrunk, and saved in the output directory. With FILEs it replays them.
+An upgrade starts from the programs in $KITH_BUILD_0_3_0 or $KITH_BUILD_0_4_0, by default those of scripts/build --release.
 README.md in this directory explains the steps and the checks.
 """
 from __future__ import annotations
@@ -18,6 +19,7 @@ import shutil
 import subprocess
 import sys
 import tempfile
+import threading
 import time
 from concurrent.futures import ThreadPoolExecutor
 from pathlib import Path
@@ -27,15 +29,17 @@ sys.path += [str(ROOT / directory) for directory in ("scripts/lib", "test/suppor
 import app_images  # noqa: E402
 import sequences  # noqa: E402
 from cluster import Skipped, finish  # noqa: E402
-from copy_lab import isolate_mounts  # noqa: E402
+from copy_lab import isolate_mounts, sh  # noqa: E402
+from drivers import ufw  # noqa: E402
 from drivers.docker_engine import DockerEngine  # noqa: E402
 from play import Player, Setup  # noqa: E402
 from proxied import debian_haproxy  # noqa: E402
-from sequences import Coverage, Sequence  # noqa: E402
+from sequences import RELEASES, Coverage, Sequence  # noqa: E402
+from servers import CLOCK_LIBRARY, remove_cgroups  # noqa: E402
 from steps.planted import CONTROLS  # noqa: E402
 from violations import Violation, known_as, known_faults  # noqa: E402
 
-RUN_TIMEOUT_S = 2400
+RUN_TIMEOUT_S = 3600
 
 
 @dataclasses.dataclass
@@ -57,18 +61,25 @@ def play_inside(directory: Path) -> None:
     (directory / "result.json").write_text(json.dumps(dataclasses.asdict(result)))
 
 
+def find_release(version: str) -> str:
+    variable, commit = "KITH_BUILD_" + version.replace(".", "_"), RELEASES[version]
+    build = os.path.abspath(os.environ.get(variable, ROOT / f"build/release-{commit}/build"))
+    if not os.path.exists(f"{build}/kithd"):
+        raise Skipped(f"an upgrade needs release {version}: run scripts/build --release {commit}, or set ${variable}")
+    return build
+
+
 class Runner:
-    def __init__(self, build: str, previous_build: str, output: Path) -> None:
+    def __init__(self, build: str, output: Path) -> None:
         isolate_mounts()
-        self.build, self.previous_build, self.output = os.path.abspath(build), os.path.abspath(previous_build), output
+        self.build, self.output = os.path.abspath(build), output
         output.mkdir(parents=True, exist_ok=True)
 
     def run(self, name: str, sequence: Sequence) -> Result:
         """Keeps the logs in the output directory, under `name`."""
         if sequence.start["docker"] == "yes":
             DockerEngine("", "")  # downloads are impossible from inside
-        if sequence.has("upgrade") and not os.path.exists(f"{self.previous_build}/kithd"):
-            raise Skipped("an upgrade needs the previous release: run scripts/build --release 30dba99e")
+        previous_build = find_release(sequence.start["from"]) if sequence.has("upgrade") else ""
         images = app_images.layout("postgres", "python") if sequence.start["database"] == "postgres" else ""
         kept = self.output / name
         kept.mkdir(exist_ok=True)
@@ -76,13 +87,18 @@ class Runner:
             directory = Path(temporary)
             directory.chmod(0o755)
             (directory / "sequence.steps").write_text(str(sequence))
-            (directory / "setup.json").write_text(json.dumps(dataclasses.asdict(Setup(self.build, self.previous_build, images))))
+            (directory / "setup.json").write_text(json.dumps(dataclasses.asdict(Setup(self.build, previous_build, images))))
             shutil.copy(debian_haproxy(), directory)
+            if sequence.has("wrong-clock"):
+                sh("cc", "-shared", "-fPIC", "-o", str(directory / CLOCK_LIBRARY), str(ROOT / "test/cluster/false_clock.c"))
+            if sequence.has("enable-firewall"):
+                ufw.unpack(directory / "ufw")
             path = f"{directory}:/usr/sbin:/usr/bin:/sbin:/bin"
-            # The shell is process 1, and reaps orphans.
+            # The shell is process 1, and reaps orphans. With its own session, the probe of fair time is scheduled as a daemon is.
             subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-c", '"$@"; exit',
-                            "init", "timeout", str(RUN_TIMEOUT_S), sys.executable, __file__, "--inside", temporary],
+                            "init", "setsid", "timeout", str(RUN_TIMEOUT_S), sys.executable, __file__, "--inside", temporary],
                            stdin=subprocess.DEVNULL, stdout=log, stderr=log, env={"PATH": path, "LC_ALL": "C.UTF-8"}, check=False)
+            remove_cgroups(directory)
             for file in (*directory.glob("*.log"), *directory.glob("*.steps"), *directory.glob("result.json")):
                 shutil.copy(file, kept)
             if not (directory / "result.json").exists():
@@ -145,14 +161,20 @@ def soak(runner: Runner, minutes: float, jobs: int, shrink_minutes: float) -> li
     history.touch()
     deadline = time.monotonic() + 60 * minutes / jobs
     results: list[Result] = []
+    drawn: set[str] = set()
+    drawing = threading.Lock()
 
     def coverage() -> Coverage:
         return Coverage(map(str.split, history.read_text().splitlines()))
 
     def work(_: int) -> None:
         while time.monotonic() < deadline:
-            seed = next(seeds)
-            result = runner.judge(str(seed), sequences.draw(seed, Coverage() if fixed else coverage(), with_docker), shrink_minutes)
+            with drawing:
+                seed, covered = next(seeds), coverage()
+                covered.used |= drawn  # other clusters may still be playing them
+                sequence = sequences.draw(seed, Coverage() if fixed else covered, with_docker)
+                drawn.update(sequences.kind_of(line).name for line in sequence.steps)
+            result = runner.judge(str(seed), sequence, shrink_minutes)
             results.append(result)
             with history.open("a") as file:
                 print(*result.executed, file=file)
@@ -169,7 +191,6 @@ def main() -> int:
     parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
     parser.add_argument("files", nargs="*", type=Path, metavar="FILE", help="a sequence to replay")
     parser.add_argument("--build", default=os.environ.get("KITH_BUILD", ROOT / "build"), help="the programs to test")
-    parser.add_argument("--previous", default=ROOT / "build/release-30dba99e/build", help="the programs that an upgrade starts from")
     parser.add_argument("--output", type=Path, default=ROOT / "build/operator", help="for logs, failing sequences and the pairs that ran")
     parser.add_argument("--jobs", type=int, default=1, help="clusters that run at the same time, and share $KITH_MINUTES")
     parser.add_argument("--shrink", type=float, metavar="MINUTES", help="for each failure; default: 10, and 0 for FILEs")
@@ -179,7 +200,7 @@ def main() -> int:
     if options.inside:
         play_inside(options.inside)
         return 0
-    runner = Runner(options.build, options.previous, options.output)
+    runner = Runner(options.build, options.output)
     if options.files or options.controls:
         with ThreadPoolExecutor(options.jobs) as executor:
             passed = [*executor.map(runner.control, CONTROLS if options.controls else []),

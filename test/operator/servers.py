@@ -8,10 +8,12 @@ import contextlib
 import fcntl
 import json
 import os
+import re
 import signal
 import struct
 import subprocess
 import uuid
+from collections.abc import Iterator
 from pathlib import Path
 
 from copy_lab import FS_IOC_SHUTDOWN, WITHOUT_FLUSH, sh
@@ -23,6 +25,7 @@ SECOND_NUMBERS = range(128, 254)  # of its servers
 TUNNEL_PORT = 5482
 HTTP_PORT = 5486
 DISK_SIZE = "8G"
+CLOCK_LIBRARY = "false_clock.so"  # daemons preload it if the run's directory has it
 LIFETIME_S = 7200
 STOP_TIMEOUT_S = 120  # as in the systemd unit
 # What the switch drops for a server with each fault.
@@ -45,6 +48,23 @@ def children_of(pid: int) -> list[int]:
     return [int(word) for word in subprocess.run(["pgrep", "-P", str(pid)], capture_output=True, check=False).stdout.split()]
 
 
+def find_cgroups(directory: Path) -> dict[str, Path]:
+    """The prefixes of the servers' cgroups in this run, by controller. Only with v1 are containers below their daemon's group.
+
+    Without a CPU group for each server, the containers of all tests on the machine would share the weight of one process.
+    """
+    own = re.findall(r"^\d+:(memory|cpu)(?:,cpuacct)?:(.*)", Path("/proc/self/cgroup").read_text(), re.M)
+    return {controller: Path(f"/sys/fs/cgroup/{controller}{path}", directory.name) for controller, path in own}
+
+
+def remove_cgroups(directory: Path) -> None:
+    for prefix in find_cgroups(directory).values():
+        for group in prefix.parent.glob(f"{prefix.name}-h*"):
+            for path, _, _ in os.walk(group, topdown=False):
+                with contextlib.suppress(OSError):
+                    os.rmdir(path)
+
+
 class Server:
     """With two disks, the second one has the data of services."""
 
@@ -61,6 +81,8 @@ class Server:
         self.flags: list[str] = []  # for kithd
         self.faults: set[str] = set()
         self.daemon: subprocess.Popen[bytes] | None = None  # None unless it should be running
+        self.clock_file = directory / f"{self.name}.clock"
+        self.cgroups = {controller: Path(f"{prefix}-{self.name}") for controller, prefix in find_cgroups(directory).items()}
         self.data.mkdir()
         for image in self.disks:
             sh("mkfs.ext4", "-q", "-m0", "-E", "lazy_itable_init=1,lazy_journal_init=1", str(image), DISK_SIZE)
@@ -85,15 +107,33 @@ class Server:
         self.mounted = list(self.disks.values())[:2 if data_disk else 1]
         for image, path in zip(self.disks, self.mounted):
             self.shell(f"mkdir -p {path}; mount -o loop,noinit_itable {image} {path}")
-        self.faults &= {*DROPPED, "fill-disk"}  # a reboot does not end these
+        self.faults &= {*DROPPED, "fill-disk", "wrong-clock"}  # a reboot does not end these
 
     def start_daemon(self) -> None:
+        library = self.data.with_name(CLOCK_LIBRARY)
+        command = self.command("env", *[f"LD_PRELOAD={library}", f"FALSE_CLOCK={self.clock_file}"] * library.exists(),
+                               f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind", self.address,
+                               "--token", str(self.token), *["--plain-pool"] * self.plain_pool, "--datacenter", self.cluster,
+                               "--http", f"{self.address}:{HTTP_PORT}", "--http", f"127.0.0.1:{HTTP_PORT}", *self.flags)
+        for group in self.cgroups.values():
+            group.mkdir(exist_ok=True)
+            command = ["sh", "-ec", 'echo 0 >"$0"; exec "$@"', str(group / "cgroup.procs"), *command]
         with open(f"{self.data}.log", "ab") as log:
-            self.daemon = subprocess.Popen(self.command(f"{self.build}/kithd", "--data", str(self.data), "--name", self.name, "--bind",
-                                                        self.address, "--token", str(self.token), *["--plain-pool"] * self.plain_pool,
-                                                        "--http", f"{self.address}:{HTTP_PORT}", "--http", f"127.0.0.1:{HTTP_PORT}",
-                                                        "--datacenter", self.cluster, *self.flags),
-                                           stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+            self.daemon = subprocess.Popen(command, stdin=subprocess.DEVNULL, stdout=log, stderr=log, start_new_session=True)
+
+    def set_clock(self, offset_s: int) -> None:
+        self.clock_file.write_text(str(offset_s))
+
+    @contextlib.contextmanager
+    def limit_memory(self, free_bytes: int) -> Iterator[None]:
+        """Leaves the daemon and its containers so much more than their processes use now."""
+        usage = dict(line.split() for line in (self.cgroups["memory"] / "memory.stat").read_text().splitlines())
+        limit = self.cgroups["memory"] / "memory.limit_in_bytes"
+        limit.write_text(str(int(usage["total_rss"]) + int(usage["total_shmem"]) + free_bytes))
+        try:
+            yield
+        finally:
+            limit.write_text("-1")
 
     def stop_daemon(self, number: int = signal.SIGTERM) -> bool:
         """Returns whether it has exited in time."""
@@ -180,6 +220,15 @@ class Server:
     def revert_disks(self) -> None:
         for image in self.disks:
             image.with_suffix(".saved.img").rename(image)
+
+
+def power_off_together(servers: list[Server]) -> None:
+    """Powering one off takes a while, in which the others must not take over from it."""
+    for server in servers:
+        if server.init:
+            sh("ip", "link", "set", server.name, "nomaster")
+    for server in servers:
+        server.power_off()
 
 
 def apply_network_faults(servers: list[Server]) -> None:

@@ -10,16 +10,14 @@ import signal
 import threading
 import traceback
 from collections.abc import Callable
-from datetime import datetime
 from typing import Any
 
-from project import DOMAIN, STACK
+from incidents import VISIT_TIMEOUT_S, Visit
+from project import DOMAIN, STACK, STORES, STORE_NAMES
 from servers import Server
-from world import STORES, World, now
+from world import World, now
 
 OUTAGE_S = 30
-REPORT_SLACK_S = 3  # the age of a copy is rounded, and its event follows the takeover
-VISIT_TIMEOUT_S = 5
 write_numbers = itertools.count(1)
 
 
@@ -47,28 +45,13 @@ def status_problems(world: World, via: Server | None = None) -> list[str]:
     return [] if report["ok"] else [f"{c['check']}: {c['text']} {c['advice']}" for c in report["checks"] if c["result"] == "failed"]
 
 
-def keeper_of(name: str) -> str:
-    """The role whose store is in that volume or slot."""
-    return "db" if "orders" in name else "web" if "uploads" in name else "worker"
-
-
-def excuse_reported_losses(world: World) -> None:
-    """A failover reports the age of its copy. Each host has only the events that it has seen since its start."""
-    pending = {role: world.ledgers[store] for store, role in STORES.items() if world.ledgers[store].unexcused()}
-    for server in world.servers if pending else []:
-        for event in (world.query("events", "-n", "1000", via=server) if server.daemon else None) or []:
-            age, reported = re.search(r"copy that was (\d+) s old", event["text"]), datetime.fromisoformat(event["at"]).timestamp()
-            if age and reported > world.converged and (ledger := pending.get(keeper_of(event["subject"]))):
-                ledger.excuse(reported - int(age[1]) - REPORT_SLACK_S, reported - REPORT_SLACK_S)
-
-
 class Watchers:
     def __init__(self, world: World, hosts: int) -> None:
         self.world = world
         self.stopped = threading.Event()
         self.reported: set[object] = set()
         jobs: list[tuple[Any, ...]] = [(0.2, self.count_writers), (1, self.supervise_daemons), (3, self.check_status),
-                                       (2, excuse_reported_losses, world)]
+                                       (1, self.visit_without_password), (0, world.clock.probe, world.directory / "probe")]
         jobs += [(1, self.visit, index, store) for index in range(hosts) for store in STORES]
         for job in jobs:
             threading.Thread(target=self.repeat, args=job, daemon=True).start()
@@ -88,7 +71,7 @@ class Watchers:
     def visit(self, index: int, store: str) -> None:
         world, servers = self.world, self.world.servers
         server = servers[index % len(servers)]
-        key, error = (server.name, store), ""
+        key, began, error = (server.name, store), now(), ""
         for port in [80] if world.in_effect and world.project.ingress else sorted(world.ports):
             number, sent = next(write_numbers), now()
             try:
@@ -99,10 +82,20 @@ class Watchers:
             world.ledgers[store].acknowledge(number, sent, now(), present)
             world.served[key], error = sent, ""
             break
+        world.seen.visits[key].append(Visit(began, error))
         if error and server.init and server in world.servers and world.should_serve:
             world.failing[key] = (world.failing.get(key, (now(),))[0], error)
         else:
             world.failing.pop(key, None)
+
+    def visit_without_password(self) -> None:
+        """In every release that has the staff's route, either the ingress or the application asks for a password."""
+        for server in self.world.servers:
+            connection = http.client.HTTPConnection(server.address, timeout=VISIT_TIMEOUT_S)
+            with contextlib.closing(connection), contextlib.suppress(OSError, http.client.HTTPException):
+                connection.request("GET", "/", headers={"Host": f"staff.{DOMAIN}"})
+                if connection.getresponse().status == 200:
+                    self.violate_once(("staff", self.world.converged), "exposure", "staff", f"{server.name} serves it without a password")
 
     def count_writers(self) -> None:
         counted = self.world.servers if self.world.abandoned else self.world.all_servers()
@@ -124,14 +117,15 @@ class Watchers:
 
     def check_status(self) -> None:
         world = self.world
-        for server, (store, role) in itertools.product(world.servers, STORES.items()):
+        for server, store in itertools.product(world.servers, STORES):
             since, error = world.failing.get((server.name, store), (now(), ""))
             key = (store, world.disturbances)
-            if now() - since < OUTAGE_S or key in self.reported:
+            if now() - since < OUTAGE_S or key in self.reported or world.clock.explains_error(error, since, now()):
                 continue
             problems = status_problems(world, server if server.daemon and not server.faults & {"fail-disk", "hang-disk"} else None)
-            names = {"db": "db|store|orders", "worker": "worker|notes|dir"}[role]
-            if any(re.search(rf"\bh\d+\b|any host|{STACK}[-_](web|site|{names})", problem) for problem in problems):
+            hosts = {host for incident in list(world.incidents) for host in incident.hosts} or {server.name}
+            causes = rf"\b({'|'.join(hosts)})\b|any host|{STACK}-(web|site)|{STORE_NAMES[store]}"
+            if any(re.search(causes, problem) for problem in problems):
                 continue
             self.stopped.wait(2 * VISIT_TIMEOUT_S)  # the service may have recovered just before the status was taken
             if world.failing.get((server.name, store), (0,))[0] == since:

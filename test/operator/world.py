@@ -14,15 +14,15 @@ from collections.abc import Callable
 from pathlib import Path
 from typing import Any
 
+from incidents import Incident, Observations
 from lab import TIMED_OUT, wait
-from ledger import Ledger
+from ledger import Allowance
 from processes import Container, ProcessTable
-from project import STACK, Checkout, Project
+from project import STACK, STORES, Checkout, Project
 from servers import Server
 from violations import Violation
 
 now = time.time  # comparable with the times that Kith reports
-STORES = {"orders": "db", "notes": "worker"}  # and the role that keeps each
 TIMEOUT_S = 60  # given to each command
 OVERRUN_S = 45
 SILENCE_S = 30
@@ -64,7 +64,8 @@ class World:
         self.remote: list[Server] = []  # of the other cluster, if there is one
         self.deployed_replicas: list[int] = []  # of each successful deploy: `kith scale` is not part of a release
         self.outdated_daemons: list[object] = []  # a fault has kept them from an upgrade, until the repair
-        self.may_be_mixed = False  # some hosts may run the previous release
+        self.upgrades = False  # the cluster starts on an earlier release
+        self.may_be_mixed = False  # some hosts may run release 0.3.0
         self.after_deploy: Callable[[], None] = lambda: None
 
         # What the operator has asked for.
@@ -87,8 +88,10 @@ class World:
         self.recovering = False  # from the first fault until the cluster has converged again
         self.recent: list[str] = []  # the steps since it last converged
         self.converged = now()
-        self.processes = ProcessTable(self.all_servers)
-        self.ledgers = {store: Ledger() for store in STORES}
+        self.incidents: list[Incident] = []  # the faults since then
+        self.seen = Observations()
+        self.clock, self.ledgers = self.seen.clock, self.seen.ledgers
+        self.processes = ProcessTable(self.all_servers, self.seen.starts)
         self.served: dict[tuple[str, str], float] = {}  # by server and store: when the last successful request was sent
         self.failing: dict[tuple[str, str], tuple[float, str]] = {}  # since when, and the last error
         self.violations: list[Violation] = []
@@ -103,6 +106,7 @@ class World:
         circumstances = {f"notes={self.project.notes}", f"copies={self.project.copies}", *facts,
                          "migrate=" + ("yes" if self.project.migration else "no"),
                          *(f"after={step}" for step in self.recent), *["realm=yes"] * self.has_realm,
+                         *["pooled=yes"] * self.project.pooled,
                          *(f"fault={f}" for s in self.all_servers() for f in list(s.faults))}
         violation = Violation(check, subject, sorted(circumstances), detail.strip() or "no output", self.steps_begun)
         if check != "harness" and all(server.build != self.build for server in self.servers):
@@ -120,6 +124,8 @@ class World:
 
     def choose_server(self, where: str) -> Server:
         """Steps name a server by what it runs, because placement differs between runs. `other` does not have the database."""
+        if named := [server for server in self.servers if server.name == where]:
+            return named[0]
         if where == "standby":
             names = [copy["host"] for volume in self.query("volumes") or [] for copy in volume.get("copies", [])]
             return next((server for server in self.servers if server.name in names), self.choose_server("other"))
@@ -137,6 +143,21 @@ class World:
         """Marks the start of a fault or of an overlap, after which commands may fail until the cluster has converged."""
         self.recovering = True
         self.disturbances += 1
+        self.overlap_incidents()
+
+    def overlap_incidents(self) -> None:
+        for incident in self.incidents:
+            incident.alone_until = min(incident.alone_until, now())
+
+    def describe_incident(self, fault: str, servers: list[Server], began: float) -> Incident:
+        running = self.running()
+        placement = {role: {c.server.name for c in running if c.server and c.role == role} for role in ("web", *STORES.values())}
+        return Incident(fault, [s.name for s in servers], [s.name for s in self.servers if s not in servers], placement, self.project,
+                        self.seen, began, slow_passes=any(server.plain_pool for server in self.all_servers()))
+
+    def end_incident(self) -> None:
+        """Marks the end of the latest fault, if that needs no repair."""
+        self.incidents[-1].ended = self.incidents[-1].repaired = now()
 
     def execute(self, words: list[str], via: Server | None, kill_after_s: float, stderr: int = subprocess.STDOUT,
                 token: str = "") -> tuple[int, str]:
@@ -188,7 +209,8 @@ class World:
             if (text := missing()) and disturbances == self.disturbances:
                 self.violate("no-effect", command, text)
 
-    def excuse_loss(self, role: str = "", written_since: float = 0) -> None:
+    def permit_loss(self, role: str = "", written_since: float = 0, retained: bool = False) -> None:
+        """For a step that itself discards data or destroys a disk. It holds until the cluster has converged."""
         for store, keeper in STORES.items():
             if role in ("", keeper):
-                self.ledgers[store].excuse(written_since, now())
+                self.ledgers[store].allowances.append(Allowance(now(), written_since, retained=retained))

@@ -4,20 +4,19 @@ import json
 import shutil
 import subprocess
 from dataclasses import replace
-from pathlib import Path
 
 from convergence import await_service, converge, copied_until, demand, persists, remove_stack
 from deploying import deploy, has_releases
-from project import STACK
+from project import STACK, STORES
 from servers import FIRST, SECOND, SECOND_NUMBERS, Server, apply_network_faults
 from steps.commands import release_rollback
 from steps.data import ORDERS
 from steps.edits import backups
-from steps.faults import join, power_off, repair
+from steps.faults import begin_incident, join, power_off, repair, settle
 from steps.kinds import KINDS, step
 from steps.neighbours import RESPONDER
 from watchers import status_problems, write_numbers
-from world import STORES, TIMEOUT_S, NotApplicable, Outcome, World, require
+from world import TIMEOUT_S, NotApplicable, Outcome, World, require
 
 INTERVAL = "3s"
 POST = "import sys, urllib.request; print(urllib.request.urlopen(sys.argv[1], b'', 20).read().decode())"
@@ -27,13 +26,6 @@ def run_or_break(world: World, via: Server, command: str, *words: str) -> Outcom
     outcome = world.kith(command, *words, via=via, may_fail=True)
     demand(world, "failed", command.replace(" ", "-"), f"status {outcome.status}: {outcome.output}" * (not outcome.ok))
     return outcome
-
-
-def settle(world: World, name: str) -> None:
-    """Begins a step that needs a converged cluster."""
-    if world.recovering or not world.in_effect:
-        repair(world)
-        world.recent.append(name)
 
 
 # ---- the cluster and the realm ----
@@ -65,7 +57,7 @@ def define_realm(world: World, *flags: str) -> None:
     run_or_break(world, world.entry(), "standby create", STACK, SECOND, "--services", f"{STACK}-*", *flags)
 
 
-@step("protection", ("", "", "1"), changes_stack=True, may_overlap=False)
+@step("protection", ("", "", "1"), changes_stack=True, quiet=True)
 def realm(world: World, size: str = "2") -> None:
     require(has_releases(world) and not world.has_realm and world.project.protects("worker"))
     settle(world, "realm")
@@ -76,7 +68,7 @@ def realm(world: World, size: str = "2") -> None:
     converge(world)
 
 
-@step("protection", needs=("realm",), changes_stack=True, may_overlap=False)
+@step("protection", needs=("realm",), changes_stack=True, quiet=True)
 def remove_realm(world: World) -> None:
     """The standby's copy stays stopped, and can be removed without a trace."""
     require(world.has_realm)
@@ -102,6 +94,7 @@ def remove_second_cluster(world: World) -> None:
 
 def take_over(world: World, *flags: str) -> None:
     """The visitors stay until the other cluster has taken over, so that the last writes race with the stop."""
+    world.overlap_incidents()
     run_or_break(world, world.remote[0], "takeover", STACK, "--wait", *flags)
     world.servers, world.remote = world.remote, world.servers
     world.previous, world.snapshot = None, None
@@ -121,7 +114,7 @@ def fail_back(world: World) -> None:
 
 
 @step("placement", ("", "code", "migration good", "rename db", "backup orders", "down keep"), needs=("realm",), changes_stack=True,
-      may_overlap=False)
+      quiet=True)
 def takeover(world: World, *meanwhile: str) -> None:
     """A planned takeover and a failback. The arguments are a step to run in between."""
     prepare_takeover(world, "takeover")
@@ -133,7 +126,7 @@ def takeover(world: World, *meanwhile: str) -> None:
     fail_back(world)
 
 
-@step("releases", changes_stack=True, may_overlap=False)
+@step("releases", changes_stack=True, quiet=True)
 def takeover_rollback(world: World) -> None:
     """The other cluster rolls back to a release with a service, and its files, that were removed before the takeover."""
     require(has_releases(world))
@@ -165,7 +158,7 @@ def expect_refusal(world: World, reason: str) -> None:
     demand(world, "no-recovery", "site", await_service(world))
 
 
-@step("placement", needs=("backups off", "realm"), changes_stack=True, may_overlap=False)
+@step("placement", needs=("backups off", "realm"), changes_stack=True, quiet=True)
 def takeover_forced(world: World) -> None:
     """--force overrides a missing secret, and still waits for the last writes."""
     require(not world.project.backups)
@@ -178,16 +171,16 @@ def takeover_forced(world: World) -> None:
     fail_back(world)
 
 
-@step("power", needs=("copies off", "realm"), changes_stack=True, may_overlap=False)
+@step("power", needs=("copies off", "realm"), changes_stack=True, quiet=True)
 def takeover_from_dead_host(world: World) -> None:
     """The standby cluster has the only other copy of the orders. The status has to name --force, which has to use it."""
     require(world.project.copies == "off")
     prepare_takeover(world, "takeover-from-dead-host")
-    lost, copied = world.choose_server("db"), copied_until(world)
-    for role in STORES.values():
-        if world.last_server_of(role) is lost:
-            world.excuse_loss(role, copied)
+    claimed = copied_until(world)
     power_off(world, "db")
+    incident = world.incidents[-1]
+    for role in filter(incident.hits, STORES.values()):
+        world.permit_loss(role, max(incident.copied_until(), claimed), retained=True)
     demand(world, "remedy", "takeover", persists(lambda: f"`kith takeover {STACK} --force`" not in " ".join(status_problems(world))))
     take_over(world, "--force")
     demand(world, "no-recovery", "site", await_service(world))
@@ -195,37 +188,27 @@ def takeover_from_dead_host(world: World) -> None:
     fail_back(world)
 
 
-def find_unretained(world: World, orders: set[int]) -> str:
-    """Looks for these orders in what the standby cluster has kept aside."""
-    rows = [row for row in world.query("volume", "retained", STACK, via=world.remote[0]) or []
-            if row["name"] == ORDERS and row["reason"] != "standby"]
-    records = "".join(path.read_text() for row in rows for server in world.remote if server.name == row["host"]
-                      for path in Path(server.own_disk(server.data), "data", row["path"]).rglob("records"))
-    missing = [] if world.project.postgres else sorted(n for n in orders if f"\n{n};" not in records)
-    return f"the orders {missing} are not in {rows}" * bool(missing or not rows)
-
-
-@step("placement", needs=("realm",), changes_stack=True, may_overlap=False)
+@step("placement", needs=("realm",), changes_stack=True, quiet=True)
 def takeover_lost(world: World) -> None:
-    """Only the writes after the copy that `kith verify` showed may be lost, and the abandoned cluster has to retain them."""
+    """The loss is limited both by the budget and by the age that Kith has shown. The abandoned cluster has to retain those writes."""
     prepare_takeover(world, "takeover-lost")
     cut_bridge(world)
+    required = replace(world.incidents[-1], fault="takeover-lost").copied_until()
     demand(world, "false-health", "bridge", persists(lambda: [
         row for row in world.query("bridges", via=world.remote[0]) or [] if row["state"] == "up"]))
     demand(world, "no-recovery", "site", await_service(world))
-    orders, copied = set(world.ledgers["orders"].acknowledged), copied_until(world)
-    demand(world, "no-effect", "verify", "it shows no age of the data" * (not copied))
-    world.excuse_loss(written_since=copied)
+    claimed = copied_until(world)
+    demand(world, "no-effect", "verify", "it shows no age of the data" * (not claimed))
+    world.permit_loss(written_since=max(required, claimed), retained=True)
     world.abandoned = True
     take_over(world, "--lost")
     demand(world, "no-recovery", "site", await_service(world))
     repair(world)
     world.abandoned = False
-    demand(world, "lost-write", "retained", persists(lambda: find_unretained(world, orders)))
     fail_back(world)
 
 
-@step("data", needs=("realm",), changes_stack=True, may_overlap=False)
+@step("data", needs=("realm",), changes_stack=True, quiet=True)
 def drill(world: World) -> None:
     """The drill has the copied writes, restarts nothing in production, and leaves nothing."""
     require(world.has_realm)
@@ -248,9 +231,9 @@ def drill(world: World) -> None:
 
 # ---- what keeps the standby from taking over ----
 
-def break_remote(world: World, fault: str, count: int | None = None) -> list[Server]:
+def break_remote(world: World, budget: str, fault: str, count: int | None = None) -> list[Server]:
     require(world.has_realm and not any(server.faults for server in world.remote))
-    world.disturb()
+    begin_incident(world, budget, []).is_noticeable = world.remote[:count] == world.remote
     for server in world.remote[:count]:
         server.faults.add(fault)
     return world.remote[:count]
@@ -258,19 +241,19 @@ def break_remote(world: World, fault: str, count: int | None = None) -> list[Ser
 
 @step("network", needs=("realm",), lasts=True)
 def cut_bridge(world: World) -> None:
-    break_remote(world, "cut-bridge")
+    break_remote(world, "cut-bridge", "cut-bridge")
     apply_network_faults(world.all_servers())
 
 
 @step("power", ("1", "2"), needs=("realm",), lasts=True)
 def power_off_remote(world: World, count: str) -> None:
-    for server in break_remote(world, "power-off", int(count)):
+    for server in break_remote(world, "power-off-remote", "power-off", int(count)):
         server.power_off()
 
 
 @step("disk", needs=("realm",), lasts=True)
 def fill_remote(world: World) -> None:
-    for server in break_remote(world, "fill-disk"):
+    for server in break_remote(world, "fill-remote", "fill-disk"):
         server.fill_disks()
 
 
@@ -280,7 +263,7 @@ def find_remote_data(world: World) -> str:
                                 r"\( -name records -o -name PG_VERSION \) -print 2>/dev/null || :") for server in world.remote)
 
 
-@step("protection", ("stacks", "volumes"), needs=("realm",), changes_stack=True, may_overlap=False)
+@step("protection", ("stacks", "volumes"), needs=("realm",), changes_stack=True, quiet=True)
 def residency(world: World, selector: str) -> None:
     """A rule withdraws the orders from the standby. They are copied again once it is removed."""
     require(world.has_realm)
@@ -295,7 +278,7 @@ def residency(world: World, selector: str) -> None:
     run_or_break(world, world.entry(), "residency", str(file))
 
 
-@step("protection", needs=("realm",), changes_stack=True, may_overlap=False)
+@step("protection", needs=("realm",), changes_stack=True, quiet=True)
 def definitions_only(world: World) -> None:
     """The realm stops copying data, and --every resumes that."""
     require(world.has_realm)
@@ -307,7 +290,7 @@ def definitions_only(world: World) -> None:
 
 # ---- calls ----
 
-@step("network", changes_stack=True, may_overlap=False)
+@step("network", changes_stack=True, quiet=True)
 def call_remote(world: World) -> None:
     """A container calls a private service of the other cluster by a link."""
     require(has_releases(world))

@@ -101,7 +101,7 @@ def down(world: World, how: str) -> None:
     require(world.should_serve)
     world.previous, world.in_effect, world.should_serve = None, False, False
     if how == "volumes":
-        world.excuse_loss()
+        world.permit_loss()
         world.snapshot, world.emptied = None, True
     outcome = world.kith("down", STACK, *["--volumes"] * (how == "volumes"), kill_after_s=0.3 * (how == "killed"))
     world.expect_effect("down", outcome, lambda: " ".join(f"{c.role} still runs" for c in world.running()), within_s=0)

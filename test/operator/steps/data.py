@@ -5,10 +5,10 @@ from dataclasses import replace
 from convergence import await_service
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
-from project import STACK, Checkout
+from project import STACK, STORES, Checkout
 from steps.kinds import step
 from watchers import post, write_numbers
-from world import STORES, NotApplicable, Outcome, World, now, require
+from world import NotApplicable, Outcome, World, now, require
 
 ORDERS = f"{STACK}_orders"
 CLONE_PORT = 9080
@@ -19,7 +19,7 @@ def replace_data(world: World, store: str, saved: float, command: str, *words: s
     ledger = world.ledgers[store]
     await_service(world, 5)
     newest = max(ledger.acknowledged, default=0) if not world.recovering and not world.failing else 0
-    world.excuse_loss(STORES[store], saved)
+    world.permit_loss(STORES[store], saved)
     outcome = world.kith(command, *words, may_fail=may_fail)
     world.expect_effect(command.replace(" ", "-"), outcome, lambda: "newer writes are still there" * (newest in ledger.acknowledged), 60)
     return outcome
@@ -54,7 +54,7 @@ def rollback_with_data(world: World) -> None:
     written = world.ledgers["orders"].total
     wait(lambda: world.ledgers["orders"].total > written, 30)
     world.previous, world.in_effect = None, False
-    world.excuse_loss("worker", begun)
+    world.permit_loss("worker", begun)
     outcome = replace_data(world, "orders", begun, "release rollback", "-p", STACK, "--with-data",
                            *["--downgrade"] * world.checkout.for_old_hosts)
     world.expect_effect("release-rollback", outcome, lambda: differences(world, before))
@@ -72,7 +72,7 @@ def retry_migration(world: World) -> None:
     written = ledger.total
     between = max(ledger.acknowledged) if wait(lambda: ledger.total > written, 30) else 0
     deploy_bad_release(world, failing)
-    world.excuse_loss("worker", begun)
+    world.permit_loss("worker", begun)
     outcome = replace_data(world, "orders", begun, "release rollback", "-p", STACK, "--with-data")
     world.expect_effect("release-rollback", outcome, lambda: "a write after the first attempt is left" * (between in ledger.acknowledged))
 
@@ -107,7 +107,7 @@ def rebuild(world: World) -> None:
         return
     world.previous, world.snapshot, world.in_effect, world.should_serve = None, None, False, False
     for role in STORES.values():
-        world.excuse_loss(role, requested)
+        world.permit_loss(role, requested)
     if world.kith("down", STACK, "--volumes").ok:
         deploy(world, world.project, "--restore")
 
@@ -122,7 +122,7 @@ def manage_backups(world: World, action: str) -> None:
         world.kith("secret set", "backup-password", str(world.directory / "keys/backup-password"), via=world.remote[0])
 
 
-@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False)
+@step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
 def clone(world: World) -> None:
     """Clones the stack, writes to the clone, and removes it."""
     require(world.project.copies != "off" and not world.recovering and world.in_effect)

@@ -1,12 +1,14 @@
 """Steps that change how the servers are connected to the outside."""
+import shutil
 import signal
 import socket
 
 from convergence import demand, persists
 from copy_lab import sh
+from drivers import ufw
 from servers import NETWORK, Server
 from steps.edits import edit
-from steps.faults import break_server, start, stop
+from steps.faults import break_server, hold, reboot, repair, settle, start, stop
 from steps.kinds import SERVERS, step
 from world import World, require
 
@@ -44,6 +46,24 @@ def http_proxy(world: World, where: str) -> None:
     stop(world, server, signal.SIGTERM)
     server.flags = ["--proxy", f"http://{NETWORK}.254:3128", "--no-proxy", "registry.example"]
     start(world, [server])
+
+
+@step("network", ("db", "web", "other"), quiet=True)
+def enable_firewall(world: World, where: str) -> None:
+    """Someone installs ufw, and allows only SSH. The connections between the servers survive, so little else shows it."""
+    require(not world.upgrades and shutil.which("iptables"))
+    settle(world, "enable-firewall")
+    server, files = world.choose_server(where), world.directory / f"ufw{next(world.numbers)}"
+    shutil.copytree(world.directory / "ufw", files, symlinks=True)
+    shutil.copy("/etc/resolv.conf", files / "etc")  # the overlay hides its mount
+    sh(*server.command("sh", "-ec", f"{ufw.MOUNT}; ufw logging off; ufw allow 22/tcp", str(files)))
+    break_server(world, where, "enable-firewall")
+    server.shell("ufw --force enable")
+    hold(world)
+    server.shell("nft delete table ip filter")  # `ufw disable` runs iptables many times, which is slow
+    repair(world)
+    reboot(world, server.name)  # it removes ufw and its other tables
+    repair(world)
 
 
 def hides_visitor(world: World, server: Server) -> bool:

@@ -1,4 +1,5 @@
 """Steps that edit the project and deploy it."""
+import json
 import os
 import time
 from dataclasses import replace
@@ -21,14 +22,28 @@ def code(world: World) -> None:
     edit(world, release=next(world.numbers))
 
 
+def create_token(world: World, name: str, roles: str) -> str:
+    created = world.kith("token create", name, "--role", roles, "--ack", "all")
+    require(created.ok)
+    return next(word for word in created.output.split() if word.startswith("kith") and len(word) > 30)
+
+
+@step("releases", changes_stack=True, may_overlap=False)
+def developer(world: World) -> None:
+    """A developer has the team's role in addition to that of a pipeline, and releases new code."""
+    require(world.in_effect and not world.may_be_mixed and not world.recovering)
+    file = world.directory / "role.yaml"
+    file.write_text(json.dumps({"role": "team", "rules": [{"may": "see", "on": ["service:*", "node:*", "cluster"]},
+                                                          {"may": "run", "on": [f"stack:{STACK}", f"service:{STACK}-*"]}]}))
+    world.kith("role apply", str(file))
+    deploy(world, replace(world.project, release=next(world.numbers)), token=create_token(world, "developer", f"team,deploy:{STACK}"))
+
+
 @step("code", changes_stack=True, may_overlap=False)
 def pipeline(world: World) -> None:
     """A deploy token releases new code, and may not remove the stack."""
     require(world.in_effect and not world.may_be_mixed and not world.recovering)
-    created = world.kith("token create", "ci", "--role", f"deploy:{world.checkout.stack}", "--ack", "all")
-    if not created.ok:
-        return
-    token = next(word for word in created.output.split() if word.startswith("kith") and len(word) > 30)
+    token = create_token(world, "ci", f"deploy:{STACK}")
     deploy(world, replace(world.project, release=next(world.numbers)), token=token)
     if world.kith("down", world.checkout.stack, "--volumes", may_fail=True, token=token).ok:
         world.violate("no-effect", "pipeline", "a deploy token has removed the stack")

@@ -1,25 +1,74 @@
 """Steps that break, repair, replace and upgrade servers."""
-import contextlib
-import os
+import math
 import signal
 import subprocess
 import time
 
-from convergence import await_service, converge, demand, follow_remedies, persists
-from servers import Server, apply_network_faults
+from budgets import ANY, LAG
+from convergence import CONVERGE_S, await_service, converge, demand, follow_remedies, persists
+from disks import find_standbys
+from incidents import Incident
+from processes import send_signal
+from project import STACK, STORES
+from servers import Server, apply_network_faults, power_off_together
 from steps.kinds import SERVERS, step
-from world import STORES, World, now, require
+from world import World, now, require
 
-FAILOVER_S = 35
-COPY_LAG_S = 15  # three passes: a current standby has every write that is older
+UNCOPIED_S = 3  # a fault right after a pass would have nothing to lose
+OVERTIME_S = 10  # beyond a budget, to distinguish a late failover from none
+
+
+def settle(world: World, name: str, argument: str = "") -> None:
+    """Begins a step that needs a converged cluster."""
+    if world.recovering or not world.in_effect:
+        repair(world)
+        world.recent += [name, *[f"{name}-{argument}"] * bool(argument)]
+
+
+def await_copies(world: World) -> None:
+    """The budgets assume that a converged cluster has its standby copies."""
+    if stores := [store for store, role in STORES.items() if world.project.has_copy(role)]:
+        demand(world, "no-recovery", "copies", persists(lambda: [
+            f"no other disk has recent {store}" for store in stores if not find_standbys(world, store, world.converged)],
+            world.clock.stretch(CONVERGE_S)))
+        time.sleep(UNCOPIED_S)
+
+
+def begin_incident(world: World, fault: str, servers: list[Server]) -> Incident:
+    """Call it just before the fault."""
+    is_alone = world.in_effect and not world.recovering
+    if is_alone and servers:
+        await_copies(world)
+    world.disturb()
+    incident = world.describe_incident(fault, servers, now())
+    if not is_alone:
+        incident.alone_until = incident.began
+    world.incidents.append(incident)
+    world.log(f"{fault} on {incident.hosts}, with {incident.placement}")
+    return incident
+
+
+def await_alerts(incident: Incident) -> None:
+    while not all(is_overdue for _, is_overdue in incident.list_missing_alerts(now())):
+        time.sleep(1)
+
+
+def await_failover(world: World, incident: Incident) -> None:
+    """Waits for the stores that have to serve during the fault, until they do or their budget is spent."""
+    asked = now()
+    for store in STORES:
+        limit_s = incident.permitted_downtime(store) + OVERTIME_S * incident.justifies_failover(asked)
+        while (limit_s < ANY and any(world.served.get((host, store), 0) < asked for host in incident.others)
+               and world.clock.since(asked) < limit_s
+               and all(world.seen.measure_downtime(host, store, incident.began, now())[0] <= limit_s for host in incident.others)):
+            time.sleep(0.5)
 
 
 def break_server(world: World, where: str, fault: str) -> Server:
     server = world.choose_server(where)
     require(not server.faults)
-    world.disturb()
+    begin_incident(world, fault, [server])
     server.faults.add(fault)
-    world.log(f"{fault} on {server.name}")
     return server
 
 
@@ -59,10 +108,26 @@ def wait(world: World, seconds: str) -> None:
 
 
 @step("", may_overlap=False)
+def hold(world: World, at_least_s: str = "10") -> None:
+    """Keeps the last fault until its failover and its alerts have come, or are overdue."""
+    require(world.incidents)
+    incident = world.incidents[-1]
+    time.sleep(max(0, incident.began + float(at_least_s) - now()))
+    if incident.alone_until == math.inf:
+        await_alerts(incident)
+        await_failover(world, incident)
+        await_alerts(incident)  # about what the failover has lost
+
+
+@step("", quiet=True)
 def repair(world: World) -> None:
     """Ends all faults, and waits until the cluster has converged."""
+    lasting = [incident for incident in world.incidents if incident.ended == math.inf]
+    for incident in lasting:
+        incident.ended = now()
     for server in world.all_servers():
         server.resume_disk()
+        server.set_clock(0)
         if server.faults & {"fail-disk", "missing-disk"}:
             server.power_off(sync=True)
         if not server.init:
@@ -80,6 +145,8 @@ def repair(world: World) -> None:
         server.faults.clear()
     apply_network_faults(world.all_servers())
     start(world, [server for server in world.all_servers() if not server.daemon])
+    for incident in lasting:
+        incident.repaired = now()
     while world.drained:
         world.kith("undrain", world.drained.pop())
     converge(world)
@@ -94,21 +161,35 @@ def power_off(world: World, where: str) -> None:
 def blackout(world: World, late: str) -> None:
     """All servers lose power. The `late` one stays off until the repair."""
     returning = [server for server in world.servers if late == "none" or server is not world.choose_server(late)]
-    world.disturb()
-    for server in world.servers:
-        server.power_off()
+    begin_incident(world, "blackout", world.servers)
+    if late != "none":
+        begin_incident(world, "power-off", [world.choose_server(late)])
+    power_off_together(world.servers)
     for server in returning:
         server.power_on()
     start(world, returning)
+    if late == "none":
+        world.end_incident()
+
+
+def halt(world: World, server: Server) -> None:
+    stop(world, server, signal.SIGINT)  # as during a shutdown of the system
+    server.power_off(sync=True)
 
 
 @step("power", SERVERS, lasts=True)
 def reboot(world: World, where: str) -> None:
     server = break_server(world, where, "reboot")
-    stop(world, server, signal.SIGINT)  # as during a shutdown of the system
-    server.power_off(sync=True)
+    halt(world, server)
     server.power_on()
     start(world, [server])
+    world.end_incident()
+
+
+@step("power", SERVERS, lasts=True)
+def shut_down(world: World, where: str) -> None:
+    """An orderly reboot from which the server does not return."""
+    halt(world, break_server(world, where, "shut-down"))
 
 
 @step("power", SERVERS, lasts=True)
@@ -116,14 +197,35 @@ def stop_daemon(world: World, where: str) -> None:
     stop(world, break_server(world, where, "stop-daemon"), signal.SIGTERM)
 
 
-@step("power", ("db", "web", "worker"), lasts=True)
-def crash(world: World, role: str) -> None:
+@step("hiccup", ("db", "db", "worker", "standby"), lasts=True)
+def kill_daemon(world: World, where: str) -> None:
+    stop(world, break_server(world, where, "kill-daemon"), signal.SIGKILL)
+
+
+def signal_containers(world: World, fault: str, role: str, number: int) -> None:
     containers = world.running(role)
     require(containers)
-    world.disturb()
-    for container in containers:
-        with contextlib.suppress(ProcessLookupError):
-            os.kill(container.pid, signal.SIGKILL)
+    begin_incident(world, fault, [])
+    send_signal([container.pid for container in containers], number)
+
+
+@step("power", ("db", "web", "worker"), lasts=True)
+def crash(world: World, role: str) -> None:
+    signal_containers(world, "crash", role, signal.SIGKILL)
+
+
+@step("lifecycle", ("web", "worker"), quiet=True)
+def re_execute(world: World, role: str) -> None:
+    """Process 1 calls execve() from a second thread, as Go programs do. Health checks and `kith exec` have to go on working."""
+    require(not world.upgrades)  # a container keeps the runner that has started it
+    settle(world, "re-execute")
+    before = world.running(role)
+    signal_containers(world, "re-execute", role, signal.SIGUSR1)
+    hold(world, "20")  # three health checks
+    outcome = world.kith("exec", "-p", STACK, world.project.service(role), "--", "true")
+    demand(world, "failed", "exec", f"status {outcome.status}: {outcome.output}" * (not outcome.ok))
+    demand(world, "outage", role, "it was restarted" * (world.running(role) != before))
+    repair(world)
 
 
 @step("network", SERVERS, lasts=True)
@@ -165,6 +267,13 @@ def break_proxy(world: World, where: str) -> None:
     """HAProxy crashes and cannot start again, as after a broken package upgrade."""
     break_server(world, where, "break-proxy").shell(f"""mount --bind /bin/false {world.directory}/haproxy
         for pid in $(ps -o pid= -C haproxy); do kill -KILL $pid || :; done""")
+    world.incidents[-1].is_noticeable = world.project.ingress
+
+
+def break_data_disk(world: World, where: str, fault: str) -> Server:
+    server = break_server(world, where, fault)
+    world.incidents[-1].is_noticeable = len(server.disks) == 1 or any(map(world.incidents[-1].hits, STORES.values()))
+    return server
 
 
 @step("disk", SERVERS, lasts=True)
@@ -174,13 +283,13 @@ def fill_disk(world: World, where: str) -> None:
 
 @step("disk", SERVERS, lasts=True)
 def fail_disk(world: World, where: str) -> None:
-    server = break_server(world, where, "fail-disk")
+    server = break_data_disk(world, where, "fail-disk")
     server.fail_disk(server.mounted[-1])
 
 
 @step("disk", SERVERS, lasts=True)
 def hang_disk(world: World, where: str) -> None:
-    server = break_server(world, where, "hang-disk")
+    server = break_data_disk(world, where, "hang-disk")
     server.hang_disk(server.mounted[-1])
 
 
@@ -188,26 +297,33 @@ def hang_disk(world: World, where: str) -> None:
 def missing_disk(world: World, where: str) -> None:
     """The server boots without the disk that has the data of its services."""
     require(len(world.servers[0].disks) == 2)
-    server = break_server(world, where, "missing-disk")
+    server = break_data_disk(world, where, "missing-disk")
     server.power_off()
     server.power_on(data_disk=False)
     server.faults.add("missing-disk")
     start(world, [server])
 
 
-@step("disk", ("db", "worker", "standby"), lasts=True)
+@step("disk", ("db", "worker", "standby"), lasts=True, quiet=True)
 def revert_disk(world: World, where: str) -> None:
     """The server returns to a snapshot of its virtual machine. Only writes that no standby had may be lost."""
     repair(world)
-    server, taken = break_server(world, where, "revert-disk"), now()
-    world.recent.append("revert-disk")
+    server = world.choose_server(where)
     if world.remote:  # The audit log is on then, and rightly reports the lines that the disk loses.
         world.kith("alerts silence", f"audit-broken/{server.name}", "1d")
+    world.recent.append("stall-disk")  # for as long as the snapshot takes
+    taken = begin_incident(world, "stall-disk", [server]).began
     server.snapshot_disks()
-    time.sleep(COPY_LAG_S + 5)
-    for role in STORES.values():
-        if world.last_server_of(role) is server:
-            world.excuse_loss(role, now() - COPY_LAG_S if world.project.copies != "off" and world.project.protects(role) else taken)
+    world.end_incident()
+    converge(world)
+    world.recent.append("revert-disk")
+    world.clock.sleep(LAG - world.clock.since(taken))
+    incident = begin_incident(world, "revert-disk", [server])
+    for role in filter(incident.hits, STORES.values()):
+        has_copy = world.project.has_copy(role)
+        world.permit_loss(role, max(taken, incident.copied_until()) if has_copy or world.has_realm else taken)
+        if world.has_realm and not has_copy:  # the store may start on its older data, but the standby cluster has to keep the newer
+            world.permit_loss(role, taken, retained=True)
     server.power_off()
     server.revert_disks()
     server.power_on()
@@ -216,16 +332,21 @@ def revert_disk(world: World, where: str) -> None:
         for _ in range(6):
             if await_service(world, 10):
                 follow_remedies(world)
+    world.end_incident()
 
 
-@step("hosts", SERVERS, may_overlap=False)
+@step("hosts", SERVERS, quiet=True)
 def replace_host(world: World, where: str) -> None:
     """A server is lost with its disks. The operator does what the status recommends, and adds a new one."""
     repair(world)
-    lost = break_server(world, where, "power-off")
+    lost, incident = break_server(world, where, "replace-host"), world.incidents[-1]
     world.recent.append("replace-host")
+    for role in filter(incident.hits, STORES.values()):
+        world.permit_loss(role, incident.copied_until() if world.project.has_copy(role) else 0)
     lost.power_off()
-    await_service(world, FAILOVER_S if world.project.copies == "automatic" else 10)
+    time.sleep(10)
+    await_failover(world, incident)
+    world.overlap_incidents()
     persists(lambda: "dead" not in str(world.query("members")), 30)
     follow_remedies(world)
     new = Server(world.directory, max(server.number for server in world.servers) + 1, lost.build, len(lost.disks), lost.plain_pool)

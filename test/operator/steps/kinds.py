@@ -18,16 +18,19 @@ class Kind:
     changes_stack: bool  # such steps do not overlap each other, because either could win
     lasts: bool  # a fault that stays until `repair`
     may_overlap: bool
+    quiet: bool  # no other step may be running when it begins
+    then: Sequence[str]  # steps that reveal its damage, after the repair
 
 
 KINDS: dict[str, Kind] = {}
 
 
 def step(family: str, arguments: Sequence[str] = ("",), needs: Sequence[str] = (), changes_stack: bool = False, lasts: bool = False,
-         may_overlap: bool = True) -> Callable[[Action], Action]:
+         may_overlap: bool = True, quiet: bool = False, then: Sequence[str] = ()) -> Callable[[Action], Action]:
     def register(action: Action) -> Action:
         name = action.__name__.replace("_", "-")
-        KINDS[name] = Kind(name, action, family, arguments, needs, changes_stack, lasts, may_overlap and not lasts)
+        KINDS[name] = Kind(name, action, family, arguments, needs, changes_stack, lasts, may_overlap and not lasts and not quiet,
+                           quiet, then)
         return action
 
     return register

@@ -2,6 +2,7 @@
 from convergence import converge, demand, persists
 from deploying import has_releases
 from project import STACK
+from servers import power_off_together
 from steps.data import ORDERS
 from steps.faults import repair, start
 from steps.kinds import step
@@ -11,7 +12,7 @@ from world import World, now, require
 
 @step("data", needs=("copies automatic",))
 def verify_copies(world: World) -> None:
-    """It may fail only if a standby is down or new. No fault damages a copy."""
+    """It may fail only if a standby is down or new. No step leaves a damaged copy behind."""
     require(world.project.copies != "off" and world.in_effect and not world.checkout.for_old_hosts)
     copies = [copy for volume in world.query("volumes") or [] if volume["name"] == ORDERS for copy in volume.get("copies", [])]
     outcome = world.kith("volume verify", ORDERS, may_fail=not copies or not all(copy["up"] and copy["time"] for copy in copies))
@@ -19,7 +20,7 @@ def verify_copies(world: World) -> None:
         world.violate("failed", "volume-verify", outcome.output)
 
 
-@step("disk", needs=("copies automatic", "backups on"), changes_stack=True, may_overlap=False)
+@step("disk", needs=("copies automatic", "backups on"), changes_stack=True, quiet=True)
 def lose_pools(world: World) -> None:
     """Every server loses its pool, so the standby copies are gone too. A restore has to name --lost, which has to work."""
     require(world.project.copies != "off" and world.project.backups and not world.emptied and has_releases(world))
@@ -30,9 +31,8 @@ def lose_pools(world: World) -> None:
     world.disturb()
     world.recent.append("lose-pools")
     world.previous, world.snapshot = None, None
-    world.excuse_loss(written_since=requested)
-    for server in world.servers:
-        server.power_off()
+    world.permit_loss(written_since=requested)
+    power_off_together(world.servers)
     for server in world.servers:
         server.power_on()
         server.shell(f"rm -rf {server.data}/data/_pool {server.data}/data/_pool.img")

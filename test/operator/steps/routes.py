@@ -13,8 +13,6 @@ from steps.edits import edit
 from steps.kinds import step
 from world import TIMEOUT_S, World, require
 
-ADMITTED = 501  # the application has no GET, and a POST would be a write that no ledger knows
-
 
 def request_status(server: Server, name: str, password: str, path: str = "/") -> int:
     """0 if there is no response."""
@@ -32,10 +30,10 @@ def routes(world: World, state: str) -> None:
     """The site gets further routes, one of them with a new password, or loses them."""
     require(not world.may_be_mixed and not world.recovering)
     previous, password = world.project.password, f"secret-{next(world.numbers)}" if state == "on" else ""
-    edit(world, ingress=True, password=password)
+    edit(world, ingress=True, password=password, own_login=False)
     if world.project.password != password or not world.project.ingress:
         return
-    cases = [("www", "", 302), ("office", "", 403), ("closed", "", 503), ("staff", previous, 401), ("staff", password, ADMITTED)]
+    cases = [("www", "", 302), ("office", "", 403), ("closed", "", 503), ("staff", previous, 401), ("staff", password, 200)]
     demand(world, "no-effect", "routes", persists(lambda: [
         f"{server.name}: {name} responds with {found}" for server in world.servers for name, given, status in cases
         if (found := request_status(server, name, given)) != (status if password else 404)]))

@@ -6,11 +6,11 @@ from pathlib import Path
 from convergence import converge, demand, persists
 from deploying import has_releases
 from lab import wait
-from project import STACK
-from servers import HTTP_PORT, Server, apply_network_faults
-from steps.faults import await_voters, repair, start
+from project import STACK, STORES
+from servers import HTTP_PORT, Server, apply_network_faults, power_off_together
+from steps.faults import await_voters, begin_incident, repair, start
 from steps.kinds import step
-from world import STORES, TIMEOUT_S, World, require
+from world import TIMEOUT_S, World, require
 
 PUT_KEY = """import http.client, sys
 for value, token in (sys.argv[1:], ("intruder", "")):
@@ -69,7 +69,7 @@ def can_adopt_all(world: World) -> bool:
     return {path.name for path in world.checkout.backups.iterdir()} <= in_use
 
 
-@step("hosts", ("db", "standby", "other"), changes_stack=True, may_overlap=False)
+@step("hosts", ("db", "standby", "other"), changes_stack=True, quiet=True)
 def restore_state(world: World, first: str) -> None:
     """All servers lose the cluster's state, and are set up from its backup. Their disks keep the data, so no write may be lost."""
     require(has_releases(world) and can_adopt_all(world))
@@ -81,8 +81,7 @@ def restore_state(world: World, first: str) -> None:
     world.disturb()
     world.recent.append("restore-state")
     world.previous, world.snapshot, world.in_effect, world.should_serve = None, None, False, False
-    for server in world.servers:
-        server.power_off()
+    power_off_together(world.servers)
     for server in world.servers:
         boot_without_state(server)
     invitation = re.findall(r"^  kith setup (.*)$", run_setup(world, founder, "--restore", backup), re.M)[0]
@@ -115,7 +114,7 @@ def wipe_founder(world: World) -> None:
     require(has_used_founder_token(world, founder))
     key = f"lock{next(world.numbers)}"
     demand(world, "failed", "conditional-write", persists(lambda: "it is refused" * (create_key(other, key) not in ("true", "false"))))
-    world.disturb()
+    begin_incident(world, "partition", [founder])
     founder.power_off(sync=True)
     founder.faults.add("partition")
     apply_network_faults(world.servers)
@@ -126,6 +125,7 @@ def wipe_founder(world: World) -> None:
     demand(world, "no-effect", "used-token", persists(lambda: "no warning" * (b"no second cluster" not in log.read_bytes()[offset:])))
     response = create_key(founder, key)
     demand(world, "no-effect", "used-token", f"a conditional write returns {response!r}" * ("started empty" not in response))
+    world.overlap_incidents()
     founder.faults.clear()
     apply_network_faults(world.servers)
     demand(world, "remedy", "join", persists(lambda: not world.kith("join", other.address, via=founder).ok))

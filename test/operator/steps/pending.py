@@ -1,0 +1,63 @@
+"""Steps with a release that is pending for a while. The live release must not change until its successor serves."""
+from dataclasses import replace
+from typing import Any
+
+from deploying import deploy, deploy_bad_release
+from lab import wait
+from project import DOMAIN, STACK, Project
+from steps.faults import begin_incident, hold, repair, settle
+from steps.kinds import step
+from steps.tenants import deploy_tenant
+from world import TIMEOUT_S, World, require
+
+WARM_UP_S = 25
+
+
+def with_migration(world: World, kind: str) -> Project:
+    number = next(world.numbers)
+    return replace(world.project, release=number, migration=f"{kind}-{number}")
+
+
+@step("pending", needs=("routes on",), changes_stack=True, may_overlap=False)
+def own_login(world: World) -> None:
+    """The new code has a login of its own, so its release drops the route's password."""
+    require(world.project.ingress and world.project.password and not world.project.own_login)
+    deploy(world, replace(with_migration(world, "slow"), own_login=True))
+
+
+@step("pending", ("address", "address", "code"), quiet=True)
+def failing_release(world: World, change: str) -> None:
+    """A migration fails after a long time. With `address`, its release would have moved the site to another port and domain."""
+    require(not world.may_be_mixed)
+    settle(world, "failing-release", change)
+    project = with_migration(world, "doomed")
+    if change == "address":
+        project = replace(project, port=8080 + next(world.numbers), domain=f"new.{DOMAIN}")
+    begin_incident(world, "failing-release", [])
+    deploy_bad_release(world, project)
+    hold(world)
+    repair(world)
+
+
+@step("pending", needs=("backups on",), quiet=True)
+def failing_hook(world: World) -> None:
+    """A release with a backup hook that needs its image fails. The live release still has to be backed up."""
+    require(world.project.backups and world.project.protects("worker") and not world.may_be_mixed and not world.emptied)
+    settle(world, "failing-hook")
+    deploy_bad_release(world, replace(with_migration(world, "failing"), backup_hook=True))
+    if not world.kith("backups run", "-p", STACK, "worker").ok and deploy(world, world.project):
+        world.kith("backups run", "-p", STACK, "worker")  # it ends the alert
+
+
+@step("pending", quiet=True)
+def slow_start(world: World) -> None:
+    """A new version fails its first health checks. If the deploy reports a failure, that version must not go live."""
+    require(not world.may_be_mixed)
+    settle(world, "slow-start")
+    keys: dict[str, Any] = {"healthcheck": {"test": ["CMD", "test", "-e", "/tmp/ready"], "interval": "2s", "retries": 3}}
+    deploy_tenant(world, "slow", "echo first >/tmp/ready", **keys)
+    outcome = deploy_tenant(world, "slow", f"sleep {WARM_UP_S}; echo second >/tmp/ready", may_fail=True, **keys)
+    if outcome.status == 1 and wait(lambda: "second" in world.execute(["exec", "slow-app", "--", "cat", "/tmp/ready"], None, TIMEOUT_S)[1],
+                                    2 * WARM_UP_S, 3):
+        world.violate("split-release", "slow-app", "the deploy has failed, and its version went live afterwards")
+    world.kith("down", "slow")
