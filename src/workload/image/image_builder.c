@@ -8,6 +8,7 @@
 #include <fcntl.h>
 #include <stdlib.h>
 #include <string.h>
+#include <sys/resource.h>
 #include <unistd.h>
 
 #define BUILDKIT             "DOCKER_BUILDKIT"
@@ -16,7 +17,8 @@
 #define CONF_MAX_BYTES       (1 << 20)
 #define DOCKERFILE_MAX_BYTES (16 << 20)
 #define ID_MAX_BYTES         256
-#define FIXED_ARGUMENTS_MAX  16
+#define FIXED_ARGUMENTS_MAX  18
+#define BUILDAH_ULIMIT       1048576
 
 static const char *const names[] = {"docker", "podman", "buildah"};
 
@@ -255,6 +257,25 @@ static const char *platform_flag(const struct image_builder *b, const char *plat
     return arena_printf(mem, "--platform=%s", platform);
 }
 
+/* As root, buildah 1.39 raises two limits for each RUN, and fails where root may not, as in an LXC container. There
+ * this appends a flag for the present limit, unless the project sets one. Returns the new end of the arguments. */
+static const char **keep_ulimit(const char **next, const struct compose_build *build,
+                                const char *name, unsigned resource, struct arena *mem)
+{
+    const char *flag = arena_printf(mem, "--ulimit=%s=", name);
+    struct rlimit now;
+
+    for (const struct build_option *o = build->options; o; o = o->next) {
+        if (bytes_starts(bytes_str(o->argument), bytes_str(flag)))
+            return next;
+    }
+    if (geteuid() == 0 && getrlimit(resource, &now) == 0 && now.rlim_max < BUILDAH_ULIMIT &&
+        setrlimit(resource, &(struct rlimit){now.rlim_cur, BUILDAH_ULIMIT}) != 0)
+        *next++ =
+            arena_printf(mem, "%s%u:%u", flag, (unsigned)now.rlim_max, (unsigned)now.rlim_max);
+    return next;
+}
+
 const char *image_builder_build(const struct image_builder *b, struct image_work *w,
                                 const struct compose_build *build, const char *platform,
                                 bool cached)
@@ -275,6 +296,8 @@ const char *image_builder_build(const struct image_builder *b, struct image_work
         *next++ = "--force-rm";      /* remove build containers after a failure too */
         *next++ = "--layers";        /* enables the layer cache */
         *next++ = "--format=docker"; /* the OCI format has no HEALTHCHECK */
+        next = keep_ulimit(next, build, "nofile", RLIMIT_NOFILE, &w->mem);
+        next = keep_ulimit(next, build, "nproc", RLIMIT_NPROC, &w->mem);
     } else if (has_flag(b, "--load")) {
         *next++ = "--load";
     }
