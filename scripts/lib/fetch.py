@@ -10,7 +10,7 @@ from cluster import FIRST_NETWORK, ROOT, Failed, Skipped
 
 DEBIAN_13 = platform.freedesktop_os_release().get("VERSION_CODENAME") == "trixie"  # as in test/support/labs/debian13.py
 POSTGRES_VERSION = 17 if DEBIAN_13 else 15
-MOVED_IN_DEBIAN_13 = {"usr/bin/promtool": ["promtool"]}
+MOVED_IN_DEBIAN_13 = {"usr/bin/promtool": ["promtool"], "usr/sbin/dockerd": ["docker.io", "docker-cli", "containerd", "tini"]}
 STRICT = False  # for benchmarks, which no continuous integration runs on a fresh machine
 _requested = set()
 
@@ -50,6 +50,14 @@ def unpacked(packages, program, folder):
     if not os.path.exists(path):
         raise Failed("no %s: apt-get download says: %s" % (program, done.stderr.strip()))
     return path
+
+
+def sshd_command():
+    """Since OpenSSH 9.8 the server consists of several programs, which it expects where they are installed."""
+    sshd = fetched(["openssh-server"], "usr/sbin/sshd")
+    parts = os.path.join(os.path.dirname(sshd), "../lib/openssh")
+    return [sshd, "-oSshdSessionPath=%s/sshd-session" % parts, "-oSshdAuthPath=%s/sshd-auth" % parts,
+            "-oPerSourcePenalties=no"] if DEBIAN_13 else [sshd]
 
 
 def for_services(program, folder):

@@ -8,6 +8,7 @@ import tempfile
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../support/labs"))
+import testplan  # noqa: E402
 from cluster import expect, expect_in, finish, on, story  # noqa: E402
 from debian_hosts import built_packages, run  # noqa: E402
 
@@ -51,11 +52,19 @@ def versions_agree(tree):
         expect("the version of " + name, {run(found[name], "--version").split()[1]}, packaged)
 
 
+def debian_13_tests_use_every_dependency():
+    """The selection in test/debian13.txt names each package that Kith depends on or recommends."""
+    fields = ",".join(run("dpkg-deb", "--show", "--showformat=${Depends},${Recommends}", path) for path in built_packages().values())
+    needed = {entry.split()[0] for entry in fields.split(",") if entry} - set(built_packages()) - {"dbus"}  # for the soak `machines`
+    expect("packages without a test", needed - {name for row in testplan.rows("test/debian13.txt") for name in row[1:]}, set())
+
+
 def main():
     with tempfile.TemporaryDirectory() as tree:
         for path in built_packages().values():
             run("dpkg-deb", "--extract", path, tree)
-        return story(a_plain_program_is_noticed, *on(pathlib.Path(tree), all_are_hardened, versions_agree), independent=True)
+        return story(a_plain_program_is_noticed, debian_13_tests_use_every_dependency,
+                     *on(pathlib.Path(tree), all_are_hardened, versions_agree), independent=True)
 
 
 if __name__ == "__main__":

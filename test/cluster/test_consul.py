@@ -40,7 +40,7 @@ def refused(what, call, kind="ConsulException"):
     import consul.base
     try:
         answer = call()
-    except getattr(consul.base, kind) as e:
+    except getattr(getattr(consul, "exceptions", consul.base), kind) as e:
         return str(e)
     raise Failed("%s: %r, not refused" % (what, answer))
 

@@ -12,7 +12,7 @@ import urllib.request
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from fetch import sshd_command  # noqa: E402
 
 PORT = 2222
 # sshd gets its own users, and the directory that it separates privileges in.
@@ -32,7 +32,7 @@ class Lab(Cluster):
         self.environment = {"PATH": "%s/bin:/usr/bin:/bin" % self.folder, "HOME": self.folder}
 
     def start_ssh(self):
-        sshd = fetched(["openssh-server"], "usr/sbin/sshd")
+        sshd = sshd_command()
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", self.home / "key"], check=True)
         (self.home / "passwd").write_text("tester:*:0:0::%s:/bin/sh\nsshd:*:65534:65534::/:/bin/false\n" % self.folder)
         (self.home / "known").write_text("* " + (self.home / "key.pub").read_text())
@@ -48,7 +48,7 @@ class Lab(Cluster):
             config.write_text("ListenAddress {1}:{2}\nHostKey {0}/key\nAuthorizedKeysFile {0}/key.pub\nStrictModes no\nPidFile none\n"
                               "SetEnv PATH={3} KITH_ADDR={4}\nForceCommand printf 'login noise'; eval $SSH_ORIGINAL_COMMAND\n"
                               .format(self.folder, peer.addr, PORT, os.path.abspath(self.build), peer.socket))
-            self.servers.append(subprocess.Popen(["unshare", "--mount", "sh", "-c", SSHD, self.folder, sshd, "-D", "-q", "-f", config]))
+            self.servers.append(subprocess.Popen(["unshare", "--mount", "sh", "-c", SSHD, self.folder, *sshd, "-D", "-q", "-f", config]))
             wait("sshd", lambda p=peer: self.cli("-a", "ssh://" + p.name, "info"), 60, 0.2)
 
     def stop_hard(self):

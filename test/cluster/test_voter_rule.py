@@ -13,6 +13,7 @@ from pathlib import Path
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../scripts/lib"))
 from cluster import Cluster, Failed, Peer, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
+from fetch import DEBIAN_13  # noqa: E402
 from web import curl, url  # noqa: E402
 
 VOTES_WITHIN_S = 5
@@ -209,6 +210,8 @@ def upgrade(*peers):
 
 def one_voter_of_0_2_0_recovers():
     """A cluster of 0.2.0 with one voter left decides throughout a rolling upgrade, and then has three voters."""
+    if DEBIAN_13:
+        raise Skipped("release 0.2.0 cannot serve HTTP on Debian 13")
     with three_hosts() as lab:
         shrink_to_one_voter(lab)
         for peer in reversed(lab.peers):

@@ -16,7 +16,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 from addresses import loopback_net  # noqa: E402
 from backup_lab import Backups, audit, commits  # noqa: E402
 from cluster import Cluster, Skipped, expect, expect_in, finish, on, story, wait  # noqa: E402
-from fetch import fetched, from_conda  # noqa: E402
+from fetch import from_conda, sshd_command  # noqa: E402
 
 NET = loopback_net()
 SSHD = 'mount --bind "$0/passwd" /etc/passwd && mount -t tmpfs none /run && mkdir -m 755 /run/sshd && exec "$@"'
@@ -254,14 +254,14 @@ def round_trip(lab, service, url, good, wrong, reason):
 
 def sftp_is_a_target(lab):
     """OpenSSH's server, with a key from a secret. A server with another host key gets nothing."""
-    sshd, home = fetched(["openssh-server"], "usr/sbin/sshd"), lab.directory
+    sshd, home = sshd_command(), lab.directory
     for name in ("key", "other"):
         subprocess.run(["ssh-keygen", "-q", "-t", "ed25519", "-N", "", "-f", home / name], check=True)
     lab.write("passwd", "tester:*:0:0::%s:/bin/sh\nsshd:*:65534:65534::/:/bin/false\n" % home)
     config = lab.write("sshd", "ListenAddress {1}.9:2222\nHostKey {0}/key\nAuthorizedKeysFile {0}/key.pub\nStrictModes no\nPidFile none\n"
                                "Subsystem sftp internal-sftp\n".format(home, NET))
     good, wrong = ((home / "key").read_text() + "[%s.9]:2222 %s" % (NET, (home / name).read_text()) for name in ("key.pub", "other.pub"))
-    with server(["unshare", "--mount", "sh", "-c", SSHD, home, sshd, "-D", "-q", "-f", config], 2222):
+    with server(["unshare", "--mount", "sh", "-c", SSHD, home, *sshd, "-D", "-q", "-f", config], 2222):
         round_trip(lab, "remote", "sftp://tester@%s.9:2222/%s" % (NET, lab.target), good.replace("\n", "\r\n"), wrong, "ost key")
 
 

@@ -202,7 +202,10 @@ def no_spelling_avoids_protection(lab):
         response = wait("a response", functools.partial(exchange, lab, peer, data.encode()), 60)
         expect("the status class of %s %s" % (host, target), response[:10] in (b"HTTP/1.1 4", b"HTTP/1.0 4"), True)
         if "admin" in target.lower() or target == "/":
-            served = re.findall(rb'"path": "(.*?)"', fetch_by_http2(lab, peer, host, target))
+            response = fetch_by_http2(lab, peer, host, target)
+            # curl 8 takes :authority from an absolute target, and so requests the open name.
+            is_open = target.startswith("http://x.") and b'"host": "x.shop.example"' in response
+            served = [] if is_open else re.findall(rb'"path": "(.*?)"', response)
             # HAProxy 2.6 moves a path in :authority to the request's path, and routes by the result.
             expect_in("the paths served for %s %s by HTTP/2" % (host, target), served, ([], [b"/admin/public/admin"]))
     gives(lab, "shop.example/", {"status": 200, "x-original-url": None}, {"X-Original-URL": "/admin"})

@@ -85,7 +85,6 @@ def list_paths(lab):
     caller = lab.container(lab.instance("caller", front))
     address = wait("the address", lambda: next(p["service_address"] for p in front.ask("ports") if p["service"] == "port"), 60)
     return [Path("published port", lab.outside, front.addr, 8000),
-            Path("published port, half closed", lab.outside, front.addr, 8000, half_closed=True),
             Path("published port, last instance", lab.outside, front.addr, 8001),
             Path("published port, from its host", lab.host(front), front.addr, 8000),
             Path("published port, IPv6", lab.outside, lab.address6(1), 8000),
@@ -96,7 +95,9 @@ def list_paths(lab):
             Path("mesh, HTTP, POST", *find_mesh(lab, "web"), method="POST"),
             Path("mesh, HTTP, mutual TLS", *find_mesh(lab, "tls-web")),
             Path("mesh, TCP", *find_mesh(lab, "stream")),
-            Path("mesh, TCP, mutual TLS", *find_mesh(lab, "tls-stream"))]
+            Path("mesh, TCP, mutual TLS", *find_mesh(lab, "tls-stream")),
+            # The last one, because conntrack forgets a half-closed connection after a minute.
+            Path("published port, half closed", lab.outside, front.addr, 8000, half_closed=True)]
 
 
 def try_to_hold(path):
