@@ -148,7 +148,7 @@ def release_upgrade(lab):
     machine = next(m for m in (lab.a, lab.b) if m is not shop.database_host(lab))
     ledger, before = Ledger(lab), containers(machine)
     lab.use_repository(machine, "trixie")
-    expect_not_in("apt's output", "Removing kith ", machine.apt("full-upgrade", timeout_s=4 * TIMEOUT_S))
+    expect_not_in("apt's output", "Removing kith ", machine.apt("full-upgrade", timeout_s=10 * TIMEOUT_S))
     expect("the release", machine.do(". /etc/os-release; echo $VERSION_CODENAME"), "trixie")
     shop.await_orders(lab)
     expect("the containers", containers(machine), before)

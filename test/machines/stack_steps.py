@@ -8,6 +8,7 @@ import images
 from cluster import Failed, expect
 from debian_hosts import run
 from lab import OUTSIDE, until
+from machine import TIMEOUT_S
 
 SHUTDOWN_S = 130  # longer than systemd's default timeout for a scope, and than TimeoutStopSec of kithd.service
 GRACE_S = 20
@@ -126,7 +127,7 @@ def check_two_hosts(lab):
 
 def install_docker(lab, machine):
     lab.use_repository(machine, "docker")
-    machine.apt("install docker.io")
+    machine.apt("install docker.io", timeout_s=3 * TIMEOUT_S)
     machine.do("docker import - probe", data=root_layer())
     machine.do("docker run -d --name neighbour --restart always --stop-signal KILL -e WHO=docker -p 9090:80 probe " + SERVER)
 
