@@ -2,37 +2,23 @@
 """Debian's ufw is enabled on a host of a running cluster. Its rules and files exist only in this test's namespaces."""
 import json
 import pathlib
-import shutil
 import sys
 
 HERE = pathlib.Path(__file__).resolve().parent
 sys.path[:0] = [str(HERE / path) for path in ("../../../scripts/lib", "../../support/labs")]
 import images  # noqa: E402
 from cluster import eventually, expect, expect_in, finish, on, story, wait  # noqa: E402
-from fetch import fetched  # noqa: E402
+from drivers import ufw as ufw_package  # noqa: E402
 from networked import NetworkedCluster, run_in, socket_in  # noqa: E402
 from proxied import provide_haproxy  # noqa: E402
 
 PATIENCE_S = 120
-# $0: the unpacked package
-WITH_UFW = """for top in etc usr; do mount -t overlay ufw -o "lowerdir=/$top,upperdir=$0/$top,workdir=$0/work/$top" "/$top"; done
-exec "$@"
-"""
 
 
 def install_ufw(peer):
-    """Does what the package's scripts do, but leaves the kernel's settings and modules alone."""
     files = pathlib.Path(peer.data + ".ufw")
-    shutil.copytree(pathlib.Path(fetched(["ufw"], "usr/sbin/ufw")).parents[2], files, symlinks=True)
-    if (files / "lib").exists():
-        shutil.copytree(files / "lib", files / "usr/lib", symlinks=True, dirs_exist_ok=True)
-    for template in [*files.glob("usr/share/ufw/iptables/*.rules"), files / "usr/share/ufw/ufw.conf"]:
-        shutil.copy(template, files / "etc/ufw")
-    with open(files / "etc/default/ufw", "a", encoding="ascii") as settings:
-        settings.write('IPT_SYSCTL=""\nIPT_MODULES=""\nIPV6=no\n')
-    for top in ("etc", "usr"):
-        (files / "work" / top).mkdir(parents=True)
-    peer.prefix = ["unshare", "--mount", "sh", "-ec", WITH_UFW, str(files)]
+    ufw_package.unpack(files)
+    peer.prefix = ["unshare", "--mount", "sh", "-ec", ufw_package.MOUNT + '; exec "$@"', str(files)]
 
 
 def ufw(cluster, words):
