@@ -27,6 +27,7 @@ NOT_FOR_CLUSTER_TESTS = {"clang-format"}
 # Release 0.2.0 and the replays of the fuzz targets are linked with these. The packages are not.
 HELPER_LIBRARIES = ["libmsgpackc.so.2", "libldns.so.3", "libcmocka.so.0"]
 FETCHERS = ["npm", "micromamba"]  # they only download, so this machine's are used
+RUN_OUTSIDE = '#!/bin/sh\nexec nsenter --mount="$KITH_OUTER_MOUNTS" --wdns="$PWD" %s "$@"\n'
 # $0: Debian 13's root. Name resolution and trusted certificates belong to the machine, and not to a distribution.
 # Debian 13 lacks gRPC's protocol definitions.
 ENTER = r"""set -e
@@ -66,7 +67,7 @@ def unpack_programs() -> None:
     (PROGRAMS / "test").symlink_to("../test")
     for name in FETCHERS:
         if program := shutil.which(name):
-            (fetchers / name).write_text(f'#!/bin/sh\nexec nsenter --mount="$KITH_OUTER_MOUNTS" --wdns="$PWD" {shlex.quote(program)} "$@"\n')
+            (fetchers / name).write_text(RUN_OUTSIDE % shlex.quote(program))
             (fetchers / name).chmod(0o755)
 
 
