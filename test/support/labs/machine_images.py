@@ -14,7 +14,7 @@ SUITES = ["bookworm", "trixie"]
 BASE = ("systemd-sysv systemd-resolved udev dbus kmod apparmor openssh-server iproute2 procps e2fsprogs busybox-static "
         "wireguard-tools iptables socat").split()
 # These need Python and Perl, which would double the time of an upgrade from Debian 12.
-ONLY_IN = {"bookworm": [], "trixie": ["ufw", "needrestart"]}
+ONLY_IN: dict[str, list[str]] = {"bookworm": [], "trixie": ["ufw", "needrestart"]}
 
 KERNEL = r"""
 download-debs debs "$SUITE" amd64 /dev/null linux-image-cloud-amd64
