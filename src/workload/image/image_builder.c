@@ -257,6 +257,18 @@ static const char *platform_flag(const struct image_builder *b, const char *plat
     return arena_printf(mem, "--platform=%s", platform);
 }
 
+/* buildah 1.28 lowers its own limit of processes to this, and could then not raise it again. */
+static unsigned long read_pid_max(void)
+{
+    struct buf text = {0};
+
+    (void)file_read(&text, "/proc/sys/kernel/pid_max", ID_MAX_BYTES);
+    unsigned long count = strtoul(buf_cstr(&text), NULL, 10);
+
+    buf_deinit(&text);
+    return count ? count : BUILDAH_ULIMIT;
+}
+
 /* As root, buildah 1.39 raises two limits for each RUN, and fails where root may not, as in an LXC container. There
  * this appends a flag for the present limit, unless the project sets one. Returns the new end of the arguments. */
 static const char **keep_ulimit(const char **next, const struct compose_build *build,
@@ -269,11 +281,15 @@ static const char **keep_ulimit(const char **next, const struct compose_build *b
         if (bytes_starts(bytes_str(o->argument), bytes_str(flag)))
             return next;
     }
-    if (geteuid() == 0 && getrlimit(resource, &now) == 0 && now.rlim_max < BUILDAH_ULIMIT &&
-        setrlimit(resource, &(struct rlimit){now.rlim_cur, BUILDAH_ULIMIT}) != 0)
-        *next++ =
-            arena_printf(mem, "%s%u:%u", flag, (unsigned)now.rlim_max, (unsigned)now.rlim_max);
-    return next;
+    if (geteuid() != 0 || getrlimit(resource, &now) != 0 || now.rlim_max >= BUILDAH_ULIMIT ||
+        setrlimit(resource, &(struct rlimit){now.rlim_cur, BUILDAH_ULIMIT}) == 0)
+        return next;
+    unsigned long limit = resource == RLIMIT_NPROC ? read_pid_max() : BUILDAH_ULIMIT;
+
+    if (limit > now.rlim_max)
+        limit = now.rlim_max;
+    *next = arena_printf(mem, "%s%lu:%lu", flag, limit, limit);
+    return next + 1;
 }
 
 const char *image_builder_build(const struct image_builder *b, struct image_work *w,
