@@ -14,6 +14,7 @@ from scheduler import Job
 
 AREAS = "test/areas.txt"
 BUDGET_CPU_S = 500
+LONGEST_S = 900  # a longer test would outlast the rest of the run
 GENERAL_AREA = "cluster"  # the tests outside the subdirectories
 
 
@@ -60,8 +61,8 @@ def affected(tests: list[Job], files: list[str]) -> list[Job]:
 def within_budget(tests: list[Job]) -> list[Job]:
     measured, left, selected = testplan.durations(), float(BUDGET_CPU_S), []
     for test in tests:
-        cpu_seconds = testplan.expected_duration(test.name, measured)[1]
-        if cpu_seconds <= left:
+        seconds, cpu_seconds = testplan.expected_duration(test.name, measured)
+        if cpu_seconds <= left and seconds <= LONGEST_S:
             left -= cpu_seconds
             selected.append(test)
     return selected

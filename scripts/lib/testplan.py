@@ -230,6 +230,7 @@ def ready_to_run(jobs: list[Job]) -> list[Job]:
     measured = durations()
     for found in jobs:
         found.seconds, found.cpu_seconds = expected_duration(found.name, measured)
+        found.timeout_s = max(found.timeout_s, 2 * found.seconds)
     return jobs
 
 
