@@ -26,6 +26,7 @@ def fetched(packages, program):
     """The program's path below build/PACKAGE, where the packages are unpacked once."""
     if DEBIAN_13:
         packages = MOVED_IN_DEBIAN_13.get(program, packages)
+        program = "usr/" + program if program.startswith(("sbin/", "lib/")) else program
     check_network(packages[0])
     folder = os.path.join(ROOT, "build/debian13" if DEBIAN_13 else "build", packages[0])
     os.makedirs(folder, exist_ok=True)

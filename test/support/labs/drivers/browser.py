@@ -4,9 +4,10 @@ import json
 import os
 import shutil
 import subprocess
+import sys
 import tempfile
 from types import TracebackType
-from typing import Any, Callable, Optional
+from typing import Any, Callable, Iterator, Optional
 
 from cluster import ROOT, Failed, Skipped, wait
 
@@ -30,13 +31,28 @@ def axe() -> str:
         return file.read()
 
 
+@contextlib.contextmanager
+def without_own_modules() -> Iterator[None]:
+    """Debian 13's selenium imports the package `websocket`, which scripts/lib/websocket.py would hide."""
+    path, own = sys.path, sys.modules.pop("websocket", None)
+    sys.path = [entry for entry in path if os.path.realpath(entry) != os.path.realpath(os.path.join(ROOT, "scripts/lib"))]
+    try:
+        yield
+    finally:
+        sys.path = path
+        sys.modules.pop("websocket", None)
+        if own:
+            sys.modules["websocket"] = own
+
+
 class Browser:
     """One window. Use as a context."""
 
     def __init__(self) -> None:
         try:
-            from selenium import webdriver
-            from selenium.webdriver.chrome.service import Service
+            with without_own_modules():
+                from selenium import webdriver
+                from selenium.webdriver.chrome.service import Service
         except ImportError as e:
             raise Skipped("no python3-selenium") from e
         programs = [shutil.which("chromium"), shutil.which("chromedriver")]
