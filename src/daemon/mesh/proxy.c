@@ -307,10 +307,15 @@ static void start_haproxy(struct proxy *p, const char *file, kith_time now_us)
         return;
     }
     /* Without its shared pool, HAProxy frees all but a few buffers after each request. glibc then returns them to the
-     * kernel, and page faults take 40 % of the time. */
+     * kernel, and page faults take 40 % of the time.
+     *
+     * After rejecting a configuration, HAProxy 3.0 stays in the directory of `default-path`, and would create all
+     * further sockets there. -C takes it back. */
     const struct bytes argv[] = {bytes_str(program),
                                  bytes_str("-W"),
                                  bytes_str("-dMglobal"),
+                                 bytes_str("-C"),
+                                 bytes_str(p->work_dir),
                                  bytes_str("-S"),
                                  bytes_str("unix@" MASTER_SOCKET ",mode,600"),
                                  bytes_str("-f"),
