@@ -23,7 +23,7 @@ async function restore(b) {
     /** @type {Array<{id: string, time: string, slot: string, parts: string[], warning: string}>} */
     const all = await get(pathOf(b) + "/snapshots?timeout=2m").finally(() => closeNote(reading));
     // A backup from a clock that was ahead must not be the default.
-    const isFuture = (s) => Date.parse(s.time) > Date.now() + 3600e3;
+    const isFuture = (/** @type {{time: string}} */ s) => Number(Date.parse(s.time) > Date.now() + 3600e3);
     const snapshots = all.filter((s) => s.slot === b.slot)
         .sort((x, y) => isFuture(x) - isFuture(y) || Date.parse(y.time) - Date.parse(x.time));
     const label = all.some((s) => !s.slot) ? "Backup (an unreadable one may be newer)" : "Backup";
