@@ -27,6 +27,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 import images  # noqa: E402
 from addresses import loopback_net  # noqa: E402
 from cluster import Cluster, Failed, Skipped, expect, finish, on, story, wait  # noqa: E402
+from fetch import DEBIAN_13  # noqa: E402
 
 NET = loopback_net()
 REGISTRY = NET + ".200:5000"
@@ -356,7 +357,9 @@ def registry_unavailable(cluster):
     for number, part in enumerate(("/manifests/", "/blobs/")):
         address = "%s.%d:5000" % (NET, 201 + number)
         server = images.Busy(address, REGISTRY, 1, 503, part)
-        Store(cluster).fetch(address + "/later:1", says="retrying")
+        # Debian 13's skopeo repeats the request for a blob itself.
+        Store(cluster).fetch(address + "/later:1", says="" if DEBIAN_13 and part == "/blobs/" else "retrying")
+        expect("refusals that the registry has not sent", server.refusals, 0)
         server.shutdown()
 
 
