@@ -258,14 +258,15 @@ struct publish_batch {
     struct buf headers[BUS_BATCH_MAX];
     struct nats_message messages[BUS_BATCH_MAX];
     bool stored[BUS_BATCH_MAX];
+    struct bus_refusal refusals[BUS_BATCH_MAX];
 };
 
 static void on_publish_ack(void *arg, size_t i, const struct nats_frame *f)
 {
-    struct bus_refusal refusal;
-    json_t *response = bus_parse_response(f->payload, &refusal);
+    struct publish_batch *batch = arg;
+    json_t *response = bus_parse_response(f->payload, &batch->refusals[i]);
 
-    ((struct publish_batch *)arg)->stored[i] = response != NULL;
+    batch->stored[i] = response != NULL;
     json_decref(response);
 }
 
@@ -316,7 +317,11 @@ int bus_store(struct bus_link *b, const struct bus_outgoing *messages, size_t n)
     int status = r == NATS_LOST ? bus_reconnect(b) : KITH_DONE;
 
     for (size_t i = 0; i < n; i++) {
-        if (status == KITH_DONE && !batch.stored[i])
+        /* nats-server 2.10 remembers the id of a refused message, so a retry would not get the reason again. */
+        if (status == KITH_DONE && batch.refusals[i].code == REFUSED)
+            status = kith_failed(BYTES_FMT " was not accepted: %s", BYTES_ARG(messages[i].subject),
+                                 batch.refusals[i].text);
+        else if (status == KITH_DONE && !batch.stored[i])
             status = store_again(b, batch.messages[i]);
         b->stored_n += status == KITH_DONE;
         b->stored_mask |= (uint64_t)(status == KITH_DONE || batch.stored[i]) << i;
