@@ -266,15 +266,21 @@ static void write_route_header(struct buf *out, const struct mesh_service *s,
         (unsigned long long)s->routes_stamp, BYTES_ARG(port), is_private ? "private" : "public");
 }
 
+/* If a reused connection ends without a response, versions after 2.6 silently close the client's too, even if that is
+ * new. A client does not retry then. With `safe`, its first request gets 502 instead, and counts as an error. */
+#define HTTP1_REUSE                                                                                \
+    "  .if version_atleast(2.7)\n  http-reuse safe\n  .else\n  http-reuse always\n  .endif\n"
 /* HTTP/2 connections are not shared between clients, because one slow reader would stall the others. */
+#define HTTP2_REUSE "  http-reuse safe\n"
+
 void haproxy_route_write_backend(struct buf *out, const struct mesh *m,
                                  const struct mesh_service *s, uint32_t route)
 {
     struct route_spec r = ingress_routes_get(&s->spec, route);
     struct arena mem = {0};
 
-    buf_printf(out, "backend %s\n  mode http\n  http-reuse %s\n  server here " BYTES_FMT "%s\n",
-               haproxy_route_backend(s, route, &mem), s->spec.http2 ? "safe" : "always",
+    buf_printf(out, "backend %s\n  mode http\n%s  server here " BYTES_FMT "%s\n",
+               haproxy_route_backend(s, route, &mem), s->spec.http2 ? HTTP2_REUSE : HTTP1_REUSE,
                BYTES_ARG(find_ingress_caller(s)->value), s->spec.http2 ? " proto h2" : "");
     arena_deinit(&mem);
     if (s->spec.access_log)
