@@ -139,7 +139,8 @@ class Store:
     def files(self, reference):
         image, point, empty = self.image(reference), tempfile.mkdtemp(dir=self.scratch), tempfile.mkdtemp(dir=self.scratch)
         lower = ["l/%d" % n for n in reversed(range(len(os.listdir(os.path.join(image, "l")))))] + [empty]
-        run("mount", "-t", "overlay", "-o", "lowerdir=" + ":".join(lower), "test", point, cwd=image)
+        # Debian 13's mount prefers fsconfig(2), which limits an option to 256 bytes.
+        run("env", "LIBMOUNT_FORCE_MOUNT2=always", "mount", "-t", "overlay", "-o", "lowerdir=" + ":".join(lower), "test", point, cwd=image)
         try:
             return listing(point)
         finally:

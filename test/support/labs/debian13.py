@@ -26,7 +26,7 @@ ONLY_IN_DEBIAN_12 = {"libpython3.11", "grpc-proto"}
 NOT_FOR_CLUSTER_TESTS = {"clang-format"}
 # Release 0.2.0 and the replays of the fuzz targets are linked with these. The packages are not.
 HELPER_LIBRARIES = ["libmsgpackc.so.2", "libldns.so.3", "libcmocka.so.0"]
-FETCHERS = ["npm", "micromamba"]  # they only download, so this machine's are used
+FETCHERS = ["npm", "npx", "micromamba"]  # they only prepare clients, so this machine's are used
 RUN_OUTSIDE = '#!/bin/sh\nexec nsenter --mount="$KITH_OUTER_MOUNTS" --wdns="$PWD" %s "$@"\n'
 # $0: Debian 13's root. Name resolution and trusted certificates belong to the machine, and not to a distribution.
 # Debian 13 lacks gRPC's protocol definitions.
