@@ -4,6 +4,7 @@
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/versions.h"
+#include "core/state/cluster_time.h"
 #include "core/state/restore.h"
 #include "core/wire/fault_text.h"
 #include "core/wire/text.h"
@@ -173,6 +174,8 @@ static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
     const struct observed_lease *lease = copy_lease_of(c, &v->home);
     int64_t until_ms = t->wall_us / KITH_MS, reopened_ms = ulid_ms(&home->gap.before);
 
+    if (cluster_time_is_future(t->state, reopened_ms)) /* unknown, so assume the earliest */
+        reopened_ms = copy->time_ms;
     if (copy_status_find_ahead(c, v) && ulid_compare(&copy->id, &home->gap.after) > 0)
         return home->snapshot.time_ms > reopened_ms
                    ? (uint64_t)(home->snapshot.time_ms - reopened_ms)

@@ -6,6 +6,7 @@
 #include "core/control/network/network.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
+#include "core/state/cluster_time.h"
 #include "core/wire/text.h"
 
 #define OPEN_FAILURES_MAX 2
@@ -61,6 +62,55 @@ static bool is_still_behind(struct volume_ctx *w, const struct volume *first,
     return copy_has_diverged(first, &standby.snapshot, &found);
 }
 
+/* Snapshots from a clock that was ahead say nothing about which ones have followed them. */
+static struct history_gap measure_gap(struct volume_ctx *w, const struct task *opening)
+{
+    struct pool_result found = pool_ops_task_result(w, opening);
+    struct history_gap gap = {.before = turn_ulid(w->turn)};
+
+    if (!cluster_time_is_future(w->turn->state, ulid_ms(&found.newest)))
+        gap.after = found.newest;
+    for (uint32_t k = 0; k < found.snapshot.ancestors_n; k++) {
+        const struct ulid *id = &found.snapshot.ancestors[k];
+
+        if (ulid_compare(id, &gap.after) > 0 && ulid_compare(id, &gap.before) < 0)
+            gap.after = *id;
+    }
+    return gap;
+}
+
+static struct ulid adjacent_id(struct ulid id, int step)
+{
+    for (size_t i = sizeof(id.b); i-- > 0;) {
+        int sum = id.b[i] + step;
+
+        id.b[i] = (uint8_t)sum;
+        if (id.b[i] == sum)
+            break;
+    }
+    return id;
+}
+
+/* After a wrong clock, a standby's copy can have a higher id than any that this daemon has made. If the disk has none
+ * that high either, the gap moves to that copy. It stays narrow, so that it excludes the snapshots to come. */
+static void enclose_future_copies(struct history_gap *gap, struct volume_ctx *w,
+                                  const struct volume *first, const struct task *opening)
+{
+    for (uint32_t k = 0; k < first->pool.standbys_n; k++) {
+        struct copy_snapshot copy =
+            pool_ops_read_row(w, &first->pool.standbys[k], &first->pool.set).snapshot;
+
+        if (!ulid_equal(&copy.generation, &first->pool.generation) ||
+            ulid_compare(&copy.id, &w->turn->ulids->last) <= 0 ||
+            ulid_compare(&copy.id, &gap->before) < 0)
+            continue;
+        struct ulid newest = pool_ops_task_result(w, opening).newest;
+
+        if (ulid_compare(&copy.id, &newest) > 0)
+            *gap = (struct history_gap){adjacent_id(copy.id, -1), adjacent_id(copy.id, 1)};
+    }
+}
+
 /* The marker holds the gap, because other hosts may replace the row of a reverted host with its later version. */
 static struct history_gap find_gap(struct volume_ctx *w, const struct volume *first,
                                    const struct task *opening, struct history_gap reported)
@@ -71,11 +121,10 @@ static struct history_gap find_gap(struct volume_ctx *w, const struct volume *fi
     if (marker->state == TASK_NEW && opening->state != TASK_DONE)
         return reported;
     if (marker->state == TASK_NEW)
-        marker->gap =
-            is_still_behind(w, first, opening)
-                ? reported
-                : (struct history_gap){pool_ops_task_result(w, opening).newest, turn_ulid(w->turn)};
+        marker->gap = is_still_behind(w, first, opening) ? reported : measure_gap(w, opening);
     marker->state = TASK_DONE;
+    if (opening->state == TASK_DONE)
+        enclose_future_copies(&marker->gap, w, first, opening);
     if (ulid_equal(&first->pool.promote, &first->home)) /* an operator prefers these data */
         marker->gap.after = marker->gap.before;
     return marker->gap;

@@ -701,6 +701,53 @@ static void test_a_reverted_home_yields_to_its_newer_standby(void **state)
     cluster_free(s.w);
 }
 
+/* Ids stay in the future after the clock is corrected, until the daemon restarts. */
+static void pass_with_future_ids(const struct story *s)
+{
+    struct node *home = &s->w->nodes[s->home];
+    struct ulid id;
+
+    assert_int_equal(ulid_next(&home->ulids, &id, s->w->now_us + 1000 * KITH_HOUR, &home->rng), 0);
+    world_pass(s->w, 3 * CLUSTER_EVERY);
+}
+
+static void restart_with_present_ids(const struct story *s)
+{
+    s->w->nodes[s->home].ulids = (struct ulid_source){0};
+    world_restart(s->w, s->home);
+    world_pass(s->w, KITH_MIN);
+}
+
+static void test_a_reverted_home_is_noticed_after_its_clock_was_ahead(void **state)
+{
+    (void)state;
+    enum { FUTURE_DISK = 1, FUTURE_COPY = 2 };
+
+    for (int ids = FUTURE_DISK; ids <= (FUTURE_DISK | FUTURE_COPY); ids++) {
+        struct story s = begin_with(3, "a", 1, /* manual= */ true);
+
+        if (ids & FUTURE_DISK)
+            pass_with_future_ids(&s);
+        pool_disks_save(s.w, s.home);
+        if (ids & FUTURE_COPY)
+            pass_with_future_ids(&s);
+        else
+            restart_with_present_ids(&s);
+        assert_problem(s.w, s.third, "");
+        cluster_power_off(s.w, s.home);
+        pool_disks_revert(s.w, s.home);
+        restart_with_present_ids(&s);
+        assert_int_equal(world_running(s.w, "db"), 0);
+        assert_problem(s.w, s.third, "went back in time");
+        pool_disks_settings(s.w)->allows_two_writers = true; /* and a start on outdated data */
+        assert_true(change(&s, s.third, VOLUME_ACTION_PROMOTE, s.w->nodes[s.home].name));
+        world_pass(s.w, 2 * KITH_MIN);
+        assert_true(runs_on(&s, s.home));
+        assert_problem(s.w, s.third, "");
+        cluster_free(s.w);
+    }
+}
+
 static void test_with_manual_failover_an_operator_chooses_between_the_histories(void **state)
 {
     (void)state;
@@ -1427,6 +1474,7 @@ int main(void)
         cmocka_unit_test(test_a_standby_without_room_is_replaced),
         cmocka_unit_test(test_a_promoted_host_without_room_passes_the_volume_on),
         cmocka_unit_test(test_a_reverted_home_yields_to_its_newer_standby),
+        cmocka_unit_test(test_a_reverted_home_is_noticed_after_its_clock_was_ahead),
         cmocka_unit_test(test_with_manual_failover_an_operator_chooses_between_the_histories),
         cmocka_unit_test(test_a_reverted_standby_is_not_promoted_with_a_copy_that_it_has_lost),
         cmocka_unit_test(test_a_disk_that_fails_after_a_restart_of_the_daemon_causes_a_failover),
