@@ -318,6 +318,7 @@ static void handle_stored(struct peer *p, struct turn *t, uint64_t token, struct
     state_on_stored(p->state, token);
     outbox_on_stored(p->outbox, token, ret);
     store_watch_on_stored(&p->disk, t);
+    termination_on_stored(&p->termination, token, t->now_us);
 }
 
 static void handle_store_failed(struct peer *p, struct turn *t, uint64_t token)
@@ -616,6 +617,7 @@ static bool advance_termination(struct peer *p, struct turn *t)
     case TERMINATION_GOODBYE:
         if (p->termination.leave || p->termination.downtime_us > 0)
             gossip_leave(p->gossip, t, p->termination.leave ? 0 : p->termination.downtime_us);
+        termination_await_store(&p->termination, state_unstored_token(p->state), t->now_us);
         return false;
     case TERMINATION_EXIT:
         return true;

@@ -62,6 +62,21 @@ enum termination_stage termination_advance(struct termination *term, kith_time n
     return TERMINATION_NONE;
 }
 
+void termination_await_store(struct termination *term, uint64_t token, kith_time now_us)
+{
+    term->store_token = token;
+    if (token)
+        term->deadline_us = now_us + TERMINATION_STORE_TIMEOUT;
+}
+
+void termination_on_stored(struct termination *term, uint64_t token, kith_time now_us)
+{
+    if (term->stage != TERMINATION_GOODBYE || !term->store_token || token < term->store_token)
+        return;
+    term->store_token = 0;
+    term->deadline_us = now_us + TERMINATION_LINGER;
+}
+
 kith_time termination_deadline(const struct termination *term)
 {
     bool timed = term->stage == TERMINATION_LEAVING || term->stage == TERMINATION_GOODBYE ||

@@ -15,6 +15,8 @@
 
 /* Time for the last frames to be sent before the sockets close. */
 #define TERMINATION_LINGER (300 * KITH_MS)
+/* The goodbye is sent only once it is on disk, which may take this long. */
+#define TERMINATION_STORE_TIMEOUT (5 * KITH_SEC)
 /* A leave waits this long for instances to stop. Any that remain are left running. */
 #define TERMINATION_TIMEOUT (120 * KITH_SEC)
 /* A longer grace period extends the wait, until this long after the instance is due to be killed. */
@@ -33,6 +35,7 @@ struct termination { /* valid when zeroed: running */
     bool leave;            /* announce a permanent departure */
     kith_time downtime_us; /* if not 0, announce a return within this time */
     kith_time deadline_us; /* deadline of this stage */
+    uint64_t store_token;  /* if not 0, the batch with the goodbye, which is not on disk yet */
 };
 
 void termination_stop(struct termination *term); /* exits immediately; services keep running */
@@ -49,6 +52,9 @@ void termination_extend(struct termination *term, kith_time kill_us);
 /* Advances the stage if its condition is met. `idle`: all instances have stopped. Returns the caller's next action:
  * TERMINATION_GOODBYE or TERMINATION_EXIT (each at most once), or TERMINATION_NONE. */
 enum termination_stage termination_advance(struct termination *term, kith_time now_us, bool idle);
+/* Call after the goodbye: the lingering begins once that batch is on disk. */
+void termination_await_store(struct termination *term, uint64_t token, kith_time now_us);
+void termination_on_stored(struct termination *term, uint64_t token, kith_time now_us);
 kith_time termination_deadline(const struct termination *term);
 
 #endif

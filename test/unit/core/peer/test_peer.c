@@ -125,6 +125,49 @@ static void clock_step_moves_the_expiry_deadline(void **state)
     buf_deinit(&record);
 }
 
+static bool step_exits(struct peer *p, struct event event, struct effects *out)
+{
+    bool exits = false;
+
+    event.wall_us = WALL + event.now_us;
+    effects_reset(out);
+    assert_int_equal(peer_step(p, &event, out), 0);
+    for (size_t i = 0; i < out->count; i++)
+        exits |= out->items[i].kind == EFFECT_EXIT;
+    return exits;
+}
+
+/* Stops a peer whose disk responds at `stored_us`, and returns when it exits. */
+static kith_time leave_with_slow_disk(kith_time stored_us)
+{
+    struct buf record = {0};
+    struct effects out = {0};
+    write_lease(&record, 0);
+    struct peer *p = start(buf_bytes(&record), &out);
+    struct event event = {.kind = EVENT_STOP, .leave = true};
+
+    run(p, 0, &out);
+    while (event.now_us < KITH_MIN && !step_exits(p, event, &out)) {
+        event = (struct event){.kind = EVENT_TIME, .now_us = event.now_us + 100 * KITH_MS};
+        if (event.now_us == stored_us) {
+            event.kind = EVENT_STORED;
+            event.token = state_token(peer_state(p)) - 1;
+        }
+    }
+    peer_free(p);
+    effects_deinit(&out);
+    buf_deinit(&record);
+    return event.now_us;
+}
+
+/* It is sent only once it is stored. Without it, the other hosts would declare this one dead. */
+static void the_exit_waits_for_the_announcement(void **state)
+{
+    (void)state;
+    assert_int_equal(leave_with_slow_disk(2 * KITH_SEC), 2300 * KITH_MS);
+    assert_int_equal(leave_with_slow_disk(KITH_NEVER), 5 * KITH_SEC);
+}
+
 static void no_deadline_before_the_start_event(void **state)
 {
     struct peer *p = peer_new(/* shared= */ NULL);
@@ -648,6 +691,7 @@ int main(void)
         cmocka_unit_test(backup_is_restored_if_no_other_member_is_alive),
         cmocka_unit_test(backup_is_restored_only_once),
         cmocka_unit_test(a_backup_is_answered_when_it_is_written),
+        cmocka_unit_test(the_exit_waits_for_the_announcement),
         cmocka_unit_test(no_deadline_before_the_start_event),
     };
     return cmocka_run_group_tests(tests, NULL, NULL);
