@@ -190,8 +190,9 @@ def remove_everything(world: World) -> None:
 def remove_stack(world: World, servers: list[Server]) -> None:
     """Removes the stack from one cluster, and checks that nothing remains on its servers."""
     kith = functools.partial(world.kith, via=servers[0])
-    for server in servers:  # `kith restore` asks the operator to delete the data that it has replaced
-        server.shell(f"rm -rf {server.data}/data/_pool/replaced {server.data}/data/_backups/replaced")
+    for row in world.query("volume", "retained", via=servers[0]) or []:
+        if row["reason"] == "restore":  # these stay until the operator deletes them
+            kith("volume discard", row["id"])
     kith("down", STACK, "--volumes")
     for name in [APP_IMAGE] if world.project.postgres else [APP_IMAGE, STAND_IN_IMAGE]:
         kith("push", "--untag", name, "-p", STACK, may_fail=servers is world.remote)
