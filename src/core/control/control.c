@@ -36,6 +36,7 @@
 #include "core/control/requests/request.h"
 #include "core/control/requests/retained_requests.h"
 #include "core/control/storage/volume_home.h"
+#include "core/state/cluster_time.h"
 #include "core/state/table_schema.h"
 #include "lib/base/mem.h"
 
@@ -489,6 +490,10 @@ static void check_stalled_disks(struct control *c, struct turn *t)
 
 void control_on_sample(struct control *c, struct turn *t)
 {
+    struct turn corrected =
+        *t; /* otherwise a wrong clock makes every backup and certificate look old */
+
+    corrected.wall_us = cluster_time_now(t->state);
     c->alerts.inputs.network_down = c->network.problem.len > 0;
     c->alerts.inputs.ipv6_down = c->network.status.ipv6_problem.len > 0;
     c->alerts.inputs.port_conflicts = c->network.status.ports_in_use_n;
@@ -496,7 +501,7 @@ void control_on_sample(struct control *c, struct turn *t)
                                                    inventory_has_data(&c->storage.inventory));
     c->alerts.inputs.data_hidden = c->storage.disk.hides_data;
     network_tick(&c->network, &c->context, t, c->endpoints.discovery.mesh_used);
-    alerts_tick(&c->alerts, &c->context, t);
+    alerts_tick(&c->alerts, &c->context, &corrected);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh_report.status);
     version_check_on_mesh_status(&c->scheduler, &c->context, t, &c->mesh_report.status);
@@ -517,7 +522,7 @@ void control_on_sample(struct control *c, struct turn *t)
                                         .locals = &c->local_instances,
                                         .host_backoffs = &c->scheduler.host_backoffs,
                                         .alert_inputs = &c->alerts.inputs},
-                 t);
+                 &corrected);
     bus_start_tick(&c->bus_start, c, &c->context, &c->bridges, t);
     if (telemetry_agent_tick(&c->telemetry, &c->context, t))
         metrics_report_push(c, t);

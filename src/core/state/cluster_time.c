@@ -7,6 +7,9 @@
 kith_time cluster_time_now(const struct state *s)
 {
     size_t witnesses;
+
+    if (!clocks_skew(&s->clocks))
+        return s->wall_us;
     kith_time skew_us = clocks_measure_skew(&s->clocks, s->wall_us, &witnesses);
 
     return witnesses >= WITNESSES_MIN ? s->wall_us - skew_us : s->wall_us;

@@ -1,5 +1,6 @@
 #include "core/state/state_internal.h"
 
+#include "core/state/cluster_time.h"
 #include "lib/base/mem.h"
 #include "lib/base/plant.h"
 
@@ -436,14 +437,20 @@ void state_load_local(struct state *s, struct bytes name, struct bytes value)
 
 /* ---- time ---- */
 
+kith_time state_expiry_time(const struct state *s)
+{
+    return kith_time_min(s->wall_us, cluster_time_now(s));
+}
+
 void state_on_timer(struct state *s)
 {
+    kith_time now_us = state_expiry_time(s);
     struct content *c;
 
-    while ((c = timeline_first_due(&s->expiries, s->wall_us / KITH_MS)) != NULL)
+    while ((c = timeline_first_due(&s->expiries, now_us / KITH_MS)) != NULL)
         state_drop(s, c);
     conflicts_expire(&s->conflicts, &s->table, &s->batch,
-                     (s->wall_us - state_conflicts_keep_us(s)) / KITH_MS);
+                     (now_us - state_conflicts_keep_us(s)) / KITH_MS);
     state_repair_stamps(s);
 }
 
@@ -457,7 +464,10 @@ static kith_time expiry_deadline(const struct state *s)
 
 kith_time state_deadline_wall(const struct state *s)
 {
-    return kith_time_min(kith_time_min(expiry_deadline(s), conflicts_deadline(s)),
+    kith_time at_us = kith_time_min(expiry_deadline(s), conflicts_deadline(s));
+    kith_time ahead_us = s->wall_us - state_expiry_time(s);
+
+    return kith_time_min(at_us < KITH_NEVER - ahead_us ? at_us + ahead_us : KITH_NEVER,
                          batch_deadline_wall(&s->batch));
 }
 

@@ -73,6 +73,8 @@ int state_read(struct state *s, struct row *ret, struct bytes record);
 void state_repair_stamps(struct state *s);
 /* Returns the current time, raised to at least the HLC and past the confirmed and collected times. */
 int64_t state_unconfirmed_ms(const struct state *s);
+/* The time by which rows expire. A clock that is known to be ahead does not shorten their life. */
+kith_time state_expiry_time(const struct state *s);
 /* Writes a new version of an own row or tombstone, with the same content. */
 void state_rewrite(struct state *s, const struct row *row);
 

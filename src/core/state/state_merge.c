@@ -4,7 +4,7 @@
 
 static bool has_expired(const struct state *s, const struct row *row)
 {
-    return row->expires_ms != 0 && row->expires_ms <= s->wall_us / KITH_MS;
+    return row->expires_ms != 0 && row->expires_ms <= state_expiry_time(s) / KITH_MS;
 }
 
 /* Whether the row is a tombstone that was garbage-collected here, but not yet by its sender. */
@@ -36,7 +36,7 @@ static bool is_implausible_verdict(struct state *s, const struct row *row)
 
 static void keep_conflict(struct state *s, const struct row *loser)
 {
-    conflicts_add(&s->conflicts, &s->table, &s->batch, loser, s->wall_us / KITH_MS);
+    conflicts_add(&s->conflicts, &s->table, &s->batch, loser, state_expiry_time(s) / KITH_MS);
 }
 
 static int refuse_loser(struct state *s, const struct row *loser, const struct row *current)

@@ -1,3 +1,4 @@
+#include "core/state/cluster_time.h"
 #include "core/state/state_internal.h"
 #include "core/wire/unknown_fields.h"
 
@@ -21,8 +22,15 @@ uint64_t state_next_stamp(struct state *s)
     return next_stamp(s, /* current= */ NULL);
 }
 
-/* A host whose clock is ahead stamps admissions with the majority's time. */
-static uint64_t next_admission_stamp(const struct state *s, const struct row *current)
+/* A host whose clock is ahead still admits hosts and reports faults, with the majority's time as the stamp. */
+static bool takes_majority_stamp(const struct state *s, enum table_id table)
+{
+    return (table == TABLE_ID_ADMISSION ||
+            (table == TABLE_ID_ALERT && cluster_time_is_confirmed(s))) &&
+           state_is_clock_ahead(s);
+}
+
+static uint64_t next_majority_stamp(const struct state *s, const struct row *current)
 {
     uint64_t stamp = hlc_from_wall(s->wall_us - clocks_skew(&s->clocks));
 
@@ -57,8 +65,8 @@ static int precheck_write(struct state *s, enum table_rule rule, const struct ro
 {
     bool deletes = (record->flags & ROW_TOMBSTONE) != 0;
 
-    if (rule != RULE_OWN && rule != RULE_MAJOR && record->table != TABLE_ID_ADMISSION &&
-        state_is_clock_ahead(s))
+    if (rule != RULE_OWN && rule != RULE_MAJOR && state_is_clock_ahead(s) &&
+        !takes_majority_stamp(s, record->table))
         return STATE_AHEAD;
     if (deletes)
         return !current || row_is_tombstone(current) ? STATE_OLD : 0;
@@ -108,8 +116,8 @@ static int build_record(struct state *s, struct record *record, uint64_t major,
         return r;
     uint64_t original_stamp = record->version.minor;
 
-    record->version = record->table == TABLE_ID_ADMISSION && state_is_clock_ahead(s)
-                          ? (struct version){0, next_admission_stamp(s, current)}
+    record->version = takes_majority_stamp(s, record->table)
+                          ? (struct version){0, next_majority_stamp(s, current)}
                           : next_version(s, rule, current, major);
     if (original_stamp && original_stamp < record->version.minor)
         record->version.minor = original_stamp;

@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_list.h"
 
+#include "core/state/cluster_time.h"
 #include "core/wire/wire_metric.h"
 
 #include <string.h>
@@ -19,7 +20,7 @@ const struct silence_info *alert_list_silences(const struct turn *t, struct aren
 
         if (id.len > SILENCE_INFO_ID_MAX ||
             alert_silence_row_decode(&silence, arena_bytes(mem, row->value), mem, &err) != 0 ||
-            silence.until_ms <= t->wall_us / KITH_MS)
+            silence.until_ms <= cluster_time_now(t->state) / KITH_MS)
             continue;
         list[n++] = (struct silence_info){.id = arena_bytes(mem, id),
                                           .matcher = silence.matcher,

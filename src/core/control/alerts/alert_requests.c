@@ -5,6 +5,7 @@
 #include "core/control/alerts/notifier.h"
 #include "core/control/alerts/rule_set.h"
 #include "core/control/common/context.h"
+#include "core/state/cluster_time.h"
 #include "core/wire/text.h"
 #include "lib/base/duration.h"
 #include "lib/base/name_index.h"
@@ -218,7 +219,7 @@ static void acknowledge_alert(struct turn *t, const struct incoming *in,
     struct bytes id_prefix = request->ack;
     const struct alert *alert = find_by_id_prefix(t, id_prefix, mem);
     struct alert_ack_row row = {.by = caller_name(in, request->by, mem),
-                                .at_ms = t->wall_us / KITH_MS};
+                                .at_ms = cluster_time_now(t->state) / KITH_MS};
 
     if (!alert) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND,
@@ -249,7 +250,8 @@ static void add_silence(const struct context *c, struct turn *t, const struct in
     kith_time duration_us = request->for_ms ? request->for_ms * KITH_MS : ALERT_SILENCE_TIME;
     struct ulid id = turn_ulid(t);
     struct alert_silence_row row = {.matcher = request->silence,
-                                    .until_ms = (t->wall_us + duration_us) / KITH_MS,
+                                    .until_ms =
+                                        (cluster_time_now(t->state) + duration_us) / KITH_MS,
                                     .by = caller_name(in, request->by, mem),
                                     .why = request->why};
     struct buf duration = {0};

@@ -1,5 +1,6 @@
 #include "core/control/alerts/alert_rows.h"
 
+#include "core/state/cluster_time.h"
 #include "lib/base/ascii.h"
 #include "lib/base/mem.h"
 
@@ -78,7 +79,7 @@ int alert_row_put(struct turn *t, struct bytes key, const struct wire_struct *ty
 
     wire_encode(&out, type, value);
     int r = state_put(t->state, TABLE_ID_ALERT, key, buf_bytes(&out), /* major= */ 0,
-                      keep_us ? (t->wall_us + keep_us) / KITH_MS : 0);
+                      keep_us ? (cluster_time_now(t->state) + keep_us) / KITH_MS : 0);
 
     buf_deinit(&out);
     return r;

@@ -5,6 +5,7 @@
 #include "core/control/alerts/evaluator.h"
 #include "core/control/alerts/rule_set.h"
 #include "core/control/common/context.h"
+#include "core/state/cluster_time.h"
 #include "core/state/hash.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
@@ -70,18 +71,27 @@ static bool is_backing_off(const struct turn *t, const struct alert_notifier_row
     return row->failures >= hosts && t->wall_us / KITH_MS - pause_us / KITH_MS < row->at_ms;
 }
 
+/* A host whose clock is ahead comes last: unless two others confirm that, it cannot record a delivery. */
+static uint64_t sender_score(const struct member *m, struct bytes receiver)
+{
+    uint64_t score = hash64_pair(receiver, ulid_bytes(&m->id));
+
+    return m->row && m->row->clock_offset_ms > 0 ? score >> 32 : score;
+}
+
 static bool is_sender(const struct context *c, const struct turn *t, struct bytes receiver,
                       const struct alert_notifier_row *row)
 {
     const struct members *members = c->catalog.members;
-    uint64_t own_score = hash64_pair(receiver, ulid_bytes(&c->self));
+    const struct member *self = members_get(members, &c->self);
+    uint64_t own_score = self ? sender_score(self, receiver) : 0;
     uint32_t alive = 0, rank = 0;
 
     for (const struct member *m = members_first(members); m; m = members_next(members, m)) {
         if (m->state != MEMBER_STATE_ALIVE && !ulid_equal(&m->id, &c->self))
             continue;
         alive++;
-        rank += hash64_pair(receiver, ulid_bytes(&m->id)) > own_score;
+        rank += sender_score(m, receiver) > own_score;
     }
     return alive && row->host_offset % alive == rank && !is_backing_off(t, row, alive);
 }
@@ -413,7 +423,7 @@ static void record_outcome(struct turn *t, struct bytes receiver, struct bytes w
     if (failed || row.failures) {
         row.host_offset += failed;
         row.failures = failed ? row.failures + 1 : 0;
-        row.at_ms = t->wall_us / KITH_MS;
+        row.at_ms = cluster_time_now(t->state) / KITH_MS;
         row.why = wire_text_sanitize(&mem, why, ALERT_NOTIFIER_ROW_WHY_MAX);
         (void)alert_row_put(t, sender_key(receiver, &mem), &alert_notifier_row_struct, &row,
                             /* keep_us= */ 0);

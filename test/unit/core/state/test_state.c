@@ -651,6 +651,28 @@ static void clock_ahead_of_the_majority_does_not_stamp(void **unused)
     state_free(s);
 }
 
+static void clock_ahead_keeps_alerts_by_the_time_of_the_majority(void **unused)
+{
+    (void)unused;
+    struct state *s = node_new(1);
+    struct ulid b = id_of(2), c = id_of(3);
+    struct bytes key = bytes_str("any"), value = bytes_str("\x80");
+    int64_t right_ms = (WALL - KITH_HOUR) / KITH_MS;
+
+    state_add_clock_sample(s, &b, right_ms);
+    assert_int_equal(state_put(s, TABLE_ID_ALERT, key, value, 0, right_ms + 1000), STATE_AHEAD);
+    state_add_clock_sample(s, &c, right_ms);
+    assert_int_equal(state_put(s, TABLE_ID_ALERT, key, value, 0, right_ms + 1000), 0);
+    state_on_timer(s);
+    assert_int_equal(hlc_wall_us(state_get(s, TABLE_ID_ALERT, key)->version.minor),
+                     WALL - KITH_HOUR);
+    assert_int_equal(state_deadline_wall(s), WALL + KITH_SEC);
+    state_begin_step(s, WALL + KITH_SEC, KITH_SEC);
+    state_on_timer(s);
+    assert_null(state_get(s, TABLE_ID_ALERT, key));
+    state_free(s);
+}
+
 static void clock_behind_the_majority_adopts_its_time(void **unused)
 {
     (void)unused;
@@ -1073,6 +1095,7 @@ int main(void)
         cmocka_unit_test(a_reboot_that_corrects_the_clock_keeps_the_age_of_rows),
         cmocka_unit_test(a_clock_that_is_behind_moves_no_stamps),
         cmocka_unit_test(clock_ahead_of_the_majority_does_not_stamp),
+        cmocka_unit_test(clock_ahead_keeps_alerts_by_the_time_of_the_majority),
         cmocka_unit_test(clock_behind_the_majority_adopts_its_time),
         cmocka_unit_test(clock_offset_follows_the_majority),
         cmocka_unit_test(admission_is_accepted_with_any_timestamp),
