@@ -86,11 +86,17 @@ def late_disk(lab):
 
 def disk_resize(lab):
     """Kith reports a disk that is nearly full, and notices when it is enlarged under the running database"""
+    def fill_disk():
+        """Repeated, because the pool returns its unused space to a disk that is running out."""
+        spare_mib = int(home.do("df --output=avail -m / | tail -n 1")) - 300
+        if spare_mib > 0:
+            home.do("fallocate -l %dM $(mktemp /filler.XXXXXX)" % spare_mib)
+        return is_firing(lab, "disk-full")
+
     home, ledger = shop.database_host(lab), Ledger(lab)
     pid = shop.database_pid(home)
     expect("an alert about a disk with room", is_firing(lab, "disk-full"), False)
-    home.do("fallocate -l $(($(df --output=avail -m / | tail -n 1) - 300))M /filler")
-    until("an alert about the disk", lambda: is_firing(lab, "disk-full"))
+    until("an alert about the disk", fill_disk)
     home.control("block_resize root 20G")
     until("the kernel to see the new size", lambda: int(home.do("blockdev --getsize64 /dev/vda")) == 20 << 30)
     home.do("resize2fs /dev/vda")

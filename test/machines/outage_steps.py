@@ -60,6 +60,9 @@ def reboot(lab):
     home.shut_down()
     ledger.expect_no_loss()
     shop.await_orders(lab)
+    for other in lab.running():
+        expect("the state of %s for %s" % (home.name, other.name),
+               [host["state"] for host in lab.query("members", "--all", via=other) if host["name"] == home.name], ["left"])
     home.boot()
     journal = home.do("journalctl -b -1 -o cat --since @" + began)
     handover, _, rest = journal.partition("Stopped kithd.service")
