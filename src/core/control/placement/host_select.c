@@ -89,6 +89,19 @@ static bool may_be_in_backoff(const struct filter_inputs *r, const struct ranked
     return a->count > SLOT_BACKOFFS_MAX;
 }
 
+/* That is the only sign that another host is shutting down. It would refuse a new instance, and the backoff from that
+ * refusal would outlast a reboot. */
+static bool has_abandoned_slot(const struct filter_inputs *r, const struct ulid *node)
+{
+    const struct placement *previous = r->vacancy->previous;
+
+    if (!previous || !ulid_equal(node, &previous->row.node) || placement_is_moving(previous))
+        return false;
+    const struct instance *i = catalog_placed_instance(&r->context->catalog, previous);
+
+    return i && i->abandoned && !i->being_replaced;
+}
+
 static enum host_eligibility evaluate_host(const struct filter_inputs *r,
                                            const struct ranked_host *h)
 {
@@ -116,6 +129,8 @@ static enum host_eligibility evaluate_host(const struct filter_inputs *r,
     if (stalled_nodes_has(&r->context->catalog.stalled_nodes, r->context->catalog.members,
                           &h->node))
         return EXCLUDED_STALLED;
+    if (has_abandoned_slot(r, &h->node))
+        return EXCLUDED_LEAVING;
     if (may_be_in_backoff(r, h) &&
         host_backoff_is_active(&r->scheduler->host_backoffs, &v->service->id, &v->slot, &h->node,
                                r->turn->now_us, &r->scheduler->recheck_us))

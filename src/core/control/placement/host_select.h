@@ -14,7 +14,7 @@ struct context;
 enum host_eligibility {
     HOST_ELIGIBLE,
     EXCLUDED_OTHERS_SLOT, /* a per-host slot that belongs to another host */
-    EXCLUDED_LEAVING,     /* this host is leaving, but counts itself as alive until it exits */
+    EXCLUDED_LEAVING,     /* the host is leaving, but counts as alive until it exits */
     EXCLUDED_DRAINED,
     EXCLUDED_DATA_ELSEWHERE, /* the slot is bound to the host that has its data */
     EXCLUDED_TAGS,           /* lacks a required tag */

@@ -244,6 +244,35 @@ static void test_stateful_slot_waits_for_a_host_that_left(void **state)
     world_free(w);
 }
 
+/* With several services, some have their coordinator on a host that stays. */
+static void test_stateful_slots_start_at_once_after_each_reboot(void **state)
+{
+    (void)state;
+    const char *names[] = {"db", "files", "mail", "queue", "search", "wiki"};
+    struct world *w = world_new(3);
+
+    for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++) {
+        struct service_spec spec = world_spec(names[k], 2, NULL);
+
+        spec.data = DATA_KIND_PERSISTENT;
+        world_apply(w, 0, &spec, 1);
+    }
+    for (int reboots = 0; reboots < 3; reboots++) {
+        world_run(w, 2 * KITH_MIN);
+        struct turn t = world_begin(&w->nodes[1]);
+
+        control_leave(w->nodes[1].control, &t);
+        world_finish(&w->nodes[1], &t);
+        world_run(w, reboots < 2 ? 10 * KITH_SEC : 90 * KITH_SEC);
+        world_shut_down(w, 1);
+        world_restart(w, 1);
+        world_run(w, 10 * KITH_SEC);
+        for (size_t k = 0; k < sizeof(names) / sizeof(*names); k++)
+            assert_int_equal(world_healthy(w, 0, names[k]), 2);
+    }
+    world_free(w);
+}
+
 static void test_a_slot_that_is_wanted_again_finds_its_data(void **state)
 {
     (void)state;
@@ -343,6 +372,7 @@ int main(void)
         cmocka_unit_test(test_cache_slot_fails_over_without_waiting),
         cmocka_unit_test(test_stateful_slot_waits_for_the_configured_time),
         cmocka_unit_test(test_stateful_slot_waits_for_a_host_that_left),
+        cmocka_unit_test(test_stateful_slots_start_at_once_after_each_reboot),
         cmocka_unit_test(test_a_slot_that_is_wanted_again_finds_its_data),
         cmocka_unit_test(test_a_host_that_refused_has_no_data),
         cmocka_unit_test(test_a_service_of_the_first_release_becomes_stateful),
