@@ -21,6 +21,7 @@ bool repository_tasks_verify(struct backup_job *job)
         if (restic_run(&r, &(struct subprocess){.argv = argv}))
             return true;
     }
+    (void)restic_check_snapshot_files(&r); /* its message has the remedy */
     return false;
 }
 

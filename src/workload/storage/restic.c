@@ -283,9 +283,10 @@ static bool read_warnings(struct backup_job *job, struct restic_snapshots *ret, 
 }
 
 /* Without a lock, so that a full or read-only target can be read. */
-static bool list_once(struct restic *r, struct restic_snapshots *ret)
+static bool list_once(struct restic *r, struct restic_snapshots *ret, bool uses_cache)
 {
-    struct subprocess call = {.argv = (const char *[]){"snapshots", "--no-lock", "--json", NULL},
+    struct subprocess call = {.argv = (const char *[]){"snapshots", "--no-lock", "--json",
+                                                       uses_cache ? NULL : "--no-cache", NULL},
                               .timeout_us = RESTIC_QUICK_US};
 
     *ret = (struct restic_snapshots){0};
@@ -336,7 +337,7 @@ static void evict_snapshot(struct backup_job *job, const char *id)
 /* The expiry of another replica can remove a snapshot while restic lists them. */
 bool restic_list(struct restic *r, struct restic_snapshots *ret)
 {
-    for (int tries = 1; list_once(r, ret); tries++) {
+    for (int tries = 1; list_once(r, ret, /* uses_cache= */ true); tries++) {
         for (size_t i = 0; i < ret->unreadable_n; i++)
             evict_snapshot(r->job, ret->unreadable[i]);
         if (!ret->unreadable_n || tries == LIST_TRIES)
@@ -353,6 +354,13 @@ bool restic_check_complete(struct backup_job *job, const struct restic_snapshots
                "the snapshot %s is unreadable, and may be the newest. `kith restore --snapshot` takes another one. "
                "If it is damaged, move the file snapshots/%s* out of the repository",
                all->unreadable[0], all->unreadable[0]);
+}
+
+bool restic_check_snapshot_files(struct restic *r)
+{
+    struct restic_snapshots all;
+
+    return list_once(r, &all, /* uses_cache= */ false) && restic_check_complete(r->job, &all);
 }
 
 static bool read_serial(uint64_t *ret, const struct restic_snapshot *s)

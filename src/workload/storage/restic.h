@@ -53,6 +53,8 @@ struct restic_snapshots {
 bool restic_list(struct restic *r, struct restic_snapshots *ret);
 /* Fails if a snapshot is unreadable. It may be the newest, so whatever depends on that one must call this first. */
 bool restic_check_complete(struct backup_job *job, const struct restic_snapshots *all);
+/* The same for the files in the repository, even if this host's cache has intact ones. */
+bool restic_check_snapshot_files(struct restic *r);
 
 /* Returns the snapshot with this host name that was made last, even if a clock was wrong, or NULL. With a nonzero
  * `until_ms`, it returns the one with the latest date up to then. */

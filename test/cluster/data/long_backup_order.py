@@ -80,6 +80,8 @@ def a_single_host_recovers():
         file = next((lab.target / "db/snapshots").glob(newest + "*"))
         content = file.read_bytes()
         file.write_bytes(bytes(len(content)))
+        lab.refusal(newest + " is unreadable", "backups", "verify", "db")
+        expect("the data while the cache has the snapshot", restore(lab), "newest")
         shutil.rmtree(pathlib.Path(cluster.peers[0].data, "data/_backups/cache"))
         lab.refusal(newest + " is unreadable", "restore", "db")
         damaged, intact = cluster.peers[0].ask("backups", "ls", "db")
