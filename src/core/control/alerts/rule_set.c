@@ -160,7 +160,7 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the tunnel from {subject} carries no packets to"),
      .advice = TEXT("Allow that UDP port between the hosts, in their firewalls and in the "
-                    "provider's. `kith setup --open-firewall` does it for ufw and firewalld.")},
+                    "provider's. For ufw and firewalld: `kith setup --open-firewall USER@HOST`.")},
     {.name = TEXT("forwarding-blocked"),
      .series = TEXT("kith/forwarding_blocked"),
      .condition = TEXT("kith/forwarding_blocked > 0"),
@@ -190,30 +190,32 @@ static const struct alert_rule defaults[] = {
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the mesh of {subject} cannot connect to TCP port 5481 of"),
      .advice = TEXT("Allow that port between the hosts, in their firewalls and in the provider's."
-                    " `kith setup --open-firewall` does it for ufw and firewalld.")},
+                    " For ufw and firewalld: `kith setup --open-firewall USER@HOST`.")},
     {.name = TEXT("firewall-closed"),
      .series = TEXT("kith/firewall_closed"),
      .condition = TEXT("kith/firewall_closed > 0"),
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("the firewall of {subject} admits no new connections"),
-     .advice = TEXT("Run `kith setup --open-firewall` for that host, or allow these ports from the "
-                    "addresses that need them.")},
+     .advice =
+         TEXT("Run `kith setup --open-firewall root@{subject}`, or allow these ports from the "
+              "addresses that need them.")},
     {.name = TEXT("address-lost"),
      .series = TEXT("kith/address_lost"),
      .condition = TEXT("kith/address_lost > 0"),
      .severity = ALERT_SEVERITY_WARNING,
      .summary = TEXT("{subject} is reachable only through the tunnel, because it no longer has its"
                      " address"),
-     .advice =
-         TEXT("Run `kith setup` again, or change `bind` on {subject} and restart its kithd.")},
+     .advice = TEXT(
+         "Run `kith setup USER@HOST` again, or change `bind` on {subject} and restart its kithd.")},
     {.name = TEXT("host-flapping"),
      .series = TEXT("member/*/false_deaths"),
      .condition = TEXT("member/*/false_deaths > 0"),
      .severity = ALERT_SEVERITY_CRITICAL,
      .summary = TEXT("host {subject} is repeatedly declared dead while it runs"),
-     .advice = TEXT("Other hosts probably cannot connect to it. If its address has changed, run "
-                    "`kith setup` again. If it is behind NAT, allow its UDP packets to port 5482 "
-                    "of the others. Otherwise check its firewall and its load.")},
+     .advice = TEXT(
+         "Other hosts probably cannot connect to it. If its address has changed, run "
+         "`kith setup USER@HOST` again. If it is behind NAT, allow its UDP packets to port 5482 "
+         "of the others. Otherwise check its firewall and its load.")},
     {.name = TEXT("disk-failed"),
      .series = TEXT("member/*/disk_failed"),
      .condition = TEXT("member/*/disk_failed > 0"),
