@@ -21,11 +21,12 @@ def a_refusal_enlarges_the_pool(cluster):
     cluster.deploy(cluster.db, data={"copies": 1, "every": "2s"})
     cluster.db.await_writer(1)
     cluster.await_protected("db", "manual")
-    allocate = ["fallocate", "--length", "1200M", cluster.files("db") + "/large"]
+    length = os.path.getsize(cluster.peers[0].pool + ".img") + (100 << 20)  # its size depends on how fast the first writes came
+    allocate = ["fallocate", "--length", str(length), cluster.files("db") + "/large"]
     expect("the first attempt", subprocess.run(allocate, capture_output=True, check=False).returncode, 1)
     wait("the event", lambda: "ran out of space" in cluster.run("events", "-n", "100"), 30, 0.5)
     wait("the status", lambda: "db: its pool recently ran out of space" in cluster.run("status", check=False).stdout, 30, 0.5)
-    wait("a larger pool", lambda: os.statvfs(cluster.peers[0].pool).f_bavail * 4096 > 2 << 30, 30)
+    wait("a larger pool", lambda: os.statvfs(cluster.peers[0].pool).f_bavail * 4096 > max(length, 2 << 30), 30)
     sh("sh", "-c", '"$@" && rm "$4"', "sh", *allocate)
     wait("the alert", lambda: any("ran out of space" in alert["text"] for alert in cluster.peers[1].ask("alerts")), 180, 1)
 
