@@ -131,7 +131,7 @@ def docker_later(lab):
     check_docker(lab)
     ledger.expect_no_loss()
     shop.await_healthy(lab)
-    expect("the containers", containers(lab.a), before)
+    expect("the containers", containers(lab.a), {*before, lab.a.do("docker inspect --format '{{.State.Pid}}' neighbour")})
 
 
 def apt_upgrade(lab):
