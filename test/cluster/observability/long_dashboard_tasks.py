@@ -44,6 +44,13 @@ COMPOSE = """services:
 volumes:
   rows:
 """
+LOSE_PERMISSION_REQUEST = """const send = window.fetch;
+window.fetch = (url, options) => {
+    if (!String(url).includes("/can?may=read&on=stack"))
+        return send(url, options);
+    window.fetch = send;
+    return Promise.reject(new TypeError("the network has changed"));
+};"""
 
 
 class User:
@@ -133,6 +140,7 @@ def deploy(u):
     u.paste("Compose YAML", u.cluster.compose)
     u.do("button", "Show the plan")
     u.b.sees("db is created")
+    u.b.run(LOSE_PERMISSION_REQUEST)  # the tabs of the next step depend on its repetition
     u.do("button", "Deploy")
     u.await_release(1)
 

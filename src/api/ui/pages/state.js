@@ -62,6 +62,8 @@ export class Resource {
             this.error = /** @type {import("./api.js").Refused} */ (error);
             if (!this.error.status)
                 seen(-1);
+            if (!this.error.status && link.live) /* otherwise the return of the stream repeats it */
+                setTimeout(() => this.error && this.touch(), RETRY_MS);
             if (this.error.status === 403) {
                 this.data = null;
                 void noticeEnd();
