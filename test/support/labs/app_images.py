@@ -7,6 +7,7 @@ $KITH_APP_IMAGES names a layout to use instead, for example one with the officia
 import fcntl
 import os
 import pathlib
+import resource
 import sys
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
@@ -45,7 +46,10 @@ def from_dockerfile(dockerfile: pathlib.Path) -> str:
         buildah = ["unshare", "--mount", f"--wd={work}", "buildah", "--root", f"{work}/store", "--runroot", f"{work}/run"]
         (work / "debian").symlink_to(base)  # buildah needs a path that is also a valid name of an image
         (work / "apt.conf").write_text(run("apt-config", "dump", "Acquire"))
-        run(*buildah, "build", "--isolation", "chroot", "--volume", f"{work}/apt.conf:/etc/apt/apt.conf.d/99builder",
+        # Debian 13's buildah raises these limits by default, which root may not everywhere.
+        limits = ["--ulimit={0}={1}:{1}".format(name, resource.getrlimit(kind)[1])
+                  for name, kind in (("nofile", resource.RLIMIT_NOFILE), ("nproc", resource.RLIMIT_NPROC))]
+        run(*buildah, "build", *limits, "--isolation", "chroot", "--volume", f"{work}/apt.conf:/etc/apt/apt.conf.d/99builder",
             "--from", "oci:debian:base", "--tag", "built", dockerfile.parent)
         run(*buildah, "push", "built", f"oci:{new}:latest")
 
