@@ -2,6 +2,7 @@
 """More faults for the cluster of long_paths.py: closed ports, MTU settings, stopped daemons and unreachable hosts."""
 import json
 import signal
+import pathlib
 import sys
 import time
 
@@ -81,6 +82,8 @@ def a_changed_address(cluster):
     timed_wait("exec", lambda: cluster.execute("db", "cat", "/srv/ok") == "ok")
     cluster.hosts.move(3, cluster.address(3))
     await_end(cluster, "address-lost")
+    # The daemons' connections stay in the tunnel, which must not hide the next step's fault.
+    timed_wait("the direct path", lambda: "h3 accepts direct connections again" in pathlib.Path(cluster.peers[0].log).read_text())
 
 
 def one_host_cannot_connect(cluster):

@@ -136,10 +136,18 @@ bool tunnel_fallback_on_check_result(struct tunnel_fallback *f, const struct con
     h->check_number = 0;
     if (!e->ok && !h->failures++)
         h->failing_since_us = t->now_us;
-    if (e->ok && use_direct_path(h)) {
+    if (e->ok && h->state == FALLBACK_TUNNELED) {
         *changed = true;
+        *h = (struct fallback_host){.node = h->node,
+                                    .state = FALLBACK_CANDIDATE,
+                                    .next_us = h->next_us,
+                                    .probation_until_us = t->now_us + FALLBACK_PROBATION};
         effect_log(t->out, LOG_INFO_, BYTES_FMT " accepts direct connections again",
                    BYTES_ARG(name));
+    } else if (e->ok) {
+        h->failures = 0;
+        if (t->now_us >= h->probation_until_us)
+            (void)use_direct_path(h);
     } else if (h->state == FALLBACK_CANDIDATE && h->decisive && h->failures >= FALLBACK_FAILURES) {
         *changed = true;
         h->state = FALLBACK_TUNNELED;

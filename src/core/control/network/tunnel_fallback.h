@@ -17,6 +17,9 @@
 #define FALLBACK_ALIVE_PROOF     (12 * KITH_SEC)
 #define FALLBACK_FAILURES        3u /* consecutive ones, so that packet loss is not taken for NAT */
 #define FALLBACK_CHECKS_PER_TICK 4u
+/* Attempts continue for this long after the direct path has returned. The daemons' open connections stay in the tunnel,
+ * so the failure detector would not notice if that path closed again. */
+#define FALLBACK_PROBATION (10 * KITH_MIN)
 
 enum fallback_state { FALLBACK_DIRECT, FALLBACK_CANDIDATE, FALLBACK_TUNNELED };
 
@@ -28,7 +31,8 @@ struct fallback_host {
     uint32_t failures;
     kith_time failing_since_us; /* valid with `failures` */
     kith_time seen_us;          /* its last sign of life */
-    bool decisive;              /* it was known to be running when the outstanding check began */
+    kith_time probation_until_us;
+    bool decisive; /* it was known to be running when the outstanding check began */
 };
 
 struct tunnel_fallback { /* valid and empty when zeroed */
