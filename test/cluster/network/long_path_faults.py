@@ -1,8 +1,8 @@
 #!/usr/bin/python3
 """More faults for the cluster of long_paths.py: closed ports, MTU settings, stopped daemons and unreachable hosts."""
 import json
-import signal
 import pathlib
+import signal
 import sys
 import time
 
@@ -75,15 +75,22 @@ def a_vpn(cluster):
     timed_wait("the file", lambda: fetches_large_file(cluster))
 
 
+def count_logged(peer, text):
+    return pathlib.Path(peer.log).read_text().count(text)
+
+
 def a_changed_address(cluster):
-    """The host stays reachable through the tunnel, and reports the lost address."""
+    """The host stays reachable, also once its neighbours have left the tunnel, and reports the lost address."""
     cluster.hosts.move(3, cluster.address(33))
     await_alert(cluster, "address-lost", "h3", cluster.address(3))
     timed_wait("exec", lambda: cluster.execute("db", "cat", "/srv/ok") == "ok")
+    # The daemons' connections stay in the tunnel, which must not hide the next step's fault.
+    timed_wait("the direct paths", lambda: all(count_logged(peer, "h3 accepts direct connections again") for peer in cluster.peers[:2]))
+    deaths = count_logged(cluster.peers[0], "h3 is dead")
+    time.sleep(15)
+    expect("how often h3 was declared dead", count_logged(cluster.peers[0], "h3 is dead"), deaths)
     cluster.hosts.move(3, cluster.address(3))
     await_end(cluster, "address-lost")
-    # The daemons' connections stay in the tunnel, which must not hide the next step's fault.
-    timed_wait("the direct path", lambda: "h3 accepts direct connections again" in pathlib.Path(cluster.peers[0].log).read_text())
 
 
 def one_host_cannot_connect(cluster):

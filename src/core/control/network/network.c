@@ -128,11 +128,12 @@ static bool review_tunneled_hosts(struct network *n, const struct context *c, co
                                   struct arena *mem)
 {
     struct host_subnets hosts = host_subnets_read(&c->catalog, t->state, n->range, mem);
-    bool is_tunneled = false;
+    /* A kept address responds to neighbours directly, so they leave the tunnel. They still need that address. */
+    bool is_tunneled = n->status.address_lost;
     uint32_t own_n;
 
     (void)tunnel_fallback_list(&n->fallback, mem, &own_n);
-    n->needs_tunnel = own_n > 0;
+    n->needs_tunnel = own_n > 0 || is_tunneled;
     for (uint32_t k = 0; k < hosts.count; k++) {
         const struct host_subnet *h = &hosts.items[k];
 
