@@ -115,9 +115,11 @@ static bool check_path(const struct host_path *p)
         return true;
     /* A path on an unrelated file system is a link that was pointed at another disk. */
     if (*recorded && !is_mounted(recorded, p->mem) && (is_missing || is_within(current, recorded)))
-        buf_printf(p->why, "%s: %s is not mounted. Mount it, or %sdelete %s/%s to do without it",
-                   p->path, recorded, is_missing ? "create the path and " : "", p->records,
-                   p->mount_file);
+        buf_printf(p->why, "%s: %s is not mounted. Mount it, or %s%sdelete %s/%s to do without it",
+                   p->path, recorded,
+                   is_empty && strcmp(configured, recorded) == 0 ? "remove it from " FSTAB " and "
+                                                                 : "",
+                   is_missing ? "create the path and " : "", p->records, p->mount_file);
     else if (is_empty && !is_within(configured, current))
         buf_printf(p->why, "%s: %s is not mounted. Mount it, or remove it from " FSTAB, p->path,
                    configured);

@@ -95,6 +95,21 @@ def a_disk_can_be_given_up(cluster):
     p.kith("down")
 
 
+def the_remedy_has_all_steps(cluster):
+    """The disk is in fstab, and the path is below its mount point."""
+    disk = Disk(cluster, "gone")
+    cluster.fstab.write_text(f"LABEL=gone {disk.path} ext4 nofail\n")
+    p = stopped_after_use(cluster, "gone", disk.path / "files")
+    disk.unmount()
+    p.kith("start", "app")
+    status = await_status(p, "remove it from /etc/fstab and create the path and delete")
+    cluster.fstab.write_text("")
+    (disk.path / "files").mkdir()
+    os.unlink(re.search(r"delete (\S+)", status)[1])
+    await_row(p, "none")
+    p.kith("down")
+
+
 def fstab_protects_a_first_deploy(cluster):
     """Kith has never seen this disk. A deploy with another path ends the wait."""
     disk = Disk(cluster, "listed")
@@ -180,7 +195,7 @@ def main():
         cluster.fstab.touch()
         sh("mount", "--bind", str(cluster.fstab), "/etc/fstab")
         start(cluster)
-        status = story(*on(cluster, a_late_disk_is_awaited, a_disk_can_be_given_up, fstab_protects_a_first_deploy,
+        status = story(*on(cluster, a_late_disk_is_awaited, a_disk_can_be_given_up, the_remedy_has_all_steps, fstab_protects_a_first_deploy,
                            a_path_that_disappears_is_not_created_again, a_temporary_path_is_created_again),
                        an_upgrade_protects_running_containers)
         for path in filter(os.path.ismount, pathlib.Path(cluster.folder).glob("mnt/*")):
