@@ -147,7 +147,7 @@ def removals_wait_for_the_disk():
 
 def full_disks_are_reported():
     """Without room for a pool, on the host or on the standby, the service goes on. Copies begin when there is room."""
-    with CopyCluster(2, disks={1: ("3G", "ext4"), 2: ("3G", "ext4")}) as cluster:
+    with CopyCluster(2, disks={1: ("6G", "ext4"), 2: ("3G", "ext4")}) as cluster:
         bank, (first, second) = start(cluster), cluster.peers
         fill(first, 500)
         fill(second, 500)
@@ -163,7 +163,9 @@ def full_disks_are_reported():
         fill(second, 100)
         copied = bank.writers[1].acks[-1][0]
         cluster.await_pass("db")
-        sh("sh", "-c", 'for n in $(seq 22); do head -c 50M /dev/zero > "$0/fill$n"; sync "$0/fill$n"; sleep 0.1; done', cluster.files("db"))
+        count = os.path.getsize(second.pool + ".img") // (50 << 20) + 2  # its size depends on how fast the first copy came
+        sh("sh", "-c", 'for n in $(seq $1); do head -c 50M /dev/zero > "$0/fill$n"; sync "$0/fill$n"; sleep 0.1; done',
+           cluster.files("db"), str(count))
         await_problem(cluster, "cannot grow")
         expect_commits(bank, 2)
         first.lose_power()
