@@ -260,7 +260,7 @@ void state_add_clock_sample(struct state *s, const struct ulid *node, int64_t wa
  * is within HLC_MAX_AHEAD. */
 kith_time state_clock_skew(const struct state *s);
 /* Whether this peer's clock is more than HLC_MAX_AHEAD ahead of the majority. Writes to tables ordered by timestamp
- * then fail, except admissions; placements and verdicts are still written. Once the clock is corrected,
+ * then fail, except admissions and alerts; placements and verdicts are still written. Once the clock is corrected,
  * state_on_timer() restamps the rows that other hosts rejected. */
 bool state_is_clock_ahead(const struct state *s);
 
