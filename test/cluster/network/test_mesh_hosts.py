@@ -172,11 +172,12 @@ def status(lab, peer, *words):
 
 
 def address_of(peer, argument):
-    """What ${mesh.api} was for the process with this argument."""
+    """What ${mesh.api} was for the host's process with this argument. The same test may be running on Debian 13."""
+    network = os.readlink("/proc/%d/ns/net" % peer.process.pid)
     for pid in filter(str.isdigit, os.listdir("/proc")):
         try:
             with open("/proc/%s/cmdline" % pid, "rb") as line, open("/proc/%s/environ" % pid, "rb") as environ:
-                if line.read() == b"/bin/sleep\0%s\0" % argument:
+                if line.read() == b"/bin/sleep\0%s\0" % argument and os.readlink("/proc/%s/ns/net" % pid) == network:
                     return dict(v.split(b"=", 1) for v in environ.read().split(b"\0") if v)[b"API"].decode()
         except (OSError, KeyError):
             pass
