@@ -490,8 +490,8 @@ static void check_stalled_disks(struct control *c, struct turn *t)
 
 void control_on_sample(struct control *c, struct turn *t)
 {
-    struct turn corrected =
-        *t; /* otherwise a wrong clock makes every backup and certificate look old */
+    /* Otherwise a wrong clock makes every backup and certificate look old. */
+    struct turn corrected = *t;
 
     corrected.wall_us = cluster_time_now(t->state);
     c->alerts.inputs.network_down = c->network.problem.len > 0;
