@@ -120,10 +120,11 @@ static void finish_checkpoint(struct writer *w)
 
 /* ---- commits ---- */
 
-static void send_report(struct writer *w, enum event_kind kind, uint64_t token)
+static void send_report(struct writer *w, int problem, uint64_t token)
 {
-    struct report *r = report_new(kind);
+    struct report *r = report_new(problem ? EVENT_STORE_FAILED : EVENT_STORED);
     r->event.token = token;
+    r->event.is_io_error = problem && problem != STORE_FULL;
     actor_msg_send(w->pipe, r);
 }
 
@@ -136,14 +137,15 @@ static void commit_batches(struct writer *w)
         finish_checkpoint(w);
     for (size_t i = 0; i < w->count; i++)
         batches[i] = &w->jobs[i]->effects.items[0].store;
-    if (store_write(w->store, batches, w->count) == 0) {
-        send_report(w, EVENT_STORED, batches[w->count - 1]->token);
+    int problem = store_write(w->store, batches, w->count);
+    if (problem == 0) {
+        send_report(w, problem, batches[w->count - 1]->token);
         w->write_error_logged = false;
     } else {
         if (!w->write_error_logged)
             log_line(LOG_ERROR_, "cannot store: %s", store_last_error(w->store));
         w->failed = w->write_error_logged = true;
-        send_report(w, EVENT_STORE_FAILED, batches[0]->token);
+        send_report(w, problem, batches[0]->token);
     }
     for (size_t i = 0; i < w->count; i++)
         job_free(w->jobs[i]);

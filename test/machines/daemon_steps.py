@@ -41,7 +41,7 @@ def installed(lab):
     expect_in("a line for the next host", "kith setup ", host.do("kith setup --bind " + host.address))
     host.do("printf '%s' | kith apply --wait -" % SERVICE)
     expect("instances", len(sleepers(host) or []), 2)
-    expect("a watchdog", host.do("systemctl show -P WatchdogUSec kithd"), "30s")
+    expect("a watchdog", host.do("systemctl show -P WatchdogUSec kithd"), "20s")
 
 
 def restarted(lab):

@@ -321,12 +321,12 @@ static void handle_stored(struct peer *p, struct turn *t, uint64_t token, struct
     termination_on_stored(&p->termination, token, t->now_us);
 }
 
-static void handle_store_failed(struct peer *p, struct turn *t, uint64_t token)
+static void handle_store_failed(struct peer *p, struct turn *t, const struct event *e)
 {
-    state_on_store_failed(p->state, token);
-    outbox_on_store_failed(p->outbox, token, state_token(p->state));
+    state_on_store_failed(p->state, e->token);
+    outbox_on_store_failed(p->outbox, e->token, state_token(p->state));
     p->info.store_failures++;
-    store_watch_on_failed(&p->disk, t);
+    store_watch_on_failed(&p->disk, t, e->is_io_error);
 }
 
 static void handle_stop(struct peer *p, struct turn *t, bool leave, kith_time downtime_us)
@@ -362,6 +362,8 @@ static void handle_sample(struct peer *p, struct turn *t, struct event_sample sa
     store_watch_on_sample(&p->disk, t);
     if (store_watch_is_stalled(&p->disk))
         sample.memory_permille = LOADS_STALLED;
+    if (p->disk.has_io_error)
+        sample.cpu_permille = LOADS_IO_ERROR;
     gossip_on_sample(p->gossip, t, &sample);
     p->pacing.lag_us = gossip_overload_us(p->gossip);
     control_on_sample(p->control, t);
@@ -422,7 +424,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         handle_stored(p, t, e->token, ret);
         break;
     case EVENT_STORE_FAILED:
-        handle_store_failed(p, t, e->token);
+        handle_store_failed(p, t, e);
         break;
     case EVENT_LINK:
         handle_link(p, t, &e->link);
@@ -676,7 +678,7 @@ static void wait_for_disk(struct peer *p, struct turn *t, const struct event *ev
     if (event->kind == EVENT_STORED)
         handle_stored(p, t, event->token, ret);
     else if (event->kind == EVENT_STORE_FAILED)
-        handle_store_failed(p, t, event->token);
+        handle_store_failed(p, t, event);
     else if (event->kind == EVENT_BACKED_UP && p->backing_up && event->backed_up.number == 0)
         reset_and_restart(p, t, event->backed_up.why);
 }

@@ -7,16 +7,17 @@ void store_watch_on_stored(struct store_watch *w, struct turn *t)
 {
     if (w->refusing)
         effect_log(t->out, LOG_INFO_, "the disk accepts writes again");
-    w->refusing = false;
+    w->refusing = w->has_io_error = false;
     w->stalled_samples = 0;
 }
 
-void store_watch_on_failed(struct store_watch *w, struct turn *t)
+void store_watch_on_failed(struct store_watch *w, struct turn *t, bool is_io_error)
 {
     if (!w->refusing)
         effect_log(t->out, LOG_ERROR_,
                    "the disk refuses writes: nothing new is acknowledged until it accepts them");
     w->refusing = true;
+    w->has_io_error = is_io_error;
     w->retry_at_us = t->now_us + STORE_WATCH_RETRY;
     w->retry_pending = true;
 }

@@ -20,11 +20,12 @@ struct store_watch {       /* valid when zeroed: healthy */
     kith_time retry_at_us; /* after a failure, no batch is issued before this time */
     bool retry_pending;
     bool refusing;            /* requests for changes are refused */
+    bool has_io_error;        /* the last batch failed, and not for lack of space */
     unsigned stalled_samples; /* samples without progress while batches are outstanding */
 };
 
 void store_watch_on_stored(struct store_watch *w, struct turn *t);
-void store_watch_on_failed(struct store_watch *w, struct turn *t);
+void store_watch_on_failed(struct store_watch *w, struct turn *t, bool is_io_error);
 void store_watch_on_sample(struct store_watch *w, struct turn *t);
 
 /* True while the disk is failing or stalled. */

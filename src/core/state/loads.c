@@ -60,6 +60,8 @@ uint16_t loads_host_value(uint32_t cpu_permille, uint32_t memory_permille)
     uint32_t memory = memory_permille < 1000 ? memory_permille / 4 : 250;
     if (memory_permille == LOADS_STALLED)
         memory = STALLED_MARKER;
+    if (memory_permille == LOADS_STALLED && cpu_permille == LOADS_IO_ERROR)
+        cpu = STALLED_MARKER;
     return (uint16_t)(cpu << 8 | memory);
 }
 
@@ -133,6 +135,12 @@ bool loads_host_is_stalled(const struct loads *l, const struct ulid *node, kith_
 {
     const struct entry *e = l ? find_entry(&l->broadcast, loads_host_key(node)) : NULL;
     return e && (e->value & 0xff) == STALLED_MARKER && age_us(e, now_us) < LOADS_TTL;
+}
+
+bool loads_host_has_io_error(const struct loads *l, const struct ulid *node, kith_time now_us)
+{
+    return loads_host_is_stalled(l, node, now_us) &&
+           find_entry(&l->broadcast, loads_host_key(node))->value >> 8 == STALLED_MARKER;
 }
 
 bool loads_any_stalled(const struct loads *l, kith_time now_us)

@@ -37,6 +37,8 @@ uint16_t loads_endpoint_key(const struct ulid *instance); /* never 0 */
 uint16_t loads_host_value(uint32_t cpu_permille, uint32_t memory_permille);
 /* As `memory_permille`, means that the host's disk accepts no writes. Earlier releases read it as full memory. */
 #define LOADS_STALLED UINT16_MAX
+/* As `cpu_permille` beside that, means that the disk reports errors. Earlier releases read it as a busy CPU. */
+#define LOADS_IO_ERROR UINT16_MAX
 
 /* Stores a report. `key` is loads_host_key(), ORed with loads_endpoint_key() for an endpoint. `source` identifies
  * the sender, and is below LOADS_SOURCES. Returns true if the report is new (see LOADS_MIN_GAP) and was stored; it
@@ -59,6 +61,7 @@ bool loads_get_endpoint(const struct loads *l, const struct ulid *node, const st
 /* Whether the host reports a stalled disk, and whether any host has done so within LOADS_TTL. */
 bool loads_host_is_stalled(const struct loads *l, const struct ulid *node, kith_time now_us);
 bool loads_any_stalled(const struct loads *l, kith_time now_us);
+bool loads_host_has_io_error(const struct loads *l, const struct ulid *node, kith_time now_us);
 
 /* loads_next_pending() iterates over the entries that have not been forwarded, in key order, so a host precedes its
  * endpoints. Start with *at = 0. It returns false at the end. */

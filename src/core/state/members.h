@@ -36,11 +36,12 @@ struct members;
  *   2  stores and forwards rows that it cannot decode (core/state/merge.h)
  *   3  secrets, roles, the audit log, the message bus, feature flags, key rotation, standby clusters
  *   4  stacks, private networks, volumes
- *   5  releases of stacks, and everything else added since version 0.3.0
+ *   5  releases of stacks, and everything else added in version 0.4.0
+ *   6  everything added since version 0.4.0
  *
  * The fields of a service specification declare their levels in proto/service.toml.
  */
-#define FEATURE_LEVEL      5
+#define FEATURE_LEVEL      6
 #define FEATURE_VERSIONS   2 /* version history of services */
 #define FEATURE_HOST_QUERY 2 /* a slot moves only after its previous host was queried */
 #define FEATURE_DOLLAR     2 /* the escape ${$} in service variables */
@@ -86,6 +87,7 @@ struct members;
 #define FEATURE_RECOVERY      5 /* key revocation and recovery, rotation for bus and bridges */
 #define FEATURE_SELECTORS     5 /* residency rules for stacks and volumes */
 #define FEATURE_BATCH_CANCEL  5 /* batch_row.cancelled */
+#define FEATURE_RESILIENCE    6 /* unchanged volumes, verified replicas, the policy for pressure */
 #define FEATURE_MESH          2 /* mesh, balance, ${mesh.NAME}, table mesh_authority */
 
 struct member {

@@ -403,6 +403,10 @@ static void write_data(struct buf *out, const struct service_spec *s)
             buf_str(out, ", lease: ");
             print_ms(out, s->copies->lease_ms);
         }
+        if (s->copies->failover_wait_ms) {
+            buf_str(out, ", failover_wait: ");
+            print_ms(out, s->copies->failover_wait_ms);
+        }
         buf_printf(out, ", failover: %s, snapshots: %u}\n",
                    s->copies->manual ? "manual" : "automatic", s->copies->snapshots);
     } else if (s->data_wait_ms) {

@@ -13,6 +13,10 @@
 #define COPIES_LEASE_MIN_MS     3000u
 #define COPIES_LEASE_DEFAULT_MS 5000u
 #define COPIES_LEASE_MAX_MS     20000u
+/* `failover_wait` */
+#define COPIES_WAIT_MIN_MS     1000u
+#define COPIES_WAIT_DEFAULT_MS 30000u
+#define COPIES_WAIT_MAX_MS     600000u
 
 /* The number of an EVENT_DATA_MOVED that answers no effect: the host's pool has run out of space. */
 #define COPIES_POOL_FULL_NUMBER (UINT64_C(1) << 55)

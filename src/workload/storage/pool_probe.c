@@ -71,7 +71,7 @@ bool pool_probe_run(struct pool_set *s)
     else if (!has_copy(s))
         fault = "its latest copy is missing from its disk";
     else if (is_full && disk.usable < GROWTH_MIN)
-        fault = "its disk is full";
+        fault = FAULT_TEXT_DISK_FULL;
     s->result.fault = wire_text_sanitize(mem, bytes_str(fault), POOL_RESULT_FAULT_MAX);
     return true;
 }

@@ -146,6 +146,8 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
             all.count = own->count;
         if (own->lease_ms > all.lease_ms)
             all.lease_ms = own->lease_ms;
+        if (own->failover_wait_ms > all.failover_wait_ms)
+            all.failover_wait_ms = own->failover_wait_ms;
         all.manual = all.manual || own->manual;
     }
     if (replicas_find_group_realm(c, group, &realm, &mem) &&

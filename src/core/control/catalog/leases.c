@@ -55,6 +55,7 @@ bool leases_on_row(struct leases *l, const struct ulid *self, const struct row *
     } else if (!lease) {
         lease = mem_alloc(sizeof(*lease));
         *lease = decoded;
+        lease->renewed_us = decoded.row.ended ? 0 : now_us;
         TREE_INSERT(lease_tree, &l->tree, lease);
         leases_expect_expiry(l, lease_expiry_us(lease));
     } else if (lease->row.number != decoded.row.number) {
@@ -62,6 +63,8 @@ bool leases_on_row(struct leases *l, const struct ulid *self, const struct row *
             is_renewed(&lease->row, &decoded.row) && !ulid_equal(&decoded.row.node, self);
         lease->row = decoded.row;
         lease->first_seen_us = now_us;
+        if (!decoded.row.ended)
+            lease->renewed_us = now_us;
         leases_expect_expiry(l, lease_expiry_us(lease));
     }
     arena_deinit(&mem);

@@ -20,6 +20,7 @@ struct observed_lease {
     struct slot slot;
     struct lease_row row;
     kith_time first_seen_us;
+    kith_time renewed_us; /* the same for the last version that had not ended; 0: none */
 };
 
 static inline int observed_lease_compare(const struct observed_lease *a,

@@ -18,6 +18,8 @@ void lost_hosts_deinit(struct lost_hosts *l)
     }
     mem_free(l->hosts);
     mem_free(l->returned);
+    buf_deinit(&l->replaced);
+    buf_deinit(&l->stranded);
 }
 
 /* ---- hosts ---- */
@@ -332,6 +334,15 @@ bool lost_hosts_is_recent(const struct lost_hosts *l, const struct ulid *host)
     const struct lost_host *h = lost_hosts_find(l, host);
 
     return h && h->recently_lost;
+}
+
+bool lost_hosts_list_has(const struct buf *list, const struct ulid *instance)
+{
+    for (size_t at = 0; at < list->len; at += sizeof(instance->b)) {
+        if (memcmp(list->data + at, instance->b, sizeof(instance->b)) == 0)
+            return true;
+    }
+    return false;
 }
 
 /* ---- partition size ---- */

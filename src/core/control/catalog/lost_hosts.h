@@ -83,6 +83,7 @@ struct lost_hosts { /* zero-initialize before use */
     struct port_probe_tree probes;
     uint32_t probes_n;
     uint64_t last_probe_id;
+    struct buf replaced, stranded; /* arrays of instance ids: storage/replaced_instances.h */
 };
 
 void lost_hosts_deinit(struct lost_hosts *l);
@@ -123,6 +124,9 @@ bool lost_hosts_parse_uri(struct bytes uri, struct bytes *ret_addr, uint16_t *re
 bool lost_hosts_on_probe_result(struct lost_hosts *l, const struct event_checked *e,
                                 struct ulid *ret_changed);
 void lost_hosts_expire_results(struct lost_hosts *l, kith_time now_us); /* drops unused results */
+
+/* Whether `replaced` or `stranded` has this id. */
+bool lost_hosts_list_has(const struct buf *list, const struct ulid *instance);
 
 /* Counts the currently lost hosts that were lost after `since_us`. */
 size_t lost_hosts_count_since(const struct lost_hosts *l, kith_time since_us);

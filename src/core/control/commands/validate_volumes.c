@@ -105,6 +105,8 @@ static bool validate_standbys(const struct service_spec *spec, struct buf *why)
                    COPIES_FAILOVER_MS / 1000);
     else if (copies->lease_ms && copies->lease_ms < COPIES_LEASE_MIN_MS)
         buf_printf(why, "data.lease is at least %u s", COPIES_LEASE_MIN_MS / 1000);
+    else if (copies->failover_wait_ms && copies->failover_wait_ms < COPIES_WAIT_MIN_MS)
+        buf_printf(why, "data.failover_wait is at least %u s", COPIES_WAIT_MIN_MS / 1000);
     else if (host_mount.len)
         buf_printf(
             why,

@@ -13,8 +13,11 @@ struct pool_access { /* A zeroed struct allows nothing. */
     kith_time fresh_until_us; /* an instance may start until then */
     bool has_grace;           /* other hosts wait FENCING_GRACE after the expiry */
     uint64_t fencing_token;
-    /* Like open_generations: those that must not be written to (storage/copy_health.h). */
+    /* Like open_generations: those that must not be written to (storage/copy_withdrawal.h). */
     struct buf withdrawn_generations;
+    /* Like open_generations: those that need no lease until `thawed_until_us` (storage/forced_thaw.h). */
+    struct buf thawed_generations;
+    kith_time thawed_until_us;
     struct buf realm_leases; /* host/realm_lease.h */
     bool handover_ended;     /* on a leaving host: no volume is being moved away any more */
 };

@@ -24,7 +24,7 @@ struct context;
 bool fencing_applies(const struct context *c, const struct local_instance *i);
 /* Whether this host has opened the volume's pool generation. Always true for a volume outside the pool. */
 bool fencing_is_pool_open(const struct context *c, const struct volume *v);
-/* Whether a fault keeps this host from writing to the volume (storage/copy_health.h). */
+/* Whether a fault keeps this host from writing to the volume (storage/copy_withdrawal.h). */
 bool fencing_is_withdrawn(const struct context *c, const struct volume *v);
 /* Whether the instance runs or is about to run under the write lease, and cannot be frozen. */
 bool fencing_needs_grace(const struct context *c, const struct local_instance *i);

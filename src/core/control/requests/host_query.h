@@ -20,7 +20,8 @@ struct host_query {
     char service[GET_LOGS_SERVICE_MAX + 1]; /* if set, the log must belong to this service */
     char stack[GET_LOGS_STACK_MAX + 1];     /* see logs_match_stack() */
     struct ulid node;                       /* the host forwarded to; zero for a local read */
-    uint64_t route;                         /* return route to the requester */
+    struct ulid volume, generation; /* the incident that a success closes (catalog/incidents.h) */
+    uint64_t route;                 /* return route to the requester */
     uint64_t correlation;
     bool forwarded;       /* the requester is another host, acting for its client */
     bool hides_output;    /* the client may not read health check output (common/check_text.h) */

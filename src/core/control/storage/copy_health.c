@@ -2,16 +2,12 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/catalog/versions.h"
-#include "core/control/network/network.h"
 #include "core/control/storage/pool_ops.h"
-#include "core/control/storage/write_lease.h"
 #include "core/state/cluster_time.h"
+#include "core/wire/fault_text.h"
 #include "core/wire/text.h"
 
 #define OPEN_FAILURES_MAX 2
-
-/* ---- this host's row ---- */
 
 /* A new generation may change the role of this host, and so what it has to find. */
 static struct task *get_probe(struct volume_ctx *w, const struct volume *first)
@@ -43,7 +39,7 @@ static struct bytes probe_disk(struct volume_ctx *w, const struct volume *first,
                             /* from= */ NULL);
     if (task->state == TASK_RUNNING &&
         volume_ctx_check_deadline(w, task->began_us + COPY_PROBE_TIMEOUT))
-        return bytes_str("its disk does not respond");
+        return bytes_str(FAULT_TEXT_DISK_HANGS);
     return last;
 }
 
@@ -145,132 +141,4 @@ void copy_health_report(struct volume_ctx *w, const struct volume *first,
         row.fault = (struct bytes){0};
     row.gap = opening ? find_gap(w, first, opening, row.gap) : (struct history_gap){0};
     pool_ops_write_row(w, &first->pool.set, &row);
-}
-
-/* ---- withdrawal ---- */
-
-bool copy_health_is_withdrawn(struct volume_ctx *w, const struct volume *first)
-{
-    const struct catalog *c = &w->context->catalog;
-    struct ulid standby;
-
-    if (!copy_status_find_home_fault(c, first, &w->draft.mem))
-        return false;
-    /* An older standby takes over only from a host that is down. */
-    return copy_status_find_ahead(c, first) ||
-           (members_feature_level(c->members) >= FEATURE_DURABILITY &&
-            (!ulid_is_zero(&first->pool.promote) ||
-             !copy_status_why_no_failover(c, w->turn, first, &standby, &w->draft.mem)));
-}
-
-/* The writers get no renewal after the one that the marker has seen first. */
-static bool are_writers_fenced(struct volume_ctx *w, const struct volume *first)
-{
-    if (!w->lease->fenced_us)
-        return false;
-    struct task *marker = tasks_get(w->tasks, w->turn, TASK_WITHDRAWN_MARKER, &first->pool.set,
-                                    &first->pool.generation);
-
-    if (marker->state == TASK_NEW)
-        marker->updated_us += w->lease->fenced_us - w->turn->boot_us;
-    marker->state = TASK_DONE;
-    return !pool_ops_is_mounted(w, first) || volume_ctx_check_deadline(w, marker->updated_us);
-}
-
-/* Raises the fencing number once that takes no set from writers which may still run. */
-static void raise_fence(struct volume_ctx *w, uint64_t fence)
-{
-    const struct volume *v;
-    bool is_safe = true;
-
-    HOME_SETS_FOREACH (v, w) {
-        struct volume_pool pool = v->pool;
-
-        if (pool.fencing == VOLUME_FENCING_OFF || pool.term >= fence)
-            continue;
-        if (copy_health_is_withdrawn(w, v)) {
-            is_safe &= are_writers_fenced(w, v);
-            continue;
-        }
-        is_safe = false;
-        pool.term = fence;
-        if (!volume_draft_is_edited(&w->draft, v))
-            pool_ops_update_set(w, v, &pool);
-    }
-    if (is_safe)
-        w->context->pool_access.fencing_token = fence;
-}
-
-static void withdraw_sets(struct volume_ctx *w)
-{
-    struct pool_access *access = &w->context->pool_access;
-    uint64_t fence = access->fencing_token;
-    struct buf withdrawn = {0};
-    const struct volume *v;
-
-    HOME_SETS_FOREACH (v, w) {
-        if (!copy_health_is_withdrawn(w, v))
-            continue;
-        buf_append(&withdrawn, v->pool.generation.b, sizeof(v->pool.generation.b));
-        if (v->pool.fencing != VOLUME_FENCING_OFF && v->pool.term >= fence)
-            fence = v->pool.term + 1;
-    }
-    w->context->dirty |=
-        !bytes_equal(buf_bytes(&withdrawn), buf_bytes(&access->withdrawn_generations));
-    buf_deinit(&access->withdrawn_generations);
-    access->withdrawn_generations = withdrawn;
-    if (fence > access->fencing_token)
-        raise_fence(w, fence);
-}
-
-/* ---- instances on a previous home ---- */
-
-static bool has_lost_volume(struct volume_ctx *w, const struct instance *i)
-{
-    const struct catalog *c = &w->context->catalog;
-    const struct service_spec *spec =
-        version_spec(c->state, &i->service->id, instance_spec(i), &w->draft.mem);
-
-    VOLUME_USES_FOREACH (m, &c->volumes, spec) {
-        const struct volume *v = volumes_find(&c->volumes, m->volume);
-
-        if (v && volume_is_pooled(v) && !ulid_equal(&v->home, instance_node(i)))
-            return true;
-    }
-    return false;
-}
-
-static void discount_instances(struct volume_ctx *w, const struct ulid *node)
-{
-    struct context *c = w->context;
-    const struct state *state = w->turn->state;
-
-    for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, ulid_bytes(node)); row;
-         row = state_next(state, row, ulid_bytes(node))) {
-        struct instance *i = catalog_instance_of(&c->catalog, row);
-
-        if (!i || i->unconfirmed || !has_lost_volume(w, i))
-            continue;
-        i->unconfirmed = true;
-        catalog_on_member_changed(&c->catalog, state, node, w->turn->now_us);
-        catalog_mark_dirty(&c->catalog, i->service);
-        network_mark_dirty(c->network, c);
-        c->dirty = true;
-    }
-}
-
-void copy_health_reconcile(struct volume_ctx *w)
-{
-    const struct catalog *c = &w->context->catalog;
-    const struct volume *v;
-
-    withdraw_sets(w);
-    for (uint32_t k = 0; c->volumes.pooled_n && k < c->stalled_nodes.n; k++)
-        discount_instances(w, &c->stalled_nodes.nodes[k]);
-    VOLUMES_FOREACH (v, w) {
-        for (uint32_t k = 0; k < v->pool.standbys_n; k++) {
-            if (copy_status_find_disk_fault(c, v, &v->pool.standbys[k], &w->draft.mem))
-                discount_instances(w, &v->pool.standbys[k]);
-        }
-    }
 }

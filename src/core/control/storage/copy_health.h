@@ -5,11 +5,7 @@
  *
  * The home and the standbys probe their disks, and the home records where the history on its disk ends. Both go into
  * their copy rows, from which every host derives the same faults (catalog/copy_status.h). A host whose own state cannot
- * be stored sends no rows, and reports that with its load instead.
- *
- * A home with a fault withdraws the set if a standby can take over, or if its data went back in time. It freezes the
- * writers, and gives up its lease for the set once they are certainly fenced. Its other sets are not interrupted. If
- * the fault ends before the promotion, the writers continue.
+ * be stored sends no rows, and reports that with its load instead. copy_withdrawal.h acts on a fault.
  */
 #include "core/control/storage/volume_ctx.h"
 
@@ -22,10 +18,5 @@ void copy_health_report(struct volume_ctx *w, const struct volume *first,
                         const struct task *opening);
 /* Until then, the row of a standby may describe a disk that it had before its reboot. */
 bool copy_health_has_probed(struct volume_ctx *w, const struct volume *first);
-/* For the home. */
-bool copy_health_is_withdrawn(struct volume_ctx *w, const struct volume *first);
-/* Withdraws this host's sets. Also stops counting the instances that hosts with a fault report on volumes which have
- * failed over: those hosts may be unable to end them, or to say so. */
-void copy_health_reconcile(struct volume_ctx *w);
 
 #endif

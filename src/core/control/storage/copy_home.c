@@ -9,6 +9,7 @@
 #include "core/control/storage/copy_health.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_verify.h"
+#include "core/control/storage/copy_withdrawal.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/write_lease.h"
 
@@ -425,7 +426,7 @@ static void reconcile_fencing(const struct set_ctx *ctx, struct volume_pool *poo
     bool lease_enforced = pool->fencing == VOLUME_FENCING_ARMING && is_lease_enforced(ctx);
 
     if (has_lease && c->pool_access.fencing_token > pool->term &&
-        !copy_health_is_withdrawn(ctx->w, ctx->first))
+        !copy_withdrawal_applies(ctx->w, ctx->first))
         pool->term = c->pool_access.fencing_token;
     if (!wants_failover)
         pool->fencing = VOLUME_FENCING_OFF;

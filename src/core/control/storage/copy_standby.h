@@ -4,18 +4,12 @@
  * The replica's side of asynchronous volume replication. A copy set is a group of volumes that is snapshotted as a
  * unit, and is represented by its first volume (`first`). Its home is the host with the writable data. A standby, or
  * the target of a move, fetches each snapshot that the home publishes, and the images of the services. A host without a
- * role in a set deletes its snapshots.
- *
- * When the home is down or has a fault (copy_health.h), the live standby with the newest copy is promoted, after the
- * home has lost its lease (write_lease.h). This is automatic only if that copy has every volume of the group, lacks at
- * most `max_loss` of writes, is no older than the last failover, and is the final snapshot if the home has shut down.
+ * role in a set deletes its snapshots. copy_failover.h promotes a copy.
  */
 #include "core/control/storage/volume_ctx.h"
 
 #define COPY_PREFLIGHT_RETRY (1 * KITH_MIN)
 #define COPY_FIT_INTERVAL    (4 * KITH_SEC)
-#define COPY_FAULT_WAIT      (10 * KITH_SEC) /* for the disk of a live home to recover */
-#define COPY_OUTAGE_WAIT     (1 * KITH_MIN)  /* for the home, after the whole cluster was down */
 #define COPY_OLDER_WAIT      (30 * KITH_SEC) /* before a snapshot with a lower id is fetched */
 /* Interval for checking whether an operator has deleted the data that this host retains from before a failover. */
 #define COPY_RETAINED_POLL (10 * KITH_MIN)

@@ -5,14 +5,15 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/copy_convert.h"
 #include "core/control/storage/copy_handover.h"
-#include "core/control/storage/copy_health.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_standby.h"
 #include "core/control/storage/copy_verify.h"
+#include "core/control/storage/copy_withdrawal.h"
 #include "core/control/storage/directory_volumes.h"
 #include "core/control/storage/drill_volumes.h"
 #include "core/control/storage/pool_reports.h"
+#include "core/control/storage/replaced_instances.h"
 #include "core/control/storage/replica_fetch.h"
 #include "core/control/storage/replica_roles.h"
 #include "core/control/storage/restored_pool.h"
@@ -126,11 +127,13 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     volume_requests_reconcile(&s->requests, &w);
     volume_move_reconcile(&w);
     copy_standby_reconcile(&w);
+    copy_failover_reconcile(&s->majority, &w);
     copy_verify_reconcile(&w);
     copy_convert_reconcile(&w);
     s->delays_shutdown = copy_handover_reconcile(&w);
     s->delays_shutdown |= copy_home_reconcile(&w);
-    copy_health_reconcile(&w);
+    copy_withdrawal_reconcile(&w);
+    replaced_instances_reconcile(&w);
     restored_pool_reconcile(&w);
     snapshot_home_reconcile(&w, locals);
     snapshot_requests_reconcile(&s->snapshots, &w);

@@ -4,6 +4,7 @@
  * catalog/volumes.h for the definition of a volume. */
 #include "core/control/storage/backup_runs.h"
 #include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_failover.h"
 #include "core/control/storage/disk_watch.h"
 #include "core/control/storage/image_copies.h"
 #include "core/control/storage/image_pushes.h"
@@ -21,6 +22,7 @@ struct storage { /* valid when zeroed */
     struct image_pushes pushes;
     struct image_tags tags;
     struct inventory_tasks inventory;
+    struct majority_clock majority;
     struct snapshot_requests snapshots;
     struct tasks tasks;
     struct volume_requests requests;

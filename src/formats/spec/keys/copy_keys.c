@@ -42,6 +42,8 @@ static const struct schema_key keys[] = {
      .read = read_failover},
     {"lease", "lease: 5s", SCHEMA_DURATION_MS, FIELD(lease_ms), .min = COPIES_LEASE_MIN_MS,
      .max = COPIES_LEASE_MAX_MS},
+    {"failover_wait", "failover_wait: 30s", SCHEMA_DURATION_MS, FIELD(failover_wait_ms),
+     .min = COPIES_WAIT_MIN_MS, .max = COPIES_WAIT_MAX_MS},
     {"snapshots", "snapshots: 5", SCHEMA_U32, FIELD(snapshots), .max = SNAPSHOTS_MAX},
     {"state", "state: 1h, without other keys", SCHEMA_CUSTOM, .read = refuse_state},
 };
@@ -50,7 +52,8 @@ const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
 static void read_without_copies(struct schema_context *c, const struct yaml_node *map,
                                 struct copies_spec *copies)
 {
-    static const char *const copy_only_keys[] = {"every", "max_loss", "failover", "lease"};
+    static const char *const copy_only_keys[] = {"every", "max_loss", "failover", "lease",
+                                                 "failover_wait"};
 
     for (size_t i = 0; i < sizeof(copy_only_keys) / sizeof(*copy_only_keys); i++) {
         if (yaml_get(map, copy_only_keys[i])) {

@@ -157,7 +157,7 @@ static void lost_and_older_hosts_get_no_tunnel(void **state)
     (void)state;
     struct world *w = routed_world(4);
 
-    w->nodes[3].older = 1;
+    w->nodes[3].older = FEATURE_LEVEL - FEATURE_PATH_CHECKS + 1;
     w->nodes[0].mute_to = w->nodes[3].host;
     flap(w, 3, 5);
     w->nodes[1].mute_to = w->nodes[2].host;
