@@ -2662,7 +2662,7 @@ paths:
     post:
       operationId: rebalance
       tags: [members]
-      summary: Move instances off busy hosts, one at a time, while all services are healthy.
+      summary: Move instances of healthy services off busy hosts, one at a time.
       parameters:
       - {$ref: '#/components/parameters/id'}
       - {$ref: '#/components/parameters/ack'}

@@ -300,6 +300,7 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
         send_job(l->parts->procs, &l->procs, e);
         break;
     case EFFECT_METRICS:
+    case EFFECT_RANK_MEMORY:
     case EFFECT_READ_HISTORY:
         send_to_recorder(l, e, now_us);
         break;

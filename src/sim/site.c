@@ -587,6 +587,7 @@ static bool execute_effect(struct site *s, const struct effect *e, kith_time now
     case EFFECT_REMEDIATE:    /* no hooks or logs */
     case EFFECT_ADMIT:        /* the virtual PUB socket admits every peer */
     case EFFECT_METRICS:      /* no metrics history */
+    case EFFECT_RANK_MEMORY:  /* no OOM killer */
     case EFFECT_FILES:        /* simulated processes read no files */
     case EFFECT_MEASURE_DISK: /* simulated processes write no data */
     case EFFECT_LOG_SOURCE:

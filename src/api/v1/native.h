@@ -69,6 +69,8 @@ void native_promote_volume(struct exchange *x);
 void native_verify_volume(struct exchange *x);
 void native_remove_volume(struct exchange *x);
 void native_adopt_data(struct exchange *x);
+void native_acknowledge_losses(struct exchange *x);
+void native_thaw_volume(struct exchange *x);
 void native_restore_retained(struct exchange *x);
 void native_export_retained(struct exchange *x);
 void native_discard_retained(struct exchange *x);

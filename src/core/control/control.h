@@ -62,6 +62,7 @@ void control_on_timezone(struct control *c, struct turn *t, const struct event_z
 void control_on_exec_output(struct control *c, struct turn *t, const struct event_exec_response *e);
 void control_on_log_read(struct control *c, struct turn *t, const struct event_log_read *e);
 void control_on_measurements(struct control *c, struct turn *t, const struct event_measure *e);
+void control_on_pressure(struct control *c, struct turn *t, const struct event_pressure *e);
 /* Handles EVENT_SAMPLE, about once a second. Runs the periodic work that has no deadline of its own. */
 void control_on_sample(struct control *c, struct turn *t);
 /* Handles the result of an external action: EVENT_NOTIFIED, EVENT_REMEDIATED, EVENT_ACME or EVENT_TELEMETRY. */

@@ -218,6 +218,7 @@ kith_control_sources = files(
     'host/check_log.c',
     'host/health_probes.c',
     'host/disk_limit.c',
+    'host/eviction_setting.c',
     'host/host_preempt.c',
     'host/request_drain.c',
     'host/route_wait.c',

@@ -413,6 +413,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
     switch (e->kind) {
     case EVENT_START:
     case EVENT_FLUSH:
+    case EVENT_PRESSURE:
         break;
     case EVENT_FRAME:
         handle_frame(p, t, &e->frame);

@@ -25,6 +25,10 @@ struct copy_key {
 
 struct copy_key copy_key(const struct ulid *node, const struct ulid *set);
 /* Decodes the row into `mem`. Returns zeros if there is none. */
+struct copy_row copy_row_stored(const struct state *state, const struct ulid *node,
+                                const struct ulid *set, struct arena *mem);
+/* Like copy_row_stored(), but the snapshot has the last time at which it was found equal to the live data. The host
+ * that took it lists those times in its row for the set zero (storage/copy_idle.h). */
 struct copy_row copy_row_of(const struct state *state, const struct ulid *node,
                             const struct ulid *set, struct arena *mem);
 
@@ -36,6 +40,8 @@ static inline bool copy_set_has(const struct volume *first, const struct volume 
     return volume_is_pooled(v) && ulid_equal(&v->pool.set, &first->pool.set);
 }
 
+/* `ids` is as in struct unchanged_snapshots. */
+bool copy_ids_contain(struct bytes ids, const struct ulid *id);
 bool copy_is_standby(const struct volume *v, const struct ulid *node);
 bool copy_has_volume(const struct copy_snapshot *snapshot, const struct ulid *volume);
 /* Returns whether the snapshot contains every volume of the set. */
@@ -68,6 +74,9 @@ static inline bool copy_needs_repair(const struct copy_row *row)
 {
     return copy_is_damaged(row) && !ulid_equal(&row->check.damaged, &row->check.repaired);
 }
+
+/* Returns whether the row reports something that only a pass repairs or updates, even if the data are unchanged. */
+bool copy_needs_pass(const struct copy_row *row);
 
 /* Lists, in `mem`, the hosts that retain data of the volume from before a failover. Returns their number. */
 uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,

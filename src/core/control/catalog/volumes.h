@@ -4,8 +4,9 @@
  * The named volumes of the cluster, and which services mount them.
  *
  * A volume is one directory on one host, its home. Everything that mounts it runs there. Two volumes are tied if one
- * service mounts both, or if they are in the same copy set (copy_rows.h). A group is all volumes that are tied directly
- * or transitively. They have the same home and move together.
+ * service mounts both, if their services are in one stack and set `data.together`, or if they are in the same copy set
+ * (copy_rows.h). A group is all volumes that are tied directly or transitively. They have the same home and move
+ * together.
  *
  * All volumes are in one row of table decision, which a majority of the voters replaces as a whole
  * (storage/volume_draft.h). So a group changes atomically, and no two hosts are ever granted the same volume. Using a
@@ -105,6 +106,14 @@ struct bytes volume_directory_name(struct bytes dir, struct arena *mem);
 /* Returns NULL if the service's data directory is not a volume. */
 const struct volume *volumes_directory_of(const struct volumes *all,
                                           const struct service_spec *spec);
+
+/* Whether `data.together` ties the volumes of the two services. Either may be NULL. */
+static inline bool specs_keep_data_together(const struct service_spec *a,
+                                            const struct service_spec *b)
+{
+    return a && b && a->copies && b->copies && a->copies->together && b->copies->together &&
+           a->stack.name.len && bytes_equal(a->stack.name, b->stack.name);
+}
 
 struct volume_group {
     const struct service **services; /* sorted by id, without removed services */

@@ -23,6 +23,8 @@
 
 struct audit;
 struct network;
+struct disk_pressure;
+struct memory_pressure;
 
 /* Instances that exited unexpectedly since auto-remediation last ran. They are recorded because they may be running
  * again by its next run. */
@@ -72,6 +74,8 @@ struct context {
     uint64_t last_transfer_id; /* Counter for ids that match EVENT_DATA_MOVED to its request. */
     struct drains drains;      /* Hosts that are excluded from placement. */
     struct data_lock data_lock;
+    struct disk_pressure *disk_pressure;     /* host/disk_pressure.h */
+    struct memory_pressure *memory_pressure; /* host/memory_pressure.h */
     struct pool_access pool_access;
     struct recent_exits recent_exits;
     struct quarantines quarantines; /* Hosts that placement uses only as a last resort. */

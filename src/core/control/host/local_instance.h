@@ -86,6 +86,15 @@ struct disk_usage_poll {    /* zeroed: not measured yet */
     bool warned;
 };
 
+/* For a container whose writable layer may be filling the disk (eviction.h). */
+struct eviction {        /* zeroed: never evicted */
+    bool is_due;         /* its layer is removed as soon as it has exited */
+    uint32_t count;      /* evictions in a row */
+    kith_time last_us;   /* the latest one */
+    uint64_t bytes;      /* the size of its layer at that time */
+    kith_time review_us; /* it has exited on a full disk, and waits until then to be measured */
+};
+
 /* The kind of the last lease request (lease.h). */
 enum lease_step { LEASE_IDLE, LEASE_ACQUIRING, LEASE_RENEWING, LEASE_RELEASING };
 
@@ -196,6 +205,7 @@ struct local_instance {
     bool unstartable;         /* the start failed for a reason that is not specific to this host */
     uint32_t devices;         /* bitmask of the host's devices assigned to it */
     bool out_of_memory;       /* the last exit was an OOM kill */
+    bool host_oom;            /* the host ran out of memory, and not the instance */
     uint32_t restarts, exits; /* `exits` counts only unexpected exits */
     /* Explains the state to users. */
     struct buf reason;
@@ -228,6 +238,7 @@ struct local_instance {
     uint64_t reported_hash; /* hash of that reason */
     uint32_t failed_checks; /* failed checks at that time */
     struct disk_usage_poll disk;
+    struct eviction eviction;
     struct file_watch files;
     struct step_down step_down;
     struct route_wait routing;

@@ -4,8 +4,9 @@
  * Slow rebalancing. Running instances stay where they are, so the load is uneven after a host joins or returns. The
  * coordinator of the zero id corrects that by moving one instance at a time, as `kith move` does.
  *
- * It moves only after REBALANCE_QUIET_PERIOD in which every service had its desired instances, no host was missing and
- * nothing started or moved. Moves are REBALANCE_INTERVAL apart, or back to back after `kith rebalance`.
+ * It moves only after REBALANCE_QUIET_PERIOD in which no host was missing and nothing was deployed or moved. A service
+ * that is unhealthy, or has restarted in that time, stays where it is. Moves are REBALANCE_INTERVAL apart, or back to
+ * back after `kith rebalance`.
  *
  * A move must help: the source has at least two more instances of the service than the target, or as many and at least
  * two more in total. It never moves instances with persistent data, services that run on every host, or packed services
@@ -43,6 +44,9 @@ struct rebalancer {                       /* valid when zeroed */
 void rebalancer_request_now(struct rebalancer *b, int64_t requested_ms);
 /* Call on any membership change, which may make this host the rebalancer. */
 void rebalancer_on_member(struct rebalancer *b);
+/* Appends what a requested rebalance has to wait for or leave out, if anything. */
+void rebalancer_describe_blockers(struct buf *out, const struct scheduler *scheduler,
+                                  const struct context *c);
 /* Moves one instance if a move is due. Returns the next deadline. */
 kith_time rebalancer_reconcile(struct scheduler *scheduler, struct rebalancer *b, struct context *c,
                                struct turn *t);

@@ -21,6 +21,7 @@
 #include "core/control/federation/standby/realm_vote.h"
 #include "core/control/flags/flag_requests.h"
 #include "core/control/healing/heal_requests.h"
+#include "core/control/host/eviction_setting.h"
 #include "core/control/host/slot_handover.h"
 #include "core/control/host/step_down.h"
 #include "core/control/kv/bridge_grant.h"

@@ -83,8 +83,8 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);
     if (from) {
-        copy_stream_header_encode(&header,
-                                  &(struct copy_stream_header){order->set, order->snapshot.id});
+        copy_stream_header_encode(&header, &(struct copy_stream_header){
+                                               .set = order->set, .snapshot = order->snapshot.id});
         e.header = buf_bytes(&header);
         e.cluster = w->turn->post->cluster;
         e.from = *from;

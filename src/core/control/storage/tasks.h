@@ -36,6 +36,7 @@ enum task_kind {
     TASK_SNAPSHOT_FINAL,
     TASK_RESTORE_MARKER,
     TASK_IDLE_TIMER,
+    TASK_COMPARE,
     TASK_PROBE,
     TASK_HISTORY_MARKER,
     TASK_WITHDRAWN_MARKER,
@@ -53,6 +54,8 @@ enum task_kind {
     TASK_PURGE,
     /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */
     TASK_USER_SNAPSHOTS,
+    TASK_FETCH_SAVED, /* snapshot_fetch.h */
+    TASK_GATHER_TIMER,
     /* These three are for restored_pool.h. */
     TASK_LIST_SETS,
     TASK_FIND_SAVED,
@@ -68,7 +71,7 @@ enum task_state { TASK_NEW, TASK_RUNNING, TASK_DONE, TASK_FAILED };
 enum task_pause { TASK_PAUSE_NONE, TASK_PAUSE_WANTED, TASK_PAUSE_RUNNING };
 
 struct task {
-    struct task *next;
+    struct task *next, *next_in_bucket;
     enum task_kind kind;
     struct ulid subject; /* a volume, a copy set, or a service */
     /* Distinguishes tasks of one kind and subject: the id of a move, a generation or a version. */
@@ -84,6 +87,8 @@ struct task {
     struct buf error;       /* error of the last run */
     kith_time updated_us;   /* time of creation, or of the end of the last run */
     struct history_gap gap; /* only for TASK_HISTORY_MARKER */
+    /* Only for pool_batch.h: */
+    uint32_t batch_index;
     /* Only for pool tasks (copy_pause.h): */
     struct buf order, workspace;
     enum task_pause pause;
@@ -93,6 +98,7 @@ struct task {
 
 struct tasks { /* valid and empty when zeroed */
     struct task *first;
+    struct task *buckets[64]; /* by subject */
 };
 
 void tasks_deinit(struct tasks *tasks);
@@ -104,6 +110,8 @@ void task_set_running(struct task *task, uint64_t number);
 void task_end(struct task *task, const struct turn *t, uint64_t bytes, struct bytes why);
 /* The running task whose id is `number`, or NULL. */
 struct task *tasks_find_running(struct tasks *tasks, uint64_t number);
+/* Like task_end(), and keeps the result of a successful run. */
+void task_record_result(struct task *task, const struct turn *t, const struct event_data_moved *e);
 /* Records a task's result. Returns false if the event matches no task. */
 bool tasks_on_result(struct tasks *tasks, const struct turn *t, const struct event_data_moved *e);
 /* Frees the tasks that tasks_get() has not returned since the last sweep. */

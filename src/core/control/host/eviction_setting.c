@@ -1,0 +1,54 @@
+#include "core/control/host/eviction_setting.h"
+
+#include "core/control/common/reply.h"
+#include "core/state/state.h"
+#include "core/wire/gen/heal.h"
+
+#define EVICTION_KEY "eviction"
+
+bool eviction_setting_is_on(const struct state *state)
+{
+    const struct row *row = state_get(state, TABLE_ID_CLUSTER, bytes_str(EVICTION_KEY));
+    struct eviction_setting setting;
+    struct wire_error err;
+
+    return row && eviction_setting_decode(&setting, row->value, /* mem= */ NULL, &err) == 0 &&
+           setting.enabled;
+}
+
+static int write_setting(struct context *c, struct turn *t, bool enabled)
+{
+    struct buf value = {0};
+
+    eviction_setting_encode(&value, &(struct eviction_setting){.enabled = enabled});
+    int r = context_put(c, t, TABLE_ID_CLUSTER, bytes_str(EVICTION_KEY), buf_bytes(&value),
+                        /* major= */ 0);
+
+    buf_deinit(&value);
+    return r;
+}
+
+void eviction_setting_handle_get(struct turn *t, const struct incoming *in)
+{
+    struct eviction_setting setting = {.enabled = eviction_setting_is_on(t->state)};
+    struct buf out = {0};
+
+    eviction_setting_encode(&out, &setting);
+    reply_send(t, in, WIRE_EVICTION_SETTING, &out);
+    buf_deinit(&out);
+}
+
+void eviction_setting_handle_put(struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct waiter client = waiter_of(in);
+    struct put_eviction request;
+    struct wire_error err;
+
+    if (put_eviction_decode(&request, in->payload, /* mem= */ NULL, &err))
+        reply_malformed(t, in, &err);
+    else if (write_setting(c, t, request.enabled))
+        turn_fail(t, in, FAIL_CODE_NOT_READY, "this host cannot store the change now");
+    else
+        waiter_respond_done(&client, t,
+                            bytes_str(request.enabled ? "eviction is on" : "eviction is off"));
+}
