@@ -169,6 +169,9 @@ static bool is_server_at(struct bytes line, struct bytes address)
 {
     if (!bytes_starts(line, bytes_str("  server=")))
         return false;
+    (void)take_until(&line, '=');
+    if (bytes_equal(take_until(&line, ' '), address))
+        return true;
     (void)take_until(&line, ')');
     (void)take_until(&line, '=');
     while (line.len && line.data[line.len - 1] != ':')

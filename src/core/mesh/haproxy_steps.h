@@ -18,8 +18,9 @@ void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m);
  * configuration, so they are sent again before a server leaves. Otherwise all that remain could have a weight of 0. */
 void haproxy_steps_distrust_weights(struct mesh *m);
 
-/* Appends the commands for HAProxy's master that end one worker's sessions with the servers at an address. `sessions`
- * is that worker's response to `show sess all`. A replaced worker refuses the simpler `shutdown sessions server`. */
+/* Appends the commands for HAProxy's master that end one worker's sessions with the servers at an address, or with the
+ * server of that name. `sessions` is that worker's response to `show sess all`. A replaced worker refuses the simpler
+ * `shutdown sessions server`. */
 void haproxy_steps_write_shutdown(struct buf *out, struct bytes sessions, struct bytes address,
                                   int worker_pid);
 

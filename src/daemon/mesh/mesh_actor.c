@@ -478,8 +478,12 @@ static void update_tracing(struct mesh_actor *a)
 static void abort_connections(struct mesh_actor *a, const struct effect_silent_host *host)
 {
     reconcile_proxy(a, clock_now_us()); /* so that the retries go to other hosts */
-    log_line(LOG_INFO_, "mesh: node %s is silent, so connections to it are aborted",
-             ulid_text(&host->node).s);
+    if (ulid_is_zero(&host->instance))
+        log_line(LOG_INFO_, "mesh: node %s is silent, so connections to it are aborted",
+                 ulid_text(&host->node).s);
+    else
+        log_line(LOG_INFO_, "mesh: instance %s was replaced, so connections to it are aborted",
+                 ulid_text(&host->instance).s);
     proxy_abort_connections(a->proxy, host);
 }
 

@@ -142,6 +142,9 @@ static void end_sessions(struct proxy *p, const struct effect_silent_host *host,
         if (ipaddr_scope(host->addresses[i]) != IPADDR_LOOPBACK)
             haproxy_steps_write_shutdown(&commands, buf_bytes(&response), host->addresses[i],
                                          worker);
+    if (!ulid_is_zero(&host->instance))
+        haproxy_steps_write_shutdown(&commands, buf_bytes(&response),
+                                     bytes_str(ulid_text(&host->instance).s), worker);
     if (commands.len)
         (void)proxy_query_master(p, buf_bytes(&commands), &response);
     buf_deinit(&commands);
@@ -153,7 +156,7 @@ void proxy_abort_connections(struct proxy *p, const struct effect_silent_host *h
     struct procfs_process *workers = NULL;
     size_t n = proxy_master_pid(p) ? procfs_descendants(proxy_master_pid(p), &workers) : 0;
 
-    if (!destroy_sockets(host, workers, n))
+    if (!ulid_is_zero(&host->instance) || !destroy_sockets(host, workers, n))
         for (size_t i = 0; i < n; i++)
             end_sessions(p, host, workers[i].pid);
     mem_free(workers);

@@ -84,7 +84,8 @@ static bool may_still_run(const struct builder *b, const struct instance *i)
 
 static enum backend_rank rank_of(struct builder *b, const struct instance *i)
 {
-    if (!instance_state_has_process((enum instance_state)i->state))
+    if (!instance_state_has_process((enum instance_state)i->state) ||
+        lost_hosts_list_has(&b->planner->lost_hosts->replaced, instance_id(i)))
         return RANK_NONE;
     if (instance_is_healthy(b->catalog, i)) {
         if (maintenance_find_reason(b->planner->endpoints, instance_node(i), instance_id(i)))

@@ -121,6 +121,17 @@ static enum port_reach probe_instance(struct scheduler *sched, struct turn *t,
     return port_result == REACH_NO_RESPONSE ? REACH_REFUSED : port_result;
 }
 
+/* A new placement would then name the same host again. */
+static bool is_bound_to_its_host(struct scheduler *sched, const struct catalog *c,
+                                 const struct turn *t, const struct slot_eval *eval)
+{
+    struct ulid host;
+
+    return slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous, &host,
+                                     &sched->recheck_us) &&
+           ulid_equal(&host, &eval->previous->row.node);
+}
+
 /* For a slot on a lost host: returns true once the slot may be placed elsewhere. */
 static bool is_instance_lost(struct scheduler *sched, const struct catalog *c, struct turn *t,
                              const struct member *host, const struct instance *i,
@@ -131,6 +142,11 @@ static bool is_instance_lost(struct scheduler *sched, const struct catalog *c, s
     kith_time lost_us = lost ? lost->lost_us : t->now_us, until_us;
     bool is_certain, has_check = spec && spec->check.kind != CHECK_KIND_NONE;
 
+    if (i && lost_hosts_list_has(&sched->lost_hosts.stranded, instance_id(i)) &&
+        !is_bound_to_its_host(sched, c, t, eval)) {
+        eval->why = "its host's daemon is down, so it cannot follow a failover";
+        return true;
+    }
     switch (probe_instance(sched, t, host, i, has_check, &is_certain)) {
     case REACH_PENDING:
         return false;
@@ -256,17 +272,6 @@ static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
     }
     eval->why = "its lease was not renewed";
     return true;
-}
-
-/* A new placement would then name the same host again. */
-static bool is_bound_to_its_host(struct scheduler *sched, const struct catalog *c,
-                                 const struct turn *t, const struct slot_eval *eval)
-{
-    struct ulid host;
-
-    return slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous, &host,
-                                     &sched->recheck_us) &&
-           ulid_equal(&host, &eval->previous->row.node);
 }
 
 /* A standby has taken over the volumes, so an instance still running on the previous host is useless. */

@@ -322,7 +322,8 @@ static void size(struct node *n, const struct ulid *instance)
     struct pending answer = {.kind = PENDING_EVENT, .event.kind = EVENT_DISK_MEASURED};
 
     n->world->written += n->world->grows;
-    answer.event.disk_measured = (struct event_disk_measured){*instance, n->world->written};
+    answer.event.disk_measured =
+        (struct event_disk_measured){.instance = *instance, .bytes = n->world->written};
     world_say(n->world, "size@%s", n->name);
     world_later(n->world, n->index, KITH_SEC, answer);
 }

@@ -394,6 +394,13 @@ static void only_sessions_with_that_address_are_ended(void **state)
                   "0xc0: [date] id=3 source=10.0.0.3:9\n  server=<NONE> (id=-1)\n"),
         bytes_str("10.0.0.3"), 7);
     assert_string_equal(buf_cstr(&out), "@!7 shutdown session 0xb0\n");
+    buf_reset(&out);
+    haproxy_steps_write_shutdown(
+        &out,
+        bytes_str("0xa0: [date] id=1\n  server=A (id=1) addr=10.0.0.3:5481\n"
+                  "0xb0: [date] id=2\n  server=AB (id=2) addr=10.0.0.3:5481\n"),
+        bytes_str("A"), 7);
+    assert_string_equal(buf_cstr(&out), "@!7 shutdown session 0xa0\n");
     buf_deinit(&out);
 }
 
