@@ -4794,6 +4794,29 @@ paths:
       security:
       - token: []
       - consul: []
+  /volumes/{volume}/ack:
+    parameters:
+    - name: volume
+      in: path
+      description: The name of the volume.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: acknowledgeLostWrites
+      tags: [services]
+      summary: Acknowledge the writes that failovers of a volume have lost.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: The volume has no open incident. Its retained data are kept.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /volumes/{volume}/adopt:
     parameters:
     - name: volume
@@ -4992,6 +5015,41 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/VolumeSnapshot'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /volumes/{volume}/thaw:
+    parameters:
+    - name: volume
+      in: path
+      description: The name of the volume.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: thawVolume
+      tags: [services]
+      summary: Let the services of a volume run without a majority of the voters.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                hosts:
+                  type: array
+                  items: {type: string}
+                  description: The missing hosts, which must be off.
+                force: {type: boolean, description: Accept that the volume has two writers if those hosts run.}
+      responses:
+        '200':
+          description: The services run without a lease until a majority is back.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -6202,6 +6260,17 @@ components:
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}
+        lost_writes:
+          type: array
+          description: The failovers whose lost writes nobody has acknowledged, oldest first.
+          items:
+            type: object
+            properties:
+              host: {type: string, description: The host that accepted the writes.}
+              from: {type: [string, 'null'], format: date-time, description: Null if it is unknown.}
+              until: {type: string, format: date-time}
+              retained: {type: [string, 'null'], description: The ID of the retained data that have the writes.}
+              text: {type: string}
         fallback: {type: array, items: {type: string}, description: 'The hosts that keep it without btrfs, each as `HOST: REASON`.'}
         problem: {type: string, description: Why it has less protection than its services request. Empty if it has enough.}
       required: [name, id, stack, host, state, target, bytes, services, note]

@@ -1024,6 +1024,17 @@ components:
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}
+        lost_writes:
+          type: array
+          description: The failovers whose lost writes nobody has acknowledged, oldest first.
+          items:
+            type: object
+            properties:
+              host: {type: string, description: The host that accepted the writes.}
+              from: {type: [string, 'null'], format: date-time, description: Null if it is unknown.}
+              until: {type: string, format: date-time}
+              retained: {type: [string, 'null'], description: The ID of the retained data that have the writes.}
+              text: {type: string}
         fallback: {type: array, items: {type: string}, description: 'The hosts that keep it without btrfs, each as `HOST: REASON`.'}
         problem: {type: string, description: Why it has less protection than its services request. Empty if it has enough.}
       required: [name, id, stack, host, state, target, bytes, services, note]

@@ -784,6 +784,8 @@ def volumes_are_created_moved_and_removed(cluster):
     expect("its snapshots", get(peer, "/volumes/rows/snapshots"), [])
     for method, path in (("POST", ""), ("POST", "/01M7Z0HGBWPFX2XEMCVK5DT8PA/restore"), ("DELETE", "/01M7Z0HGBWPFX2XEMCVK5DT8PA")):
         expect("%s of a snapshot outside the pool" % method, call(peer, method, "/volumes/rows/snapshots" + path)[0] in (404, 409), True)
+    expect("a thaw without copies", call(peer, "POST", "/volumes/rows/thaw", {"force": True})[0], 409)
+    expect("an acknowledgement", call(peer, "POST", "/volumes/rows/ack")[0], 200)
     expect("an adoption", call(peer, "POST", "/volumes/rows/adopt")[0], 200)
     expect("retained data", get(peer, "/retained?stack=none"), [])
     for method, path in (("POST", "/export"), ("POST", "/restore?name=rows"), ("DELETE", "")):

@@ -35,12 +35,14 @@ BUDGETS = {
     "partition":         Budget(0,       LAG, 10,      ANY,     30,      HOST_GONE, 60),
     "replace-host":      Budget(0,       LAG, 10,      ANY,     ANY,     HOST_GONE, 60),
     "blackout":          Budget(NEVER,   0,   ANY,     ANY,     45),
+    "lose-majority":     Budget(NEVER,   0,   ANY,     ANY,     45),
     "reboot":            Budget(0,       0,   20,      ANY,     30),
     "shut-down":         Budget(0,       0,   20,      ANY,     30,      HOST_GONE, 180),
     "crash":             Budget(NEVER,   0,   30,      30,      30),
     "re-execute":        Budget(NEVER,   0,   10,      10,      BLIP),
 
-    "stop-daemon":       Budget(60,      LAG, 45,      BLIP,    30,      HOST_GONE, 120),
+    # Its services continue for a minute without copies, so a failover would lose more than `max_loss`.
+    "stop-daemon":       Budget(NEVER,   0,   ANY,     BLIP,    30,      HOST_GONE, 120),
     "kill-daemon":       Budget(HICCUP,  LAG, 45,      BLIP,    30,      HOST_GONE, 60),
     "http-proxy":        Budget(NEVER,   0,   BLIP,    BLIP,    BLIP),
     "pause-daemon":      Budget(NEVER,   0,   ANY,     BLIP,    8),

@@ -59,6 +59,7 @@ class Project:
     ipv6: bool | None = None  # `enable_ipv6` of the default network
     cache: bool = False
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
+    failover_wait: str = ""
     traefik: bool = False  # a single route is written as Traefik's labels
     db: str = "db"
     web: str = "web"
@@ -152,6 +153,8 @@ class Checkout:
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}
                 if project.tuned:
                     roles[role]["x-kith"]["data"]["lease"] = "8s"
+                if project.failover_wait:
+                    roles[role]["x-kith"]["data"]["failover_wait"] = project.failover_wait
             if project.backups:
                 roles[role]["x-kith"]["backup"] = {"to": str(self.backups)}
         if project.backup_hook:

@@ -100,7 +100,8 @@ static void send_data_action(struct exchange *x, enum data_action action)
     if (!native_read_fields(x, &manage_data_struct, &request))
         return;
     request.action = action;
-    if (action == DATA_ACTION_ADOPT) {
+    if (action == DATA_ACTION_ADOPT || action == DATA_ACTION_ACKNOWLEDGE ||
+        action == DATA_ACTION_THAW) {
         request.name = x->match.args[0];
     } else if (ulid_parse(&request.retained, x->match.args[0]) != 0) {
         response_error(x, 404, "not_found", "that is not the id of retained data");
@@ -115,6 +116,16 @@ static void send_data_action(struct exchange *x, enum data_action action)
 void native_adopt_data(struct exchange *x)
 {
     send_data_action(x, DATA_ACTION_ADOPT);
+}
+
+void native_acknowledge_losses(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_ACKNOWLEDGE);
+}
+
+void native_thaw_volume(struct exchange *x)
+{
+    send_data_action(x, DATA_ACTION_THAW);
 }
 
 void native_restore_retained(struct exchange *x)

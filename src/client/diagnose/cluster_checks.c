@@ -153,6 +153,24 @@ static void check_services(struct findings *f, const void *response, int64_t now
                      all->services_n - stopped, stopped);
 }
 
+static void check_lost_writes(struct findings *f, const struct volume_info *v)
+{
+    for (uint32_t i = 0; i < v->lost_writes_n; i++) {
+        const struct incident_info *loss = &v->lost_writes[i];
+        const char *recovery =
+            ulid_is_zero(&loss->retained)
+                ? ""
+                : FINDINGS_ADVICE(f, "`kith volume export %s --out lost.tar` downloads them. ",
+                                  ulid_text(&loss->retained).s);
+
+        findings_add(f, FINDING_WARNING, "volumes",
+                     FINDINGS_ADVICE(f, "%s`kith volume ack " BYTES_FMT "` ends this warning.",
+                                     recovery, BYTES_ARG(v->name)),
+                     BYTES_FMT ": " BYTES_FMT, BYTES_ARG(v->name), BYTES_ARG(loss->text));
+        findings_set_subject(f, v->name, "writes-lost");
+    }
+}
+
 static void check_volumes(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -162,6 +180,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
     for (uint32_t i = 0; i < all->volumes_n; i++) {
         const struct volume_info *v = &all->volumes[i];
 
+        check_lost_writes(f, v);
         if (!v->services_n)
             continue;
         unprotected += !v->copies_wanted && !v->backup_ms;

@@ -1,6 +1,7 @@
 /* The subcommands for named volumes and files. */
 #include "cmd/kith/data/volumes.h"
 #include "cmd/kith/verbs.h"
+#include "core/wire/gen/inventory.h"
 
 static const struct verb verbs[] = {
     {"volumes", "[STACK]", 0, 1, 0, "list the volumes with host, size, copies and last backup",
@@ -39,6 +40,18 @@ static const struct verb verbs[] = {
      "reset --force`. Make sure that the missing hosts are off: a host that is only partitioned keeps\n"
      "writing to the volume.\n",
      "kith volume promote shop_db --wait", kith_volume_promote},
+    {"volume thaw", "NAME [HOST...]", 1, 1 + MANAGE_DATA_HOSTS_MAX_ITEMS, F(FORCE),
+     "let a volume's services run without a majority",
+     "A volume with automatic failover is frozen while its host sees no majority of the voters. If the\n"
+     "missing hosts are off, name them and add --force. The volume and those tied to it then run until a\n"
+     "majority is back, also after a reboot. Without --force, the command only lists the missing hosts.\n"
+     "If those hosts are only cut off, a standby takes over there, and the volume has two writers. This\n"
+     "side then stops at the first contact, and its writes are retained.\n",
+     "kith volume thaw shop_db h2 h3 --force", kith_volume_thaw},
+    {"volume ack", "NAME...", 1, CHANGE_NAMES_MAX, 0,
+     "acknowledge the writes that a failover has lost",
+     "It ends the alert writes-lost, and the warning in `kith status`. Retained data are kept.\n",
+     "kith volume ack shop_db", kith_volume_ack},
     {"volume verify", "NAME", 1, 1, 0, "verify the standby copies of a volume",
      "Each standby reads its whole copy from its disk, as it does once a day. The command waits for that,\n"
      "and fails unless every copy is sound. A damaged copy is replaced automatically.\n",

@@ -304,9 +304,11 @@ kith_time control_watch_lost_hosts(struct control *c, struct turn *t)
     orphaned_reconcile(&c->endpoints, &c->context, &c->scheduler.lost_hosts, t, &at_us);
     bool mesh_used = c->endpoints.discovery.mesh_used;
 
-    if ((mesh_used || c->context.catalog.uses_networks) &&
-        silent_hosts_watch(&c->scheduler.lost_hosts, &c->context, t, mesh_used, &at_us))
+    if ((mesh_used || c->context.catalog.uses_networks || c->context.catalog.volumes.pooled_n) &&
+        silent_hosts_watch(&c->scheduler.lost_hosts, &c->context, t, mesh_used, &at_us)) {
         network_mark_dirty(&c->network, &c->context);
+        c->context.dirty |= c->context.catalog.volumes.pooled_n > 0; /* a failover may be due */
+    }
     return at_us;
 }
 

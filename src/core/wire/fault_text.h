@@ -16,7 +16,7 @@ static inline const char *data_fault_text(enum data_fault fault)
 #define FAULT_TEXT_UNLINKED "is not linked to its data in the pool"
 /* The fault in a copy row whose host has nothing of the set. */
 #define FAULT_TEXT_SET_MISSING "the data are missing from its disk"
-/* The faults of a disk that may end by themselves. */
+/* The faults of a disk that may be temporary. */
 #define FAULT_TEXT_DISK_HANGS "its disk does not respond"
 #define FAULT_TEXT_DISK_FULL  "its disk is full"
 /* The result of a probe after a disk was mounted over the data. */

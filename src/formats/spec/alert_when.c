@@ -98,6 +98,7 @@ static const struct {
     {"member/*/audit_broken", METRIC_UNIT_COUNT},
     {"realm/*/behind", METRIC_UNIT_MS},
     {"realm/*/missing", METRIC_UNIT_COUNT},
+    {"lost_writes/*/*", METRIC_UNIT_COUNT},
     {"volume/*/copy_age", METRIC_UNIT_MS},
     {"volume/*/degraded", METRIC_UNIT_COUNT},
     {"volume/*/emptied", METRIC_UNIT_COUNT},
@@ -150,6 +151,7 @@ static const char *const unrecorded_metrics[] = {"host/disk_full_in",
                                                  "service/*/backup_overdue",
                                                  "service/*/backup_unverified",
                                                  "service/*/backup_suspended",
+                                                 "lost_writes/*/*",
                                                  "volume/*/copy_age",
                                                  "volume/*/degraded",
                                                  "volume/*/emptied",
@@ -222,7 +224,9 @@ static const char *read_metric(struct bytes text, struct alert_rule *ret, struct
     if (text.len > ALERT_RULE_SERIES_MAX)
         return "the metric name is too long";
     for (size_t i = 0; i < KNOWN_COUNT; i++) {
-        names[i] = is_full_name ? known_metrics[i].series : metric_short_name(i);
+        bool has_short_name = *metric_short_name(i) != '*';
+
+        names[i] = is_full_name || !has_short_name ? known_metrics[i].series : metric_short_name(i);
         if (is_full_name ? !matches_known_metric(text, i) : !bytes_equal_str(text, names[i]))
             continue;
         ret->series = is_full_name ? text : bytes_str(known_metrics[i].series);

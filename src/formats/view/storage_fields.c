@@ -39,6 +39,15 @@ static const struct column copy_items[] = {
 };
 static COLUMNS(copy, copy_info);
 
+static const struct column incident_items[] = {
+    {.name = "host", .title = "HOST", .field = "host"},
+    {.name = "from", .title = "FROM", .field = "from_ms", .as = COLUMN_TIME},
+    {.name = "until", .title = "UNTIL", .field = "until_ms", .as = COLUMN_TIME},
+    {.name = "retained", .title = "RETAINED", .field = "retained"},
+    {.name = "text", .field = "text"},
+};
+static COLUMNS(incident, incident_info);
+
 /* "h2 (4s), h3 (12m, down)" */
 static json_t *format_copies(const void *item)
 {
@@ -74,6 +83,7 @@ static const struct column volume_items[] = {
     {.name = "copies_wanted", .field = "copies_wanted"},
     {.name = "failover", .title = "FAILOVER", .optional = true, .field = "failover"},
     {.name = "aside", .title = "ASIDE", .optional = true, .field = "aside"},
+    {.name = "lost_writes", .field = "lost_writes", .as = COLUMN_ROWS, .rows = &incident_columns},
     {.name = "fallback", .title = "FALLBACK", .optional = true, .field = "fallback"},
     {.name = "services", .title = "SERVICES", .field = "services"},
     {.name = "problem", .title = "PROBLEM", .optional = true, .field = "problem"},

@@ -256,10 +256,17 @@ bool pool_set_prune_generations(struct pool_set *s)
         if (!bytes_starts(bytes_str(all.items[i].name), bytes_str(POOL_LIVE)) ||
             strcmp(live, pool_set_live_path(s, &s->order->generation)) == 0)
             continue;
-        if (strcmp(live, pool_set_live_path(s, &s->order->superseded)) != 0 && has_data(s, live) &&
-            !is_unchanged(s, live))
+        bool may_have_writes =
+            strcmp(live, pool_set_live_path(s, &s->order->superseded)) != 0 && has_data(s, live);
+
+        if (may_have_writes && !is_unchanged(s, live)) {
             report_retained(s, live);
-        else if (!pool_subvolume_delete(&s->pool, live))
+            continue;
+        }
+        if (may_have_writes)
+            (void)ulid_parse(&s->result.unchanged_generation,
+                             bytes_str(all.items[i].name + strlen(POOL_LIVE)));
+        if (!pool_subvolume_delete(&s->pool, live))
             return false;
     }
     return true;

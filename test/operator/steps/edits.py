@@ -188,6 +188,12 @@ def partial_deploy(world: World) -> None:
     world.expect_effect("deploy", outcome, lambda: differences(world, project, "web") or differences(world, world.project, "worker"))
 
 
+@step("protection", ("25s", "32s"), needs=("copies automatic",), changes_stack=True)
+def failover_wait(world: World, duration: str) -> None:
+    require(not world.upgrades)
+    edit(world, failover_wait=duration)
+
+
 @step("protection", ("automatic", "automatic", "manual", "off"), changes_stack=True)
 def copies(world: World, failover: str) -> None:
     if deploy(world, replace(world.project, copies=failover)) and has_releases(world) and not world.recovering:

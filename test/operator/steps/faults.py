@@ -172,6 +172,28 @@ def blackout(world: World, late: str) -> None:
         world.end_incident()
 
 
+@step("power", needs=("copies automatic",), quiet=True)
+def thaw_database(world: World) -> None:
+    """All other servers lose power."""
+    def is_refused() -> str:
+        status, output = world.execute(["volume", "thaw", f"{STACK}_orders", *(server.name for server in others), "--force"], home, 30)
+        return output * bool(status)
+
+    settle(world, "thaw-database")
+    require(world.project.fails_over("db") and world.project.uploads != "volume")
+    home = world.choose_server("db")
+    require(home.build == world.build)
+    others = [server for server in world.servers if server is not home]
+    begin_incident(world, "lose-majority", others)
+    power_off_together(others)
+    time.sleep(10)  # longer than the lease
+    demand(world, "failed", "volume-thaw", persists(is_refused))
+    thawed = now()
+    demand(world, "no-effect", "volume-thaw",  # a minority waits before it replaces the web replicas of the others
+           persists(lambda: "no order is stored" * (world.served.get((home.name, "orders"), 0) < thawed), 180))
+    repair(world)
+
+
 def halt(world: World, server: Server) -> None:
     stop(world, server, signal.SIGINT)  # as during a shutdown of the system
     server.power_off(sync=True)

@@ -5,6 +5,7 @@ from typing import Any
 
 from lab import wait
 from project import STACK
+from steps.faults import settle
 from steps.kinds import step
 from world import World, require
 
@@ -33,6 +34,21 @@ def clean_retained(world: World) -> None:
     outcome = world.kith("volume discard", row["id"])
     world.expect_effect("volume-discard", outcome, lambda: "still on the disk" * directory.exists(), within_s=0)
     world.expect_effect("volume-discard", outcome, lambda: "still listed" * (row["id"] in str(list_retained())))
+
+
+@step("data", needs=("copies automatic", "power-off db", "hold"), may_overlap=False)
+def acknowledge_losses(world: World) -> None:
+    def list_volumes() -> list[str]:
+        return [volume["name"] for volume in world.query("volumes") or [] if volume.get("lost_writes")]
+
+    def describe_alerts() -> str:
+        latest = {notification.alert_id: notification for notification in world.seen.notifications}
+        return " ".join(n.text for n in latest.values() if n.firing and n.text.startswith("writes-lost"))
+
+    settle(world, "acknowledge-losses")
+    require(names := list_volumes())
+    outcome = world.kith("volume ack", *names)
+    world.expect_effect("volume-ack", outcome, lambda: " ".join(list_volumes()) or describe_alerts(), within_s=60)
 
 
 @step("data", may_overlap=False)

@@ -3,6 +3,7 @@ import contextlib
 import ctypes
 import dataclasses
 import datetime
+import errno
 import fcntl
 import glob
 import io
@@ -27,6 +28,7 @@ from fetch import DEBIAN_13, POSTGRES_VERSION, fetched
 CLONE_NEWNS = 0x20000
 FS_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 USER = 4242
+PROBED_PORTS = (5488, 5481)  # where other hosts look for the kernel of a lost one
 # The file that is hidden from a host that lacks something. It is replaced by one that cannot do its job.
 HIDDEN = {"btrfs-progs": shutil.which("mkfs.btrfs") or "", "loop": "/dev/loop-control"}
 PACKAGES = {"postgres": ([f"postgresql-{POSTGRES_VERSION}", f"postgresql-client-{POSTGRES_VERSION}"],
@@ -140,10 +142,38 @@ class Bank:
         return lost, new.acks[0][1] - stopped
 
 
+def bind_if_free(listener: socket.socket, address: tuple[str, int]) -> bool:
+    try:
+        listener.bind(address)
+    except OSError as error:
+        if error.errno != errno.EADDRINUSE:
+            raise
+        return False
+    return True
+
+
 class DiskHost(Peer):
     """Its data directory is a file system in an image."""
     lacks = ""  # "root", or a key of HIDDEN
     plain_pool = False
+    silencers: tuple[socket.socket, ...] = ()
+
+    def start(self, *flags: str) -> Any:
+        for silencer in self.silencers:
+            silencer.close()
+        self.silencers = ()
+        return super().start(*flags)
+
+    def fall_silent(self) -> None:
+        """On loopback, the kernel would refuse connections for a host that is off. A full backlog drops them instead."""
+        for port in PROBED_PORTS * (self.addr.startswith("127.") and not self.silencers):
+            listener, filler = socket.socket(), socket.socket()
+            self.silencers += (listener, filler)
+            listener.setsockopt(socket.SOL_SOCKET, socket.SO_REUSEADDR, 1)
+            wait("a free port", lambda: bind_if_free(listener, (self.addr, port)), 30)  # noqa: B023
+            listener.listen(0)
+            filler.setblocking(False)
+            filler.connect_ex((self.addr, port))
 
     def command(self, *flags: str) -> list[str]:
         command: list[str] = super().command(*flags, *["--plain-pool"] * self.plain_pool)
@@ -205,6 +235,7 @@ class DiskHost(Peer):
         runners = self.runners()
         self.fail_disk()
         self.kill_host(runners)
+        self.fall_silent()
         self.unmount()
         self.mount()
 

@@ -1,15 +1,18 @@
 /* Volumes and backups, with the age of each standby copy and backup. */
-import {empty, heading, hostLink, missing, said, serviceLink, sheet, state, when} from "./parts.js";
+import {confirm} from "./actions.js";
+import {change} from "./api.js";
+import {button, empty, heading, hostLink, missing, said, serviceLink, sheet, state, when} from "./parts.js";
 import {backupActions} from "./restore.js";
 import {openSignIn} from "./sign.js";
-import {use} from "./state.js";
+import {allowed, touchAll, use} from "./state.js";
 import {h} from "./view.js";
 import {size, span} from "./words.js";
 
 /**
  * @typedef {{host: string, up: boolean, time: string | null, age_ms: number | null}} Copy
  * @typedef {{name: string, host: string, state: string, bytes: number, backup: string | null, copies: Copy[], copies_wanted: number,
- *     failover: string, aside: string[], services: string[], problem: string, note: string}} Volume
+ *     failover: string, aside: string[], services: string[], problem: string, note: string, stack: string,
+ *     lost_writes: {text: string}[]}} Volume
  * @typedef {{service: string, slot: string, host: string, state: string, saved: string | null, message: string,
  *     outcome: string, result: string}} Backup
  */
@@ -43,6 +46,24 @@ export function volumesTable(all) {
     });
 }
 
+/** @param {Volume} v */
+function acknowledge(v) {
+    confirm({
+        title: `Acknowledge the lost writes of ${v.name}`, does: "Acknowledge",
+        preview: () => ["The alert and this warning end. Retained data are kept."],
+        run: async () => {
+            await change("POST", `/volumes/${encodeURIComponent(v.name)}/ack`);
+            touchAll();
+        },
+    });
+}
+
+/** @param {Volume[]} all */
+export function lostWrites(all) {
+    return all.flatMap((v) => v.lost_writes.map((loss) => h("p", {class: "banner", role: "status"}, said(`${v.name}: ${loss.text}.`),
+        allowed("run", v.stack ? "stack:" + v.stack : "service:*") && button("Acknowledge", () => acknowledge(v)))));
+}
+
 /** @param {Backup[]} all */
 export function backupsTable(all) {
     return sheet("Backups", all, {
@@ -61,7 +82,7 @@ export function page() {
     const none = stored.data?.length === 0 && saved.data?.length === 0;
     return {
         title: "Data",
-        content: [heading("Data"), none ? empty("There are no volumes and no backups yet.")
+        content: [heading("Data"), lostWrites(stored.data || []), none ? empty("There are no volumes and no backups yet.")
             : [stored.data ? volumesTable(stored.data) : missing(stored, openSignIn), saved.data ? backupsTable(saved.data) : missing(saved, openSignIn)]],
     };
 }

@@ -2,13 +2,14 @@
 import {confirm, run} from "./actions.js";
 import {go} from "./app.js";
 import {backupsTab} from "./backups.js";
+import {lostWrites} from "./data.js";
 import {composeTab, redeploy} from "./deploy.js";
 import {domainsTab} from "./domains.js";
 import {logOf} from "./logs.js";
 import {button, empty, heading, hostLink, link, missing, panel, said, sheet, when} from "./parts.js";
 import {newestRelease, releasesTab} from "./releases.js";
 import {openSignIn} from "./sign.js";
-import {EVERY_MS, healthOf, memberState, siteLinks, stackPath} from "./stacks.js";
+import {EVERY_MS, healthOf, memberState, siteLinks, stackPath, usesVolume} from "./stacks.js";
 import {allowed, use} from "./state.js";
 import {terminalTab} from "./terminal.js";
 import {variablesTab} from "./variables.js";
@@ -95,12 +96,15 @@ export function page([name, path = "", ...rest]) {
     if (!stack)
         return {title: name, content: [heading(name), missing(found, openSignIn)]};
     const tab = TABS.find((t) => t.path === path) || TABS[0];
+    /** @type {import("./data.js").Volume[]} */
+    const volumes = use("/volumes", undefined, EVERY_MS).data || [];
     return {
         title: `${tab.name} of ${name}`,
         content: [
             heading(name, [memberState(healthOf(stack)), stack.release > 0 && allowed("run", "stack:" + name) && button("Redeploy", () => redeploy(name))]),
             h("p", {class: "facts"}, siteLinks(stack).map((site) => [site, " · "]), "Deployed ", when(stack.deployed),
                 stack.by ? [" by ", said(stack.by)] : null, stack.origin ? [" from ", said(stack.origin)] : null),
+            lostWrites(volumes.filter((v) => usesVolume(stack, v))),
             h("div", {class: "tabs", role: "navigation", "aria-label": "Stack"}, TABS.filter((t) => !t.needs || allowed(t.needs, "stack:" + name)).map((t) =>
                 link(stackPath(name) + (t.path && "/" + t.path), t.name, {key: t.path, "aria-current": t === tab ? "page" : undefined}))),
             tab.content(stack, rest),

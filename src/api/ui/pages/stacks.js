@@ -82,6 +82,8 @@ function protection(stack) {
     const late = backups.find((b) => ["failed", "overdue", "unavailable"].includes(b.state));
     if (late || volumes.some((v) => v.problem || v.state === "unavailable"))
         return state("bad", late ? "backup " + late.state : "degraded");
+    if (volumes.some((v) => v.lost_writes.length))
+        return state("wait", "lost writes");
     const saved = volumes.filter((v) => v.backup && backups.some((b) => b.state !== "off" && v.services.includes(b.service)));
     const copied = volumes.every((v) => v.copies.some((c) => c.up && c.time));
     if (saved.length === volumes.length)

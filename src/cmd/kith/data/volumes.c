@@ -224,6 +224,43 @@ int kith_volume_adopt(struct kith *k)
     return status;
 }
 
+static int send_volume_action(struct kith *k, const char *name, struct manage_data request)
+{
+    struct wire_error err;
+    int status = check_name(k, name);
+
+    request.name = bytes_str(name);
+    if (status == KITH_DONE && wire_check(&manage_data_struct, &request, &err))
+        status = kith_usage(k, "%s: %s", err.field, err.why);
+    const struct done *done =
+        status == KITH_DONE ? cli_request(k, WIRE_MANAGE_DATA, &request, WIRE_DONE, &status) : NULL;
+
+    if (done)
+        kith_progress("%s: " BYTES_FMT, name, BYTES_ARG(done->text));
+    return status;
+}
+
+int kith_volume_ack(struct kith *k)
+{
+    int status = KITH_DONE;
+
+    for (int i = 0; status == KITH_DONE && kith_word(k, i); i++)
+        status = send_volume_action(k, kith_word(k, i),
+                                    (struct manage_data){.action = DATA_ACTION_ACKNOWLEDGE});
+    return status;
+}
+
+int kith_volume_thaw(struct kith *k)
+{
+    struct bytes hosts[MANAGE_DATA_HOSTS_MAX_ITEMS];
+    struct manage_data request = {
+        .action = DATA_ACTION_THAW, .hosts = hosts, .force = args_has(&k->args, FLAG_FORCE)};
+
+    for (int i = 1; kith_word(k, i); i++)
+        hosts[request.hosts_n++] = bytes_str(kith_word(k, i));
+    return send_volume_action(k, kith_word(k, 0), request);
+}
+
 int kith_volume_retained(struct kith *k)
 {
     const char *stack = kith_word(k, 0);

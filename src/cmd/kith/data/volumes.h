@@ -16,6 +16,8 @@ int kith_volume_snapshot(struct kith *k);
 int kith_volume_snapshots(struct kith *k);
 int kith_volume_restore(struct kith *k);
 int kith_volume_adopt(struct kith *k);
+int kith_volume_ack(struct kith *k);
+int kith_volume_thaw(struct kith *k);
 int kith_volume_retained(struct kith *k);
 int kith_volume_export(struct kith *k);
 int kith_volume_discard(struct kith *k);

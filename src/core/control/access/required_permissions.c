@@ -439,8 +439,14 @@ static void manage_data(struct needs *n, const void *request)
     const struct manage_data *r = request;
     struct retained_info data = {0};
 
-    if (r->action != DATA_ACTION_ADOPT)
+    if (r->action == DATA_ACTION_ACKNOWLEDGE || r->action == DATA_ACTION_THAW) {
+        const struct volume *v = volumes_find(&n->control->context.catalog.volumes, r->name);
+
+        if (v)
+            data = (struct retained_info){.stack = v->stack, .owner = v->service};
+    } else if (r->action != DATA_ACTION_ADOPT) {
         data = retained_requests_describe(&n->control->context.catalog, &r->retained, &n->mem);
+    }
     if (data.stack.len)
         needs_add_owner(n, OBJECT_KIND_STACK, data.stack);
     else if (data.owner.len)

@@ -8,6 +8,7 @@
 #include "core/control/alerts/shared_user.h"
 #include "core/control/audit/audit.h"
 #include "core/control/catalog/certificate_rows.h"
+#include "core/control/catalog/incidents.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/endpoints/mesh_canaries.h"
@@ -31,7 +32,7 @@
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
 #define METRICS_PER_SERVICE   13u
 #define METRICS_PER_DAEMON    12u
-#define METRICS_PER_VOLUME    3u
+#define METRICS_PER_VOLUME    4u
 #define METRICS_PER_BUS       1u
 #define FAILED_REPAIRS_MAX    64u
 #define SERIES_WRITE_BACKLOG  "kith/unstored"
@@ -295,6 +296,31 @@ static void collect_data_fault(struct metric_batch *out, const struct context *c
     }
 }
 
+static const char *make_series_part(const struct volume *v, struct arena *mem)
+{
+    char *name = arena_str(mem, v->name), *slash = strchr(name, '/');
+
+    if (slash) /* a slash would separate the parts of the series name */
+        *slash = ':';
+    return arena_printf(mem, "%.*s", VOLUME_NAME_LONGEST, name);
+}
+
+/* Each incident has its own series, so that a receiver hears of it although an earlier one is still open. */
+static void collect_incidents(struct metric_batch *out, const struct catalog *c,
+                              const struct incidents *all)
+{
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct incident *at = &all->items[k];
+
+        add_metric(
+            out,
+            arena_printf(out->mem, "lost_writes/%s/%s%s", make_series_part(at->volume, out->mem),
+                         ulid_text(&at->loss.generation).s, at->loss.thawed ? "-thawed" : ""),
+            FIXED_ONE, METRIC_UNIT_COUNT);
+        out->metrics[out->count - 1].why = bytes_str(incidents_describe(c, at, out->mem));
+    }
+}
+
 static void collect_volumes(struct metric_batch *out, const struct catalog *c, const struct turn *t)
 {
     const struct volume_risk *risks;
@@ -303,11 +329,8 @@ static void collect_volumes(struct metric_batch *out, const struct catalog *c, c
         return;
     for (uint32_t k = 0, n = data_risks_list_volumes(&risks, c, t, out->mem); k < n; k++) {
         const struct volume_risk *risk = &risks[k];
-        char *name = arena_str(out->mem, risk->volume->name), *slash = strchr(name, '/');
-
-        if (slash) /* a slash would separate the parts of the series name */
-            *slash = ':';
-        const char *prefix = arena_printf(out->mem, "volume/%.*s/", VOLUME_NAME_LONGEST, name);
+        const char *prefix =
+            arena_printf(out->mem, "volume/%s/", make_series_part(risk->volume, out->mem));
 
         add_metric(out, arena_printf(out->mem, "%sunavailable", prefix),
                    risk->unavailable ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
@@ -501,8 +524,12 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
                                                 struct arena *mem, uint32_t *ret_n)
 {
     uint32_t measured = is_fresh(f, t) ? f->samples_n : 0;
-    size_t capacity = measured + METRICS_PER_DAEMON + METRICS_PER_BUS + FAILED_REPAIRS_MAX +
-                      (size_t)2 * REALMS_MAX + RECEIVERS_MAX + c->audit->broken_logs.count +
+    struct incidents incidents = coordinator_is_self(&c->catalog, &cluster_scope)
+                                     ? incidents_list(&c->catalog, mem)
+                                     : (struct incidents){0};
+    size_t capacity = measured + incidents.count + METRICS_PER_DAEMON + METRICS_PER_BUS +
+                      FAILED_REPAIRS_MAX + (size_t)2 * REALMS_MAX + RECEIVERS_MAX +
+                      c->audit->broken_logs.count +
                       METRICS_PER_SERVICE * (size_t)c->catalog.with_row_n +
                       METRICS_PER_VOLUME * (size_t)c->catalog.volumes.count +
                       members_dead_count(c->catalog.members) + c->catalog.stalled_nodes.n +
@@ -538,6 +565,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     collect_services(&out, &c->catalog, t);
     collect_failed_releases(&out, &c->catalog, t);
     collect_volumes(&out, &c->catalog, t);
+    collect_incidents(&out, &c->catalog, &incidents);
     collect_shared_users(&out, c);
     collect_bus_growth(&out, &c->catalog, t->state);
     collect_members(&out, &c->catalog, f->disk_failed);

@@ -315,6 +315,12 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("the volume {subject} has suddenly lost most of its data"),
      .advice = TEXT(
          "Its standby copies follow it. If that was intended, run `kith backups accept SERVICE`. Otherwise restore a snapshot or a backup.")},
+    {.name = TEXT("writes-lost"),
+     .series = TEXT("lost_writes/*/*"),
+     .condition = TEXT("lost_writes/*/* > 0"),
+     .summary = TEXT("the volume {subject} has continued from an older copy"),
+     .advice = TEXT(
+         "`kith volume export ID` downloads the retained data. That ends this alert, as do `kith volume discard ID` and `kith volume ack VOLUME`.")},
     {.name = TEXT("volume-degraded"),
      .series = TEXT("volume/*/degraded"),
      .condition = TEXT("volume/*/degraded > 0 for 1m"),

@@ -8,6 +8,9 @@
 #include "core/state/restore.h"
 #include "core/wire/fault_text.h"
 #include "core/wire/text.h"
+#include "lib/base/copy_limits.h"
+
+#include <string.h>
 
 #define POOL_FULL_REPORT_MS (10 * KITH_MIN / KITH_MS)
 
@@ -90,6 +93,31 @@ bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v
 
     arena_deinit(&mem);
     return failed;
+}
+
+bool copy_status_may_home_return(const struct catalog *c, const struct turn *t,
+                                 const struct volume *v)
+{
+    const struct lost_host *lost = lost_hosts_find(c->lost_hosts, &v->home);
+
+    if (!node_is_alive(c, &v->home))
+        return lost && !lost->silent && !lost->address_reused;
+    if (stalled_nodes_has(&c->stalled_nodes, c->members, &v->home))
+        return !loads_host_has_io_error(t->loads, &v->home, t->now_us);
+    struct arena mem = {0};
+    const char *fault = copy_status_find_home_fault(c, v, &mem);
+    bool may_end = !fault || strcmp(fault, FAULT_TEXT_DISK_HANGS) == 0 ||
+                   strcmp(fault, FAULT_TEXT_DISK_FULL) == 0;
+
+    arena_deinit(&mem);
+    return may_end;
+}
+
+kith_time copy_status_failover_wait_us(const struct volume *v)
+{
+    uint32_t wait_ms = v->pool.policy.failover_wait_ms;
+
+    return (wait_ms ? wait_ms : COPIES_WAIT_DEFAULT_MS) * KITH_MS;
 }
 
 bool copy_status_can_serve(const struct catalog *c, const struct turn *t, const struct volume *v,
@@ -180,11 +208,53 @@ static uint64_t estimate_loss_ms(const struct catalog *c, const struct turn *t,
         return home->snapshot.time_ms > reopened_ms
                    ? (uint64_t)(home->snapshot.time_ms - reopened_ms)
                    : 0;
-    if (v->pool.fencing == VOLUME_FENCING_ON && lease &&
+    if (home->frozen_ms && home->frozen_ms < until_ms && !home->thaw)
+        until_ms = home->frozen_ms;
+    if (v->pool.fencing == VOLUME_FENCING_ON && lease && !home->thaw &&
         lease->row.expires_ms >= home->snapshot.time_ms && lease->row.expires_ms > copy->time_ms &&
         lease->row.expires_ms < until_ms)
         until_ms = lease->row.expires_ms;
     return copy_age_ms(copy, until_ms);
+}
+
+/* Whether the home's last snapshot has all its writes. A frozen writer may have continued since the row of a host that
+ * can no longer send rows. */
+static bool has_last_pass(const struct catalog *c, const struct volume *v,
+                          const struct copy_row *home)
+{
+    return ulid_equal(&home->snapshot.generation, &v->pool.generation) && !home->thaw &&
+           (home->snapshot.final || (home->frozen_ms && home->snapshot.time_ms >= home->frozen_ms &&
+                                     node_is_alive(c, &v->home) &&
+                                     !stalled_nodes_has(&c->stalled_nodes, c->members, &v->home)));
+}
+
+struct lost_writes copy_status_loss_since(const struct turn *t, const struct copy_snapshot *copy)
+{
+    int64_t now_ms = t->wall_us / KITH_MS;
+
+    return (struct lost_writes){.generation = copy->generation,
+                                .from_ms =
+                                    copy->time_ms > 0 && copy->time_ms < now_ms ? copy->time_ms : 0,
+                                .until_ms = now_ms};
+}
+
+struct lost_writes copy_status_find_loss(const struct catalog *c, const struct turn *t,
+                                         const struct volume *v, const struct ulid *standby)
+{
+    struct arena mem = {0};
+    struct copy_row home = copy_row_clamped(t->state, &v->home, v, &mem);
+    struct copy_snapshot copy = copy_row_clamped(t->state, standby, v, &mem).snapshot;
+    struct lost_writes loss = copy_status_loss_since(t, &copy);
+    uint64_t span_ms = estimate_loss_ms(c, t, v, &home, &copy);
+
+    loss.generation = v->pool.generation;
+    loss.node = v->home;
+    if (has_last_pass(c, v, &home) && ulid_equal(&copy.id, &home.snapshot.id))
+        loss.from_ms = loss.until_ms;
+    else if (loss.from_ms && span_ms && !copy_status_find_ahead(c, v))
+        loss.until_ms = loss.from_ms + (int64_t)span_ms;
+    arena_deinit(&mem);
+    return loss;
 }
 
 static const char *explain_missing_copy(const struct catalog *c, const struct volume *v,
@@ -448,6 +518,10 @@ static const char *describe_failover(const struct catalog *c, const struct turn 
 
     if (!why && !quorum_has_majority(quorum_of(c)))
         why = "there is no majority of the voters";
+    if (!why && copy_status_may_home_return(c, t, v))
+        return arena_printf(
+            mem, BYTES_FMT " takes over unless its host recovers within %u s of the lease's expiry",
+            BYTES_ARG(node_name(c, &best)), (unsigned)(copy_status_failover_wait_us(v) / KITH_SEC));
     if (!why)
         return arena_printf(mem, BYTES_FMT " takes over when the lease of its host has expired",
                             BYTES_ARG(node_name(c, &best)));
@@ -460,7 +534,8 @@ static const char *describe_failover(const struct catalog *c, const struct turn 
 static const char *find_problem(const struct volume_info *info, const struct catalog *c,
                                 const struct turn *t, const struct volume *v, struct arena *mem)
 {
-    struct bytes error = copy_row_of(t->state, &v->home, &v->pool.set, mem).error;
+    struct copy_row home = copy_row_of(t->state, &v->home, &v->pool.set, mem);
+    struct bytes error = home.error;
     const char *why = copy_status_find_home_fault(c, v, mem);
     struct ulid best;
 
@@ -480,6 +555,13 @@ static const char *find_problem(const struct volume_info *info, const struct cat
                          " " BYTES_FMT "`",
                          why, BYTES_ARG(v->name), BYTES_ARG(info->host));
     }
+    if (home.thaw)
+        return "an operator has thawed it, so it runs without a lease until a majority of the voters is back";
+    if (v->pool.fencing != VOLUME_FENCING_OFF && !quorum_has_majority(quorum_of(c)))
+        return arena_printf(mem,
+                            "its services need a majority of the voters; if the missing hosts are "
+                            "off, see `kith volume thaw " BYTES_FMT "`",
+                            BYTES_ARG(v->name));
     if (error.len)
         return arena_printf(mem, BYTES_FMT ": " BYTES_FMT, BYTES_ARG(info->host), BYTES_ARG(error));
     why = find_standby_problem(info, v, mem);

@@ -17,6 +17,17 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
                                         struct arena *mem);
 /* Whether the home is down, or has such a fault. */
 bool copy_status_has_home_failed(const struct catalog *c, const struct volume *v);
+/* For a home that has failed: whether it may soon serve again, because its kernel responds, or because its disk only
+ * hangs or is full. */
+bool copy_status_may_home_return(const struct catalog *c, const struct turn *t,
+                                 const struct volume *v);
+/* How long a standby then waits for it (storage/copy_failover.h). */
+kith_time copy_status_failover_wait_us(const struct volume *v);
+/* All writes from the snapshot until now, on an unknown host. */
+struct lost_writes copy_status_loss_since(const struct turn *t, const struct copy_snapshot *copy);
+/* The writes that a promotion of this standby would lose. */
+struct lost_writes copy_status_find_loss(const struct catalog *c, const struct turn *t,
+                                         const struct volume *v, const struct ulid *standby);
 /* Whether the home's probe finds nothing of the set. Its inventory may report that only a minute later. */
 bool copy_status_home_lacks_set(const struct catalog *c, const struct volume *v);
 /* Returns whether `node` is a live standby with a working disk and a copy of the whole set. */

@@ -44,6 +44,11 @@ bool fencing_is_withdrawn(const struct context *c, const struct volume *v)
     return has_generation(&c->pool_access.withdrawn_generations, v);
 }
 
+static bool is_thawed(const struct context *c, const struct volume *v)
+{
+    return has_generation(&c->pool_access.thawed_generations, v);
+}
+
 static bool needs_write_lease(const struct volume *v)
 {
     return volume_is_pooled(v) && v->pool.fencing != VOLUME_FENCING_OFF;
@@ -100,6 +105,8 @@ static kith_time volume_expiry_us(const struct context *c, const struct volume *
         return EXPIRED;
     if (!needs_write_lease(v))
         return LEASE_UNLIMITED;
+    if (is_thawed(c, v))
+        return c->pool_access.thawed_until_us;
     return c->pool_access.fencing_token <= v->pool.term ? c->pool_access.lease_until_us : EXPIRED;
 }
 
@@ -110,7 +117,7 @@ const char *fencing_wait_reason(const struct context *c, const struct turn *t,
         return ", which this host cannot serve; `kith volumes` shows why";
     if (!fencing_is_pool_open(c, v))
         return ", whose pool is being opened; if that fails, `kith volumes` shows why";
-    if (needs_write_lease(v) &&
+    if (needs_write_lease(v) && !is_thawed(c, v) &&
         (t->boot_us >= kith_time_min(volume_expiry_us(c, v), c->pool_access.fresh_until_us) ||
          !(c->pool_access.has_grace || will_freeze(c, i))))
         return ", which needs a lease from a majority of the voters";

@@ -1,5 +1,6 @@
 #include "core/control/requests/retained_requests.h"
 
+#include "core/control/catalog/incidents.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
@@ -9,6 +10,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/references.h"
 #include "core/control/stacks/stack_rows.h"
+#include "core/control/storage/forced_thaw.h"
 #include "core/wire/text.h"
 
 #define ACTION_TIMEOUT (60 * KITH_MIN)
@@ -279,6 +281,78 @@ static void start_action(struct action *a, struct inventory_tasks *tasks, struct
     inventory_start_action(tasks, c, t, order, query);
 }
 
+static void reply_done(struct turn *t, const struct host_query *query, const char *text)
+{
+    struct buf out = {0};
+
+    done_encode(&out, &(struct done){.text = bytes_str(text)});
+    host_query_reply(t, query, WIRE_DONE, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
+/* A user who exports, restores or discards lost writes knows of them. */
+static void attach_incident(struct host_query *query, struct action *a, const struct catalog *c)
+{
+    struct incidents all = incidents_list(c, &a->mem);
+
+    for (uint32_t k = 0; a->request.action != DATA_ACTION_ADOPT && k < all.count; k++) {
+        if (!ulid_equal(&all.items[k].retained, &a->request.retained))
+            continue;
+        query->volume = all.items[k].volume->id;
+        query->generation = all.items[k].loss.generation;
+    }
+}
+
+static void acknowledge_losses(struct action *a, const struct catalog *c, struct turn *t,
+                               const struct host_query *query)
+{
+    struct incidents all = incidents_list(c, &a->mem);
+    struct bytes name = a->request.name;
+    uint32_t closed = 0, failed = 0;
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct incident *incident = &all.items[k];
+
+        if (!bytes_equal(incident->volume->name, name))
+            continue;
+        failed += incidents_close(t, &incident->volume->id, &incident->loss.generation) != 0;
+        closed++;
+    }
+    if (failed)
+        host_query_fail(t, query, FAIL_CODE_NOT_READY,
+                        "this host cannot record the change: use another one");
+    else if (!closed && !volumes_find(&c->volumes, name))
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND, "there is no volume " BYTES_FMT,
+                        BYTES_ARG(name));
+    else
+        reply_done(t, query,
+                   closed ? "its lost writes are acknowledged; any retained data are kept"
+                          : "it has no lost writes to acknowledge");
+}
+
+static void thaw_volume(struct action *a, struct host_queries *queries, struct context *c,
+                        struct turn *t, const struct incoming *in, struct host_query *query)
+{
+    const struct volume *v = volumes_find(&c->catalog.volumes, a->request.name);
+
+    query->timeout_us = HOST_QUERY_TIMEOUT;
+    if (!v) {
+        host_query_fail(t, query, FAIL_CODE_NOT_FOUND, "there is no volume " BYTES_FMT,
+                        BYTES_ARG(a->request.name));
+    } else if (!node_is_alive(&c->catalog, &v->home)) {
+        host_query_fail(t, query, FAIL_CODE_REJECTED,
+                        "it is on " BYTES_FMT ", which is down: see `kith volume promote --help`",
+                        BYTES_ARG(node_display_name(&c->catalog, &v->home)));
+    } else if (host_query_route_host(queries, c, t, in, query, &v->home, WIRE_MANAGE_DATA)) {
+        const char *why = forced_thaw_begin(c, t, v, &a->request, &a->mem);
+
+        if (why)
+            host_query_fail(t, query, FAIL_CODE_REJECTED, "%s", why);
+        else
+            reply_done(t, query, "its services run without a lease until a majority is back");
+    }
+}
+
 void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries *queries,
                               struct context *c, struct turn *t, const struct incoming *in,
                               bool forwarded)
@@ -291,11 +365,16 @@ void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries
     query.timeout_us = ACTION_TIMEOUT;
     if (manage_data_decode(&a.request, in->payload, &a.mem, &err) != 0) {
         host_query_fail(t, &query, FAIL_CODE_BAD_REQUEST, "%s: %s", err.field, err.why);
+    } else if (a.request.action == DATA_ACTION_ACKNOWLEDGE) {
+        acknowledge_losses(&a, &c->catalog, t, &query);
+    } else if (a.request.action == DATA_ACTION_THAW) {
+        thaw_volume(&a, queries, c, t, in, &query);
     } else if ((why = resolve_action(&a, &c->catalog)) != NULL) {
         host_query_fail(t, &query, FAIL_CODE_NOT_FOUND, "%s", why);
     } else if ((why = check_action(&a, c)) != NULL) {
         host_query_fail(t, &query, FAIL_CODE_REJECTED, "%s", why);
     } else if (host_query_route_host(queries, c, t, in, &query, &a.item.node, WIRE_MANAGE_DATA)) {
+        attach_incident(&query, &a, &c->catalog);
         if (is_busy(&a, tasks, c))
             host_query_fail(t, &query, FAIL_CODE_BUSY,
                             "its host is saving, restoring or opening data: try again");
@@ -305,23 +384,32 @@ void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries
     arena_deinit(&a.mem);
 }
 
+static bool is_last_part(struct bytes encoded, struct arena *mem)
+{
+    struct archive_part part;
+    struct wire_error err;
+
+    return archive_part_decode(&part, encoded, mem, &err) == 0 && !part.data.len;
+}
+
 bool retained_requests_on_result(struct host_queries *queries, struct turn *t,
                                  const struct event_data_moved *e)
 {
     const uint64_t flags = INVENTORY_CHANGE | INVENTORY_EXPORT;
     struct host_query query;
-    struct buf out = {0};
 
     if (!(e->number & flags) || !host_query_take(queries, e->number & ~flags, &query))
         return (e->number & (flags | INVENTORY_SCAN)) != 0;
-    if (e->why.len) {
+    bool is_export = (e->number & INVENTORY_EXPORT) != 0;
+
+    if (!e->why.len && !ulid_is_zero(&query.volume) &&
+        (!is_export || is_last_part(e->result, &t->out->mem)))
+        (void)incidents_close(t, &query.volume, &query.generation);
+    if (e->why.len)
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
-    } else if (e->number & INVENTORY_EXPORT) {
+    else if (is_export)
         host_query_reply(t, &query, WIRE_ARCHIVE_PART, e->result);
-    } else {
-        done_encode(&out, &(struct done){.text = bytes_str("done")});
-        host_query_reply(t, &query, WIRE_DONE, buf_bytes(&out));
-    }
-    buf_deinit(&out);
+    else
+        reply_done(t, &query, "done");
     return true;
 }

@@ -186,12 +186,14 @@ bool copy_home_may_be_replaced(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     const struct context *c = w->context;
-    struct copy_snapshot last = pool_ops_read_row(w, &c->self, &pool->set).snapshot;
+    struct copy_row own = pool_ops_read_row(w, &c->self, &pool->set);
 
-    if (!last.final || !ulid_equal(&last.generation, &pool->generation))
+    if (own.thaw || !ulid_equal(&own.snapshot.generation, &pool->generation))
         return false;
     if (pool->fencing == VOLUME_FENCING_ON)
         return !c->pool_access.lease_until_us || c->pool_access.fencing_token > pool->term;
+    if (!own.snapshot.final)
+        return false;
     const struct task *opened =
         tasks_get(w->tasks, w->turn, TASK_OPEN, &pool->set, &pool->generation);
 

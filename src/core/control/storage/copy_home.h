@@ -25,9 +25,9 @@
  * probably elsewhere. */
 #define COPY_FAILING_MARGIN 1
 
-/* Whether this host has restarted after a clean shutdown, and does not know yet whether the set has failed over. The
- * set must not be touched then: even a snapshot would make it appear newer than the promoted copy, and it would be
- * retained as diverged data. */
+/* Whether this host has restarted or lost its lease, and does not know yet whether the set has failed over. The set
+ * must not be touched then: even a snapshot would make it appear newer than the promoted copy, and it would be retained
+ * as diverged data. */
 bool copy_home_may_be_replaced(struct volume_ctx *w, const struct volume *first);
 
 /* Returns whether a shutdown has to wait. */

@@ -1,5 +1,6 @@
 #include "core/control/storage/pool_reports.h"
 
+#include "core/control/catalog/incidents.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/state/journal.h"
@@ -48,18 +49,31 @@ static void handle_stray_set(struct volume_ctx *w, const struct task *task, cons
 }
 
 /* Only a task's first result is examined, so that passes do not repeat the report. */
-static void find_stray_sets(struct volume_ctx *w, const struct task *task, struct bytes encoded)
+static void find_stray_sets(struct volume_ctx *w, const struct task *task,
+                            const struct pool_result *result)
+{
+    for (uint32_t k = 0; task->run_count <= task->failures && k < result->sets_n; k++) {
+        if (!has_row(w, &result->sets[k]))
+            handle_stray_set(w, task, &result->sets[k]);
+    }
+}
+
+static void examine_result(struct volume_ctx *w, const struct task *task, struct bytes encoded)
 {
     struct pool_result result;
     struct wire_error err;
+    const struct volume *v;
 
     if ((task->kind != TASK_OPEN && task->kind != TASK_FETCH && task->kind != TASK_DROP_SET) ||
-        task->run_count > task->failures ||
         pool_result_decode(&result, encoded, &w->draft.mem, &err) != 0)
         return;
-    for (uint32_t k = 0; k < result.sets_n; k++) {
-        if (!has_row(w, &result.sets[k]))
-            handle_stray_set(w, task, &result.sets[k]);
+    find_stray_sets(w, task, &result);
+    if (ulid_is_zero(&result.unchanged_generation))
+        return;
+    /* Nothing was written after the promoted copy, so the failover has lost nothing after all. */
+    VOLUMES_FOREACH (v, w) {
+        if (ulid_equal(&v->pool.set, &task->subject))
+            (void)incidents_close(w->turn, &v->id, &result.unchanged_generation);
     }
 }
 
@@ -72,6 +86,6 @@ void pool_reports_on_result(struct tasks *tasks, struct context *c, struct turn 
     if (e->number == COPIES_POOL_FULL_NUMBER)
         record_full_pool(&w);
     else if (task && e->result.len)
-        find_stray_sets(&w, task, e->result);
+        examine_result(&w, task, e->result);
     arena_deinit(&w.draft.mem);
 }

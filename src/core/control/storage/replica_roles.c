@@ -1,5 +1,6 @@
 #include "core/control/storage/replica_roles.h"
 
+#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/data_dirs.h"
@@ -52,6 +53,14 @@ static void delete_home_rows(struct volume_ctx *w, const struct replica *replica
 
 /* ---- promotion ---- */
 
+static const struct lost_writes *make_loss(struct volume_ctx *w, const struct copy_snapshot *copy)
+{
+    struct lost_writes *loss = arena_alloc(&w->draft.mem, sizeof(*loss));
+
+    *loss = copy_status_loss_since(w->turn, copy);
+    return loss;
+}
+
 /* A previous home that has received nothing continues with its own generation, which is newer than its snapshot. */
 static void add_volumes(struct volume_ctx *w, const struct replica_copy *copy,
                         const struct realm *realm)
@@ -67,7 +76,12 @@ static void add_volumes(struct volume_ctx *w, const struct replica_copy *copy,
                                 .realm_epoch = realm->row.epoch}};
 
     v.pool.generation = ulid_is_zero(&replica->generation) ? v.move : replica->generation;
-    if (ulid_is_zero(&copy->row.snapshot.handover) && ulid_is_zero(&replica->generation))
+    bool is_behind =
+        ulid_is_zero(&copy->row.snapshot.handover) && ulid_is_zero(&replica->generation);
+
+    if (is_behind && realm->name.len)
+        v.loss = make_loss(w, &copy->row.snapshot);
+    if (is_behind)
         v.note = bytes_str(arena_printf(
             &w->draft.mem, "%s from another cluster with a copy that was %llu s old",
             realm->name.len ? "taken over" : "detached",

@@ -12,6 +12,7 @@
 #include "core/control/storage/copy_withdrawal.h"
 #include "core/control/storage/directory_volumes.h"
 #include "core/control/storage/drill_volumes.h"
+#include "core/control/storage/forced_thaw.h"
 #include "core/control/storage/pool_reports.h"
 #include "core/control/storage/replaced_instances.h"
 #include "core/control/storage/replica_fetch.h"
@@ -122,6 +123,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
                            .draft.base = &c->catalog.volumes,
                            .deadline_us = KITH_NEVER};
 
+    forced_thaw_reconcile(&w);
     replica_roles_reconcile(&w);
     replica_fetch_reconcile(&w);
     volume_requests_reconcile(&s->requests, &w);

@@ -1,6 +1,7 @@
 #include "core/control/storage/volume_list.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/incidents.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
@@ -136,6 +137,29 @@ uint32_t volume_list_metrics(struct volume_metrics **ret, const struct context *
     return n;
 }
 
+static void describe_incidents(struct volume_info *info, const struct catalog *c,
+                               const struct incidents *all, struct arena *mem)
+{
+    uint32_t first = 0, end;
+
+    while (first < all->count && !ulid_equal(&all->items[first].volume->id, &info->id))
+        first++;
+    for (end = first; end < all->count && ulid_equal(&all->items[end].volume->id, &info->id);)
+        end++;
+    if (end - first > VOLUME_INFO_LOST_WRITES_MAX_ITEMS)
+        first = end - VOLUME_INFO_LOST_WRITES_MAX_ITEMS;
+    struct incident_info *list = arena_array(mem, end - first + 1, sizeof(*list));
+
+    info->lost_writes = list;
+    for (const struct incident *at = all->items + first; at < all->items + end; at++)
+        list[info->lost_writes_n++] = (struct incident_info){
+            .host = ulid_is_zero(&at->loss.node) ? (struct bytes){0} : node_name(c, &at->loss.node),
+            .from_ms = at->loss.from_ms,
+            .until_ms = at->loss.until_ms,
+            .retained = at->retained,
+            .text = bytes_str(incidents_describe(c, at, mem))};
+}
+
 static void send_volume_list(const struct context *c, struct turn *t, const struct incoming *in,
                              const struct get_volumes *request, struct arena *mem)
 {
@@ -144,6 +168,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
     struct volume_info *infos = arena_array(mem, all->count + 1, sizeof(*infos));
     uint32_t count = 0, services_n;
     const struct service **services = list_mounting_services(&c->catalog, &services_n, mem);
+    struct incidents incidents = incidents_list(&c->catalog, mem);
     struct buf out = {0};
 
     for (uint32_t k = 0; k < all->count; k++) {
@@ -160,6 +185,7 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
         copy_status_describe(&infos[count], &c->catalog, t, &all->items[k],
                              count_wanted_copies(&c->catalog, &all->items[k], services, services_n),
                              mem);
+        describe_incidents(&infos[count], &c->catalog, &incidents, mem);
         describe_fault(&infos[count], &c->catalog, mem);
         add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
     }

@@ -46,10 +46,10 @@ static const struct load_info *load_of(const struct turn *t, const struct ulid *
     if (!loads_get_host(t->loads, node, t->now_us, &v))
         return NULL;
     struct load_info *info = arena_alloc(mem, sizeof(*info));
-    *info = (struct load_info){.cpu_permille = (uint16_t)(4 * (v.value >> 8)),
-                               .memory_permille =
-                                   (uint16_t)((v.value & 0xff) < 250 ? 4 * (v.value & 0xff) : 1000),
-                               .age_ms = (uint64_t)((t->now_us - v.measured_us) / KITH_MS)};
+    *info = (struct load_info){
+        .cpu_permille = (uint16_t)(v.value >> 8 < 250 ? 4 * (v.value >> 8) : 1000),
+        .memory_permille = (uint16_t)((v.value & 0xff) < 250 ? 4 * (v.value & 0xff) : 1000),
+        .age_ms = (uint64_t)((t->now_us - v.measured_us) / KITH_MS)};
     return info;
 }
 

@@ -105,6 +105,7 @@ unit_modules = [
     'stacks/start_order',
     'storage/backup_runs',
     'storage/copies',
+    'storage/copy_failover',
     'storage/copy_seeds',
     'storage/copy_verify',
     'storage/disk_watch',

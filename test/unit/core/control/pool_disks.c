@@ -818,6 +818,8 @@ static void answer(struct node *n, struct running_task *task, const char *why)
         result.fault = bytes_str(FAULT_TEXT_SET_MISSING);
     else if (n->world->pools->settings.faults[n->index])
         result.fault = bytes_str("its disk fails");
+    else if (n->world->pools->settings.is_full[n->index])
+        result.fault = bytes_str(FAULT_TEXT_DISK_FULL);
     else if (ulid_compare(&result.newest, &order->snapshot.id) < 0)
         result.fault = bytes_str("its latest copy is missing");
     EACH(s, disk_of(n)->subvolumes)

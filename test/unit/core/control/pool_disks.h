@@ -26,11 +26,12 @@ struct pool_settings { /* a test may change these at any time */
     uint32_t pause_ms[WORLD_NODES_MAX]; /* not 0: its pool is plain, and a pause takes so long */
     /* They affect only tasks. A writer goes on, which is the worst case. */
     enum disk_fault faults[WORLD_NODES_MAX];
-    const struct ulid *stray_set; /* every pool reports that it has this set */
-    unsigned slowdown;            /* tasks take so many times longer */
-    kith_time max_loss_us;        /* 0: a failover may lose any amount */
-    bool allows_two_writers;      /* an operator promotes a copy without a lease */
-    bool allows_deletion;         /* an operator removes volumes */
+    bool is_full[WORLD_NODES_MAX]; /* only its probe fails */
+    const struct ulid *stray_set;  /* every pool reports that it has this set */
+    unsigned slowdown;             /* tasks take so many times longer */
+    kith_time max_loss_us;         /* 0: a failover may lose any amount */
+    bool allows_two_writers;       /* an operator promotes a copy without a lease */
+    bool allows_deletion;          /* an operator removes volumes */
 };
 
 struct pool_counts {

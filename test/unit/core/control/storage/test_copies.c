@@ -7,6 +7,7 @@
 #include <string.h>
 
 #define FAILOVER (30 * KITH_SEC) /* the guaranteed failover time */
+#define WAIT     (30 * KITH_SEC) /* before that, for a host that may return */
 
 struct story {
     struct world *w;
@@ -241,7 +242,7 @@ static void test_a_writer_that_was_running_before_the_lease_is_fenced_too(void *
                 10 * KITH_SEC);
     assert_int_equal(count_logged(&s, "end db"), 0);
     world_crash(s.w, s.home);
-    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    world_until(s.w, runs_on(&s, s.standby), WAIT + FAILOVER);
     cluster_free(s.w);
 }
 
@@ -359,7 +360,7 @@ static void test_a_standby_that_crashes_in_a_pass_still_has_its_copy(void **stat
         world_pass(s.w, after_us);
         cluster_power_off(s.w, s.home);
         world_restart(s.w, s.standby);
-        world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+        world_until(s.w, runs_on(&s, s.standby), WAIT + FAILOVER);
         cluster_free(s.w);
     }
 }
@@ -442,7 +443,7 @@ static void test_a_planned_restart_freezes_nothing_and_its_lease_is_honoured(voi
     assert_int_equal(count_logged(&s, "freeze db") + count_logged(&s, "end db"), 0);
     assert_problem(s.w, s.third, "");
     world_crash(s.w, s.home);
-    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    world_until(s.w, runs_on(&s, s.standby), WAIT + FAILOVER);
     cluster_free(s.w);
 }
 
@@ -475,7 +476,7 @@ static void test_a_writer_that_cannot_be_frozen_gets_its_grace(void **state)
     world_crash(s.w, s.home);
     world_pass(s.w, 14 * KITH_SEC);
     assert_int_equal(cluster_index(s.w, &cluster_volume(s.w, s.third, "aa")->home), s.home);
-    world_until(s.w, runs_on(&s, s.standby), FAILOVER);
+    world_until(s.w, runs_on(&s, s.standby), WAIT + FAILOVER);
     cluster_free(s.w);
 }
 
@@ -506,7 +507,7 @@ static void test_a_failed_or_hung_disk_causes_a_failover(void **state)
         world_trait(s.w, "db", TRAIT_DEAF);
         pool_disks_settings(s.w)->faults[s.home] = fault;
         world_until(s.w, strstr(problem(s.w, s.third), "its disk"), 15 * KITH_SEC);
-        world_until(s.w, runs_on(&s, s.standby), 11 * KITH_SEC);
+        world_until(s.w, runs_on(&s, s.standby), (fault == DISK_HANGS ? 21 : 8) * KITH_SEC);
         world_pass(s.w, FAILOVER);
         assert_int_equal(cluster_index(s.w, cluster_volume(s.w, s.third, "aa")->pool.standbys),
                          s.third);
