@@ -72,6 +72,7 @@ NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "
 TEST_UPGRADES = {
     "cluster/data/long_host_paths.py": "0.4.0",
     "cluster/data/long_mixed_versions.py": "0.3.0",
+    "cluster/data/long_standby_idle.py": "0.4.0",
     "cluster/data/long_standby_limits.py": "0.3.0",
     "cluster/long_operator.py": "0.3.0 0.4.0",
     "cluster/long_realm_upgrade.py": "0.4.0",

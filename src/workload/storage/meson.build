@@ -11,6 +11,7 @@ kith_storage = static_library(
         'local_copy.c',
         'pausing.c',
         'pool.c',
+        'pool_changes.c',
         'pool_clone.c',
         'pool_convert.c',
         'pool_mirror.c',

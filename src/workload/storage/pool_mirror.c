@@ -70,6 +70,21 @@ static bool is_current(const struct mirror *m)
            !tree_scan_has_changes(m->live, working_files, m->since_s * KITH_SEC, KITH_NEVER);
 }
 
+int64_t pool_mirror_read_stamp_ms(struct pool *p, const char *live, const char *directory)
+{
+    struct mirror m = {.job = p->job, .live = live, .directory = directory};
+
+    return read_stamp(&m) ? m.since_s * 1000 : 0;
+}
+
+bool pool_mirror_is_current(struct pool *p, const char *live, const char *directory,
+                            int64_t stamp_ms)
+{
+    struct mirror m = {.job = p->job, .live = live, .directory = directory};
+
+    return read_stamp(&m) && m.since_s * 1000 == stamp_ms && is_current(&m);
+}
+
 /* ---- passes ---- */
 
 static bool check_space(void *arg, uint64_t bytes)

@@ -13,5 +13,10 @@
 
 /* Makes `directory`/d a point-in-time copy of `live`. Returning false with p->needs_pause set is not an error. */
 bool pool_mirror_update(struct pool *p, const char *live, const char *directory);
+/* Returns the time before which the mirror has all changes, or 0. */
+int64_t pool_mirror_read_stamp_ms(struct pool *p, const char *live, const char *directory);
+/* Whether the mirror still has that stamp, and an update would not change it. */
+bool pool_mirror_is_current(struct pool *p, const char *live, const char *directory,
+                            int64_t stamp_ms);
 
 #endif

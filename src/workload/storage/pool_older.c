@@ -15,13 +15,14 @@
 #include <sys/stat.h>
 #include <unistd.h>
 
-#define DRAFT         "older.new"
-#define TRASH         "older.trash" /* only in a plain pool */
-#define MINUTE_MS     INT64_C(60000)
-#define DAY_MS        (MINUTE_MS * 60 * 24)
-#define PERIODS_KEPT  2
-#define SHORT_DIVISOR 10 /* space is short below 10 % of the disk */
-#define CLEANER_WAIT  (3 * KITH_SEC)
+#define DRAFT           "older.new"
+#define TRASH           "older.trash" /* only in a plain pool */
+#define MINUTE_MS       INT64_C(60000)
+#define DAY_MS          (MINUTE_MS * 60 * 24)
+#define PERIODS_KEPT    2
+#define SHORT_DIVISOR   10 /* space is short below 10 % of the disk */
+#define ULID_TIME_BYTES 6
+#define CLEANER_WAIT    (3 * KITH_SEC)
 
 static const int64_t periods_ms[] = {5 * MINUTE_MS, 60 * MINUTE_MS, DAY_MS};
 
@@ -199,7 +200,7 @@ static bool is_kept(const struct older_list *all, size_t i, int64_t now_ms)
 }
 
 /* The mode keeps out the services' users, who can traverse the set on a host that has been its home. */
-static bool create_older(struct pool_set *s, const struct ulid *id)
+static bool create_older(struct pool_set *s, const struct ulid *id, const struct ulid *name)
 {
     struct pool *p = &s->pool;
     const char *from = pool_set_snapshot_path(s, id), *draft = pool_set_path(s, DRAFT);
@@ -207,23 +208,41 @@ static bool create_older(struct pool_set *s, const struct ulid *id)
     return (p->no_btrfs_reason ? pool_plain_link(p, from, draft)
                                : pool_subvolume_snapshot(p, from, draft, /* read_only= */ false)) &&
            chmod(draft, 0700) == 0 && pool_subvolume_seal(p, draft) &&
-           rename(draft, pool_set_path(s, POOL_OLDER "%s", ulid_text(id).s)) == 0;
+           rename(draft, pool_set_path(s, POOL_OLDER "%s", ulid_text(name).s)) == 0;
 }
 
-void pool_older_rotate(struct pool_set *s)
+/* `name` has the time at which the volumes had the contents of the snapshot `id`. */
+static void rotate_at(struct pool_set *s, const struct ulid *id, const struct ulid *name)
 {
-    const struct copy_snapshot *snapshot = &s->order->snapshot;
     struct older_list all = list_older(&s->pool, s->directory);
-    int64_t now_ms = ulid_ms(&snapshot->id);
+    int64_t now_ms = ulid_ms(name);
     bool is_due = true;
 
-    if (snapshot->final || !ulid_is_zero(&snapshot->move)) /* the services are waiting */
-        return;
     for (size_t i = 0; i < all.count; i++) {
         is_due &= all.items[i].time_ms / periods_ms[0] != now_ms / periods_ms[0];
         if (!is_kept(&all, i, now_ms))
             (void)delete_older(&s->pool, &all.items[i]);
     }
     if (delete_leftovers(s) && is_due && !is_space_short(&s->pool, /* bytes= */ 0))
-        (void)create_older(s, &snapshot->id);
+        (void)create_older(s, id, name);
+}
+
+static struct ulid with_time(struct ulid id, int64_t time_ms)
+{
+    for (size_t i = ULID_TIME_BYTES; i-- > 0; time_ms /= 256)
+        id.b[i] = (uint8_t)time_ms;
+    return id;
+}
+
+void pool_older_rotate(struct pool_set *s)
+{
+    const struct copy_snapshot *snapshot = &s->order->snapshot, *previous = &s->order->previous;
+    struct ulid last_seen = with_time(previous->id, previous->time_ms);
+
+    /* Unchanged data get no passes, so the previous copy stands in for those that would have begun a period. */
+    if (previous->time_ms / periods_ms[0] > ulid_ms(&previous->id) / periods_ms[0] &&
+        ulid_is_zero(&s->order->repair))
+        rotate_at(s, &previous->id, &last_seen);
+    if (!snapshot->final && ulid_is_zero(&snapshot->move)) /* or else the services are waiting */
+        rotate_at(s, &snapshot->id, &snapshot->id);
 }

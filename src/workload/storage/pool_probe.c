@@ -42,36 +42,70 @@ static bool has_copy(struct pool_set *s)
            (all.count && strcmp(all.items[all.count - 1].name, ulid_text(id).s) >= 0);
 }
 
+/* What all sets of a batch share. */
+struct findings {
+    const char *data;
+    const char *mount_fault; /* NULL: none */
+    bool has_opened, has_written;
+    int write_error;
+    bool is_full;
+};
+
+static int write_once(struct findings *p, const char *directory)
+{
+    if (p->has_written)
+        return p->write_error;
+    p->write_error = write_block(directory);
+    p->has_written = p->write_error != ENOENT;
+    struct disk_space pool = disk_measure(directory);
+
+    p->is_full = (p->write_error == ENOSPC || (!pool.error && pool.free < FREE_MIN)) &&
+                 disk_measure(p->data).usable < GROWTH_MIN;
+    return p->write_error;
+}
+
+static const char *find_fault(struct pool_set *s, struct findings *p)
+{
+    if (!p->has_opened && access(s->directory, F_OK) != 0 && pool_exists(s->job)) {
+        (void)pool_open(&s->pool, s->job, /* create= */ false);
+        p->has_opened = true;
+    }
+    int error = access(s->directory, F_OK) == 0 ? write_once(p, s->directory) : errno;
+
+    if (error == ENOENT && s->directory != p->data)
+        return FAULT_TEXT_SET_MISSING;
+    if (is_fault_of_disk(error))
+        return arena_printf(&s->job->mem, "its disk fails: %s", strerror(error));
+    if (!has_copy(s))
+        return "its latest copy is missing from its disk";
+    return p->is_full ? FAULT_TEXT_DISK_FULL : "";
+}
+
+static void probe_set(struct pool_set *s, void *arg)
+{
+    struct findings *p = arg;
+    const char *fault = p->mount_fault ? p->mount_fault : find_fault(s, p);
+
+    s->result.fault = wire_text_sanitize(&s->job->mem, bytes_str(fault), POOL_RESULT_FAULT_MAX);
+}
+
 bool pool_probe_run(struct pool_set *s)
 {
     struct arena *mem = &s->job->mem;
-    const char *data = arena_printf(mem, "%s/data", s->job->data), *fault = "";
+    struct findings p = {.data = arena_printf(mem, "%s/data", s->job->data)};
+    bool has_set = !ulid_is_zero(&s->order->set);
 
-    if (data_disk_hides_data(data, /* why= */ NULL)) {
-        s->result.fault = bytes_str(FAULT_TEXT_HIDDEN);
-        return true;
-    }
-    if (ulid_is_zero(&s->order->set))
-        data_disk_record(data); /* an operator may have accepted a new disk */
-    s->directory = ulid_is_zero(&s->order->set) ? data
-                                                : arena_printf(mem, "%s/" POOL_DIRECTORY "/%s",
-                                                               data, ulid_text(&s->order->set).s);
-    if (access(s->directory, F_OK) != 0 && pool_exists(s->job))
-        (void)pool_open(&s->pool, s->job, /* create= */ false);
-    int error = write_block(s->directory);
-    struct disk_space pool = disk_measure(s->directory), disk = disk_measure(data);
-    bool is_full = error == ENOSPC || (!pool.error && pool.free < FREE_MIN);
-
-    if (!data_disk_check(data, /* why= */ NULL))
-        fault = "its data disk is not mounted";
-    else if (error == ENOENT && s->directory != data)
-        fault = FAULT_TEXT_SET_MISSING;
-    else if (is_fault_of_disk(error))
-        fault = arena_printf(mem, "its disk fails: %s", strerror(error));
-    else if (!has_copy(s))
-        fault = "its latest copy is missing from its disk";
-    else if (is_full && disk.usable < GROWTH_MIN)
-        fault = FAULT_TEXT_DISK_FULL;
-    s->result.fault = wire_text_sanitize(mem, bytes_str(fault), POOL_RESULT_FAULT_MAX);
+    if (data_disk_hides_data(p.data, /* why= */ NULL))
+        p.mount_fault = FAULT_TEXT_HIDDEN;
+    else if (!has_set && !s->order->batch_n)
+        data_disk_record(p.data); /* an operator may have accepted a new disk */
+    if (!p.mount_fault && !data_disk_check(p.data, /* why= */ NULL))
+        p.mount_fault = "its data disk is not mounted";
+    if (s->order->batch_n)
+        return pool_set_run_batch(s, probe_set, &p);
+    s->directory =
+        has_set ? arena_printf(mem, "%s/" POOL_DIRECTORY "/%s", p.data, ulid_text(&s->order->set).s)
+                : p.data;
+    probe_set(s, &p);
     return true;
 }

@@ -4,6 +4,7 @@
 #include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_changes.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_plain.h"
 #include "workload/storage/tree_scan.h"
@@ -39,6 +40,30 @@ char *pool_set_live_path(struct pool_set *s, const struct ulid *generation)
 char *pool_set_snapshot_path(struct pool_set *s, const struct ulid *id)
 {
     return pool_set_path(s, "snap/%s/d", ulid_text(id).s);
+}
+
+bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, void *arg), void *arg)
+{
+    struct arena *mem = &s->job->mem;
+    struct bytes *results = arena_array(mem, s->order->batch_n + 1, sizeof(*results));
+
+    s->result.batch = results;
+    for (uint32_t k = 0; k < s->order->batch_n; k++) {
+        struct pool_order order;
+        struct pool_set one = {.pool = s->pool, .job = s->job, .order = &order};
+        struct buf encoded = {0};
+        struct wire_error err;
+
+        if (pool_order_decode(&order, s->order->batch[k], mem, &err) != 0)
+            return backup_job_fail(s->job, "the batch has a malformed order");
+        one.directory = arena_printf(mem, "%s/data/" POOL_DIRECTORY "/%s", s->job->data,
+                                     ulid_text(&order.set).s);
+        run(&one, arg);
+        pool_result_encode(&encoded, &one.result);
+        results[s->result.batch_n++] = arena_bytes(mem, buf_bytes(&encoded));
+        buf_deinit(&encoded);
+    }
+    return true;
 }
 
 static void set_warning(struct pool_set *s, const char *text)
@@ -209,20 +234,15 @@ static bool has_data(struct pool_set *s, const char *live)
     return all.failed || disposable < all.count;
 }
 
-/* On btrfs, any change raises a subvolume's generation above the transaction that took the snapshot. */
 static bool is_unchanged(struct pool_set *s, const char *live)
 {
     const char *base = pool_set_snapshot_path(s, &s->order->base);
-    struct btrfs_ioctl_get_subvol_info_args now, then;
 
     if (ulid_is_zero(&s->order->base) || access(base, F_OK) != 0)
         return false;
     if (s->pool.no_btrfs_reason)
         return tree_scan_compare(s->job, live, base, /* settled_s= */ 0).same;
-    return backup_job_sync(s->job, live) && pool_subvolume_info(live, &now) &&
-           pool_subvolume_info(base, &then) &&
-           memcmp(then.parent_uuid, now.uuid, sizeof(now.uuid)) == 0 &&
-           now.generation <= then.otransid;
+    return pool_changes_sync(&s->pool) && !pool_changes_in_subvolume(live, base);
 }
 
 static void report_retained(struct pool_set *s, const char *live)

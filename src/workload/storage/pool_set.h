@@ -33,6 +33,10 @@ char *pool_set_path(struct pool_set *s, const char *format, ...)
 char *pool_set_live_path(struct pool_set *s, const struct ulid *generation);
 char *pool_set_snapshot_path(struct pool_set *s, const struct ulid *id);
 
+/* Calls `run` for each order of the batch, and collects the results. */
+bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, void *arg),
+                        void *arg);
+
 /* pool_reserve(), with its warning in the result. */
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes);
 /* Waits for the set's lock, which a killed task may still hold. It is held until this process exits. */

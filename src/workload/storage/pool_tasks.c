@@ -6,6 +6,7 @@
 #include "lib/os/file.h"
 #include "workload/runtime/data_disk.h"
 #include "workload/runtime/storage_layout.h"
+#include "workload/storage/pool_changes.h"
 #include "workload/storage/pool_convert.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_probe.h"
@@ -44,6 +45,19 @@ static bool pool_claim_directory(struct pool_set *s)
 }
 
 /* ---- tasks ---- */
+
+static bool check_names(struct pool_set *s)
+{
+    const struct pool_order *order = s->order;
+
+    for (uint32_t k = 0; k < order->directories_n; k++) {
+        if (!storage_volume_path(&s->job->mem, s->job->data, &order->volume,
+                                 order->directories[k].name))
+            return backup_job_fail(s->job, "invalid name " BYTES_FMT,
+                                   BYTES_ARG(order->directories[k].name));
+    }
+    return true;
+}
 
 static bool grow_pool(struct pool_set *s)
 {
@@ -188,7 +202,21 @@ static bool take_snapshot(struct pool_set *s)
          pool_subvolume_snapshot(&s->pool, live, snapshot, /* read_only= */ true));
 
     s->result.snapshot.ancestors_n = list_snapshots(s, &s->result.snapshot.ancestors);
+    pool_changes_describe_snapshot(s);
     return taken;
+}
+
+static void compare_set(struct pool_set *s, void *arg)
+{
+    (void)arg;
+    s->result.unchanged = check_names(s) && check_volumes_present(s) && !pool_changes_in_set(s);
+}
+
+/* Whatever is wrong, the snapshots that follow a failure report it. */
+static bool compare_sets(struct pool_set *s)
+{
+    return pool_set_reserve(s, 0) && !s->result.warning.len && pool_changes_sync(&s->pool) &&
+           pool_set_run_batch(s, compare_set, /* arg= */ NULL);
 }
 
 /* ---- deleting ---- */
@@ -270,6 +298,7 @@ static const struct {
     [POOL_TASK_VERIFY] = {pool_verify_snapshot, FAILS},
     [POOL_TASK_SHRINK] = {shrink_pool, SUCCEEDS},
     [POOL_TASK_PROBE] = {pool_probe_run, RUNS},
+    [POOL_TASK_COMPARE] = {compare_sets, FAILS},
 };
 
 static bool run_task(struct pool_set *s)
@@ -281,12 +310,8 @@ static bool run_task(struct pool_set *s)
     if (order->task == POOL_TASK_PREPARE &&
         (ulid_is_zero(&order->set) || !ulid_equal(&order->set, &order->generation)))
         without_pool = FAILS;
-    for (uint32_t k = 0; k < order->directories_n; k++) {
-        if (!storage_volume_path(&s->job->mem, s->job->data, &order->volume,
-                                 order->directories[k].name))
-            return backup_job_fail(s->job, "invalid name " BYTES_FMT,
-                                   BYTES_ARG(order->directories[k].name));
-    }
+    if (!check_names(s))
+        return false;
     if (without_pool == RUNS)
         return tasks[order->task].run(s);
     /* After a success the host forgets the data, which would then stay on the absent disk forever. */

@@ -14,8 +14,8 @@ struct copy_key copy_key(const struct ulid *node, const struct ulid *set)
     return key;
 }
 
-struct copy_row copy_row_of(const struct state *state, const struct ulid *node,
-                            const struct ulid *set, struct arena *mem)
+struct copy_row copy_row_stored(const struct state *state, const struct ulid *node,
+                                const struct ulid *set, struct arena *mem)
 {
     struct copy_key key = copy_key(node, set);
     const struct row *row = state_get(state, TABLE_ID_COPY, bytes_of(key.b, sizeof(key.b)));
@@ -25,6 +25,32 @@ struct copy_row copy_row_of(const struct state *state, const struct ulid *node,
     if (!row || copy_row_decode(&found, arena_bytes(mem, row->value), mem, &err) != 0)
         return (struct copy_row){0};
     return found;
+}
+
+bool copy_ids_contain(struct bytes ids, const struct ulid *id)
+{
+    for (size_t at = 0; at + sizeof(id->b) <= ids.len; at += sizeof(id->b)) {
+        if (memcmp(ids.data + at, id->b, sizeof(id->b)) == 0)
+            return true;
+    }
+    return false;
+}
+
+struct copy_row copy_row_of(const struct state *state, const struct ulid *node,
+                            const struct ulid *set, struct arena *mem)
+{
+    struct copy_row row = copy_row_stored(state, node, set, mem);
+
+    if (ulid_is_zero(&row.snapshot.taken_by))
+        return row;
+    struct copy_row list = copy_row_stored(state, &row.snapshot.taken_by, &(struct ulid){0}, mem);
+
+    for (uint32_t k = 0; k < list.unchanged_n; k++) {
+        if (list.unchanged[k].time_ms > row.snapshot.time_ms &&
+            copy_ids_contain(list.unchanged[k].ids, &row.snapshot.id))
+            row.snapshot.time_ms = list.unchanged[k].time_ms;
+    }
+    return row;
 }
 
 const struct volume *copy_set_first(const struct volumes *all, const struct ulid *set)
@@ -90,6 +116,14 @@ struct copy_row copy_row_clamped(const struct state *state, const struct ulid *n
     if (!copy_is_in_history(v, &row.snapshot) && row.snapshot.time_ms > began_ms)
         row.snapshot.time_ms = began_ms;
     return row;
+}
+
+bool copy_needs_pass(const struct copy_row *row)
+{
+    bool is_about_services = row->unfit && !row->replica;
+
+    return row->fault.len || row->retained || copy_needs_repair(row) ||
+           (row->error.len && !is_about_services);
 }
 
 uint32_t copy_retaining_hosts(const struct ulid **ret, const struct state *state,

@@ -1,7 +1,9 @@
 #include "core/control/storage/copy_health.h"
 
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/storage/pool_batch.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/state/cluster_time.h"
 #include "core/wire/fault_text.h"
@@ -21,11 +23,10 @@ bool copy_health_has_probed(struct volume_ctx *w, const struct volume *first)
 }
 
 /* A probe that could not run says nothing about the disk, so the row's fault stays. */
-static struct bytes probe_disk(struct volume_ctx *w, const struct volume *first,
-                               const struct copy_row *row, bool is_home)
+static struct bytes probe_disk(struct volume_ctx *w, struct task *task, const struct copy_row *row,
+                               bool is_home)
 {
-    struct task *task = get_probe(w, first);
-    struct pool_order order = {.task = POOL_TASK_PROBE, .set = first->pool.set};
+    struct pool_order order = {.task = POOL_TASK_PROBE, .set = task->subject};
     struct bytes last = row->fault;
     kith_time interval_us = is_home || last.len ? COPY_PROBE_INTERVAL : COPY_PROBE_STANDBY_INTERVAL;
 
@@ -33,10 +34,10 @@ static struct bytes probe_disk(struct volume_ctx *w, const struct volume *first,
         order.snapshot.id = row->snapshot.id;
     if (task->state == TASK_DONE)
         last = pool_ops_task_result(w, task).fault;
-    if (task->state == TASK_NEW || (task->state != TASK_RUNNING &&
-                                    volume_ctx_check_deadline(w, task->updated_us + interval_us)))
-        pool_ops_start_task(w, task, &order,
-                            /* from= */ NULL);
+    if (task->state == TASK_NEW ||
+        (task->state != TASK_RUNNING &&
+         volume_ctx_check_deadline(w, pool_batch_next_us(task->updated_us, interval_us))))
+        pool_batch_add(w, task, &order);
     if (task->state == TASK_RUNNING &&
         volume_ctx_check_deadline(w, task->began_us + COPY_PROBE_TIMEOUT))
         return bytes_str(FAULT_TEXT_DISK_HANGS);
@@ -136,9 +137,27 @@ void copy_health_report(struct volume_ctx *w, const struct volume *first,
         row.fault =
             wire_text_sanitize(&w->draft.mem, buf_bytes(&opening->error), COPY_ROW_FAULT_MAX);
     else if (first->pool.policy.count && has_data)
-        row.fault = probe_disk(w, first, &row, /* is_home= */ opening != NULL);
+        row.fault = probe_disk(w, get_probe(w, first), &row, /* is_home= */ opening != NULL);
     else
         row.fault = (struct bytes){0};
     row.gap = opening ? find_gap(w, first, opening, row.gap) : (struct history_gap){0};
     pool_ops_write_row(w, &first->pool.set, &row);
+}
+
+void copy_health_probe_replicas(struct volume_ctx *w)
+{
+    struct replica_copy copy;
+
+    if (!state_first(w->turn->state, TABLE_ID_REALM, (struct bytes){0}))
+        return;
+    for (struct row row = {0}; replicas_next(w->turn->state, &row, &copy, &w->draft.mem);) {
+        if (!ulid_equal(&copy.node, &w->context->self) || copy_set_first(w->draft.base, &copy.set))
+            continue;
+        struct task *task = tasks_get(w->tasks, w->turn, TASK_PROBE, &copy.set, &(struct ulid){0});
+
+        copy.row.fault = ulid_is_zero(&copy.row.snapshot.id)
+                             ? (struct bytes){0}
+                             : probe_disk(w, task, &copy.row, /* is_home= */ false);
+        pool_ops_write_row(w, &copy.set, &copy.row);
+    }
 }

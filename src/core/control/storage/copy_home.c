@@ -7,6 +7,7 @@
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/storage/copy_health.h"
+#include "core/control/storage/copy_idle.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/copy_withdrawal.h"
@@ -125,10 +126,12 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
                                .generation = v->pool.generation,
                                .snapshot = {.id = turn_ulid(ctx->w->turn),
                                             .time_ms = ctx->now_ms,
+                                            .taken_by = v->home,
                                             .generation = v->pool.generation,
                                             .volumes = ctx->volumes,
                                             .volumes_n = ctx->volumes_n,
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
+                               .since_ms = pool_ops_task_result(ctx->w, task).since_ms,
                                .keep = keep};
 
     if (task->kind == TASK_SNAPSHOT_MOVE) {
@@ -211,12 +214,16 @@ static void snapshot_regularly(const struct set_ctx *ctx)
     kith_time cooldown_us = task->paused_us * COPY_PAUSE_FACTOR;
 
     /* Use the short interval if a move is under way, the writers have just stopped, a copy is damaged, or the last
-     * snapshot predates a restore or the request for a takeover, or lacks a volume. */
-    if (ctx->first->state == VOLUME_STATE_COPYING || copy_is_before_restore(&own, &own.snapshot) ||
-        (policy->interval_ms && has_become_idle(ctx, task)) ||
-        ulid_compare(&own.snapshot.id, &ctx->realm.handover) < 0 ||
-        copy_verify_awaits_snapshot(ctx->w, ctx->first, &own.snapshot.id) ||
-        !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot))
+     * snapshot predates a freeze, a restore or the request for a takeover, or lacks a volume. */
+    bool is_awaited = ctx->first->state == VOLUME_STATE_COPYING ||
+                      copy_is_before_restore(&own, &own.snapshot) ||
+                      (policy->interval_ms && has_become_idle(ctx, task)) ||
+                      own.snapshot.time_ms < own.frozen_ms ||
+                      ulid_compare(&own.snapshot.id, &ctx->realm.handover) < 0 ||
+                      copy_verify_awaits_snapshot(ctx->w, ctx->first, &own.snapshot.id) ||
+                      !copy_is_complete(ctx->w->draft.base, ctx->first, &own.snapshot);
+
+    if (is_awaited)
         interval_us = kith_time_min(interval_us, COPY_MOVE_INTERVAL);
     if (ctx->first->state == VOLUME_STATE_COPYING)
         cooldown_us = task->paused_us * COPY_PAUSE_FACTOR_MOVING;
@@ -225,7 +232,8 @@ static void snapshot_regularly(const struct set_ctx *ctx)
         volume_ctx_check_deadline(ctx->w, task->updated_us + cooldown_us) &&
         (pool_ops_is_task_due(ctx->w, task) ||
          (task->state == TASK_DONE &&
-          volume_ctx_check_deadline(ctx->w, task->began_us + interval_us))))
+          (is_awaited ? volume_ctx_check_deadline(ctx->w, task->began_us + interval_us)
+                      : copy_idle_is_snapshot_due(ctx->w, ctx->first, task, interval_us)))))
         take_snapshot(ctx, task);
 }
 
@@ -336,12 +344,16 @@ static uint32_t count_copies(const struct volume_ctx *w, const struct ulid *node
 /* Whether the host's pool lacks btrfs. This is known only for hosts that take part in some set. */
 static bool has_plain_pool(struct volume_ctx *w, const struct ulid *node)
 {
-    const struct row *row = state_first(w->turn->state, TABLE_ID_COPY, ulid_bytes(node));
+    const struct state *state = w->turn->state;
     struct copy_row found;
     struct wire_error err;
 
-    return row && copy_row_decode(&found, row->value, &w->draft.mem, &err) == 0 &&
-           found.fallback.len;
+    for (const struct row *row = state_first(state, TABLE_ID_COPY, ulid_bytes(node)); row;
+         row = state_next(state, row, ulid_bytes(node))) {
+        if (copy_row_decode(&found, row->value, &w->draft.mem, &err) == 0 && !found.unchanged_n)
+            return found.fallback.len > 0;
+    }
+    return false;
 }
 
 /* Picks the eligible host that stores the fewest volumes. Returns false if there is none. */

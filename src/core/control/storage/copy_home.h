@@ -13,7 +13,7 @@
 #define COPY_MOVE_INTERVAL (1 * KITH_SEC) /* snapshot interval while the set is about to move */
 /* Time without a writer before an extra snapshot, so that a mere restart triggers none. */
 #define COPY_IDLE_DELAY (1 * KITH_SEC)
-/* Interval without standbys, where a pass only deletes leftovers. */
+/* Interval without standbys or without changes, where a pass only deletes leftovers. */
 #define COPY_CLEANUP_INTERVAL (1 * KITH_HOUR)
 /* After a reboot, a home without a lease waits this long to learn of a promotion. */
 #define COPY_REBOOT_WAIT (3 * KITH_SEC)

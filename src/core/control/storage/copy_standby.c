@@ -236,7 +236,7 @@ static void drop_unneeded_sets(struct volume_ctx *w)
         const struct replica *replica = pool_ops_read_row(w, &w->context->self, &set).replica;
 
         /* A host that lost its state may receive its rows before the volume table. */
-        if ((replica ? !replica->realm.len : w->draft.base->sequence > 0) &&
+        if ((replica ? !replica->realm.len : w->draft.base->sequence > 0) && !ulid_is_zero(&set) &&
             !has_role_in_set(w, &set))
             drop_set(w, &set);
     }

@@ -48,7 +48,7 @@ void pool_ops_swap_standby(struct volume_ctx *w, struct volume_pool *pool, const
     pool->standbys_n = n;
 }
 
-static void list_directories(struct volume_ctx *w, struct pool_order *order)
+void pool_ops_list_directories(struct volume_ctx *w, struct pool_order *order)
 {
     struct pool_directory *dirs =
         arena_array(&w->draft.mem, POOL_ORDER_DIRECTORIES_MAX_ITEMS, sizeof(*dirs));
@@ -74,12 +74,13 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     struct buf encoded = {0}, header = {0};
     struct backup_order wrapper = {.task = BACKUP_TASK_POOL, .pool = *order};
 
-    if (order->task == POOL_TASK_VERIFY ||
-        order->task == POOL_TASK_PROBE) /* they run beside the other tasks */
+    if (order->task == POOL_TASK_VERIFY) /* it runs beside the other tasks */
         e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
                                              pool_task_name(order->task), ulid_text(&task->key).s));
     if (!order->directories_n)
-        list_directories(w, &wrapper.pool);
+        pool_ops_list_directories(w, &wrapper.pool);
+    if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
+        wrapper.pool.previous = pool_ops_read_row(w, &w->context->self, &order->set).snapshot;
     backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);
     if (from) {
@@ -157,6 +158,18 @@ static void report_retained(struct volume_ctx *w, const struct ulid *set)
                 ulid_text(set).s);
 }
 
+/* The time of an unchanged snapshot advances in the list of the host that took it (copy_idle.h), and not in each row.
+ * Without that host, the list may be deleted. */
+static int64_t choose_stored_time(const struct volume_ctx *w, const struct copy_snapshot *stored,
+                                  const struct copy_snapshot *next)
+{
+    if (!ulid_equal(&stored->id, &next->id))
+        return next->time_ms;
+    return next->time_ms > stored->time_ms && !node_is_alive(&w->context->catalog, &next->taken_by)
+               ? next->time_ms
+               : stored->time_ms;
+}
+
 void pool_ops_write_row(struct volume_ctx *w, const struct ulid *set, const struct copy_row *row)
 {
     struct copy_key key = copy_key(&w->context->self, set);
@@ -167,9 +180,13 @@ void pool_ops_write_row(struct volume_ctx *w, const struct ulid *set, const stru
                              /* major= */ 0);
         return;
     }
-    if (row->retained > pool_ops_read_row(w, &w->context->self, set).retained)
+    struct copy_row stored = copy_row_stored(w->turn->state, &w->context->self, set, &w->draft.mem);
+    struct copy_row next = *row;
+
+    next.snapshot.time_ms = choose_stored_time(w, &stored.snapshot, &row->snapshot);
+    if (row->retained > stored.retained)
         report_retained(w, set);
-    copy_row_encode(&value, row);
+    copy_row_encode(&value, &next);
     (void)context_put(w->context, w->turn, TABLE_ID_COPY, bytes_of(key.b, sizeof(key.b)),
                       buf_bytes(&value), /* major= */ 0);
     buf_deinit(&value);

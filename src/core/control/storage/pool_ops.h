@@ -36,6 +36,8 @@ void pool_ops_update_set(struct volume_ctx *w, const struct volume *first,
 void pool_ops_swap_standby(struct volume_ctx *w, struct volume_pool *pool, const struct ulid *added,
                            const struct ulid *removed);
 
+/* Sets the order's `directories` from the volume table. */
+void pool_ops_list_directories(struct volume_ctx *w, struct pool_order *order);
 /* `from`: the host or the other cluster that a snapshot is received from, or NULL. */
 void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct pool_order *order,
                          const struct ulid *from);

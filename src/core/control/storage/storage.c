@@ -5,7 +5,9 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/copy_convert.h"
 #include "core/control/storage/copy_handover.h"
+#include "core/control/storage/copy_health.h"
 #include "core/control/storage/copy_home.h"
+#include "core/control/storage/copy_idle.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/copy_standby.h"
 #include "core/control/storage/copy_verify.h"
@@ -13,6 +15,7 @@
 #include "core/control/storage/directory_volumes.h"
 #include "core/control/storage/drill_volumes.h"
 #include "core/control/storage/forced_thaw.h"
+#include "core/control/storage/pool_batch.h"
 #include "core/control/storage/pool_reports.h"
 #include "core/control/storage/replaced_instances.h"
 #include "core/control/storage/replica_fetch.h"
@@ -100,6 +103,10 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
 void storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e)
 {
+    if (pool_batch_on_result(&s->tasks, t, e)) {
+        copy_idle_on_batch(&s->tasks, c, t, e->number);
+        return;
+    }
     if (image_pushes_on_result(&s->pushes, c, t, e) || backup_runs_on_result(&s->backups, e) ||
         copy_pause_on_result(&s->tasks, t, e))
         return;
@@ -136,6 +143,8 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     s->delays_shutdown |= copy_home_reconcile(&w);
     copy_withdrawal_reconcile(&w);
     replaced_instances_reconcile(&w);
+    copy_health_probe_replicas(&w);
+    copy_idle_reconcile(&w);
     restored_pool_reconcile(&w);
     snapshot_home_reconcile(&w, locals);
     snapshot_requests_reconcile(&s->snapshots, &w);
@@ -143,6 +152,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     drill_volumes_reconcile(&w);
     volume_home_reconcile(&w);
     copy_pause_reconcile(&w, locals);
+    pool_batch_reconcile(&w);
     tasks_sweep(&s->tasks);
     backup_runs_reconcile(&s->backups, locals, c, t);
     inventory_reconcile(&s->inventory, locals, c, t);

@@ -8,22 +8,30 @@ void tasks_deinit(struct tasks *tasks)
         tasks_sweep(tasks);
 }
 
+static struct task **find_bucket(struct tasks *tasks, const struct ulid *subject)
+{
+    size_t count = sizeof(tasks->buckets) / sizeof(struct task *);
+
+    return &tasks->buckets[subject->b[sizeof(subject->b) - 1] % count];
+}
+
 struct task *tasks_get(struct tasks *tasks, const struct turn *t, enum task_kind kind,
                        const struct ulid *subject, const struct ulid *key)
 {
-    struct task *task = tasks->first;
+    struct task **bucket = find_bucket(tasks, subject), *task = *bucket;
 
     while (task && !(task->kind == kind && ulid_equal(&task->subject, subject) &&
                      ulid_equal(&task->key, key)))
-        task = task->next;
+        task = task->next_in_bucket;
     if (!task) {
         task = mem_alloc(sizeof(*task));
         *task = (struct task){.next = tasks->first,
+                              .next_in_bucket = *bucket,
                               .kind = kind,
                               .subject = *subject,
                               .key = *key,
                               .updated_us = t->now_us};
-        tasks->first = task;
+        tasks->first = *bucket = task;
     }
     task->in_use = true;
     return task;
@@ -55,18 +63,22 @@ struct task *tasks_find_running(struct tasks *tasks, uint64_t number)
     return task;
 }
 
-bool tasks_on_result(struct tasks *tasks, const struct turn *t, const struct event_data_moved *e)
+void task_record_result(struct task *task, const struct turn *t, const struct event_data_moved *e)
 {
-    struct task *task = tasks_find_running(tasks, e->number);
-
-    if (!task)
-        return false;
     task_end(task, t, e->bytes, e->why);
     if (!e->why.len) {
         buf_reset(&task->result);
         buf_append(&task->result, e->result.data, e->result.len);
     }
-    return true;
+}
+
+bool tasks_on_result(struct tasks *tasks, const struct turn *t, const struct event_data_moved *e)
+{
+    struct task *task = tasks_find_running(tasks, e->number);
+
+    if (task)
+        task_record_result(task, t, e);
+    return task != NULL;
 }
 
 void tasks_sweep(struct tasks *tasks)
@@ -79,6 +91,11 @@ void tasks_sweep(struct tasks *tasks)
             at = &task->next;
             continue;
         }
+        struct task **in_bucket = find_bucket(tasks, &task->subject);
+
+        while (*in_bucket != task)
+            in_bucket = &(*in_bucket)->next_in_bucket;
+        *in_bucket = task->next_in_bucket;
         *at = task->next;
         buf_deinit(&task->error);
         buf_deinit(&task->result);

@@ -107,6 +107,7 @@ unit_modules = [
     'storage/copies',
     'storage/copy_failover',
     'storage/copy_seeds',
+    'storage/copy_idle',
     'storage/copy_verify',
     'storage/disk_watch',
     'storage/image_catalog',

@@ -45,7 +45,7 @@ struct running_task {
     const struct snapshot_order *saving; /* instead of `order` */
     const struct ulid *paused;           /* instances */
     uint32_t paused_n;
-    bool pauses, needs_pause;
+    bool pauses, needs_pause, unchanged;
     unsigned step;
     uint64_t decision; /* the table of volumes that it was ordered by */
     bool moves;        /* it opens a generation after a planned move */
@@ -236,7 +236,7 @@ void pool_disks_commit(struct node *n)
 {
     EACH(writer, disk_of(n)->writers)
     {
-        if (is_committing(n, writer))
+        if (is_committing(n, writer) && !n->world->pools->settings.idle)
             append(n->world->pools, writer->volume, writer->contents);
     }
 }
@@ -731,6 +731,14 @@ static bool is_repeated_switch(struct node *n, const struct pool_order *order)
                       &order->generation);
 }
 
+static bool is_unchanged(struct node *n, const struct ulid *generation, const struct ulid *snapshot)
+{
+    const struct subvolume *now = find(disk_of(n), generation, /* is_snapshot= */ false);
+    const struct subvolume *then = find(disk_of(n), snapshot, /* is_snapshot= */ true);
+
+    return now && then && memcmp(now->contents, then->contents, sizeof(now->contents)) == 0;
+}
+
 static const char *work(struct node *n, struct running_task *task)
 {
     const struct pool_order *order = &task->order;
@@ -755,6 +763,7 @@ static const char *work(struct node *n, struct running_task *task)
     case POOL_TASK_OPEN:
         return open_generation(n, task);
     case POOL_TASK_SNAPSHOT:
+        task->unchanged = is_unchanged(n, &order->generation, &order->previous.id);
         return take_snapshot(n, order);
     case POOL_TASK_RECEIVE:
         return receive(n, task->from, order);
@@ -802,6 +811,43 @@ static void report_history(struct pool_result *result, struct node *n,
     }
 }
 
+/* After report_history(). */
+static void report_fault(struct pool_result *result, const struct node *n,
+                         const struct pool_order *order)
+{
+    if (n->world->pools->settings.faults[n->index] == DISK_LACKS_POOL)
+        result->fault = bytes_str(FAULT_TEXT_SET_MISSING);
+    else if (n->world->pools->settings.faults[n->index])
+        result->fault = bytes_str("its disk fails");
+    else if (n->world->pools->settings.is_full[n->index])
+        result->fault = bytes_str(FAULT_TEXT_DISK_FULL);
+    else if (ulid_compare(&result->newest, &order->snapshot.id) < 0)
+        result->fault = bytes_str("its latest copy is missing");
+}
+
+static void report_batch(struct pool_result *all, struct node *n, const struct pool_order *batch)
+{
+    struct arena *mem = &n->world->pools->mem;
+    struct bytes *results = arena_array(mem, batch->batch_n + 1, sizeof(*results));
+
+    all->batch = results;
+    for (; all->batch_n < batch->batch_n; all->batch_n++) {
+        struct ulid ancestors[SUBVOLUMES_MOST];
+        struct pool_result result = {0};
+        struct pool_order order;
+        struct buf encoded = {0};
+        struct wire_error err;
+
+        assert_int_equal(pool_order_decode(&order, batch->batch[all->batch_n], mem, &err), 0);
+        report_history(&result, n, &order, ancestors);
+        report_fault(&result, n, &order);
+        result.unchanged = is_unchanged(n, &order.generation, &order.snapshot.id);
+        pool_result_encode(&encoded, &result);
+        results[all->batch_n] = arena_bytes(mem, buf_bytes(&encoded));
+        buf_deinit(&encoded);
+    }
+}
+
 static void answer(struct node *n, struct running_task *task, const char *why)
 {
     struct pool_result result = {.since_ms = n->world->now_us / KITH_MS};
@@ -814,14 +860,9 @@ static void answer(struct node *n, struct running_task *task, const char *why)
     if (order->task == POOL_TASK_SNAPSHOT || order->task == POOL_TASK_RECEIVE)
         result.snapshot = order->snapshot;
     report_history(&result, n, order, ancestors);
-    if (n->world->pools->settings.faults[n->index] == DISK_LACKS_POOL)
-        result.fault = bytes_str(FAULT_TEXT_SET_MISSING);
-    else if (n->world->pools->settings.faults[n->index])
-        result.fault = bytes_str("its disk fails");
-    else if (n->world->pools->settings.is_full[n->index])
-        result.fault = bytes_str(FAULT_TEXT_DISK_FULL);
-    else if (ulid_compare(&result.newest, &order->snapshot.id) < 0)
-        result.fault = bytes_str("its latest copy is missing");
+    report_fault(&result, n, order);
+    report_batch(&result, n, order);
+    result.unchanged = task->unchanged;
     EACH(s, disk_of(n)->subvolumes)
     result.retained += !s->is_snapshot && !ulid_is_zero(&s->id) &&
                        ulid_equal(&s->set, &order->set) && !ulid_equal(&s->id, &order->generation);
@@ -929,6 +970,7 @@ void pool_disks_task(struct node *n, const struct effect_data_backup *e)
                                   .paused_n = order.instances_n,
                                   .pauses = order.pause_ms > 0};
     d->counts.tasks += order.pool.task != POOL_TASK_PROBE;
+    d->counts.probes += order.pool.task == POOL_TASK_PROBE;
     d->counts.pauses += task->pauses;
     if (order.task == BACKUP_TASK_SNAPSHOTS) {
         struct snapshot_order *saving = arena_alloc(&d->mem, sizeof(*saving));

@@ -32,11 +32,13 @@ struct pool_settings { /* a test may change these at any time */
     kith_time max_loss_us;         /* 0: a failover may lose any amount */
     bool allows_two_writers;       /* an operator promotes a copy without a lease */
     bool allows_deletion;          /* an operator removes volumes */
+    bool idle;                     /* running processes write nothing */
 };
 
 struct pool_counts {
-    uint32_t tasks;     /* that were started, without probes */
-    uint32_t pauses;    /* likewise */
+    uint32_t tasks;  /* that were started, without probes */
+    uint32_t pauses; /* likewise */
+    uint32_t probes;
     uint32_t failovers; /* of a volume, that lost commits */
     kith_time lost_us;  /* by the last of those */
 };

@@ -31,6 +31,9 @@ static struct replica_report make_report(const struct context *c, const struct t
         if (replicas_is_current(&realm->row, copy.row.replica->epoch)) {
             progress->snapshot = copy.row.snapshot.id;
             progress->time_ms = copy.row.snapshot.time_ms;
+            progress->accepts_unchanged =
+                members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE &&
+                !copy_needs_pass(&copy.row);
         }
     }
     return report;

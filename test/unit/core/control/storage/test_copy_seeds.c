@@ -163,6 +163,17 @@ static void wait_randomly(struct run *r)
     world_pass(w, draw(r, draw(r, 2) ? 8 : 400) * KITH_MS);
 }
 
+/* A pause is long enough for the passes to end, and at times longer than `max_loss`. */
+static void toggle_writes(struct run *r)
+{
+    struct pool_settings *disks = pool_disks_settings(r->w);
+
+    disks->idle = !disks->idle;
+    world_say(r->w, disks->idle ? "IDLE" : "BUSY");
+    if (disks->idle)
+        world_pass(r->w, (20 + draw(r, 80)) * KITH_SEC);
+}
+
 static bool has_recovered(struct run *r)
 {
     if (world_running(r->w, "db") != 1 || !cluster_volume(r->w, 0, first_volume(r)))
@@ -211,6 +222,8 @@ static uint32_t run_seed(uint64_t seed, bool has_disk_faults)
     if (has_disk_faults && has_recovered(&r) && draw(&r, 4) == 0)
         revert_host(&r);
     for (unsigned k = 0; k < FAULTS; k++) {
+        if (seed % 7 == 4 && draw(&r, 2))
+            toggle_writes(&r);
         wait_randomly(&r);
         disturb(&r);
     }
