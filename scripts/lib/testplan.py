@@ -71,6 +71,7 @@ NEED_RELEASE = {"lint/static.py", "sim/test_scenarios", "sim/long_copy_seeds", "
 # The releases that each test upgrades from. The test finds their programs in variables such as $KITH_BUILD_0_2_0.
 TEST_UPGRADES = {
     "cluster/data/long_host_paths.py": "0.4.0",
+    "cluster/data/long_mixed_failover.py": "0.4.0",
     "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/data/long_standby_idle.py": "0.4.0",
     "cluster/data/long_standby_limits.py": "0.3.0",

@@ -86,6 +86,25 @@ def long_pause(lab):
     check_failover(lab, lambda home: home.control("stop"), resume)
 
 
+def hung_daemon(lab):
+    """systemd restarts a daemon that hangs, also while its disk stalls, and the database keeps its process and its commits"""
+    def read_pid():
+        return home.do("systemctl show -P MainPID kithd")
+
+    home, ledger = shop.database_host(lab), Ledger(lab)
+    database = shop.database_pid(home)
+    lab.intended += ["kithd.service: Main process exited.*(KILL|ABRT)", "core dump of .*kithd, signal 6"]
+    for stall in ("true", "fsfreeze --freeze / && sleep 30; fsfreeze --unfreeze /"):
+        shop.await_copy(lab)
+        pid = read_pid()
+        home.do(f"kill -STOP {pid} && {stall}")
+        until("another daemon", lambda: read_pid() not in ("0", pid))  # noqa: B023
+        shop.await_healthy(lab)
+        ledger.await_commits(lab.machines)
+    ledger.expect_no_loss()
+    expect("the database's process", shop.database_pid(home), database)
+
+
 def starved_standby(lab):
     """A machine that is short of CPU gets a whole new copy without starting over"""
     def received():
@@ -121,4 +140,4 @@ def restore(lab):
     shop.await_healthy(lab)
 
 
-STEPS = [reboot, power_cut, long_pause, starved_standby, restore]
+STEPS = [reboot, power_cut, long_pause, hung_daemon, starved_standby, restore]

@@ -30,7 +30,7 @@ COMPOSE = """services:
     healthcheck: {test: pg_isready -h 127.0.0.1 -t 25, interval: 30s, start_period: 10m}
     volumes: [rows:/data]
     x-kith:
-      data: {copies: 1, lease: 20s, max_loss: 10m}
+      data: {copies: 1, lease: 20s, max_loss: 10m, failover_wait: 2m}
       backup: {to: /mnt/backups, every: 720h}
 volumes: {rows: {}}
 """

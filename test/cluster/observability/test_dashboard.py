@@ -529,6 +529,33 @@ def services_are_grouped_by_stack(cluster, b):
     peer.kith("down", "blog")
 
 
+def lost_writes_are_acknowledged_on_the_stack_page(cluster, b):
+    """The incident is added to the real response, until the daemon has accepted the acknowledgement."""
+    peer = cluster.peers[0]
+    apply(peer, "service: worker\nstack: diary\nrun: {exec: [sleep, '1000']}\nmin_up: 100ms")
+    peer.kith("volume", "create", "diary_rows", "--stack", "diary")
+    open_signed_in(b, peer)
+    b.run("""const ask = fetch;
+        window.fetch = async (path, options) => {
+            if (String(path).endsWith("/volumes")) {
+                const all = await (await ask(path)).json();
+                return new Response(JSON.stringify(all.map((v) => ({...v, services: ["diary-worker"], lost_writes: [{text: "<b>lost</b>"}]}))));
+            }
+            const response = await ask(path, options);
+            if (String(path).includes("/volumes/diary_rows/ack") && response.ok)
+                window.fetch = ask;
+            return response;
+        };""")
+    b.click("link", "diary")
+    b.sees("diary_rows: <b>lost</b>")
+    b.click("button", "Acknowledge")
+    b.sees("Retained data are kept")
+    b.run("document.querySelector('dialog[open] form').requestSubmit()")
+    eventually("the end of the warning", lambda: "<b>lost</b>" not in b.text())
+    well(b)
+    peer.kith("down", "diary", "--volumes")
+
+
 def open_whole(cluster, b, page):
     b.open(ui(cluster.peers[0], page))
     eventually("page %r" % page, lambda: b.run("return document.querySelector('.page h1')") and "Loading…" not in b.text())
@@ -750,6 +777,7 @@ STORY = (
     rules_are_changed_and_receivers_kept, an_operator_drains_a_host_by_keys_alone,
     a_specification_is_changed_with_the_difference_in_sight, an_instance_tells_how_its_checks_went, far_hosts_are_on_a_map,
     a_stalled_response_does_not_freeze_the_page, services_are_grouped_by_stack, logs_are_searched,
+    lost_writes_are_acknowledged_on_the_stack_page,
     settings_follow_a_person, what_services_say_is_odd, every_page_fits_and_is_for_everybody, another_site_changes_and_reads_nothing,
     a_peer_that_is_away_and_comes_back, a_holder_is_shown_what_he_may_see_and_do)
 

@@ -1,12 +1,14 @@
 """Short faults that end without a repair. None of them may cost a write."""
 import contextlib
 import signal
+import threading
 import time
 from collections.abc import Iterator
 
+from budgets import HICCUP
 from processes import descendants, send_signal
 from servers import Server, apply_network_faults, children_of
-from steps.faults import begin_incident, break_server, repair, settle
+from steps.faults import begin_incident, break_server, repair, settle, stop
 from steps.kinds import step
 from world import World, now
 
@@ -50,6 +52,19 @@ def stall_disk(world: World, where: str, seconds: str) -> None:
         server.hang_disk(server.mounted[-1])
         time.sleep(float(seconds))
         server.resume_disk()
+
+
+@step("hiccup", ("db", "worker"), needs=COPIES, quiet=True)
+def restart_during_stall(world: World, where: str) -> None:
+    """systemd's watchdog ends the daemon while its disk hangs, and starts another one when that has exited."""
+    with hiccup(world, where, "stall-disk") as server:
+        server.hang_disk(server.mounted[-1])
+        resumption = threading.Timer(HICCUP, server.resume_disk)
+        resumption.start()
+        time.sleep(HICCUP / 2)
+        stop(world, server, signal.SIGKILL)
+        server.start_daemon()
+        resumption.join()
 
 
 @step("hiccup", ("3", "9", "20", "9 db"), quiet=True)

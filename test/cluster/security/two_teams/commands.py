@@ -36,6 +36,8 @@ def commands_on_b(teams):
         expect("the refusal of `kith %s`: %s" % (" ".join(words), output), status != 0, True)
     for flags in ([], ["--force"]):
         denied(teams, "lacks run on stack:", "volume", "promote", "b_data", *flags)
+    for words in (["ack", "b_data"], ["thaw", "b_data", "--force"]):
+        denied(teams, "lacks run on stack:", "volume", *words)
     denied(teams, "lacks read on access", "key", "ls")
     denied(teams, "lacks grant on access", "key", "revoke", "operator")
     denied(teams, "cannot be made with a token", "cluster", "recover")

@@ -52,6 +52,9 @@ static void unwritable_disk_is_reported(void **unused)
     assert_false(loads_any_stalled(l, KITH_SEC));
     put(l, 1, loads_host_value(500, LOADS_STALLED), 4 * KITH_SEC, 4 * KITH_SEC);
     assert_true(loads_any_stalled(l, 4 * KITH_SEC) && loads_host_is_stalled(l, &id, 4 * KITH_SEC));
+    assert_false(loads_host_has_io_error(l, &id, 4 * KITH_SEC));
+    put(l, 1, loads_host_value(LOADS_IO_ERROR, LOADS_STALLED), 6 * KITH_SEC, 6 * KITH_SEC);
+    assert_true(loads_host_has_io_error(l, &id, 6 * KITH_SEC));
     put(l, 1, loads_host_value(500, 400), 8 * KITH_SEC, 8 * KITH_SEC);
     assert_false(loads_host_is_stalled(l, &id, 8 * KITH_SEC));
     assert_false(loads_host_is_stalled(NULL, &id, 0) || loads_any_stalled(NULL, 0));

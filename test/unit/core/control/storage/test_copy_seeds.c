@@ -13,7 +13,8 @@
 struct run {
     struct world *w;
     struct rng rng;
-    bool has_disk_faults, has_backups;
+    bool has_disk_faults, has_backups, fills_disks;
+    uint32_t failover_wait_ms;
     const char *names; /* as for cluster_spec() */
 };
 
@@ -26,7 +27,13 @@ static unsigned draw(struct run *r, unsigned below)
 static void apply(struct run *r, uint32_t copies)
 {
     struct service_spec spec = cluster_spec(r->w, "db", r->names, copies, /* manual= */ false);
+    struct copies_spec policy;
 
+    if (copies) {
+        policy = *spec.copies;
+        policy.failover_wait_ms = r->failover_wait_ms;
+        spec.copies = &policy;
+    }
     spec.stop.grace_ms = 8000; /* longer than a lease allows */
     if (r->has_backups)
         backup_model_enable(r->w, &spec, KITH_MIN);
@@ -52,6 +59,7 @@ static void heal(struct run *r)
     for (unsigned k = 0; k < r->w->nodes_n; k++) {
         pool_disks_settings(r->w)->failing[k] = 0;
         pool_disks_settings(r->w)->faults[k] = DISK_WORKS;
+        pool_disks_settings(r->w)->is_full[k] = false;
         if (!r->w->nodes[k].up)
             world_restart(r->w, k);
     }
@@ -73,7 +81,9 @@ static void disturb_host(struct run *r, unsigned host)
     unsigned fault = draw(r, r->has_backups ? 7 : 4);
 
     world_say(w, "HOST FAULT %u@%s", fault, w->nodes[host].name);
-    if (fault <= 1) {
+    if (fault == 1 && r->fills_disks) {
+        pool_disks_settings(w)->is_full[host] = true;
+    } else if (fault <= 1) {
         pool_disks_settings(w)->faults[host] = fault ? DISK_HANGS : DISK_FAILS;
     } else if (fault == 4) {
         (void)backup_model_request_backup(w, host, "db");
@@ -203,12 +213,27 @@ static bool recovers(struct run *r)
     return false;
 }
 
+/* Incidents are not listed for a data directory that is no longer a volume. */
+static uint32_t count_incident_records(const struct world *w)
+{
+    const struct state *state = w->nodes[0].state;
+    uint32_t count = 0;
+
+    for (const struct row *row = state_first(state, TABLE_ID_ALERT, bytes_str("lost/")); row;
+         row = state_next(state, row, bytes_str("lost/")))
+        count++;
+    return count;
+}
+
 static uint32_t run_seed(uint64_t seed, bool has_disk_faults)
 {
     static const char *const shapes[] = {"ab", "0", "0a"};
     struct run r = {.w = cluster_new(3 + (seed % 4 == 0)),
                     .has_disk_faults = has_disk_faults,
                     .has_backups = has_disk_faults && seed % 5 < 2,
+                    .fills_disks = seed % 14 >= 11,
+                    /* Few of these faults outlast the default wait. */
+                    .failover_wait_ms = seed % 13 >= 9 ? 0 : 1000,
                     .names = shapes[seed % 3]};
 
     rng_seed(&r.rng, seed);
@@ -231,6 +256,8 @@ static uint32_t run_seed(uint64_t seed, bool has_disk_faults)
     uint32_t failovers = pool_disks_counts(r.w).failovers;
 
     pool_disks_check(r.w);
+    if (count_incident_records(r.w) < failovers)
+        world_say(r.w, "WRONG a failover has lost commits without an incident");
     if (!recovered || world_logged(r.w, "WRONG", 0)) {
         world_complain(r.w, recovered ? "no rule is broken" : "it runs, and has a current copy");
         fail_msg("KITH_SEED=%llu KITH_SEEDS=1", (unsigned long long)seed);
