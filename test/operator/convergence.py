@@ -20,7 +20,7 @@ from world import TIMEOUT_S, Broken, World, now
 CONVERGE_S = 90
 STALL_EFFECT_S = 10  # a failover may follow so long after a stall
 # The commands that a status may recommend, the least destructive first.
-REMEDIES = (r"volume promote [\w./-]+", r"(?:volume )?move [\w./-]+ --empty", r"forget h\d+")
+REMEDIES = (r"volume promote [\w./-]+", r"volume promote [\w./-]+ h\d+", r"(?:volume )?move [\w./-]+ --empty", r"forget h\d+")
 
 
 def persists(problem: Callable[[], object], seconds: float = CONVERGE_S, interval_s: float = 1) -> str:

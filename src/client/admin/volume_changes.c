@@ -210,10 +210,16 @@ int volume_promote(struct connection *conn, struct change_volume request, bool f
     return status == KITH_DONE && !stays ? await_promotion(conn, request.name, previous) : status;
 }
 
+/* The copies on standby hosts, then that of a standby cluster, then NULL. */
+static const struct copy_info *get_copy(const struct volume_info *v, uint32_t index)
+{
+    return index < v->copies_n ? &v->copies[index] : index == v->copies_n ? v->realm_copy : NULL;
+}
+
 static bool is_being_verified(const struct volume_info *v)
 {
-    for (uint32_t k = 0; k < v->copies_n; k++) {
-        const struct copy_info *copy = &v->copies[k];
+    for (uint32_t k = 0; get_copy(v, k); k++) {
+        const struct copy_info *copy = get_copy(v, k);
 
         if (copy->up && copy->verifying && copy->time_ms)
             return true;
@@ -223,8 +229,8 @@ static bool is_being_verified(const struct volume_info *v)
 
 static int report_copies(const struct volume_info *v)
 {
-    for (uint32_t k = 0; k < v->copies_n; k++) {
-        const struct copy_info *copy = &v->copies[k];
+    for (uint32_t k = 0; get_copy(v, k); k++) {
+        const struct copy_info *copy = get_copy(v, k);
         struct bytes why = copy->error.len ? copy->error : bytes_str("it has no copy yet");
 
         if (!copy->up)
@@ -244,9 +250,12 @@ int volume_verify(struct connection *conn, struct bytes name)
 
     for (; status == KITH_DONE; connection_pause()) {
         arena_reset(conn->mem);
-        const struct volume_info *v = volume_find(conn, name, &status);
+        const struct volume_list *list = connection_request(
+            conn, WIRE_GET_VOLUMES, &(struct get_volumes){.name = name, .replica = true},
+            WIRE_VOLUME_LIST, &status);
+        const struct volume_info *v = list && list->volumes_n ? list->volumes : NULL;
 
-        if (!v || !v->copies_n)
+        if (!v || !get_copy(v, 0))
             return status ? status
                           : kith_failed(BYTES_FMT " has no copies any more", BYTES_ARG(name));
         if (!is_being_verified(v))

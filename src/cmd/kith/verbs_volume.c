@@ -54,7 +54,8 @@ static const struct verb verbs[] = {
      "kith volume ack shop_db", kith_volume_ack},
     {"volume verify", "NAME", 1, 1, 0, "verify the standby copies of a volume",
      "Each standby reads its whole copy from its disk, as it does once a day. The command waits for that,\n"
-     "and fails unless every copy is sound. A damaged copy is replaced automatically.\n",
+     "and fails unless every copy is sound. A damaged copy is replaced automatically.\n"
+     "That includes the copy in a standby cluster, and the command works in that cluster too.\n",
      "kith volume verify shop_db", kith_volume_verify},
     {"volume snapshot", "NAME", 1, 1, F(REMOVE), "take a snapshot of a volume, or remove one",
      "The volume needs `copies` or `snapshots` under `data`. The snapshot also has the volumes that are\n"

@@ -69,7 +69,9 @@ int pool_relay_accept(void *arg, struct stream *s, const struct stream_call *cal
     backup_order_encode(&order, &(struct backup_order){.task = BACKUP_TASK_POOL,
                                                        .pool = {.task = POOL_TASK_SEND,
                                                                 .set = wanted.set,
-                                                                .snapshot.id = wanted.snapshot}});
+                                                                .snapshot.id = wanted.snapshot,
+                                                                .saved = wanted.saved,
+                                                                .for_realm = wanted.for_realm}});
     plan.order = buf_bytes(&order);
     plan.done = on_sent;
     plan.arg = t;

@@ -48,6 +48,13 @@ static const struct column incident_items[] = {
 };
 static COLUMNS(incident, incident_info);
 
+static json_t *make_realm_copy(const void *item)
+{
+    const struct volume_info *v = item;
+
+    return v->realm_copy ? columns_to_json(&copy_columns, v->realm_copy) : NULL;
+}
+
 /* "h2 (4s), h3 (12m, down)" */
 static json_t *format_copies(const void *item)
 {
@@ -80,6 +87,7 @@ static const struct column volume_items[] = {
     {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
     {.name = "copies", .field = "copies", .as = COLUMN_ROWS, .rows = &copy_columns},
     {.title = "COPIES", .optional = true, .as = COLUMN_COMPUTED, .make = format_copies},
+    {.name = "realm_copy", .as = COLUMN_COMPUTED, .make = make_realm_copy},
     {.name = "copies_wanted", .field = "copies_wanted"},
     {.name = "failover", .title = "FAILOVER", .optional = true, .field = "failover"},
     {.name = "aside", .title = "ASIDE", .optional = true, .field = "aside"},

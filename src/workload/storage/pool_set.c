@@ -11,6 +11,7 @@
 
 #include <errno.h>
 #include <stdarg.h>
+#include <stdio.h>
 #include <string.h>
 #include <sys/stat.h>
 #include <unistd.h>
@@ -184,6 +185,25 @@ bool pool_set_allow_traversal(struct pool_set *s)
 
 /* ---- snapshots ---- */
 
+/* The target of a link reaches the disk before any later deletion, without a flush. */
+void pool_set_record_sent(struct pool_set *s, const struct ulid *parent)
+{
+    const char *draft = pool_set_path(s, POOL_SENT ".new");
+    const char *ids = arena_printf(&s->job->mem, "%s,%s", ulid_text(&s->order->snapshot.id).s,
+                                   ulid_text(parent).s);
+
+    (void)unlink(draft);
+    if (symlink(ids, draft) == 0)
+        (void)rename(draft, pool_set_path(s, POOL_SENT));
+}
+
+static bool was_sent(struct pool_set *s, const char *name)
+{
+    char ids[2 * (ULID_TEXT_LEN + 1)] = "";
+
+    return readlink(pool_set_path(s, POOL_SENT), ids, sizeof(ids) - 1) > 0 && strstr(ids, name);
+}
+
 static bool is_kept(const struct pool_order *order, const char *name)
 {
     bool kept = strcmp(name, ulid_text(&order->snapshot.id).s) == 0;
@@ -199,7 +219,8 @@ void pool_set_prune_snapshots(struct pool_set *s)
     unsigned stuck = 0;
 
     for (size_t i = 0; i < all.count; i++) {
-        if (is_kept(s->order, all.items[i].name))
+        if (is_kept(s->order, all.items[i].name) ||
+            (s->order->for_realm && was_sent(s, all.items[i].name)))
             continue;
         if (pool_subvolume_delete(&s->pool, pool_set_path(s, "snap/%s/d", all.items[i].name)))
             (void)rmdir(all.items[i].path);

@@ -18,6 +18,7 @@
 
 #define POOL_LABEL     ".label"    /* a file in a generation: pool_snapshots.h */
 #define POOL_NO_PARENT "no-parent" /* a file in the set: the next transfer is a full one */
+#define POOL_SENT      "sent"      /* a link in the set: pool_set_record_sent() */
 
 struct pool_set {
     struct pool pool;
@@ -57,7 +58,10 @@ void pool_set_remove_links(struct pool_set *s);
 /* Lets services reach their data directories in the order's generation. */
 bool pool_set_allow_traversal(struct pool_set *s);
 
-/* Deletes all snapshots except order->snapshot and those in order->keep. */
+/* Records that a standby cluster will have the order's snapshot, or else still has `parent`. Its report may arrive much
+ * later, and a snapshot that was deleted meanwhile would make its copy count as diverged. */
+void pool_set_record_sent(struct pool_set *s, const struct ulid *parent);
+/* Deletes all snapshots except order->snapshot, those in order->keep, and with order->for_realm those two. */
 void pool_set_prune_snapshots(struct pool_set *s);
 /* Deletes a plain pool's mirror (pool_mirror.h), and the draft of an interrupted task. */
 bool pool_set_drop_mirror(struct pool_set *s);

@@ -235,6 +235,8 @@ static bool drop_set(struct pool_set *s)
             return backup_job_fail(s->job, "cannot delete the snapshots in %s: %s", s->directory,
                                    strerror(errno));
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+        (void)unlink(pool_set_path(s, POOL_SENT));
+        (void)unlink(pool_set_path(s, POOL_SENT ".new"));
         (void)unlink(pool_set_path(s, POOL_CHECKSUMS));
         (void)unlink(pool_set_path(s, POOL_CHECKSUMS ".new"));
         (void)rmdir(s->directory);

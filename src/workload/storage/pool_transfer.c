@@ -51,6 +51,8 @@ bool pool_transfer_send(struct pool_set *s)
 
     if (!pool_subvolume_pin(snapshot))
         return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
+    if (s->order->for_realm)
+        pool_set_record_sent(s, &parent);
     if (s->pool.no_btrfs_reason || strcmp(kind, KIND_BTRFS) != 0)
         return pool_rsync_send(s, &parent);
     puts(KIND_BTRFS);

@@ -7,28 +7,12 @@ import sys
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import expect, expect_in, finish, on, story, wait  # noqa: E402
-from copy_lab import CopyCluster, sh  # noqa: E402
-
-LINE = b"a cold table...\n"
-TABLE = LINE * 65536
+from copy_lab import TABLE, CopyCluster, damage_table, sh  # noqa: E402
 
 
 def read(path):
     with open(path, "rb") as file:
         return file.read()
-
-
-def damage(path):
-    """Overwrites sectors of the table in a file or an image."""
-    before = os.stat(path)
-    with open(path, "r+b") as file:
-        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
-        places = [at for at in range(0, os.path.getsize(path), len(TABLE) // 2) if os.pread(file.fileno(), len(LINE), at) == LINE]
-        expect("the table is in " + path, places != [], True)
-        for at in places:
-            os.pwrite(file.fileno(), b"x" * 512, at)
-        os.fsync(file.fileno())
-    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
 def id_at(minute):
@@ -46,7 +30,7 @@ def a_plain_copy_is_repaired(cluster):
     cluster.deploy(cluster.db, data={"copies": 1, "every": "1h"}, run=cluster.idle)
     expect("the plain pool", cluster.await_protected("db", "manual")["fallback"], ["h2: kithd runs with --plain-pool"])
     cluster.run("volume", "verify", "db")
-    damage(standby.in_pool("*/snap/*/d/*/data/cold")[-1])
+    damage_table(standby.in_pool("*/snap/*/d/*/data/cold")[-1])
     cluster.run("volume", "verify", "db", check=False)  # it succeeds if the repair is faster than the command
     wait("the repair", lambda: "its new copy is sound" in standby.kith("events", "-n", "100"), 120, 0.2)
 
@@ -85,7 +69,7 @@ def a_move_repairs_its_target(cluster):
     cluster.await_protected("db", "manual")
     cluster.run("volume", "verify", "db")
     wait("a cached table", lambda: read(target.in_pool("*/snap/*/d/*/data/cold")[-1]) == TABLE, 60)
-    damage(target.pool + ".img")
+    damage_table(target.pool + ".img")
     cluster.run("volume", "move", "db", "h1")
     expect_in("the events", "its copy is damaged", target.kith("events", "-n", "100"))
     wait("a sound table", lambda: read(cluster.files("db") + "/cold") == TABLE, 60, 0.2)

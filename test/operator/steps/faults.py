@@ -344,13 +344,13 @@ def revert_disk(world: World, where: str) -> None:
     for role in filter(incident.hits, STORES.values()):
         has_copy = world.project.has_copy(role)
         world.permit_loss(role, max(taken, incident.copied_until()) if has_copy or world.has_realm else taken)
-        if world.has_realm and not has_copy:  # the store may start on its older data, but the standby cluster has to keep the newer
+        if world.has_realm and not has_copy:  # the operator chooses the older data, so the standby cluster has to keep the newer
             world.permit_loss(role, taken, retained=True)
     server.power_off()
     server.revert_disks()
     server.power_on()
     start(world, [server])
-    if world.project.copies == "manual":
+    if world.project.copies == "manual" or (world.has_realm and not all(map(world.project.has_copy, STORES.values()))):
         for _ in range(6):
             if await_service(world, 10):
                 follow_remedies(world)

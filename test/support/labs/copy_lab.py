@@ -22,13 +22,15 @@ import time
 from typing import Any
 
 import images
-from cluster import ROOT, Cluster, Failed, Peer, Skipped, wait
+from cluster import ROOT, Cluster, Failed, Peer, Skipped, expect, wait
 from fetch import DEBIAN_13, POSTGRES_VERSION, fetched
 
 CLONE_NEWNS = 0x20000
 FS_IOC_SHUTDOWN, WITHOUT_FLUSH = 0x8004587D, 2
 USER = 4242
 PROBED_PORTS = (5488, 5481)  # where other hosts look for the kernel of a lost one
+LINE = b"a cold table...\n"
+TABLE = LINE * 65536
 # The file that is hidden from a host that lacks something. It is replaced by one that cannot do its job.
 HIDDEN = {"btrfs-progs": shutil.which("mkfs.btrfs") or "", "loop": "/dev/loop-control"}
 PACKAGES = {"postgres": ([f"postgresql-{POSTGRES_VERSION}", f"postgresql-client-{POSTGRES_VERSION}"],
@@ -42,6 +44,19 @@ def sh(*words: str) -> str:
     if done.returncode:
         raise Failed("%s: %s" % (" ".join(words), done.stderr.strip()))
     return done.stdout
+
+
+def damage_table(path: str) -> None:
+    """Overwrites sectors of TABLE in a file or an image."""
+    before = os.stat(path)
+    with open(path, "r+b") as file:
+        os.posix_fadvise(file.fileno(), 0, 0, os.POSIX_FADV_RANDOM)
+        places = [at for at in range(0, os.path.getsize(path), len(TABLE) // 2) if os.pread(file.fileno(), len(LINE), at) == LINE]
+        expect("the table is in " + path, places != [], True)
+        for at in places:
+            os.pwrite(file.fileno(), b"x" * 512, at)
+        os.fsync(file.fileno())
+    os.utime(path, ns=(before.st_atime_ns, before.st_mtime_ns))
 
 
 def isolate_mounts() -> None:

@@ -178,9 +178,9 @@ class Sites(contextlib.ExitStack):
         for site in self.sites.values():
             site.wait_alive(PATIENCE_S)
 
-    def play(self, *steps: Any) -> int:
-        """Runs test functions that take this fixture. After a failure, prints the state of each cluster."""
-        status = int(story(*on(self, *steps)))
+    def play(self, *steps: Any, fixture: Any = None) -> int:
+        """Runs test functions that take the fixture, by default this one. After a failure, prints the state of each cluster."""
+        status = int(story(*on(fixture or self, *steps)))
         for site in self.sites.values() if status else ():
             site.show_logs()
             for words in (["standby", "-o", "wide"], ["services"], ["volumes"], ["events", "-n", "25"]) if site.running() else ():

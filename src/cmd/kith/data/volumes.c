@@ -51,8 +51,9 @@ static int check_name(const struct kith *k, const char *name)
 
 static int show_volume(struct kith *k, struct bytes name)
 {
-    return cli_request_show(k, WIRE_GET_VOLUMES, &(struct get_volumes){.name = name},
-                            WIRE_VOLUME_LIST, VIEW_LIST);
+    return cli_request_show(k, WIRE_GET_VOLUMES,
+                            &(struct get_volumes){.name = name, .replica = true}, WIRE_VOLUME_LIST,
+                            VIEW_LIST);
 }
 
 static int import_volume(struct kith *k, const char *source, struct change_volume request)
@@ -198,6 +199,10 @@ int kith_volume_verify(struct kith *k)
 
     if (status == KITH_DONE)
         status = volume_verify(&k->conn, name);
+    /* In a standby cluster, the table would show a volume without a host. */
+    if (status == KITH_DONE && kith_style(k, VIEW_LIST).format == VIEW_TABLE &&
+        !volume_find(&k->conn, name, &status))
+        return status;
     return status == KITH_DONE ? show_volume(k, name) : status;
 }
 

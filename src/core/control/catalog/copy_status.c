@@ -3,6 +3,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/catalog/versions.h"
 #include "core/state/cluster_time.h"
 #include "core/state/restore.h"
@@ -32,13 +33,12 @@ const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct 
     struct history_gap gap = copy_row_of(c->state, &v->home, &v->pool.set, &mem).gap;
     const struct ulid *found = NULL;
 
-    for (uint32_t k = 0; !found && k < v->pool.standbys_n; k++) {
-        struct copy_snapshot copy =
-            copy_row_of(c->state, &v->pool.standbys[k], &v->pool.set, &mem).snapshot;
+    for (const struct ulid *id = standbys_next(c, v, NULL); id && !found;
+         id = standbys_next(c, v, id)) {
+        struct copy_snapshot copy = standbys_read_row(c, v, id, &mem).snapshot;
 
-        if (ulid_equal(&copy.generation, &v->pool.generation) &&
-            ulid_compare(&copy.id, &gap.after) > 0 && ulid_compare(&copy.id, &gap.before) < 0)
-            found = &v->pool.standbys[k];
+        if (standbys_is_ahead(&copy, &v->pool.generation, &gap))
+            found = id;
     }
     arena_deinit(&mem);
     return found;
@@ -75,6 +75,8 @@ const char *copy_status_find_home_fault(const struct catalog *c, const struct vo
     const struct ulid *ahead =
         volume_is_pooled(v) && node_is_alive(c, &v->home) ? copy_status_find_ahead(c, v) : NULL;
 
+    if (ahead && standbys_is_cluster(ahead))
+        return "its data went back in time, and are older than the copy in the standby cluster";
     if (ahead)
         return arena_printf(mem,
                             "its data went back in time, and are older than the copy on " BYTES_FMT,
@@ -413,17 +415,14 @@ static void describe_hosts(struct volume_info *info, const struct catalog *c, co
 
         if (fault && !has_copy && row.error.len) /* why no new copy replaces the missing one */
             fault = arena_printf(mem, "%s; " BYTES_FMT, fault, BYTES_ARG(row.error));
-        copies[info->copies_n++] = (struct copy_info){
-            .host = node_name(c, node),
-            .up = node_is_alive(c, node),
-            .time_ms = has_copy ? row.snapshot.time_ms : 0,
-            .age_ms = has_copy ? copy_age_ms(&row.snapshot, t->wall_us / KITH_MS) : 0,
-            .verified_ms = row.check.error.len ? 0 : row.check.time_ms,
-            .verifying =
-                !ulid_equal(&row.check.request, &v->pool.verify) && !copy_needs_repair(&row),
-            .error = fault           ? wire_text_clip(bytes_str(fault), COPY_INFO_ERROR_MAX)
-                     : row.error.len ? row.error
-                                     : row.check.error};
+        struct copy_info *copy = &copies[info->copies_n++];
+
+        *copy = standbys_describe_copy(
+            &row, has_copy, !ulid_equal(&row.check.request, &v->pool.verify), t->wall_us / KITH_MS);
+        copy->host = node_name(c, node);
+        copy->up = node_is_alive(c, node);
+        if (fault)
+            copy->error = wire_text_clip(bytes_str(fault), COPY_INFO_ERROR_MAX);
     }
 }
 
@@ -531,6 +530,28 @@ static const char *describe_failover(const struct catalog *c, const struct turn 
                         why, BYTES_ARG(v->name));
 }
 
+/* Returns the operator's choices if the home's data went back in time, and otherwise an empty string. */
+static const char *advise_on_older_data(const struct catalog *c, const struct volume *v,
+                                        struct arena *mem)
+{
+    const struct ulid *ahead = volume_is_pooled(v) ? copy_status_find_ahead(c, v) : NULL;
+
+    if (!ahead)
+        return "";
+    const char *takeover =
+        standbys_is_cluster(ahead)
+            ? arena_printf(mem,
+                           ". To continue with the newer data, run `kith takeover " BYTES_FMT
+                           " --force` in the standby cluster",
+                           BYTES_ARG(v->pool.realm))
+            : "";
+
+    return arena_printf(mem,
+                        "%s. To continue with the older data, run `kith volume promote " BYTES_FMT
+                        " " BYTES_FMT "`",
+                        takeover, BYTES_ARG(v->name), BYTES_ARG(node_name(c, &v->home)));
+}
+
 static const char *find_problem(const struct volume_info *info, const struct catalog *c,
                                 const struct turn *t, const struct volume *v, struct arena *mem)
 {
@@ -544,17 +565,9 @@ static const char *find_problem(const struct volume_info *info, const struct cat
         return "it is not copied until the daemon of its host is back";
     if (!node_is_alive(c, &v->home))
         return describe_failover(c, t, v, mem);
-    if (why) {
-        why = arena_printf(mem, BYTES_FMT ": %s; %s", BYTES_ARG(info->host), why,
-                           describe_failover(c, t, v, mem));
-        return !copy_status_find_ahead(c, v)
-                   ? why
-                   : arena_printf(
-                         mem,
-                         "%s. To continue with the older data, run `kith volume promote " BYTES_FMT
-                         " " BYTES_FMT "`",
-                         why, BYTES_ARG(v->name), BYTES_ARG(info->host));
-    }
+    if (why)
+        return arena_printf(mem, BYTES_FMT ": %s; %s%s", BYTES_ARG(info->host), why,
+                            describe_failover(c, t, v, mem), advise_on_older_data(c, v, mem));
     if (home.thaw)
         return "an operator has thawed it, so it runs without a lease until a majority of the voters is back";
     if (v->pool.fencing != VOLUME_FENCING_OFF && !quorum_has_majority(quorum_of(c)))
@@ -603,7 +616,8 @@ void copy_status_describe(struct volume_info *info, const struct catalog *c, con
     const char *fault = info->failover.len ? NULL : copy_status_find_home_fault(c, v, mem);
 
     if (fault)
-        problem = arena_printf(mem, BYTES_FMT ": %s", BYTES_ARG(info->host), fault);
+        problem = arena_printf(mem, BYTES_FMT ": %s%s", BYTES_ARG(info->host), fault,
+                               advise_on_older_data(c, v, mem));
     const char *newer = find_newer_data(c, v, mem);
 
     if (newer)

@@ -9,7 +9,7 @@
 /* Returns why the live host `node` cannot write to the volume, in `mem`, or NULL. */
 const char *copy_status_find_disk_fault(const struct catalog *c, const struct volume *v,
                                         const struct ulid *node, struct arena *mem);
-/* Returns a standby whose copy shows that the home's data went back in time, or NULL. */
+/* Returns a standby (standbys.h) whose copy shows that the home's data went back in time, or NULL. */
 const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct volume *v);
 /* Returns why a live home cannot serve the volume, for either of these reasons or because its directory is
  * missing, or NULL. */

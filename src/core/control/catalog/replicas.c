@@ -33,6 +33,15 @@ struct realm_data_row replicas_read_data(const struct state *state, struct bytes
     return data;
 }
 
+struct ulid replicas_takeover_id(const struct realm_row *r)
+{
+    struct ulid id = {0};
+
+    for (size_t i = 0; r->wants_takeover && !r->forced && i < sizeof(r->requested_ms); i++)
+        id.b[i] = (uint8_t)((uint64_t)r->requested_ms >> (8 * i));
+    return id;
+}
+
 const struct replica_source *replicas_find_source(const struct replica_manifest *manifest,
                                                   const struct ulid *set)
 {
@@ -73,7 +82,9 @@ static int compare_replicas(const struct copy_row *a, const struct copy_row *b)
 {
     if (a->replica->epoch != b->replica->epoch)
         return a->replica->epoch < b->replica->epoch ? -1 : 1;
-    return ulid_compare(&a->snapshot.id, &b->snapshot.id);
+    int order = ulid_compare(&a->snapshot.id, &b->snapshot.id);
+
+    return order ? order : copy_is_damaged(b) - copy_is_damaged(a);
 }
 
 bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool live_only,
@@ -94,6 +105,21 @@ bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool 
         found = true;
     }
     return found;
+}
+
+const struct replica_volume *replicas_find_volume(const struct catalog *c, struct bytes name,
+                                                  struct replica_copy *ret, struct arena *mem)
+{
+    struct replica_copy copy;
+
+    for (struct row row = {0}; replicas_next(c->state, &row, &copy, mem);) {
+        for (uint32_t k = 0; k < copy.row.replica->volumes_n; k++) {
+            if (bytes_equal(copy.row.replica->volumes[k].name, name) &&
+                replicas_find_newest(c, &copy.set, /* live_only= */ false, ret, mem))
+                return &copy.row.replica->volumes[k];
+        }
+    }
+    return NULL;
 }
 
 bool replicas_is_retired(const struct catalog *c, const struct replica_source *source,

@@ -35,6 +35,10 @@ static inline bool replicas_is_current(const struct realm_row *r, uint64_t epoch
     return epoch && epoch >= r->role_epoch;
 }
 
+/* In the standby cluster: identifies the requested takeover that the replicas are verified for. Zero if there is none,
+ * or it is forced. */
+struct ulid replicas_takeover_id(const struct realm_row *r);
+
 /* Returns NULL if the manifest does not list the set. */
 const struct replica_source *replicas_find_source(const struct replica_manifest *manifest,
                                                   const struct ulid *set);
@@ -59,6 +63,9 @@ bool replicas_next(const struct state *state, struct row *row, struct replica_co
 /* Finds the replica of a set with the newest snapshot, or else one that has none yet. A live host wins a tie. */
 bool replicas_find_newest(const struct catalog *c, const struct ulid *set, bool live_only,
                           struct replica_copy *ret, struct arena *mem);
+/* Finds the newest replica of the volume with this name. Returns that volume, or NULL. */
+const struct replica_volume *replicas_find_volume(const struct catalog *c, struct bytes name,
+                                                  struct replica_copy *ret, struct arena *mem);
 /* Whether the active cluster has lost the set, and has replaced its volumes. No takeover waits for such a set. Its
  * replica stays, because it may be all that is left. */
 bool replicas_is_retired(const struct catalog *c, const struct replica_source *source,

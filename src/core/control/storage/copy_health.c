@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/storage/pool_batch.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/state/cluster_time.h"
@@ -53,7 +54,7 @@ static bool is_still_behind(struct volume_ctx *w, const struct volume *first,
 
     if (!ahead)
         return false;
-    struct copy_row standby = pool_ops_read_row(w, ahead, &first->pool.set);
+    struct copy_row standby = standbys_read_row(&w->context->catalog, first, ahead, &w->draft.mem);
 
     found.generation = first->pool.generation;
     return copy_has_diverged(first, &standby.snapshot, &found);
@@ -93,9 +94,9 @@ static struct ulid adjacent_id(struct ulid id, int step)
 static void enclose_future_copies(struct history_gap *gap, struct volume_ctx *w,
                                   const struct volume *first, const struct task *opening)
 {
-    for (uint32_t k = 0; k < first->pool.standbys_n; k++) {
+    STANDBYS_FOREACH (id, &w->context->catalog, first) {
         struct copy_snapshot copy =
-            pool_ops_read_row(w, &first->pool.standbys[k], &first->pool.set).snapshot;
+            standbys_read_row(&w->context->catalog, first, id, &w->draft.mem).snapshot;
 
         if (!ulid_equal(&copy.generation, &first->pool.generation) ||
             ulid_compare(&copy.id, &w->turn->ulids->last) <= 0 ||

@@ -132,7 +132,8 @@ static void take_snapshot(const struct set_ctx *ctx, struct task *task)
                                             .volumes_n = ctx->volumes_n,
                                             .final = task->kind == TASK_SNAPSHOT_FINAL},
                                .since_ms = pool_ops_task_result(ctx->w, task).since_ms,
-                               .keep = keep};
+                               .keep = keep,
+                               .for_realm = v->pool.realm.len > 0};
 
     if (task->kind == TASK_SNAPSHOT_MOVE) {
         order.snapshot.move = v->move;

@@ -6,6 +6,7 @@
 #include "core/control/host/preflight.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/blobs.h"
+#include "core/control/storage/copy_fetch.h"
 #include "core/control/storage/copy_health.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/wire/text.h"
@@ -79,35 +80,20 @@ static bool is_takeover_pending(const struct volume_ctx *w, const struct volume 
            (first->state == VOLUME_STATE_STOPPED && ulid_equal(&copy->move, &first->move));
 }
 
-/* A home that went back in time announces its old snapshot before it has examined its disk. If it reports no such
- * fault afterwards, only its clock was set back. */
-static bool may_follow_home(struct volume_ctx *w, const struct volume *first,
-                            const struct copy_snapshot *copy, const struct copy_snapshot *next)
-{
-    if (copy_status_find_ahead(&w->context->catalog, first))
-        return false;
-    if (!ulid_equal(&copy->generation, &next->generation) ||
-        ulid_compare(&next->id, &copy->id) > 0 || !copy_has_diverged(first, copy, next))
-        return true;
-    const struct task *timer =
-        tasks_get(w->tasks, w->turn, TASK_OLDER_TIMER, &first->pool.set, &copy->id);
-
-    return volume_ctx_check_deadline(w, timer->updated_us + COPY_OLDER_WAIT);
-}
-
 static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
 {
     const struct volume_pool *pool = &first->pool;
     struct task *task = copy_standby_fetch_task(w, first);
     struct copy_row row = pool_ops_row_after_task(w, &pool->set, task);
-    struct copy_snapshot home_snapshot = pool_ops_read_row(w, &first->home, &pool->set).snapshot;
+    struct copy_row home = pool_ops_read_row(w, &first->home, &pool->set);
+    struct copy_offer offer = {*pool, home.snapshot, home.gap, first->home};
     struct bytes preflight_error = preflight_services(w, first);
-    int64_t now_ms = w->turn->wall_us / KITH_MS;
     bool should_fetch = node_is_alive(&w->context->catalog, &first->home) &&
-                        ulid_equal(&home_snapshot.generation, &pool->generation) &&
-                        !ulid_equal(&home_snapshot.id, &row.snapshot.id) &&
+                        ulid_equal(&home.snapshot.generation, &pool->generation) &&
+                        !ulid_equal(&home.snapshot.id, &row.snapshot.id) &&
                         !is_takeover_pending(w, first, &row.snapshot) &&
-                        may_follow_home(w, first, &row.snapshot, &home_snapshot) &&
+                        !copy_status_find_ahead(&w->context->catalog, first) &&
+                        copy_fetch_may_follow(w, &offer, &row.snapshot) &&
                         (task->state == TASK_DONE || pool_ops_is_task_due(w, task));
 
     if (!row.error.len || (row.unfit && !task->run_count))
@@ -115,33 +101,19 @@ static void fetch_snapshot(struct volume_ctx *w, const struct volume *first)
     row.unfit = preflight_error.len > 0;
     row.final_failed = false;
     if (should_fetch || task->state == TASK_DONE)
-        row.fetching = should_fetch ? home_snapshot.id : (struct ulid){0};
+        row.fetching = should_fetch ? home.snapshot.id : (struct ulid){0};
     pool_ops_write_row(w, &pool->set, &row);
     if (!should_fetch)
         return;
-    struct ulid repair = copy_needs_repair(&row) ? row.check.damaged : (struct ulid){0};
-    struct copy_snapshot diverged = copy_has_diverged(first, &row.snapshot, &home_snapshot)
-                                        ? row.snapshot
-                                        : (struct copy_snapshot){0};
     struct ulid base = pool_ops_is_mounted(w, first) ? (struct ulid){0} : pool->base;
     /* A promotion may choose the present snapshot meanwhile, and then continues the passes to a standby cluster. */
     struct ulid keep[1 + REPLICA_PARENTS_MAX] = {row.snapshot.id};
     uint32_t keep_n = 1 + replicas_list_parents(keep + 1, w->turn->state, first);
 
-    if (home_snapshot.time_ms >
-        now_ms) /* the home's clock is ahead; do not understate the copy's age */
-        home_snapshot.time_ms = now_ms;
-    pool_ops_start_task(w, task,
-                        &(struct pool_order){.task = POOL_TASK_RECEIVE,
-                                             .set = pool->set,
-                                             .snapshot = home_snapshot,
-                                             .keep = keep,
-                                             .keep_n = keep_n,
-                                             .repair = repair,
-                                             .superseded = pool->superseded,
-                                             .diverged = diverged,
-                                             .base = base},
-                        &first->home);
+    copy_fetch_start(
+        w, task, &offer, &row.snapshot,
+        &(struct pool_order){
+            .keep = keep, .keep_n = keep_n, .superseded = pool->superseded, .base = base});
 }
 
 /* ---- cleanup of sets in which this host has no role ---- */

@@ -10,7 +10,6 @@
 
 #define COPY_PREFLIGHT_RETRY (1 * KITH_MIN)
 #define COPY_FIT_INTERVAL    (4 * KITH_SEC)
-#define COPY_OLDER_WAIT      (30 * KITH_SEC) /* before a snapshot with a lower id is fetched */
 /* Interval for checking whether an operator has deleted the data that this host retains from before a failover. */
 #define COPY_RETAINED_POLL (10 * KITH_MIN)
 

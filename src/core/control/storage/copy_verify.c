@@ -1,6 +1,8 @@
 #include "core/control/storage/copy_verify.h"
 
+#include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/storage/copy_standby.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/volume_move.h"
@@ -9,15 +11,15 @@
 
 /* ---- results ---- */
 
-static void report_result(struct volume_ctx *w, const struct volume *first, const char *kind,
+static void report_result(struct volume_ctx *w, const struct copy_demands *d, const char *kind,
                           struct bytes text)
 {
     journal_add(
-        w->turn->journal, w->turn->wall_us / KITH_MS, kind, first->name, BYTES_FMT ": " BYTES_FMT,
+        w->turn->journal, w->turn->wall_us / KITH_MS, kind, d->name, BYTES_FMT ": " BYTES_FMT,
         BYTES_ARG(node_display_name(&w->context->catalog, &w->context->self)), BYTES_ARG(text));
 }
 
-static void record_damage(struct volume_ctx *w, const struct volume *first, struct copy_row *row,
+static void record_damage(struct volume_ctx *w, const struct copy_demands *d, struct copy_row *row,
                           struct bytes damage)
 {
     row->check.persistent = copy_is_damaged(row);
@@ -26,10 +28,10 @@ static void record_damage(struct volume_ctx *w, const struct volume *first, stru
                                               row->check.persistent ? " again, so check its disk"
                                                                     : ", and is being replaced",
                                               BYTES_ARG(damage)));
-    report_result(w, first, "copy-damaged", row->check.error);
+    report_result(w, d, "copy-damaged", row->check.error);
 }
 
-static void record_result(struct volume_ctx *w, const struct volume *first, struct copy_row *row,
+static void record_result(struct volume_ctx *w, const struct copy_demands *d, struct copy_row *row,
                           struct task *task)
 {
     struct bytes damage = pool_ops_task_result(w, task).damage;
@@ -42,20 +44,16 @@ static void record_result(struct volume_ctx *w, const struct volume *first, stru
         check->error = wire_text_sanitize(&w->draft.mem, bytes_str(why), COPY_CHECK_ERROR_MAX);
         check->persistent = true;
     } else if (damage.len) {
-        record_damage(w, first, row, damage);
+        record_damage(w, d, row, damage);
     } else {
         if (copy_is_damaged(row))
-            report_result(w, first, "copy-repaired", bytes_str("its new copy is sound"));
+            report_result(w, d, "copy-repaired", bytes_str("its new copy is sound"));
         check->error = (struct bytes){0};
         check->damaged = (struct ulid){0};
         check->persistent = false;
     }
     check->time_ms = w->turn->wall_us / KITH_MS;
-    if (ulid_equal(&task->key, &first->pool.verify))
-        check->request = task->key;
-    else
-        check->move = task->key;
-    pool_ops_write_row(w, &first->pool.set, row);
+    pool_ops_write_row(w, &d->set, row);
     task->state = TASK_NEW;
     task->failures = 0;
 }
@@ -92,29 +90,50 @@ static bool has_fetched(struct volume_ctx *w, const struct volume *first)
 }
 
 /* The task's key is the move or the request, so neither is answered by a verification that began before it. */
-static void verify_copy(struct volume_ctx *w, const struct volume *first, struct copy_row *row)
+void copy_verify_run(struct volume_ctx *w, const struct copy_demands *demands)
 {
-    const struct volume_pool *pool = &first->pool;
-    bool for_move = first->state == VOLUME_STATE_COPYING && !first->urgent &&
-                    ulid_equal(&first->target, &w->context->self) &&
-                    !ulid_equal(&row->check.move, &first->move);
-    struct task *task = tasks_get(w->tasks, w->turn, TASK_VERIFY, &pool->set,
-                                  for_move ? &first->move : &pool->verify);
+    struct copy_row row = pool_ops_read_row(w, &w->context->self, &demands->set);
+    bool for_move = !ulid_is_zero(&demands->move) && !ulid_equal(&row.check.move, &demands->move);
+    const struct ulid *key = &demands->request;
+    struct ulid *answered = &row.check.request;
+
+    if (for_move) {
+        key = &demands->move;
+        answered = &row.check.move;
+    } else if (!ulid_equal(&row.check.realm_request, &demands->realm_request)) {
+        key = &demands->realm_request;
+        answered = &row.check.realm_request;
+    }
+    struct task *task = tasks_get(w->tasks, w->turn, TASK_VERIFY, &demands->set, key);
 
     if (task->state == TASK_DONE || task->failures >= COPY_VERIFY_ATTEMPTS) {
-        record_result(w, first, row, task);
+        *answered = *key;
+        record_result(w, demands, &row, task);
+        (void)volume_ctx_check_deadline(w, w->turn->now_us + KITH_MS); /* for the next demand */
         return;
     }
-    if (ulid_is_zero(&row->snapshot.id) || copy_needs_repair(row) || w->context->leaving ||
+    if (ulid_is_zero(&row.snapshot.id) || copy_needs_repair(&row) || w->context->leaving ||
         !pool_ops_is_task_due(w, task))
         return;
-    if (for_move ? has_fetched(w, first)
-                 : !ulid_equal(&row->check.request, &pool->verify) || is_scheduled(w, row))
+    if (for_move ? !demands->awaits_pass : !ulid_equal(answered, key) || is_scheduled(w, &row))
         pool_ops_start_task(w, task,
                             &(struct pool_order){.task = POOL_TASK_VERIFY,
-                                                 .set = pool->set,
-                                                 .snapshot.id = row->snapshot.id},
+                                                 .set = demands->set,
+                                                 .snapshot.id = row.snapshot.id},
                             /* from= */ NULL);
+}
+
+static void verify_standby_copy(struct volume_ctx *w, const struct volume *first)
+{
+    struct copy_demands demands = {
+        .set = first->pool.set, .name = first->name, .request = first->pool.verify};
+
+    if (first->state == VOLUME_STATE_COPYING && !first->urgent &&
+        ulid_equal(&first->target, &w->context->self)) {
+        demands.move = first->move;
+        demands.awaits_pass = !has_fetched(w, first);
+    }
+    copy_verify_run(w, &demands);
 }
 
 /* They would keep their snapshots from being deleted. An effect without an order only ends the task. */
@@ -140,7 +159,7 @@ void copy_verify_reconcile(struct volume_ctx *w)
         struct copy_row row = pool_ops_read_row(w, self, &v->pool.set);
 
         if (copy_is_standby(v, self) || ulid_equal(&v->target, self)) {
-            verify_copy(w, v, &row);
+            verify_standby_copy(w, v);
         } else if (row.check.time_ms) { /* it says nothing about a later copy */
             row.check = (struct copy_check){0};
             pool_ops_write_row(w, &v->pool.set, &row);
@@ -167,14 +186,15 @@ bool copy_verify_is_trusted(const struct volume_ctx *w, const struct copy_row *r
     if (row->check.time_ms)
         return !row->check.error.len;
     /* An older version never verifies its copy. */
-    return members_feature_level(w->context->catalog.members) < FEATURE_DURABILITY;
+    return members_feature_level(w->context->catalog.members) <
+           (replicas_is_held(row) ? FEATURE_RESILIENCE : FEATURE_DURABILITY);
 }
 
 bool copy_verify_awaits_snapshot(struct volume_ctx *w, const struct volume *first,
                                  const struct ulid *newest)
 {
-    for (uint32_t k = 0; k < first->pool.standbys_n; k++) {
-        struct copy_row row = pool_ops_read_row(w, &first->pool.standbys[k], &first->pool.set);
+    STANDBYS_FOREACH (id, &w->context->catalog, first) {
+        struct copy_row row = standbys_read_row(&w->context->catalog, first, id, &w->draft.mem);
 
         if (copy_needs_repair(&row) && ulid_equal(&row.snapshot.id, newest))
             return true;

@@ -74,7 +74,7 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     struct buf encoded = {0}, header = {0};
     struct backup_order wrapper = {.task = BACKUP_TASK_POOL, .pool = *order};
 
-    if (order->task == POOL_TASK_VERIFY) /* it runs beside the other tasks */
+    if (order->saved || order->task == POOL_TASK_VERIFY) /* they run beside the other tasks */
         e.workspace = bytes_str(arena_printf(&w->draft.mem, "%s.%s.%s", name.s,
                                              pool_task_name(order->task), ulid_text(&task->key).s));
     if (!order->directories_n)
@@ -84,8 +84,11 @@ void pool_ops_start_task(struct volume_ctx *w, struct task *task, const struct p
     backup_order_encode(&encoded, &wrapper);
     e.order = buf_bytes(&encoded);
     if (from) {
-        copy_stream_header_encode(&header, &(struct copy_stream_header){
-                                               .set = order->set, .snapshot = order->snapshot.id});
+        copy_stream_header_encode(&header,
+                                  &(struct copy_stream_header){.set = order->set,
+                                                               .snapshot = order->snapshot.id,
+                                                               .saved = order->saved,
+                                                               .for_realm = !home});
         e.header = buf_bytes(&header);
         e.cluster = w->turn->post->cluster;
         e.from = *from;

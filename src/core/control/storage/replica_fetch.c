@@ -5,7 +5,8 @@
 #include "core/control/host/preflight.h"
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/ranking.h"
-#include "core/control/storage/copy_standby.h"
+#include "core/control/storage/copy_fetch.h"
+#include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/wire/stream_names.h"
 
@@ -38,13 +39,16 @@ static bool may_run_group(const struct replica_ctx *ctx, const struct member *m)
     return !drains_has(&c->drains, &m->id);
 }
 
-/* The higher the better. A host that cannot run the services still protects the data. */
+/* The higher the better. A host that cannot run the services still protects the data. Among equals, one
+ * whose disk keeps damaging its copy comes last. */
 static unsigned rank_host(const struct replica_ctx *ctx, const struct member *m)
 {
     struct copy_row row = pool_ops_read_row(ctx->w, &m->id, &ctx->source->set);
     unsigned progress = !replicas_is_held(&row) ? 0 : ulid_is_zero(&row.snapshot.id) ? 1 : 2;
 
-    return may_run_group(ctx, m) ? 3 + progress : progress;
+    if (replicas_is_held(&row) && row.check.persistent)
+        return may_run_group(ctx, m) ? 4 : 0;
+    return (may_run_group(ctx, m) ? 5 : 1) + progress;
 }
 
 static struct ulid choose_holder(const struct replica_ctx *ctx)
@@ -85,6 +89,7 @@ static void give_up_replica(struct volume_ctx *w, const struct ulid *set)
     struct copy_row row = pool_ops_read_row(w, &w->context->self, set);
 
     row.replica = &(struct replica){0};
+    row.check = (struct copy_check){0};
     pool_ops_write_row(w, set, &row);
 }
 
@@ -94,7 +99,7 @@ static void give_up_if_replaced(const struct replica_ctx *ctx, const struct ulid
     struct copy_row other = pool_ops_read_row(ctx->w, holder, &ctx->source->set);
 
     if (replicas_is_held(&own) && replicas_is_held(&other) &&
-        other.replica->epoch >= own.replica->epoch &&
+        copy_verify_is_trusted(ctx->w, &other) && other.replica->epoch >= own.replica->epoch &&
         ulid_compare(&other.snapshot.id, &own.snapshot.id) >= 0)
         give_up_replica(ctx->w, &ctx->source->set);
 }
@@ -119,16 +124,35 @@ static const struct replica *describe_replica(const struct replica_ctx *ctx,
     return replica;
 }
 
-/* A gateway that lags behind announces an older snapshot for a moment. If that lasts, a clock was set back. */
-static bool has_new_snapshot(const struct replica_ctx *ctx, const struct copy_row *row)
+/* Returns false if the bridge was removed. */
+static bool make_offer(const struct replica_ctx *ctx, struct copy_offer *ret)
 {
-    const struct ulid *next = &ctx->source->snapshot.id;
+    const struct replica_source *source = ctx->source;
 
-    if (ulid_is_zero(next) || ulid_equal(next, &row->snapshot.id))
-        return false;
-    return row->replica->epoch != ctx->epoch || ulid_compare(next, &row->snapshot.id) > 0 ||
-           has_waited(ctx->w, TASK_OLDER_TIMER, &ctx->source->set, &row->snapshot.id,
-                      COPY_OLDER_WAIT);
+    *ret = (struct copy_offer){.pool = {.set = source->set,
+                                        .generation = source->snapshot.generation,
+                                        .base = source->base,
+                                        .superseded = source->superseded},
+                               .snapshot = source->snapshot,
+                               .gap = source->gap};
+    return replicas_find_realm_partner(&ctx->w->context->catalog, ctx->realm, &ret->from);
+}
+
+/* A snapshot from before the last change of roles is not in the active cluster's history. Neither is that of a holder
+ * which another has overtaken, because the home keeps only the newest one. */
+static struct copy_snapshot find_comparable_copy(const struct replica_ctx *ctx,
+                                                 const struct copy_row *row)
+{
+    const struct catalog *c = &ctx->w->context->catalog;
+    struct replica_copy newest;
+    bool is_overtaken = replicas_find_newest(c, &ctx->source->set, /* live_only= */ false, &newest,
+                                             &ctx->w->draft.mem) &&
+                        !ulid_equal(&newest.node, &c->self) &&
+                        ulid_compare(&newest.row.snapshot.id, &row->snapshot.id) > 0;
+
+    return replicas_is_current(&ctx->realm->row, row->replica->epoch) && !is_overtaken
+               ? row->snapshot
+               : (struct copy_snapshot){0};
 }
 
 /* A takeover may choose the present snapshot during the pass, and a drill may be cloning an earlier one. */
@@ -149,26 +173,19 @@ static void keep_snapshots(struct volume_ctx *w, struct pool_order *order,
 
 /* With `base`, a previous home deletes its generation only if the other cluster has continued from exactly that. */
 static void start_pass(const struct replica_ctx *ctx, struct task *task, const struct copy_row *row,
-                       const struct ulid *partner)
+                       const struct copy_offer *offer, const struct copy_snapshot *copy)
 {
     const struct replica_source *source = ctx->source;
     struct pool_directory *dirs = arena_array(&ctx->w->draft.mem, source->volumes_n, sizeof(*dirs));
-    struct pool_order order = {.task = POOL_TASK_RECEIVE,
-                               .set = source->set,
-                               .snapshot = source->snapshot,
-                               .base = source->base,
-                               .directories = dirs};
-    int64_t now_ms = ctx->w->turn->wall_us / KITH_MS;
+    struct pool_order order = {.set = source->set, .base = source->base, .directories = dirs};
 
-    if (order.snapshot.time_ms > now_ms || order.snapshot.time_ms < 0)
-        order.snapshot.time_ms = now_ms; /* a clock that is ahead must not hide the copy's age */
     for (uint32_t k = 0; k < source->volumes_n; k++) {
         if (volume_is_directory(source->volumes[k].name))
             dirs[order.directories_n++] =
                 (struct pool_directory){source->volumes[k].id, source->volumes[k].name};
     }
     keep_snapshots(ctx->w, &order, &row->snapshot.id);
-    pool_ops_start_task(ctx->w, task, &order, partner);
+    copy_fetch_start(ctx->w, task, offer, copy, &order);
 }
 
 /* A new snapshot in the manifest shows that. */
@@ -186,14 +203,16 @@ static void fetch_snapshot(const struct replica_ctx *ctx)
     const struct ulid *set = &ctx->source->set;
     struct task *task = tasks_get(w->tasks, w->turn, TASK_REPLICA_FETCH, set, set);
     struct copy_row row = pool_ops_row_after_task(w, set, task);
-    struct ulid partner;
+    struct copy_offer offer;
 
     if (!replicas_is_held(&row)) /* the snapshots from an earlier role may be gone */
         row.snapshot = (struct copy_snapshot){0};
     if (!replicas_is_held(&row) || task->result.len)
         row.replica = describe_replica(ctx, &row.snapshot);
-    bool should_fetch = replicas_find_realm_partner(&w->context->catalog, ctx->realm, &partner) &&
-                        has_new_snapshot(ctx, &row) &&
+    struct copy_snapshot copy = find_comparable_copy(ctx, &row);
+    bool should_fetch = make_offer(ctx, &offer) && !ulid_is_zero(&offer.snapshot.id) &&
+                        !ulid_equal(&offer.snapshot.id, &row.snapshot.id) &&
+                        copy_fetch_may_follow(w, &offer, &copy) &&
                         (task->state == TASK_DONE || has_bridge_returned(ctx, task, &row) ||
                          pool_ops_is_task_due(w, task));
 
@@ -203,7 +222,21 @@ static void fetch_snapshot(const struct replica_ctx *ctx)
         row.unfit = task->failures > 0;
     pool_ops_write_row(w, set, &row);
     if (should_fetch)
-        start_pass(ctx, task, &row, &partner);
+        start_pass(ctx, task, &row, &offer, &copy);
+}
+
+/* A previous home is verified once it has received a snapshot. */
+static void verify_replica(const struct replica_ctx *ctx)
+{
+    struct copy_row row = pool_ops_read_row(ctx->w, &ctx->w->context->self, &ctx->source->set);
+
+    if (replicas_is_held(&row) && replicas_is_current(&ctx->realm->row, row.replica->epoch))
+        copy_verify_run(ctx->w,
+                        &(struct copy_demands){.set = ctx->source->set,
+                                               .name = ctx->source->volumes[0].name,
+                                               .move = replicas_takeover_id(&ctx->realm->row),
+                                               .request = ctx->source->verify,
+                                               .realm_request = ctx->realm->row.verify});
 }
 
 /* ---- images ---- */
@@ -250,6 +283,7 @@ static void reconcile_set(struct replica_ctx *ctx)
         for (uint32_t k = 0; k < ctx->group.services_n; k++)
             fetch_image(w, ctx->group.services[k]);
     }
+    verify_replica(ctx);
 }
 
 static void give_up_unlisted(struct volume_ctx *w, const struct realm *realm,

@@ -5,7 +5,7 @@
  * needs.
  *
  * Every host computes which one holds a set: a live host that is not drained and may run the set's services,
- * preferably one that has a replica already. Other hosts delete theirs once the holder's is as new.
+ * preferably one that has a replica already. Other hosts delete theirs once the holder's is as new and verified.
  */
 #include "core/control/storage/volume_ctx.h"
 

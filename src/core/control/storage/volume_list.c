@@ -3,7 +3,9 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/incidents.h"
 #include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/common/reply.h"
 #include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_list.h"
@@ -55,6 +57,44 @@ static void describe_fault(struct volume_info *info, const struct catalog *c, st
             bytes_str(arena_printf(
                 mem, "it %s", inventory_explain_fault(c, &info->home, &info->id, info->name, mem))),
             VOLUME_INFO_PROBLEM_MAX);
+}
+
+static void describe_realm_copy(struct volume_info *info, const struct catalog *c,
+                                const struct turn *t, const struct volume *v, struct arena *mem)
+{
+    struct copy_info *copy = standbys_describe_cluster(c, v, t->wall_us / KITH_MS, mem);
+
+    info->realm_copy = copy;
+    if (copy && copy->error.len && !info->problem.len)
+        info->problem = bytes_str(arena_printf(mem, "the standby cluster " BYTES_FMT ": " BYTES_FMT,
+                                               BYTES_ARG(copy->host), BYTES_ARG(copy->error)));
+}
+
+/* In a standby cluster. Returns false if it has no copy of such a volume. */
+static bool describe_replica(struct volume_info *info, const struct catalog *c,
+                             const struct turn *t, struct bytes name, struct arena *mem)
+{
+    struct replica_copy held;
+    struct realm realm;
+    const struct replica_volume *v = replicas_find_volume(c, name, &held, mem);
+
+    if (!v || !realm_rows_find(c->state, held.row.replica->realm, &realm, mem))
+        return false;
+    struct copy_info *copy = arena_alloc(mem, sizeof(*copy));
+
+    *copy = standbys_describe_copy(
+        &held.row, replicas_is_current(&realm.row, held.row.replica->epoch),
+        !ulid_equal(&held.row.check.realm_request, &realm.row.verify), t->wall_us / KITH_MS);
+    copy->host = node_name(c, &held.node);
+    copy->up = node_is_alive(c, &held.node);
+    *info = (struct volume_info){.id = v->id,
+                                 .name = v->name,
+                                 .stack = v->stack,
+                                 .state = VOLUME_STATE_READY,
+                                 .owner = v->service,
+                                 .set = held.set,
+                                 .realm_copy = copy};
+    return true;
 }
 
 static void add_mounting_services(const struct catalog *c, struct volume_info *info,
@@ -187,8 +227,11 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
                              mem);
         describe_incidents(&infos[count], &c->catalog, &incidents, mem);
         describe_fault(&infos[count], &c->catalog, mem);
+        describe_realm_copy(&infos[count], &c->catalog, t, &all->items[k], mem);
         add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
     }
+    if (request->replica && !count)
+        count = describe_replica(infos, &c->catalog, t, request->name, mem);
     qsort(infos, count, sizeof(*infos), compare_names);
     volume_list_encode(&out, &(struct volume_list){.volumes = infos, .volumes_n = count});
     reply_send(t, in, WIRE_VOLUME_LIST, &out);

@@ -4,6 +4,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/standbys.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/kv/kv_server.h"
@@ -239,15 +240,54 @@ static enum result handle_verify(struct volume_ctx *w, struct volume_request *r,
         return set_response(
             r, RESULT_REJECTED,
             "some hosts run a version that cannot verify copies: upgrade them first");
-    if (!pool.standbys_n)
-        return set_response(r, RESULT_REJECTED, BYTES_FMT " has no standby copies",
-                            BYTES_ARG(v->name));
+    if (!pool.standbys_n && !standbys_describe_cluster(&w->context->catalog, v,
+                                                       w->turn->wall_us / KITH_MS, &w->draft.mem))
+        return set_response(
+            r, RESULT_REJECTED, BYTES_FMT " has no standby copies%s", BYTES_ARG(v->name),
+            pool.realm.len
+                ? " to verify: the standby cluster has none yet, or a host of either cluster needs an upgrade"
+                : "");
     if (ulid_equal(&pool.verify, &r->change.id))
         return set_response(r, RESULT_DONE, "verifying the copies of " BYTES_FMT,
                             BYTES_ARG(v->name));
     pool.verify = r->change.id;
     pool_ops_update_set(w, v, &pool);
     return RESULT_PENDING;
+}
+
+/* A standby cluster has no table of volumes to record the request in, so it applies to the whole realm. */
+static enum result verify_realm(struct volume_ctx *w, struct volume_request *r, struct realm *realm)
+{
+    if (members_feature_level(w->context->catalog.members) < FEATURE_RESILIENCE)
+        return set_response(
+            r, RESULT_REJECTED,
+            "some hosts run a version that cannot verify the copies of a realm: upgrade them first");
+    struct buf value = {0};
+
+    realm->row.verify = r->change.id;
+    realm_row_encode(&value, &realm->row);
+    int failed = context_put(w->context, w->turn, TABLE_ID_REALM, realm->name, buf_bytes(&value),
+                             state_major(w->turn->state, TABLE_ID_REALM, realm->name));
+
+    buf_deinit(&value);
+    if (failed)
+        return set_response(r, RESULT_REJECTED, "this host cannot store the request");
+    w->context->dirty = true;
+    return set_response(r, RESULT_DONE, "verifying the copies of the realm " BYTES_FMT,
+                        BYTES_ARG(realm->name));
+}
+
+static enum result handle_unknown_volume(struct volume_ctx *w, struct volume_request *r)
+{
+    struct replica_copy copy;
+    struct realm realm;
+
+    if (r->change.action == VOLUME_ACTION_VERIFY &&
+        replicas_find_volume(&w->context->catalog, r->change.name, &copy, &w->draft.mem) &&
+        realm_rows_find(w->turn->state, copy.row.replica->realm, &realm, &w->draft.mem))
+        return verify_realm(w, r, &realm);
+    return set_response(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT,
+                        BYTES_ARG(r->change.name));
 }
 
 static enum result handle_sync(struct volume_ctx *w, struct volume_request *r,
@@ -498,8 +538,7 @@ static enum result evaluate_request(struct volume_ctx *w, struct volume_request 
     if (change->action == VOLUME_ACTION_REMOVE && (v || r->was_drafted || !change->name.len))
         return remove_selected(w, r);
     if (!v)
-        return set_response(r, RESULT_NOT_FOUND, "there is no volume " BYTES_FMT,
-                            BYTES_ARG(change->name));
+        return handle_unknown_volume(w, r);
     if (change->action == VOLUME_ACTION_SYNC)
         return handle_sync(w, r, v);
     if (change->action == VOLUME_ACTION_VERIFY)

@@ -27,9 +27,18 @@ static struct replica_report make_report(const struct context *c, const struct t
             continue;
         struct replica_progress *progress = &sets[report.sets_n++];
 
-        *progress = (struct replica_progress){.set = copy.set, .fetching = copy.row.fetching};
+        *progress = (struct replica_progress){.set = copy.set,
+                                              .fetching = copy.row.fetching,
+                                              .down = !node_is_alive(&c->catalog, &copy.node)};
+        if (members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE) {
+            struct copy_check *check = arena_alloc(mem, sizeof(*check));
+
+            *check = copy.row.check;
+            progress->check = check;
+        }
         if (replicas_is_current(&realm->row, copy.row.replica->epoch)) {
             progress->snapshot = copy.row.snapshot.id;
+            progress->generation = copy.row.snapshot.generation;
             progress->time_ms = copy.row.snapshot.time_ms;
             progress->accepts_unchanged =
                 members_feature_level(c->catalog.members) >= FEATURE_RESILIENCE &&
@@ -152,6 +161,33 @@ bool realm_data_has_arrived(const struct context *c, const struct turn *t,
                   (realm->row.forced && has_lost_home(&c->catalog, &manifest.sources[k].set));
     arena_deinit(&mem);
     return arrived;
+}
+
+int64_t realm_data_verified_ms(const struct context *c, const struct realm *realm)
+{
+    struct ulid takeover = replicas_takeover_id(&realm->row);
+    int64_t last_ms = realm->row.requested_ms;
+    struct arena mem = {0};
+    struct replica_copy copy;
+
+    if (ulid_is_zero(&takeover) || !realm->row.interval_ms ||
+        members_feature_level(c->catalog.members) < FEATURE_RESILIENCE)
+        return last_ms;
+    struct replica_manifest manifest =
+        replicas_read_data(c->catalog.state, realm->name, &mem).manifest;
+
+    for (uint32_t k = 0; last_ms && k < manifest.sources_n; k++) {
+        if (replicas_is_retired(&c->catalog, &manifest.sources[k], &mem) ||
+            !replicas_find_newest(&c->catalog, &manifest.sources[k].set, /* live_only= */ false,
+                                  &copy, &mem))
+            continue;
+        if (!ulid_equal(&copy.row.check.move, &takeover) || copy.row.check.error.len)
+            last_ms = 0;
+        else if (copy.row.check.time_ms > last_ms)
+            last_ms = copy.row.check.time_ms;
+    }
+    arena_deinit(&mem);
+    return last_ms;
 }
 
 static bool has_superseded_volume(const struct catalog *c, const struct realm *realm)

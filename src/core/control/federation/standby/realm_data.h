@@ -16,6 +16,9 @@ void realm_data_receive(struct context *c, struct turn *t, const struct realm *r
  * whether it has the snapshots from after the writers stopped. */
 bool realm_data_has_arrived(const struct context *c, const struct turn *t,
                             const struct realm *realm, bool final);
+/* In the standby cluster: when the last replica was found sound for the requested takeover, or 0 while one has not
+ * been. If none has to be verified, the time of the request. */
+int64_t realm_data_verified_ms(const struct context *c, const struct realm *realm);
 /* After a takeover: clears `awaits_volumes` in the row once the replicas have become volumes. */
 void realm_data_finish_takeover(const struct context *c, struct realm *realm);
 

@@ -1,6 +1,7 @@
 #include "core/control/federation/standby/realm_objects.h"
 
 #include "core/control/catalog/backup_rows.h"
+#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/federation/egress_policy.h"
@@ -82,13 +83,23 @@ static void add_set(struct source_list *list, const struct object_scan *scan,
 {
     const struct catalog *c = scan->catalog;
     struct copy_row home = copy_row_of(c->state, &first->home, &first->pool.set, scan->mem);
-    struct replica_source source = {.set = first->pool.set, .base = first->pool.base};
+    struct replica_source source = {.set = first->pool.set,
+                                    .base = first->pool.base,
+                                    .superseded = first->pool.superseded,
+                                    .verify = first->pool.verify};
+    bool went_back = copy_status_find_ahead(c, first) != NULL;
 
     source.volumes_n = replicas_list_volumes(&source.volumes, &c->volumes, first, scan->mem);
-    if (ulid_equal(&home.snapshot.generation, &first->pool.generation))
+    if (ulid_equal(&home.snapshot.generation, &first->pool.generation) && !went_back)
         source.snapshot = home.snapshot;
-    source.snapshot.ancestors_n = 0;
-    source.problem = node_is_alive(c, &first->home) ? home.error : bytes_str("its host is down");
+    /* A home of an earlier version neither waits for the standby cluster nor keeps all that it has sent there. */
+    if (members_feature_level(c->members) >= FEATURE_RESILIENCE)
+        source.gap = home.gap;
+    else
+        source.snapshot.ancestors_n = 0;
+    source.problem = !node_is_alive(c, &first->home) ? bytes_str("its host is down")
+                     : went_back ? bytes_str("its data went back in time: see `kith volumes` there")
+                                 : home.error;
     add_source(list, scan, source);
 }
 
@@ -337,7 +348,7 @@ static bool find_in_realm(struct realm_object *ret, const struct object_scan *sc
     struct wire_error err;
 
     if (bytes_equal_str(open->purpose, STREAM_PURPOSE_COPY))
-        return !copy_stream_header_decode(&copy, open->header, scan->mem, &err) &&
+        return !copy_stream_header_decode(&copy, open->header, scan->mem, &err) && !copy.saved &&
                find_set(ret, scan, &copy.set);
     if (bytes_equal_str(open->purpose, STREAM_PURPOSE_IMAGE))
         return !image_stream_header_decode(&image, open->header, scan->mem, &err) &&

@@ -337,6 +337,9 @@ static void begin_takeover(struct context *c, struct turn *t, const struct incom
 {
     bool reachable = bridge_state_is_up(t, c->catalog.members, realm->row.bridge);
     bool lost = request->remote_lost;
+
+    realm->row.wants_takeover =
+        false; /* this request is judged without what an earlier one waits for */
     struct takeover_obstacles found =
         realm->row.active ? (struct takeover_obstacles){0} : takeover_check(c, t, realm, mem);
     const char *obstacle =

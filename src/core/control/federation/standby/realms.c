@@ -438,10 +438,12 @@ static void send_state(struct realm_sync *rs, const struct context *c, struct tu
                        const struct realm *realm, const struct bridge *bridge,
                        const struct bridge_links *links)
 {
+    /* The other cluster stops its services for this request, so the replicas are verified first. */
+    bool wants_takeover = realm->row.wants_takeover && realm_data_verified_ms(c, realm);
     struct bridge_realm msg = {.name = realm->name,
                                .epoch = realm->row.epoch,
                                .active = realm->row.active,
-                               .wants_takeover = realm->row.wants_takeover,
+                               .wants_takeover = wants_takeover,
                                .catching_up = realm->row.catching_up,
                                .cutoff_ms = realm->row.cutoff_ms,
                                .fence = realm->row.fence,
@@ -507,10 +509,11 @@ static const char *find_abort_reason(const struct context *c, const struct turn 
                                      const struct realm *realm, struct arena *mem)
 {
     struct takeover_obstacles obstacles = takeover_check(c, t, realm, mem);
+    int64_t verified_ms = realm_data_verified_ms(c, realm);
 
     if (obstacles.count && !realm->row.forced)
         return arena_str(mem, obstacles.items[0]);
-    if (t->wall_us > realm->row.requested_ms * KITH_MS + REALMS_TAKEOVER_TIMEOUT)
+    if (verified_ms && t->wall_us / KITH_MS - REALMS_TAKEOVER_TIMEOUT / KITH_MS > verified_ms)
         return "the other cluster did not stop, or its last writes did not arrive in time";
     return NULL;
 }

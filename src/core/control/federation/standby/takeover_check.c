@@ -64,6 +64,12 @@ static const char *describe_cause(const struct check *k, const struct replica_so
     return "";
 }
 
+/* As a move does, a requested takeover waits for the first replacement of a damaged copy. */
+static bool awaits_repair(const struct check *k, const struct copy_row *row)
+{
+    return k->realm->row.wants_takeover && copy_is_damaged(row) && !row->check.persistent;
+}
+
 static void check_volume(struct check *k, const struct replica_source *source,
                          const struct replica_copy *copy, const struct replica_volume *v)
 {
@@ -86,6 +92,13 @@ static void check_volume(struct check *k, const struct replica_source *source,
     else if (!node_is_alive(c, &copy->node))
         add_obstacle(k, FATAL, "the copy of the volume %s is on " BYTES_FMT ", which is down", name,
                      BYTES_ARG(node_display_name(c, &copy->node)));
+    else if (awaits_repair(k, &copy->row) && !*cause)
+        return;
+    else if (copy->row.check.error.len)
+        add_obstacle(k, copy_is_damaged(&copy->row) ? FATAL : REMOVABLE,
+                     "the volume %s on " BYTES_FMT ": " BYTES_FMT "%s", name,
+                     BYTES_ARG(node_display_name(c, &copy->node)), BYTES_ARG(copy->row.check.error),
+                     cause);
     else if (*cause ||
              copy_is_behind(&policy, copy_age_ms(&copy->row.snapshot, k->turn->wall_us / KITH_MS)))
         add_obstacle(k, REMOVABLE, "the copy of the volume %s is behind%s", name, cause);

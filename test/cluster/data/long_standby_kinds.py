@@ -1,0 +1,196 @@
+#!/usr/bin/python3
+"""The same faults with both kinds of standby: another host, and a standby cluster.
+
+With $KITH_BUILD_0_4_0, one cluster runs that release instead: first as the active one, and then as the standby."""
+import json
+import os
+import sys
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+import images  # noqa: E402
+from cluster import eventually, expect, expect_in, finish, wait  # noqa: E402
+from copy_lab import TABLE, damage_table, sh  # noqa: E402
+from sites import PATIENCE_S, Sites  # noqa: E402
+
+VOLUME = "shop_rows"
+
+
+class Pair:
+    """The host with a stack's volume, and the host with its copy."""
+
+    def deploy(self, site, settings):
+        layout, path = site.directory / "layout", site.directory / "compose.yaml"
+        images.write_image(str(layout), "app", [images.layer({"cold": TABLE})], {"Env": ["PATH=/bin"]})
+        site.run("push", f"oci:{layout}:app", "--as", "app:1", "-p", "shop")
+        service = {"image": "app:1", "command": "sleep 3000", "restart": "always", "stop_signal": "SIGKILL", "volumes": ["rows:/rows"],
+                   "x-kith": {"min_up": "200ms", **settings}}
+        path.write_text(json.dumps({"name": "shop", "services": {"db": service}, "volumes": {"rows": {}}}))
+        site.run("deploy", "-f", str(path))
+        self.home = site.home(VOLUME)
+
+    @property
+    def site(self):
+        return self.home.cluster
+
+    def swap(self):
+        self.home, self.standby = self.standby, self.home
+
+    def copied_rows(self):
+        return [sh("cat", path).strip() for path in self.standby.in_pool("*/snap/*/d/*/data/row")]
+
+    def write(self, row, script=":"):
+        wait("a write", lambda: self.site.shell("shop-db", f"{script}; echo {row} >/rows/row") == "", PATIENCE_S, 0.5)
+        wait("its copy", lambda: row in self.copied_rows(), PATIENCE_S, 0.2)
+        self.await_copy()
+
+    def await_row(self, row):
+        eventually("the row", [self.site], lambda site: site.shell("shop-db", "cat /rows/row"), row, PATIENCE_S)
+
+    def retained_rows(self):
+        paths = [os.path.join(self.standby.data, "data", item["path"]) for item in self.standby.ask("volume", "retained")
+                 if item["reason"] != "standby" and item["host"] == self.standby.name]
+        return [sh("find", path, "-name", "row", "-exec", "cat", "{}", ";").strip() for path in paths]
+
+    def count_events(self, text):
+        return self.standby.kith("events", "-n", "1000").count(text)
+
+
+class StandbyHost(Pair):
+    sizes = {"eu": 2}
+
+    def __init__(self, sites):
+        self.deploy(sites["eu"], {"data": {"copies": 1, "every": "1s", "failover": "manual"}})
+        [self.standby] = [peer for peer in self.site.peers if peer is not self.home]
+
+    def describe_copy(self):
+        return self.site.volume(VOLUME)["copies"][0]
+
+    def await_copy(self):
+        self.site.await_pass(VOLUME)
+
+    def switch_over(self):
+        self.site.run("volume", "move", VOLUME, self.standby.name)
+        self.swap()
+
+    def choose_copy(self):
+        self.site.run("volume", "promote", VOLUME)
+        self.swap()
+
+
+class StandbyCluster(Pair):
+    sizes = {"eu": 1, "us": 1}
+
+    def __init__(self, sites):
+        sites.bridge("eu", "us")
+        self.deploy(sites["eu"], {})
+        sites.create_realm("shop", "eu", "us", "--every", "1s")
+        [self.standby] = sites["us"].peers
+
+    def describe_copy(self):
+        return self.site.volume(VOLUME).get("realm_copy", {})
+
+    def await_copy(self):
+        self.standby.cluster.await_copy("shop")
+
+    def switch_over(self):
+        self.standby.cluster.take_over("shop")
+        self.swap()
+
+    def choose_copy(self):
+        expect_in("the problem", "`kith takeover shop --force`", self.site.volume(VOLUME)["problem"])
+        self.standby.cluster.run("takeover", "shop", "--force", "--wait")
+        self.swap()
+
+
+def restart_with(host, *command):
+    """Runs the command while the host is off."""
+    host.shut_down()
+    host.unmount()
+    sh(*command)
+    host.mount()
+    host.start()
+    host.cluster.wait_alive(PATIENCE_S)
+
+
+def revert_home(pair, older, newer):
+    image = pair.home.data + ".img"
+    pair.write(older)
+    restart_with(pair.home, "cp", "--sparse=always", image, image + ".saved")
+    pair.write(newer)
+    restart_with(pair.home, "mv", image + ".saved", image)
+    problem = pair.site.await_volume(VOLUME, "the fault", lambda v: "went back in time" in v.get("problem", ""))["problem"]
+    expect_in("the remedy", f"`kith volume promote {VOLUME} {pair.home.name}`", problem)
+    pair.site.refusal("status")
+    expect("the copy", pair.copied_rows()[-1], newer)
+
+
+def a_new_copy_is_verified(pair):
+    """Nobody has to ask for that. The standby also keeps an older snapshot."""
+    pair.write("first", "cp /cold /rows")
+    wait("the verification", lambda: pair.describe_copy().get("verified"), 60, 0.2)
+    expect("older snapshots", pair.standby.in_pool("*/older-*") != [], True)
+
+
+def a_request_finds_damage(pair):
+    """It can be made on either side, and the copy is replaced although nothing is written."""
+    for repairs, host in enumerate((pair.home, pair.standby), start=1):
+        host.kith("volume", "verify", VOLUME, timeout=PATIENCE_S)
+        damage_table(pair.standby.pool + ".img")
+        host.kith("volume", "verify", VOLUME, timeout=PATIENCE_S, check=False)  # it succeeds if the repair is faster
+        expect("findings", pair.count_events("its copy is damaged"), repairs)
+        wait("the repair", lambda: pair.count_events("its new copy is sound") == repairs, PATIENCE_S, 0.2)
+        wait("its report", lambda: pair.describe_copy()["verified"], PATIENCE_S, 0.2)
+
+
+def a_planned_switch_repairs_first(pair):
+    """The service never starts on the bad block, and nothing is retained."""
+    damage_table(pair.standby.pool + ".img")
+    pair.switch_over()
+    pair.await_row("first")
+    pair.site.shell("shop-db", "cmp /cold /rows/cold")
+    pair.write("second")
+    expect("retained generations", (len(pair.home.in_pool("*/live-*")), pair.standby.in_pool("*/live-*")), (1, []))
+
+
+def the_copy_replaces_reverted_data(pair):
+    """A host that returns to an older disk waits, and the operator continues with the copy."""
+    revert_home(pair, "third", "fourth")
+    pair.choose_copy()
+    pair.await_row("fourth")
+
+
+def the_copy_is_retained_beside_reverted_data(pair):
+    """The operator prefers the older data. Passes resume."""
+    revert_home(pair, "fifth", "sixth")
+    pair.site.run("volume", "promote", VOLUME, pair.home.name)
+    pair.await_row("fifth")
+    pair.write("seventh")
+    wait("the retained row", lambda: "sixth" in pair.retained_rows(), PATIENCE_S, 1)
+
+
+def play(kind):
+    with Sites(**kind.sizes) as sites:
+        sites.start()
+        return sites.play(a_new_copy_is_verified, a_request_finds_damage, a_planned_switch_repairs_first,
+                          the_copy_replaces_reverted_data, the_copy_is_retained_beside_reverted_data, fixture=kind(sites))
+
+
+def play_with_release(build):
+    with Sites({"eu": build}, **StandbyCluster.sizes) as sites:
+        sites.start()
+        pair = StandbyCluster(sites)
+        pair.write("first", "cp /cold /rows")
+        pair.standby.kith("volume", "verify", VOLUME, timeout=PATIENCE_S)
+        return sites.play(a_planned_switch_repairs_first, the_copy_replaces_reverted_data, fixture=pair)
+
+
+def main():
+    images.need("nft")
+    if build := os.environ.get("KITH_BUILD_0_4_0"):
+        return play_with_release(build)
+    return play(StandbyCluster) or play(StandbyHost)
+
+
+if __name__ == "__main__":
+    finish(main)
