@@ -237,8 +237,9 @@ static const struct verb verbs[] = {
      "do those that fit on no other host. `kith commands ID` shows when the drain has finished.\n",
      "kith drain web2 --wait", kith_drain},
     {"rebalance", "", 0, 0, F(ACK), "move instances off busy hosts now",
-     "It moves one instance at a time, and only while everything is healthy. Instances with persistent\n"
-     "data or the strategy `pack` stay. Kith also rebalances automatically, at most three times an hour.\n"
+     "It moves one instance at a time. It leaves out unhealthy services, waits for a host that is down,\n"
+     "and names both. Instances with persistent data or the strategy `pack` stay. Kith also rebalances\n"
+     "automatically, at most three times an hour.\n"
      "It then makes the automatic moves of `kith advise --placement`.\n",
      "kith rebalance", kith_rebalance},
     {"undrain", "HOST", 1, 1, F(ACK) | F(WAIT), "allow services on a drained host again", NULL,

@@ -165,6 +165,7 @@ static void request_rebalance(struct cmd_txn *cmd)
     }
     buf_str(&cmd->text,
             "instances move off busy hosts, one at a time, while their services are healthy");
+    rebalancer_describe_blockers(&cmd->text, &cmd->control->scheduler, &cmd->control->context);
     put_request_row(cmd, REBALANCE_KEY_PREFIX, &(struct ulid){0}, REBALANCE_TTL);
     cmd_txn_accept(cmd);
 }

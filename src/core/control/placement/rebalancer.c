@@ -9,6 +9,7 @@
 
 #define MIN_IMBALANCE       2     /* smallest difference in instance counts worth a move */
 #define SAME_SERVICE_WEIGHT 1000u /* a service's own imbalance outweighs total load */
+#define NAMED_MAX           3u    /* unhealthy services in a response */
 
 struct candidate_move {
     struct service *service;
@@ -36,52 +37,70 @@ void rebalancer_on_member(struct rebalancer *b)
     b->next_poll_us = 0;
 }
 
-static bool is_service_stable(const struct catalog *c, const struct service *s)
+static bool is_service_healthy(const struct catalog *c, const struct service *s)
 {
-    struct placement *p;
-    uint32_t wanted = service_desired_count(c, s);
-
     if (!service_is_active(c, s) || s->is_job)
         return true;
-    wanted -= service_count_done(s, /* succeeded= */ false);
-    if (service_count_serving(c, s) < wanted || service_count_running(c, s) != wanted)
-        return false;
-    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+    uint32_t wanted = service_desired_count(c, s) - service_count_done(s, /* succeeded= */ false);
+
+    return service_count_serving(c, s) >= wanted && service_count_running(c, s) == wanted;
+}
+
+static const struct service *find_moving_service(const struct catalog *c)
+{
+    struct service *s;
+    struct placement *p;
+
+    SERVICES_FOREACH(s, c)
     {
-        if (placement_is_moving(p))
-            return false;
+        if (!service_is_active(c, s) || s->is_job)
+            continue;
+        TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
+        {
+            if (placement_is_moving(p))
+                return s;
+        }
     }
-    return true;
+    return NULL;
 }
 
 static bool is_cluster_stable(const struct scheduler *scheduler, const struct context *c)
 {
-    struct service *s;
-
-    if (scheduler->lost_hosts.hosts_n > 0 ||
-        members_feature_level(c->catalog.members) < MOVES_FEATURE_LEVEL)
-        return false;
-    SERVICES_FOREACH(s, &c->catalog)
-    {
-        if (!is_service_stable(&c->catalog, s))
-            return false;
-    }
-    return true;
+    return scheduler->lost_hosts.hosts_n == 0 &&
+           members_feature_level(c->catalog.members) >= MOVES_FEATURE_LEVEL &&
+           !find_moving_service(&c->catalog);
 }
 
-/* is_cluster_stable() is sampled, so it misses a deploy or a restart between two samples. */
-static bool any_started_recently(const struct catalog *c, int64_t now_ms)
+static bool has_started_recently(const struct catalog *c, const struct service *s, int64_t now_ms,
+                                 bool count_restarts)
 {
     const int64_t quiet_ms = REBALANCE_QUIET_PERIOD / KITH_MS;
-    struct instance *i;
+    const struct instance *i;
+    struct arena mem = {0};
+    bool found = false;
 
-    INSTANCES_FOREACH (i, &c->instances) {
-        if (i->service->is_job || !instance_is_running(c, i))
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (found || !instance_is_running(c, i))
             continue;
         int64_t started_ms = instance_started_ms(i);
 
         /* The upper bound keeps a host whose clock is far ahead from delaying every move. */
-        if (started_ms > now_ms - quiet_ms && started_ms < now_ms + quiet_ms)
+        found = started_ms > now_ms - quiet_ms && started_ms < now_ms + quiet_ms &&
+                (count_restarts || !instance_decode(i, &mem)->restarts);
+    }
+    arena_deinit(&mem);
+    return found;
+}
+
+/* A service that keeps failing would never let the cluster become quiet. */
+static bool was_deployed_recently(const struct catalog *c, int64_t now_ms)
+{
+    struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!s->is_job && is_service_healthy(c, s) &&
+            has_started_recently(c, s, now_ms, /* count_restarts= */ false))
             return true;
     }
     return false;
@@ -93,6 +112,46 @@ static bool may_move(const struct catalog *c, const struct service *s)
 
     return spec && !s->is_job && !service_is_per_host(s) && spec->strategy == STRATEGY_SPREAD &&
            !spec_is_stateful(spec);
+}
+
+/* Whether the service could move if it were healthy. */
+static bool is_held_back(const struct catalog *c, const struct service *s)
+{
+    return !is_service_healthy(c, s) && (may_move(c, s) || service_spec(c, s)->follow_traffic);
+}
+
+static bool any_held_back(const struct catalog *c, bool followers_only)
+{
+    struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (is_held_back(c, s) && (!followers_only || service_spec(c, s)->follow_traffic))
+            return true;
+    }
+    return false;
+}
+
+void rebalancer_describe_blockers(struct buf *out, const struct scheduler *scheduler,
+                                  const struct context *c)
+{
+    const struct service *s, *moving = find_moving_service(&c->catalog);
+    uint32_t held = 0;
+
+    if (scheduler->lost_hosts.hosts_n)
+        buf_printf(out, "; nothing moves until the host " BYTES_FMT " is back or forgotten",
+                   BYTES_ARG(node_display_name(&c->catalog, &scheduler->lost_hosts.hosts[0].id)));
+    else if (moving)
+        buf_printf(out, "; the move of " BYTES_FMT " has to finish first",
+                   BYTES_ARG(moving->row.name));
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if (s != moving && is_held_back(&c->catalog, s) && held++ < NAMED_MAX)
+            buf_printf(out, "%s" BYTES_FMT, held == 1 ? "; not moved while unhealthy: " : ", ",
+                       BYTES_ARG(s->row.name));
+    }
+    if (held > NAMED_MAX)
+        buf_printf(out, " and %u more", held - NAMED_MAX);
 }
 
 /* The benefit of moving an instance between two hosts; 0 if there is none. */
@@ -179,7 +238,7 @@ static void find_best_move(struct context *c, struct balance_pass *pass, struct 
 }
 
 /* Returns false if no move would improve the balance. */
-static bool move_one(struct context *c, struct turn *t)
+static bool move_one(struct context *c, struct turn *t, bool requested)
 {
     struct arena mem = {0};
     struct balance_pass pass = {.ranking.mem = &mem,
@@ -189,7 +248,9 @@ static bool move_one(struct context *c, struct turn *t)
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (may_move(&c->catalog, s))
+        if (may_move(&c->catalog, s) && is_service_healthy(&c->catalog, s) &&
+            (requested || !has_started_recently(&c->catalog, s, t->wall_us / KITH_MS,
+                                                /* count_restarts= */ true)))
             find_best_move(c, &pass, s, t->wall_us / KITH_MS, &best);
     }
     if (best.gain) {
@@ -212,7 +273,16 @@ static bool start_next_move(struct scheduler *scheduler, struct rebalancer *b, s
 {
     if (b->traffic.moves) /* a request outlasts the plan */
         return traffic_moves_start_next(&b->traffic, scheduler, c, t) || requested;
-    return move_one(c, t) || traffic_moves_start_next(&b->traffic, scheduler, c, t);
+    return move_one(c, t, requested) || (!any_held_back(&c->catalog, /* followers_only= */ true) &&
+                                         traffic_moves_start_next(&b->traffic, scheduler, c, t));
+}
+
+/* A request waits a while for unhealthy services, which include one whose last move has only just ended. */
+static bool awaits_recovery(const struct rebalancer *b, const struct context *c,
+                            const struct turn *t)
+{
+    return t->wall_us / KITH_MS - REBALANCE_INTERVAL / KITH_MS < b->requested_ms &&
+           any_held_back(&c->catalog, /* followers_only= */ false);
 }
 
 /* Deletes the request row. Otherwise the next rebalancer, or this one after a restart, would treat it as a new
@@ -249,10 +319,15 @@ kith_time rebalancer_reconcile(struct scheduler *scheduler, struct rebalancer *b
         b->healthy_since_us = t->now_us;
     if (!immediate &&
         (t->now_us < b->healthy_since_us + REBALANCE_QUIET_PERIOD || t->now_us < b->next_move_us ||
-         any_started_recently(&c->catalog, t->wall_us / KITH_MS)))
+         was_deployed_recently(&c->catalog, t->wall_us / KITH_MS)))
         return b->next_poll_us;
+    if (b->traffic.moves && any_held_back(&c->catalog, /* followers_only= */ true)) {
+        if (t->now_us >= b->next_move_us)
+            traffic_moves_drop_plan(&b->traffic);
+        return b->next_poll_us;
+    }
     b->next_move_us = t->now_us + REBALANCE_INTERVAL;
-    if (!start_next_move(scheduler, b, c, t, requested))
+    if (!start_next_move(scheduler, b, c, t, requested) && !awaits_recovery(b, c, t))
         complete_request(b, c, t);
     return b->next_poll_us;
 }

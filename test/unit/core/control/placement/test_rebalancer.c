@@ -3,6 +3,8 @@
 
 #include "world.h"
 
+#include <string.h>
+
 /* Three hosts of which the third was away when all was placed. */
 static struct world *uneven(const struct service_spec *specs, uint32_t n, uint32_t instances)
 {
@@ -18,16 +20,13 @@ static struct world *uneven(const struct service_spec *specs, uint32_t n, uint32
     return w;
 }
 
-static void ask(struct world *w)
+static const char *ask(struct world *w)
 {
-    struct change request = {.kind = COMMAND_KIND_REBALANCE};
-    struct buf payload = {0};
+    const struct changed *response = world_question(
+        w, 0, WIRE_CHANGE, &(struct change){.id.b = {1}, .kind = COMMAND_KIND_REBALANCE});
 
-    request.id.b[0] = 1;
-    change_encode(&payload, &request);
-    world_request(w, 0, WIRE_CHANGE, buf_bytes(&payload));
-    buf_deinit(&payload);
     assert_true(world_done(w));
+    return arena_str(&w->kept, response->text);
 }
 
 static void test_instances_are_moved_one_at_a_time(void **state)
@@ -130,17 +129,47 @@ static void test_stateful_instances_are_not_moved(void **state)
     world_free(w);
 }
 
-static void test_rebalancing_waits_while_the_cluster_is_unhealthy(void **state)
+static void test_an_unhealthy_service_does_not_hold_up_the_others(void **state)
 {
     (void)state;
-    struct service_spec specs[] = {world_spec("web", 6, NULL), world_spec("bad", 1, NULL)};
+    for (int requested = 0; requested < 2; requested++) {
+        struct service_spec web = world_spec("web", 6, NULL), bad = world_spec("bad", 1, NULL);
+        struct world *w = uneven(&web, 1, 6);
 
-    struct world *w = uneven(specs, 1, 6);
-    world_trait(w, "bad", TRAIT_SICK);
-    world_apply(w, 0, &specs[1], 1);
-    ask(w);
-    world_run(w, 2 * KITH_MIN);
+        world_trait(w, "bad", TRAIT_SICK);
+        world_apply(w, 0, &bad, 1);
+        if (requested)
+            assert_non_null(strstr(ask(w), "not moved while unhealthy: bad"));
+        world_until(w, world_running_on(w, 2, "web") == (requested ? 2 : 1),
+                    requested ? KITH_MIN : REBALANCE_QUIET_PERIOD + 2 * KITH_MIN);
+        world_free(w);
+    }
+}
+
+static void test_an_unhealthy_service_is_not_moved(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    world_trait(w, "web", TRAIT_SICK);
+    world_until(w, world_healthy(w, 0, "web") == 0, KITH_MIN);
+    assert_non_null(strstr(ask(w), "not moved while unhealthy: web"));
+    world_run(w, 10 * KITH_SEC);
     assert_int_equal(world_running_on(w, 2, "web"), 0);
+    world_free(w);
+}
+
+static void test_a_missing_host_is_named(void **state)
+{
+    (void)state;
+    struct service_spec web = world_spec("web", 6, NULL);
+    struct world *w = uneven(&web, 1, 6);
+
+    world_power_off(w, 2);
+    world_run(w, 30 * KITH_SEC);
+    assert_non_null(
+        strstr(ask(w), arena_printf(&w->kept, "until the host %s is back", w->nodes[2].name)));
     world_free(w);
 }
 
@@ -153,7 +182,9 @@ int main(void)
         cmocka_unit_test(test_a_start_time_far_in_the_future_does_not_delay_it),
         cmocka_unit_test(test_manual_rebalance_is_immediate_and_has_no_downtime),
         cmocka_unit_test(test_stateful_instances_are_not_moved),
-        cmocka_unit_test(test_rebalancing_waits_while_the_cluster_is_unhealthy),
+        cmocka_unit_test(test_an_unhealthy_service_does_not_hold_up_the_others),
+        cmocka_unit_test(test_an_unhealthy_service_is_not_moved),
+        cmocka_unit_test(test_a_missing_host_is_named),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
