@@ -59,12 +59,12 @@ static const struct verb verbs[] = {
      "kith volume verify shop_db", kith_volume_verify},
     {"volume snapshot", "NAME", 1, 1, F(REMOVE), "take a snapshot of a volume, or remove one",
      "The volume needs `copies` or `snapshots` under `data`. The snapshot also has the volumes that are\n"
-     "tied to it, and the services keep running. It stays on the volume's present host until --remove\n"
+     "tied to it, and the services keep running. It stays with the volume until --remove\n"
      "names its id.\n",
      "kith volume snapshot shop_db", kith_volume_snapshot},
     {"volume snapshots", "NAME", 1, 1, 0, "list the snapshots of a volume",
      "REASON is update (before a new version of SERVICE), request, or restore (the data that a restore has\n"
-     "replaced). A snapshot is unavailable while the volume is on another host.\n",
+     "replaced). A snapshot is unavailable until it has followed the volume to a new host.\n",
      "kith volume snapshots shop_db", kith_volume_snapshots},
     {"volume restore", "NAME SNAPSHOT", 2, 2, 0,
      "replace a volume with a snapshot or retained data",

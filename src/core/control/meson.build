@@ -430,6 +430,7 @@ kith_control_sources = files(
     'storage/replica_fetch.c',
     'storage/replica_roles.c',
     'storage/restored_pool.c',
+    'storage/snapshot_fetch.c',
     'storage/snapshot_home.c',
     'storage/snapshot_editor.c',
     'storage/snapshot_requests.c',

@@ -42,6 +42,10 @@ static struct header build_header(struct pool_set *s, const char *snapshot,
         old && pool_subvolume_info(old, &info) ? (int64_t)info.otime.sec - SETTLE_S : 0;
     struct tree_difference found = tree_scan_compare(s->job, snapshot, old, settled_s);
 
+    if (s->order->saved) { /* the comparison assumes that the parent is the older one */
+        found.same = false;
+        found.needs_checksums = true;
+    }
     return (struct header){.method = found.same                      ? METHOD_SAME
                                      : found.needs_checksums || !old ? METHOD_CHECKSUMS
                                                                      : METHOD_TIMES,
@@ -55,7 +59,7 @@ static struct header build_header(struct pool_set *s, const char *snapshot,
 bool pool_rsync_send(struct pool_set *s, const struct ulid *parent)
 {
     struct arena *mem = &s->job->mem;
-    const char *snapshot = pool_set_snapshot_path(s, &s->order->snapshot.id);
+    const char *snapshot = pool_set_transferred_path(s);
     struct header h = build_header(s, snapshot, parent);
     /* The server command that run_client()'s rsync would start through a remote shell. The letters after the dot are
      * features of rsync 3.2. */
@@ -134,7 +138,7 @@ static void make_arguments(const char *argv[ARGS_MAX], struct pool_set *s, const
         argv[n++] = arena_printf(mem, "--groupmap=*:%u", getegid());
     }
     argv[n++] = "home:";
-    argv[n++] = pool_set_path(s, "incoming/d/");
+    argv[n++] = pool_set_path(s, "%s/d/", pool_set_incoming_name(s));
     assert(n < ARGS_MAX);
     argv[n] = NULL;
 }
@@ -179,7 +183,7 @@ static bool check_owners(struct backup_job *job, enum owners owners)
 
 bool pool_rsync_receive(struct pool_set *s, const char *header)
 {
-    const char *path = pool_set_path(s, "incoming/d");
+    const char *path = pool_set_path(s, "%s/d", pool_set_incoming_name(s));
     struct header h;
 
     if (!parse_header(&h, header) || (h.method != METHOD_CHECKSUMS && ulid_is_zero(&h.parent)))

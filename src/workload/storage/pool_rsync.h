@@ -15,7 +15,7 @@
 
 /* `parent` is a snapshot that the receiver has too, or zero. The caller holds both (pool_subvolume_pin()). */
 bool pool_rsync_send(struct pool_set *s, const struct ulid *parent);
-/* `header` is the sender's line. On success SET/incoming/d is complete, but not synced. */
+/* `header` is the sender's line. On success `d` in the incoming directory is complete, but not synced. */
 bool pool_rsync_receive(struct pool_set *s, const char *header);
 
 #endif

@@ -67,6 +67,19 @@ bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, vo
     return true;
 }
 
+char *pool_set_transferred_path(struct pool_set *s)
+{
+    const struct ulid *id = &s->order->snapshot.id;
+
+    return s->order->saved ? pool_set_path(s, "saved/%s", ulid_text(id).s)
+                           : pool_set_snapshot_path(s, id);
+}
+
+const char *pool_set_incoming_name(const struct pool_set *s)
+{
+    return s->order->saved ? POOL_INCOMING_SAVED : "incoming";
+}
+
 static void set_warning(struct pool_set *s, const char *text)
 {
     s->result.warning = wire_text_sanitize(&s->job->mem, bytes_str(text), POOL_RESULT_WARNING_MAX);

@@ -16,9 +16,10 @@
 /* Data that has a complete copy elsewhere. The next snapshot deletes it. */
 #define POOL_RETIRED ".former"
 
-#define POOL_LABEL     ".label"    /* a file in a generation: pool_snapshots.h */
-#define POOL_NO_PARENT "no-parent" /* a file in the set: the next transfer is a full one */
-#define POOL_SENT      "sent"      /* a link in the set: pool_set_record_sent() */
+#define POOL_LABEL          ".label"    /* a file in a generation: pool_snapshots.h */
+#define POOL_NO_PARENT      "no-parent" /* a file in the set: the next transfer is a full one */
+#define POOL_SENT           "sent"      /* a link in the set: pool_set_record_sent() */
+#define POOL_INCOMING_SAVED "incoming-saved" /* a directory in the set: pool_transfer.h */
 
 struct pool_set {
     struct pool pool;
@@ -33,6 +34,9 @@ char *pool_set_path(struct pool_set *s, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 char *pool_set_live_path(struct pool_set *s, const struct ulid *generation);
 char *pool_set_snapshot_path(struct pool_set *s, const struct ulid *id);
+/* For a transfer: the order's snapshot, and the directory that receives it. */
+char *pool_set_transferred_path(struct pool_set *s);
+const char *pool_set_incoming_name(const struct pool_set *s);
 
 /* Calls `run` for each order of the batch, and collects the results. */
 bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, void *arg),

@@ -2,12 +2,16 @@
 
 #include "lib/os/file.h"
 #include "workload/storage/pool_older.h"
+#include "workload/storage/pool_plain.h"
 #include "workload/storage/pool_rsync.h"
 #include "workload/storage/subprocess.h"
 
 #include <errno.h>
+#include <fcntl.h>
 #include <stdio.h>
 #include <string.h>
+#include <sys/file.h>
+#include <sys/socket.h>
 #include <unistd.h>
 
 #define OFFERS_MAX 256
@@ -47,10 +51,11 @@ bool pool_transfer_send(struct pool_set *s)
 {
     char kind[LINE_BYTES];
     struct ulid parent = read_parent(s, kind);
-    const char *snapshot = pool_set_snapshot_path(s, &s->order->snapshot.id);
+    const char *snapshot = pool_set_transferred_path(s);
 
     if (!pool_subvolume_pin(snapshot))
-        return backup_job_fail(s->job, "the snapshot has been replaced by a newer one");
+        return backup_job_fail(s->job, "the snapshot %s",
+                               s->order->saved ? "is missing" : "has been replaced by a newer one");
     if (s->order->for_realm)
         pool_set_record_sent(s, &parent);
     if (s->pool.no_btrfs_reason || strcmp(kind, KIND_BTRFS) != 0)
@@ -77,22 +82,46 @@ static void offer_parents(struct pool_set *s)
     size_t count = is_full ? 0 : all.count;
 
     for (size_t i = 0; i < count && i < OFFERS_MAX; i++) {
+        const char *path = pool_set_path(s, "snap/%s/d", all.items[i].name);
+
         if (strlen(all.items[i].name) == ULID_TEXT_LEN &&
-            access(pool_set_path(s, "snap/%s/d", all.items[i].name), F_OK) == 0)
+            (s->order->saved ? pool_subvolume_pin(path) : access(path, F_OK) == 0))
             puts(all.items[i].name);
     }
     puts(s->pool.no_btrfs_reason ? KIND_PLAIN : KIND_BTRFS);
     fflush(stdout);
 }
 
-bool pool_transfer_discard(struct pool_set *s)
+static bool discard_directory(struct pool_set *s, const char *name)
 {
-    const char *incoming = pool_set_path(s, "incoming");
+    const char *incoming = pool_set_path(s, "%s", name);
     struct backup_entries all = backup_job_list(s->job, incoming);
 
-    for (size_t i = 0; i < all.count; i++)
+    for (size_t i = 0; i < all.count && !s->pool.no_btrfs_reason; i++)
         (void)pool_subvolume_delete(&s->pool, all.items[i].path);
     return backup_job_remove(s->job, incoming);
+}
+
+bool pool_transfer_discard(struct pool_set *s)
+{
+    int lock = open(pool_set_path(s, "snap"), O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (lock < 0 || flock(lock, LOCK_EX | LOCK_NB) == 0)
+        (void)discard_directory(s, POOL_INCOMING_SAVED);
+    if (lock >= 0)
+        close(lock);
+    return discard_directory(s, "incoming");
+}
+
+/* btrfs names it as on the sender, and rsync always `d`. */
+static const char *find_received(struct pool_set *s, const char *incoming)
+{
+    const char *named =
+        arena_printf(&s->job->mem, "%s/%s", incoming, ulid_text(&s->order->snapshot.id).s);
+
+    return s->order->saved && access(named, F_OK) == 0
+               ? named
+               : arena_printf(&s->job->mem, "%s/d", incoming);
 }
 
 /* `btrfs receive` makes a subvolume read-only, and sets this id, after the end mark of its stream. */
@@ -110,24 +139,39 @@ static void keep_headroom(void *arg)
     (void)pool_set_reserve(arg, 0);
 }
 
+/* On the home, the services need the space more than a saved snapshot does. */
+static bool has_spare_space(struct pool_set *s)
+{
+    if (!pool_set_reserve(s, SUBPROCESS_PACE_BYTES))
+        s->result.warning = bytes_str("the pool has no room for it");
+    return !s->result.warning.len;
+}
+
+static void end_stream_without_space(void *arg)
+{
+    if (!has_spare_space(arg))
+        (void)shutdown(STDIN_FILENO, SHUT_RD);
+}
+
 /* Without --chroot, paths in the stream could leave the directory. */
 static bool receive_stream(struct pool_set *s, const char *incoming)
 {
     struct backup_job *job = s->job;
     struct subprocess receive = {
         .argv = (const char *[]){"btrfs", "--quiet", "receive", "-e", "--chroot", incoming, NULL},
-        .pace = keep_headroom,
+        .pace = s->order->saved ? end_stream_without_space : keep_headroom,
         .arg = s};
     char line[LINE_BYTES];
 
     offer_parents(s);
     read_line(line);
     if (line[0] == REFUSAL)
-        return backup_job_fail(job, "the volume's host: %s", line + 1);
+        return backup_job_fail(job, "the volume's %shost: %s", s->order->saved ? "previous " : "",
+                               line + 1);
     if (s->pool.no_btrfs_reason || strcmp(line, KIND_BTRFS) != 0)
         return pool_rsync_receive(s, line);
     if (subprocess_run(&receive, &job->mem) == 0)
-        return is_complete(pool_set_path(s, "incoming/d")) ||
+        return is_complete(find_received(s, incoming)) ||
                backup_job_fail(job, "the snapshot has arrived incomplete");
     if (strstr(receive.errors, "parent subvol") || strstr(receive.errors, "clone"))
         (void)file_write(pool_set_path(s, POOL_NO_PARENT), bytes_str(""), 0600);
@@ -169,8 +213,44 @@ static bool receive_snapshot(struct pool_set *s)
     return backup_job_fail(job, "%s", why);
 }
 
+/* A read-only subvolume cannot be renamed into another directory. */
+static bool install_saved(struct pool_set *s, const char *received)
+{
+    const char *path = pool_set_transferred_path(s);
+
+    return pool_set_lock(s, /* create= */ false) &&
+           backup_job_mkdir(s->job, pool_set_path(s, "saved")) &&
+           (s->pool.no_btrfs_reason
+                ? pool_plain_link(&s->pool, received, path)
+                : pool_subvolume_snapshot(&s->pool, received, path, /* read_only= */ true));
+}
+
+static bool receive_saved(struct pool_set *s)
+{
+    struct backup_job *job = s->job;
+    const char *incoming = pool_set_path(s, POOL_INCOMING_SAVED), *lock = pool_set_path(s, "snap");
+
+    if (!backup_job_mkdir(job, lock) || !backup_job_lock(job, lock) ||
+        !discard_directory(s, POOL_INCOMING_SAVED))
+        return false;
+    bool ok =
+        access(pool_set_transferred_path(s), F_OK) == 0 ||
+        (has_spare_space(s) && backup_job_mkdir(job, incoming) && receive_stream(s, incoming) &&
+         backup_job_sync(job, incoming) && install_saved(s, find_received(s, incoming)));
+    const char *why =
+        arena_str(&job->mem, s->result.warning.len ? s->result.warning : buf_bytes(&job->why));
+
+    (void)discard_directory(s, POOL_INCOMING_SAVED);
+    if (!ok)
+        return backup_job_fail(job, "%s", why);
+    (void)unlink(pool_set_path(s, POOL_NO_PARENT));
+    return backup_job_sync(job, s->directory);
+}
+
 bool pool_transfer_receive(struct pool_set *s)
 {
+    if (s->order->saved)
+        return receive_saved(s);
     if (!pool_set_lock(s, /* create= */ true) || !pool_set_drop_mirror(s))
         return false;
     if (access(pool_set_snapshot_path(s, &s->order->snapshot.id), F_OK) != 0 &&

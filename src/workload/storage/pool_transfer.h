@@ -9,6 +9,9 @@
  *     otherwise  see pool_rsync.h
  *
  * A snapshot gets its name only when it is complete and on disk. An interrupted transfer starts over.
+ *
+ * A saved snapshot (pool_snapshots.h) is received by the home, whose passes must continue. So that transfer has its own
+ * directory, and holds the lock of SET/snap instead of the set's until it is complete.
  */
 #include "workload/storage/pool_set.h"
 

@@ -77,15 +77,17 @@ def a_failed_snapshot_is_reported(cluster):
 
 
 def the_standby_follows_a_rollback(cluster):
-    """The service moves with the restored data, and the snapshots stay behind."""
+    """The service moves with the restored data, and the snapshots follow it."""
     update(cluster, "7")
-    next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))
+    replaced = next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))[0]
     standby = cluster.await_pass("db")["copies"][0]["host"]
+    previous, before = cluster.home("db"), snapshots(cluster, state="ready")
     last, found = next_writer(cluster, lambda: cluster.run("volume", "move", "db", standby))
     expect("commit %d of %d" % (found, last), found >= last, True)
-    expect("available snapshots", snapshots(cluster, state="ready"), [])
-    said = cluster.refusal("volume", "restore", "db", snapshots(cluster, state="unavailable")[0]["id"])
-    expect_in(said, "is unavailable", said)
+    wait("the same snapshots", lambda: snapshots(cluster, state="ready") == [{**s, "host": standby} for s in before], 60)
+    wait("none on the previous host", lambda: not previous.in_pool("*/saved"), 60)
+    found = next_writer(cluster, lambda: cluster.run("rollback", "db", "--with-data"))[1]
+    expect("%d commits were replaced, and %d are back" % (replaced, found), found - replaced in (0, 1), True)
 
 
 def snapshots_go_with_their_volume(cluster):

@@ -67,6 +67,24 @@ static int compare_times(const void *a, const void *b)
     return ulid_compare(&x->id, &y->id);
 }
 
+/* Only a home's row has a generation. */
+static void add_location(struct buf *found, const struct snapshot_location *loc,
+                         const struct snapshot_row *row)
+{
+    struct snapshot_location other;
+
+    for (size_t at = 0; at < found->len; at += sizeof(other)) {
+        memcpy(&other, found->data + at, sizeof(other));
+        if (!ulid_equal(&other.snapshot->id, &loc->snapshot->id))
+            continue;
+        if (loc->snapshot->state == SNAPSHOT_STATE_READY &&
+            (other.snapshot->state != SNAPSHOT_STATE_READY || !ulid_is_zero(&row->generation)))
+            memcpy(found->data + at, loc, sizeof(*loc));
+        return;
+    }
+    buf_append(found, loc, sizeof(*loc));
+}
+
 uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct state *state,
                              const struct ulid *volume, struct arena *mem)
 {
@@ -81,7 +99,7 @@ uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct 
         for (uint32_t k = 0; k < decoded.snapshots_n; k++) {
             loc.snapshot = &decoded.snapshots[k];
             if (has_volume(loc.snapshot, volume))
-                buf_append(&found, &loc, sizeof(loc));
+                add_location(&found, &loc, &decoded);
         }
     }
     uint32_t count = (uint32_t)(found.len / sizeof(loc));
@@ -102,13 +120,25 @@ const char *snapshot_why_unavailable(const struct catalog *c, const struct volum
 {
     if (!volume_is_pooled(v) || !ulid_equal(&v->pool.set, &loc->set))
         return "the volume has left the copy set that the snapshot is of";
-    if (!ulid_equal(&v->home, &loc->node))
-        return arena_printf(mem,
-                            "it is on " BYTES_FMT ", and the volume is on " BYTES_FMT
-                            " until `kith volume move` brings it back",
-                            BYTES_ARG(node_display_name(c, &loc->node)),
-                            BYTES_ARG(node_display_name(c, &v->home)));
-    return NULL;
+    if (ulid_equal(&v->home, &loc->node))
+        return NULL;
+    const char *holder = arena_str(mem, node_display_name(c, &loc->node));
+    const char *home = arena_str(mem, node_display_name(c, &v->home));
+    struct snapshot_row row;
+
+    if (members_feature_level(c->members) < FEATURE_RESILIENCE)
+        return arena_printf(
+            mem, "it is on %s, and the volume is on %s until `kith volume move` brings it back",
+            holder, home);
+    if (!node_is_alive(c, &loc->node))
+        return arena_printf(mem, "it is on %s, and follows the volume when that host is back",
+                            holder);
+    (void)snapshot_row_of(&row, c->state, &v->home, &v->pool.set, mem);
+    if (row.fetch_error.len)
+        return arena_printf(mem, "%s cannot fetch it from %s: " BYTES_FMT, home, holder,
+                            BYTES_ARG(row.fetch_error));
+    return arena_printf(mem, "it is on its way from %s to %s: try again when it is ready", holder,
+                        home);
 }
 
 static const char *check_source(const struct catalog *c, const struct state *state,

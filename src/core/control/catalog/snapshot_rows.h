@@ -3,9 +3,9 @@
 /*
  * The cluster state about snapshots of named volumes. storage/snapshot_home.h takes and restores them.
  *
- * A snapshot contains all volumes of a copy set (volumes that are captured together, see copy_rows.h), and stays on the
- * host that took it. That host's row lists its snapshots. The row of the home, the host with the live data, also
- * records which version of each service may use the data; no other version starts.
+ * A snapshot contains all volumes of a copy set (volumes that are captured together, see copy_rows.h), and follows the
+ * set to its next home, the host with the live data (storage/snapshot_fetch.h). A host's row lists the snapshots that
+ * it has. That of the home also records which version of each service may use the data; no other version starts.
  */
 #include "core/control/catalog/catalog.h"
 #include "core/wire/gen/snapshot.h"
@@ -35,7 +35,8 @@ struct snapshot_location {
     const struct volume_snapshot *snapshot;
 };
 
-/* Lists, in `mem`, the snapshots of this volume on all hosts, oldest first. Returns their number. */
+/* Lists, in `mem`, the snapshots of this volume on all hosts, oldest first. Returns their number. One that is on
+ * its way to the next home is listed once, where it can be used. */
 uint32_t snapshots_of_volume(const struct snapshot_location **ret, const struct state *state,
                              const struct ulid *volume, struct arena *mem);
 

@@ -136,18 +136,6 @@ static void verify_standby_copy(struct volume_ctx *w, const struct volume *first
     copy_verify_run(w, &demands);
 }
 
-/* They would keep their snapshots from being deleted. An effect without an order only ends the task. */
-static void cancel_unneeded_tasks(struct volume_ctx *w)
-{
-    for (const struct task *task = w->tasks->first; task; task = task->next) {
-        if (is_running(task) && !task->in_use)
-            effects_add(w->turn->out,
-                        &(struct effect){.kind = EFFECT_DATA_BACKUP,
-                                         .data_backup = {.workspace = buf_bytes(&task->workspace),
-                                                         .pool = true}});
-    }
-}
-
 void copy_verify_reconcile(struct volume_ctx *w)
 {
     const struct ulid *self = &w->context->self;
@@ -165,7 +153,6 @@ void copy_verify_reconcile(struct volume_ctx *w)
             pool_ops_write_row(w, &v->pool.set, &row);
         }
     }
-    cancel_unneeded_tasks(w);
 }
 
 /* ---- decisions that depend on the result ---- */

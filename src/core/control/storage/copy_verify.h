@@ -27,7 +27,7 @@ struct copy_demands {
 
 /* Verifies one copy if that is due. Call in every step while this host has it. */
 void copy_verify_run(struct volume_ctx *w, const struct copy_demands *demands);
-/* Does so for the standby copies. Call after copy_standby_reconcile() and replica_fetch_reconcile(). */
+/* Does so for the standby copies. Call after copy_standby_reconcile(). */
 void copy_verify_reconcile(struct volume_ctx *w);
 
 /* On the target of v's move: whether its copy has been found sound since the move began. Cancels the move if this host

@@ -79,6 +79,34 @@ struct volume_snapshot *snapshot_editor_add(struct snapshot_editor *editor,
     return &editor->snapshots[editor->row.snapshots_n++];
 }
 
+void snapshot_editor_insert(struct snapshot_editor *editor, const struct volume_snapshot *s)
+{
+    uint32_t at = editor->row.snapshots_n;
+
+    if (at == SNAPSHOT_ROW_SNAPSHOTS_MAX_ITEMS)
+        return;
+    for (; at && editor->snapshots[at - 1].time_ms > s->time_ms; at--)
+        editor->snapshots[at] = editor->snapshots[at - 1];
+    editor->snapshots[at] = *s;
+    editor->row.snapshots_n++;
+}
+
+static const struct volume_snapshot *find_on_other_host(struct snapshot_editor *editor,
+                                                        const struct ulid *id)
+{
+    const struct catalog *c = &editor->context->catalog;
+    struct snapshot_row row;
+
+    for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m)) {
+        (void)snapshot_row_of(&row, c->state, &m->id, &editor->set, &editor->mem);
+        const struct volume_snapshot *s = snapshot_find(&row, id);
+
+        if (s && s->state == SNAPSHOT_STATE_READY)
+            return s;
+    }
+    return NULL;
+}
+
 void snapshot_editor_adopt(struct snapshot_editor *editor, const struct snapshot_result *listed)
 {
     /* Without a volume they would count as orphans, and be deleted. */
@@ -87,6 +115,12 @@ void snapshot_editor_adopt(struct snapshot_editor *editor, const struct snapshot
     for (const struct ulid *id = listed->present; id < listed->present + listed->present_n; id++) {
         if (snapshot_find(&editor->row, id))
             continue;
+        const struct volume_snapshot *fetched = find_on_other_host(editor, id);
+
+        if (fetched) {
+            snapshot_editor_insert(editor, fetched);
+            continue;
+        }
         struct volume_snapshot *s = snapshot_editor_add(
             editor, (struct volume_snapshot){.id = *id, .state = SNAPSHOT_STATE_READY});
 

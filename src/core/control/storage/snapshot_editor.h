@@ -31,7 +31,10 @@ void snapshot_editor_delete(struct snapshot_editor *editor);
  * full. */
 struct volume_snapshot *snapshot_editor_add(struct snapshot_editor *editor,
                                             struct volume_snapshot s);
-/* Adds the snapshots in the pool that the row lacks. Their reason is unknown, so they stay as requested ones do. */
+/* Adds a snapshot that has come from another host, in the order of time, unless the row is full. */
+void snapshot_editor_insert(struct snapshot_editor *editor, const struct volume_snapshot *s);
+/* Adds the snapshots in the pool that the row lacks. Unless another host knows their reason, they stay as requested
+ * ones do. */
 void snapshot_editor_adopt(struct snapshot_editor *editor, const struct snapshot_result *listed);
 /* Both return NULL if there is no such snapshot. */
 struct volume_snapshot *snapshot_editor_find(struct snapshot_editor *editor, const struct ulid *id);

@@ -12,6 +12,7 @@
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/snapshot_editor.h"
+#include "core/control/storage/snapshot_fetch.h"
 #include "core/wire/gen/backup.h"
 
 #include <string.h>
@@ -541,6 +542,7 @@ static void leave_generation(struct set_ctx *ctx)
         snapshot_editor_set_failed(&ctx->editor, creating, "the volume has moved meanwhile");
     }
     ctx->editor.row.generation = zero_id;
+    ctx->editor.row.fetch_error = (struct bytes){0};
     ctx->editor.row.versions_n = 0;
     ctx->task->state = TASK_NEW;
 }
@@ -593,6 +595,7 @@ static void add_migration_snapshot(struct set_ctx *ctx)
 static void plan_changes(struct set_ctx *ctx)
 {
     if (!ctx->editor.first_volume) {
+        snapshot_fetch_release(&ctx->editor);
         remove_orphans(ctx);
         return;
     }
@@ -644,8 +647,10 @@ static void reconcile_set(struct set_ctx *ctx)
         apply_result(ctx);
     if (ctx->task->state == TASK_FAILED)
         apply_failure(ctx);
-    if (ctx->editor.first_volume && is_open)
+    if (ctx->editor.first_volume && is_open) {
         enforce_timeouts(ctx);
+        snapshot_fetch_run(ctx->w, &ctx->editor, /* may_edit= */ !is_in_progress(ctx->task));
+    }
     if (!is_in_progress(ctx->task) && is_open &&
         !(ctx->editor.first_volume &&
           ulid_equal(&ctx->editor.first_volume->home, &ctx->w->context->self) &&
@@ -654,7 +659,8 @@ static void reconcile_set(struct set_ctx *ctx)
     if (has_lock(ctx) && !is_restore(snapshot_find_creating(&ctx->editor.row)))
         release_lock(ctx);
     if (!ctx->editor.row.snapshots_n && !ctx->keep_count &&
-        (!ctx->editor.first_volume || !ctx->editor.row_existed))
+        (!ctx->editor.first_volume ||
+         (!ctx->editor.row_existed && !ctx->editor.row.fetch_error.len)))
         delete_snapshot_row(ctx);
     else if (snapshot_editor_write(&ctx->editor))
         start_task_if_needed(ctx, is_open);

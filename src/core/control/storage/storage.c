@@ -116,6 +116,20 @@ void storage_on_result(struct storage *s, struct context *c, struct turn *t,
         (void)blobs_on_result(&s->blobs, c, t, e);
 }
 
+/* No later task replaces these, and they would keep snapshots from being deleted. An effect without an order only ends
+ * the task. */
+static void cancel_unneeded_tasks(const struct tasks *tasks, struct turn *t)
+{
+    for (const struct task *task = tasks->first; task; task = task->next) {
+        if ((task->kind == TASK_VERIFY || task->kind == TASK_FETCH_SAVED) &&
+            task->state == TASK_RUNNING && !task->in_use)
+            effects_add(t->out,
+                        &(struct effect){.kind = EFFECT_DATA_BACKUP,
+                                         .data_backup = {.workspace = buf_bytes(&task->workspace),
+                                                         .pool = true}});
+    }
+}
+
 void storage_reconcile(struct storage *s, struct key_store *store, struct scheduler *place,
                        struct local_instances *locals, struct context *c, struct turn *t)
 {
@@ -153,6 +167,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
     volume_home_reconcile(&w);
     copy_pause_reconcile(&w, locals);
     pool_batch_reconcile(&w);
+    cancel_unneeded_tasks(&s->tasks, t);
     tasks_sweep(&s->tasks);
     backup_runs_reconcile(&s->backups, locals, c, t);
     inventory_reconcile(&s->inventory, locals, c, t);

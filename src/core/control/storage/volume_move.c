@@ -13,6 +13,7 @@
 #include "core/control/storage/copy_standby.h"
 #include "core/control/storage/copy_verify.h"
 #include "core/control/storage/pool_ops.h"
+#include "core/control/storage/snapshot_fetch.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/wire/fault_text.h"
 
@@ -477,6 +478,19 @@ static void move_back(struct volume_ctx *w, const struct volume *first,
     }
 }
 
+/* The previous home may be retired as soon as a planned move has ended. */
+static bool awaits_snapshots(struct volume_ctx *w, const struct volume *first)
+{
+    const struct volume *v;
+
+    MOVE_FOREACH (v, w, first) {
+        if (!v->urgent && snapshot_fetch_is_pending(w, v) &&
+            !copy_status_has_home_failed(&w->context->catalog, v))
+            return true;
+    }
+    return false;
+}
+
 /* Ends the move once the previously healthy services are healthy on this host. After a failure or timeout, moves
  * back if the previous home is alive. */
 static void await_services(struct volume_ctx *w, const struct volume *first)
@@ -508,6 +522,11 @@ static void await_services(struct volume_ctx *w, const struct volume *first)
         return;
     if (unhealthy && node_is_alive(c, &first->previous)) {
         move_back(w, first, unhealthy, unhealthy_why);
+        return;
+    }
+    if (awaits_snapshots(w, first)) {
+        if (first->healthy_before_n) /* a later restart is no reason to move back */
+            volume_draft_edit(&w->draft, first)->healthy_before_n = 0;
         return;
     }
     MOVE_FOREACH (v, w, first)

@@ -8,7 +8,8 @@
  * - copying -> stopping: the target could start every service, and has copied all but the latest changes.
  * - stopping -> stopped: the home no longer uses the volumes, and has the `stopping` state on disk.
  * - stopped -> starting: the target's copy is complete and on disk. The target becomes the home.
- * - starting -> ready: all services that were healthy are healthy again. The previous home deletes its copy.
+ * - starting -> ready: all services that were healthy are healthy again, and the snapshots have arrived
+ *   (snapshot_fetch.h). The previous home deletes its copy.
  * - starting -> stopping: a service does not become healthy, so the group moves back, at most once.
  *
  * Replicated volumes (a copy set, catalog/copy_rows.h) are transferred as snapshots, and their previous home becomes a

@@ -571,7 +571,7 @@ static const char *receive(struct node *n, struct node *from, const struct pool_
 
     if (diverged && !find(disk_of(n), &order->diverged.generation, /* is_snapshot= */ false))
         (void)add(disk_of(n), &order->set, &diverged->id, /* is_snapshot= */ false, diverged);
-    (void)add(disk_of(n), &order->set, &sent->id, /* is_snapshot= */ true, sent);
+    add(disk_of(n), &order->set, &sent->id, /* is_snapshot= */ true, sent)->is_saved = order->saved;
     return NULL;
 }
 
@@ -927,7 +927,7 @@ static void take_step(struct node *n, uint64_t serial)
             answer(n, task, why);
             return;
         }
-        if (task->step++ == 1)
+        if (task->step++ == 1 && !task->order.saved)
             clean_up(n, &task->order);
         world_timer(n, TASK_STEP * n->world->pools->settings.slowdown, take_step, serial);
     }

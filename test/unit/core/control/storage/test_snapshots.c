@@ -113,6 +113,75 @@ static void test_the_set_is_dropped_after_its_last_snapshot(void **state)
     cluster_free(w);
 }
 
+/* Returns the new home, which has not fetched any snapshot yet. */
+static unsigned move_to_standby(struct world *w)
+{
+    unsigned target = cluster_index(w, cluster_volume(w, 0, "aa")->pool.standbys);
+
+    cluster_ask(w, 0, VOLUME_ACTION_MOVE, "aa", w->nodes[target].name);
+    world_until(w, cluster_index(w, &cluster_volume(w, target, "aa")->home) == target, KITH_MIN);
+    return target;
+}
+
+static void assert_rollback_works(struct world *w, unsigned node)
+{
+    assert_true(roll_back(w, node));
+    world_pass(w, KITH_MIN);
+    assert_true(world_logged(w, "data replaced@", 0));
+    assert_int_equal(world_running(w, "db"), 1);
+}
+
+static void test_a_move_ends_with_the_snapshots_whenever_the_daemon_restarts(void **state)
+{
+    (void)state;
+    for (kith_time after_us = 0; after_us < 800 * KITH_MS; after_us += 130 * KITH_MS) {
+        struct world *w = begin();
+        unsigned previous = world_host_of(w, "db"), home = move_to_standby(w);
+
+        world_pass(w, after_us);
+        world_crash(w, home);
+        world_restart(w, home);
+        world_until(w, cluster_volume(w, home, "aa")->state == VOLUME_STATE_READY, KITH_MIN);
+        cluster_power_off(w, previous);
+        assert_rollback_works(w, home);
+        cluster_free(w);
+    }
+}
+
+static void test_snapshots_follow_a_failover_when_their_host_is_back(void **state)
+{
+    (void)state;
+    struct world *w = begin();
+    unsigned previous = world_host_of(w, "db");
+
+    cluster_power_off(w, previous);
+    world_pass(w, KITH_MIN);
+    assert_false(roll_back(w, world_host_of(w, "db")));
+    assert_true(world_refused(w, "when that host is back"));
+    world_restart(w, previous);
+    world_pass(w, KITH_MIN);
+    assert_null(
+        state_first(w->nodes[0].state, TABLE_ID_SNAPSHOT, ulid_bytes(&w->nodes[previous].id)));
+    assert_rollback_works(w, 0);
+    cluster_free(w);
+}
+
+static void test_a_snapshot_that_cannot_follow_stays_where_it_is(void **state)
+{
+    (void)state;
+    struct world *w = begin();
+    unsigned home = move_to_standby(w);
+
+    pool_disks_settings(w)->failing[home] = POOL_TASK_BIT(POOL_TASK_RECEIVE);
+    world_until(w, cluster_volume(w, home, "aa")->state == VOLUME_STATE_READY, KITH_MIN);
+    assert_false(roll_back(w, home));
+    assert_true(world_refused(w, "no space left"));
+    pool_disks_settings(w)->failing[home] = 0;
+    world_pass(w, KITH_MIN);
+    assert_rollback_works(w, 0);
+    cluster_free(w);
+}
+
 /* A backup of the cluster state has no rows of hosts. */
 static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
 {
@@ -124,8 +193,7 @@ static void test_snapshots_are_listed_after_a_restore_of_the_state(void **state)
         struct snapshot_editor editor;
 
         if (moves)
-            cluster_ask(w, 0, VOLUME_ACTION_MOVE, "aa",
-                        w->nodes[cluster_index(w, pool.standbys)].name);
+            pool_disks_settings(w)->failing[move_to_standby(w)] = POOL_TASK_BIT(POOL_TASK_RECEIVE);
         world_pass(w, KITH_MIN);
         struct turn t = world_begin(&w->nodes[host]);
 
@@ -341,6 +409,9 @@ int main(void)
         cmocka_unit_test(test_only_the_newest_snapshots_are_kept),
         cmocka_unit_test(test_the_set_is_dropped_after_its_last_snapshot),
         cmocka_unit_test(test_snapshots_are_listed_after_a_restore_of_the_state),
+        cmocka_unit_test(test_a_move_ends_with_the_snapshots_whenever_the_daemon_restarts),
+        cmocka_unit_test(test_snapshots_follow_a_failover_when_their_host_is_back),
+        cmocka_unit_test(test_a_snapshot_that_cannot_follow_stays_where_it_is),
         cmocka_unit_test(test_a_failed_snapshot_fails_the_update),
         cmocka_unit_test(test_a_failover_does_not_undo_a_restore),
         cmocka_unit_test(test_a_rollback_behind_a_partition_waits_for_the_operator),
