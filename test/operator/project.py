@@ -42,6 +42,7 @@ class Project:
     notes: str  # a key of NOTES_MOUNTS
     migration: str  # KIND-NUMBER; empty without the service
     copies: str = "off"  # or the kind of failover
+    together: bool = False  # the stores with copies fail over at one instant
     pooled: bool = False  # the site keeps its connections to the database
     backups: bool = False
     backup_hook: bool = False  # the worker has one that works only in this release's image
@@ -151,6 +152,8 @@ class Checkout:
         for role in filter(project.protects, ("db", "worker")):
             if project.copies != "off":
                 roles[role]["x-kith"]["data"] = {"copies": 1, "every": "5s", "failover": project.copies}
+                if project.together:
+                    roles[role]["x-kith"]["data"]["together"] = True
                 if project.tuned:
                     roles[role]["x-kith"]["data"]["lease"] = "8s"
                 if project.failover_wait:

@@ -208,6 +208,24 @@ static void inherit_key(struct translation *t, const struct tree *setting)
     t->has_inherited = true;
 }
 
+/* A service that only sets its own interval must not drop out of the stack's group. */
+static void inherit_together(struct translation *t)
+{
+    const struct tree *together = tree_find(t->project->model, "x-kith.data.together");
+
+    if (!together || tree_find(t->service, "x-kith.data.together") ||
+        (!tree_find(t->service, "x-kith.data.copies") &&
+         !tree_find(t->service, "x-kith.data.snapshots")))
+        return;
+    struct tree *data = tree_copy(t->c, tree_find(t->service, "x-kith.data"));
+    struct tree *service = tree_copy(t->c, t->service);
+
+    tree_set(t->c, data, together->key, tree_copy(t->c, together));
+    tree_set(t->c, tree_ensure(t->c, service, "x-kith", TREE_MAP), "data", data);
+    t->service = service;
+    t->has_inherited = true;
+}
+
 void translate_inherit_defaults(struct translation *t)
 {
     const struct tree *defaults = tree_get(t->project->model, "x-kith"),
@@ -215,6 +233,7 @@ void translate_inherit_defaults(struct translation *t)
     const struct tree *backup = tree_get(own, "backup") ? NULL : tree_get(defaults, "backup");
     const struct tree *data = tree_get(own, "data") ? NULL : tree_get(defaults, "data");
 
+    inherit_together(t);
     if ((!backup && !data) || (own && own->kind != TREE_MAP) || tree_is(own, "data", "cache"))
         return;
     struct data_mounts mounts = find_data_mounts(t);

@@ -39,8 +39,10 @@ def restore_snapshot(world: World) -> None:
     if not world.snapshot or world.project.copies == "off":
         raise NotApplicable()
     identifier, taken = world.snapshot
-    # A snapshot stays on the host that took it.
+    # A snapshot follows its volume only from a host that is up.
     usable = any(row["id"] == identifier and row["state"] == "ready" for row in world.query("volume", "snapshots", ORDERS) or [])
+    if world.project.together:
+        world.permit_loss("worker", taken)
     replace_data(world, "orders", taken, "volume restore", ORDERS, identifier, may_fail=not usable)
 
 

@@ -196,7 +196,8 @@ def failover_wait(world: World, duration: str) -> None:
 
 @step("protection", ("automatic", "automatic", "manual", "off"), changes_stack=True)
 def copies(world: World, failover: str) -> None:
-    if deploy(world, replace(world.project, copies=failover)) and has_releases(world) and not world.recovering:
+    together = world.project.together and failover != "off"
+    if deploy(world, replace(world.project, copies=failover, together=together)) and has_releases(world) and not world.recovering:
         if converting := [v["name"] for v in world.query("volumes") or [] if v["state"] in ("converting", "switching")]:
             world.violate("no-effect", "deploy", f"it has returned before the restart for {converting}")
     elif not has_releases(world):  # Release 0.3.0 returns up to 10 s before that restart, which a later step must not be blamed for.

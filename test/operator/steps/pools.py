@@ -1,10 +1,13 @@
-"""Steps that examine and lose standby copies."""
+"""Steps that examine, tie and lose standby copies."""
+import re
+from dataclasses import replace
+
 from convergence import converge, demand, persists
-from deploying import has_releases
+from deploying import deploy, has_releases, push_and_deploy
 from project import STACK
 from servers import power_off_together
 from steps.data import ORDERS
-from steps.faults import repair, start
+from steps.faults import repair, settle, start
 from steps.kinds import step
 from watchers import status_problems
 from world import World, now, require
@@ -18,6 +21,25 @@ def verify_copies(world: World) -> None:
     outcome = world.kith("volume verify", ORDERS, may_fail=not copies or not all(copy["up"] and copy["time"] for copy in copies))
     if "does not match its checksum" in outcome.output:
         world.violate("failed", "volume-verify", outcome.output)
+
+
+@step("protection", needs=("copies automatic",), changes_stack=True, quiet=True)
+def together(world: World) -> None:
+    """Ties the two stores. If they are on different hosts, the deploy has to name a move that helps."""
+    require(world.project.has_copy("worker") and not world.upgrades)
+    settle(world, "together")
+    project = replace(world.project, together=True)
+    if world.last_server_of("db") is not world.last_server_of("worker"):
+        refusal = push_and_deploy(world, world.checkout, project, may_fail=True).output
+        moves = re.findall(r"`kith volume move (\S+) (\S+)`", refusal)
+        demand(world, "remedy", "together", refusal * (not moves))
+        require(world.kith("volume move", *moves[0], "--wait").ok)
+    require(deploy(world, project))
+    world.previous, world.snapshot = None, None
+    converge(world)
+    home = world.choose_server("db")
+    if len(home.shell(f"ls -d {home.data}/data/_pool/*/live-*/*").split()) < 2 or home is not world.last_server_of("worker"):
+        world.violate("no-effect", "together", "the stores are not in the pool of one host")
 
 
 @step("disk", needs=("copies automatic", "backups on"), changes_stack=True, quiet=True)

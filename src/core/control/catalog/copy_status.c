@@ -283,8 +283,11 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
     const struct volume *uncopied = find_uncopied_volume(c, v, mem);
 
     if (uncopied)
-        return arena_printf(mem, "the copies lack the volume " BYTES_FMT,
-                            BYTES_ARG(uncopied->name));
+        return arena_printf(mem, "the copies lack the volume " BYTES_FMT "%s",
+                            BYTES_ARG(uncopied->name),
+                            ulid_equal(&uncopied->home, &v->home)
+                                ? ""
+                                : ", which is on another host: see `kith volume move`");
     if (!copy_status_find_best(c, t, v, ret))
         return explain_missing_copy(c, v, mem);
     struct copy_row best = copy_row_clamped(t->state, ret, v, mem);

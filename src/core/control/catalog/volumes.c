@@ -3,6 +3,7 @@
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_status.h"
 #include "core/wire/gen/batch.h"
 
 #include <string.h>
@@ -189,14 +190,29 @@ static void add_copy_set(struct volume_group *group, const struct volumes *all, 
     }
 }
 
+struct user {
+    const struct service *service;
+    const struct service_spec *spec;
+    bool in_group;
+};
+
+/* Adds the volumes of the services that `data.together` ties to this one. */
+static void add_together(struct volume_group *group, const struct volumes *all,
+                         const struct service_spec *spec, const struct user *users,
+                         uint32_t users_n)
+{
+    for (uint32_t k = 0; spec->copies && spec->copies->together && k < users_n; k++) {
+        if (!specs_keep_data_together(spec, users[k].spec))
+            continue;
+        VOLUME_USES_FOREACH (m, all, users[k].spec)
+            add_name(group, m->volume);
+    }
+}
+
 /* A breadth-first search, with group.names as the queue. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem)
 {
-    struct user {
-        const struct service *service;
-        const struct service_spec *spec;
-        bool in_group;
-    } *users = arena_array(mem, c->with_row_n + 1, sizeof(*users));
+    struct user *users = arena_array(mem, c->with_row_n + 1, sizeof(*users));
     uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled_n;
     const struct service *s;
 
@@ -223,6 +239,7 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
             u->in_group = true;
             VOLUME_USES_FOREACH (m, &c->volumes, u->spec)
                 add_name(&group, m->volume);
+            add_together(&group, &c->volumes, u->spec, users, users_n);
         }
     }
     for (const struct user *u = users; u < users + users_n; u++) {
@@ -230,6 +247,25 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
             group.services[group.services_n++] = u->service;
     }
     return group;
+}
+
+/* Returns a mount of the specification's group, or NULL. A data directory has none until it has become a volume. */
+static const struct mount_spec *find_group_mount(const struct catalog *c,
+                                                 const struct service_spec *spec)
+{
+    const struct service *s;
+
+    if (!spec || !spec->copies || !spec->copies->together || spec_has_volumes(spec))
+        return volumes_next_mount(spec, NULL);
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *other =
+            s->has_copies && service_exists(c, s) ? service_spec(c, s) : NULL;
+
+        if (specs_keep_data_together(spec, other) && spec_uses_volumes(&c->volumes, other))
+            return volumes_next_use(&c->volumes, other, NULL);
+    }
+    return NULL;
 }
 
 const struct volume *volumes_find_pinning(const struct catalog *c, const struct service_spec *spec)
@@ -241,9 +277,11 @@ const struct volume *volumes_find_pinning(const struct catalog *c, const struct 
         if (!found)
             found = volumes_find(&c->volumes, m->volume);
     }
-    if (found || !c->volumes.count || !spec_has_volumes(spec))
+    const struct mount_spec *tied = found || !c->volumes.count ? NULL : find_group_mount(c, spec);
+
+    if (!tied)
         return found;
-    struct volume_group group = volumes_group(c, volumes_next_mount(spec, NULL)->volume, &mem);
+    struct volume_group group = volumes_group(c, tied->volume, &mem);
 
     for (uint32_t k = 0; !found && k < group.names_n; k++)
         found = volumes_find(&c->volumes, group.names[k]);

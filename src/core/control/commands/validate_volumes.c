@@ -160,6 +160,61 @@ static bool validate_replicas(const struct catalog *c, const struct service_spec
     return !why->len;
 }
 
+/* Returns one of the existing volumes that the service is going to use, or NULL. They are all on one host. */
+static const struct volume *find_used_volume(const struct catalog *c,
+                                             const struct service_spec *spec)
+{
+    const struct service *s = catalog_find(c, spec->name);
+    const struct volume *found = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+
+    VOLUME_MOUNTS_FOREACH (m, spec) {
+        if (!found)
+            found = volumes_find(&c->volumes, m->volume);
+    }
+    return found;
+}
+
+static void check_same_host(const struct catalog *c, const struct service_spec *spec,
+                            const struct service_spec *other, struct buf *why)
+{
+    if (why->len || !specs_keep_data_together(spec, other))
+        return;
+    const struct volume *a = find_used_volume(c, spec), *b = find_used_volume(c, other);
+
+    if (!a || !b || ulid_equal(volume_destination(a), volume_destination(b)))
+        return;
+    struct bytes host = node_display_name(c, volume_destination(a));
+
+    buf_printf(why,
+               "data.together needs the volumes on one host, but " BYTES_FMT " is on " BYTES_FMT
+               " and " BYTES_FMT " on " BYTES_FMT ": run `kith volume move " BYTES_FMT " " BYTES_FMT
+               "` first",
+               BYTES_ARG(a->name), BYTES_ARG(host), BYTES_ARG(b->name),
+               BYTES_ARG(node_display_name(c, volume_destination(b))), BYTES_ARG(b->name),
+               BYTES_ARG(host));
+}
+
+static bool validate_together(const struct catalog *c, const struct apply *request,
+                              const struct service_spec *spec, struct buf *why)
+{
+    const struct service *s;
+
+    if (!spec->copies || !spec->copies->together)
+        return true;
+    if (!spec->stack.name.len)
+        buf_str(why, "data.together ties the services of a stack, and this one is in none");
+    for (uint32_t k = 0; k < request->specs_n; k++)
+        check_same_host(c, spec, &request->specs[k], why);
+    if (request->deployment) /* it lists the whole stack */
+        return !why->len;
+    SERVICES_FOREACH(s, c)
+    {
+        if (s->has_copies && service_exists(c, s) && !bytes_equal(s->row.name, spec->name))
+            check_same_host(c, spec, service_spec(c, s), why);
+    }
+    return !why->len;
+}
+
 bool validate_volumes(const struct catalog *c, const struct apply *request,
                       struct validate_error *err)
 {
@@ -172,6 +227,7 @@ bool validate_volumes(const struct catalog *c, const struct apply *request,
             !validate_mounts(c, spec, &new_volumes_n, &err->text) ||
             (spec->backup && !validate_backup(spec, &err->text)) ||
             (spec->copies && !validate_copies(spec, &err->text)) ||
+            !validate_together(c, request, spec, &err->text) ||
             !validate_replicas(c, spec, &err->text)) {
             err->service = spec->name;
             return false;

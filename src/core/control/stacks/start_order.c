@@ -83,13 +83,33 @@ static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
     return is_leaving;
 }
 
+/* Whether the copy sets of the volume's group are about to become one. */
+static bool is_merging(const struct catalog *c, const struct volume *v)
+{
+    struct arena mem = {0};
+    struct volume_group group = volumes_group(c, v->name, &mem);
+    bool has_other_set = false, has_failed = false;
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *other = volumes_find(&c->volumes, group.names[k]);
+
+        has_other_set |= other && ulid_equal(&other->home, &v->home) && volume_is_pooled(other) &&
+                         !copy_set_has(v, other);
+        has_failed |= other && other->conversion_failed;
+    }
+    arena_deinit(&mem);
+    return has_other_set && !has_failed;
+}
+
 bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec)
 {
     VOLUME_USES_FOREACH (m, &c->volumes, spec) {
         const struct volume *v = volumes_find(&c->volumes, m->volume);
 
-        if (v && (v->state == VOLUME_STATE_CONVERTING || v->state == VOLUME_STATE_SWITCHING ||
-                  volume_awaits_pool(c, spec, v) || (!spec->copies && is_leaving_pool(c, v))))
+        if (v &&
+            (v->state == VOLUME_STATE_CONVERTING || v->state == VOLUME_STATE_SWITCHING ||
+             volume_awaits_pool(c, spec, v) ||
+             (spec->copies ? spec->copies->together && is_merging(c, v) : is_leaving_pool(c, v))))
             return true;
     }
     return false;

@@ -45,6 +45,7 @@ static const struct schema_key keys[] = {
     {"failover_wait", "failover_wait: 30s", SCHEMA_DURATION_MS, FIELD(failover_wait_ms),
      .min = COPIES_WAIT_MIN_MS, .max = COPIES_WAIT_MAX_MS},
     {"snapshots", "snapshots: 5", SCHEMA_U32, FIELD(snapshots), .max = SNAPSHOTS_MAX},
+    {"together", "together: true", SCHEMA_BOOL, FIELD(together)},
     {"state", "state: 1h, without other keys", SCHEMA_CUSTOM, .read = refuse_state},
 };
 const struct schema data_schema = {"data", "data.", keys, SCHEMA_COUNT(keys)};
