@@ -6230,6 +6230,16 @@ components:
         can_undo: {type: boolean}
       required: [id, table, about, lost, lost_by, lost_at, held, held_by, held_at, noticed, can_undo]
       additionalProperties: false
+    VolumeCopy:
+      type: object
+      properties:
+        host: {type: string}
+        up: {type: boolean}
+        time: {type: [string, 'null'], format: date-time, description: The time of the standby's copy. Null if it has none.}
+        age_ms: {type: [integer, 'null']}
+        error: {type: string}
+        verified: {type: [string, 'null'], format: date-time, description: When the copy was last found sound.}
+        verifying: {type: boolean, description: A requested verification has no result yet.}
     Volume:
       type: object
       description: A named volume.
@@ -6247,16 +6257,8 @@ components:
         copies:
           type: array
           description: Its standby copies.
-          items:
-            type: object
-            properties:
-              host: {type: string}
-              up: {type: boolean}
-              time: {type: [string, 'null'], format: date-time, description: The time of the standby's copy. Null if it has none.}
-              age_ms: {type: [integer, 'null']}
-              error: {type: string}
-              verified: {type: [string, 'null'], format: date-time, description: When the copy was last found sound.}
-              verifying: {type: boolean, description: A requested verification has no result yet.}
+          items: {$ref: '#/components/schemas/VolumeCopy'}
+        realm_copy: {$ref: '#/components/schemas/VolumeCopy', description: Its copy in a standby cluster. `host` is the name of the bridge.}
         copies_wanted: {type: integer}
         failover: {type: string, enum: [automatic, manual, ''], description: Empty without standby copies.}
         aside: {type: array, items: {type: string}, description: The hosts that retain data from before a failover.}

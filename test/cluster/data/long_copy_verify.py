@@ -75,6 +75,24 @@ def a_move_repairs_its_target(cluster):
     wait("a sound table", lambda: read(cluster.files("db") + "/cold") == TABLE, 60, 0.2)
 
 
+def snapshots_follow_between_the_kinds_of_pool(cluster):
+    """A file that has since changed, with the same size and time, returns to its earlier content."""
+    def write_note(text):
+        with open(cluster.files("db") + "/note", "wb") as file:
+            file.write(text)
+        os.utime(file.name, (1000, 1000))
+
+    write_note(b"old")
+    [taken] = cluster.peers[0].ask("volume", "snapshot", "db")
+    for host in reversed(cluster.peers):
+        write_note(b"new")
+        host.kith("volume", "move", "db", host.name, timeout=180)
+        host.kith("volume", "restore", "db", taken["id"], timeout=180)
+        cluster.wait_alive(60)
+        expect("the files", (read(cluster.files("db") + "/note"), read(cluster.files("db") + "/cold") == TABLE), (b"old", True))
+        cluster.await_protected("db", "manual")
+
+
 def a_nested_subvolume_is_reported(cluster):
     """The problem ends with the subvolume."""
     sh("btrfs", "subvolume", "create", cluster.files("db") + "/nested")
@@ -96,7 +114,8 @@ def main():
         cluster.db, cluster.idle = cluster.bank("db"), {"image": cluster.image, "exec": ["sleep", "3000"]}
         cluster.start().wait_alive(60)
         return story(*on(cluster, a_plain_copy_is_repaired, doctor_warns_of_direct_writes, older_snapshots_are_thinned,
-                         a_move_repairs_its_target, a_nested_subvolume_is_reported, nothing_outlives_the_volume))
+                         a_move_repairs_its_target, snapshots_follow_between_the_kinds_of_pool, a_nested_subvolume_is_reported,
+                         nothing_outlives_the_volume))
 
 
 if __name__ == "__main__":

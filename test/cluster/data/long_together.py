@@ -9,6 +9,7 @@ sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 import images  # noqa: E402
 from cluster import eventually, expect, finish, wait  # noqa: E402
+from copy_lab import sh  # noqa: E402
 from sites import PATIENCE_S, Sites  # noqa: E402
 
 INSERT = """#!/bin/sh
@@ -77,7 +78,8 @@ def no_row_lacks_its_file_after_a_power_loss(site):
 
 
 def a_rollback_with_data_works_after_a_reboot(site):
-    """The reboot hands the volumes to their standby, and the snapshot follows."""
+    """The reboot hands the volumes to their standby, and the snapshot follows without a second copy of unchanged data."""
+    site.shell("shop-db", "head -c 8000000 /dev/urandom >/rows/large")
     before = check_rows(site)
     deploy(site, "shop", version="2")
     so_far = check_rows(site)
@@ -90,6 +92,9 @@ def a_rollback_with_data_works_after_a_reboot(site):
     site.wait_alive(PATIENCE_S)
     eventually("the snapshots", site.peers, lambda peer: {(s["host"], s["state"]) for s in peer.ask("volume", "snapshots", "shop_rows")},
                {(successor, "ready")}, PATIENCE_S)
+    saved = site.named(successor).in_pool("*/saved/*")[-1]
+    total, exclusive = map(int, sh("btrfs", "filesystem", "du", "--raw", "-s", saved).splitlines()[1].split()[:2])
+    expect(f"{exclusive} of {total} bytes", exclusive < 1e6 < total, True)
     site.run("release", "rollback", "-p", "shop", "--with-data")
     expect("rows of the later release", check_rows(site, before) & later, set())
     site.run("down", "shop", "--volumes")

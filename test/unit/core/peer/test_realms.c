@@ -895,8 +895,8 @@ static void streams_outside_the_realm_are_refused(void **state)
                                &(struct image_stream_header){bytes_str("pushed:stack/crm/app:1")});
     image_stream_header_encode(&headers[3],
                                &(struct image_stream_header){{0}}); /* would resolve tags */
-    copy_stream_header_encode(&headers[4],
-                              &(struct copy_stream_header){w->all[A].node, w->all[A].node});
+    copy_stream_header_encode(&headers[4], &(struct copy_stream_header){
+                                               .set = w->all[A].node, .snapshot = w->all[A].node});
     w->forge = request_stream;
     w->seen = count_refusals;
     w->arg = &refusals;

@@ -122,7 +122,7 @@ static const struct {
     {"ingress.redirect_to.regex", "replacement: //b.example"},
     {"ingress.redirect_to.replacement", "regex: '//old-(.+)'"},
     {"scale.at_once scale.cpu", "by: requests"},
-    {"data.together data.every data.max_loss data.failover data.lease", "copies: 1"},
+    {"data.together data.every data.max_loss data.failover data.lease data.failover_wait", "copies: 1"},
 };
 /* clang-format on */
 
