@@ -111,11 +111,22 @@ static void list_traffic(struct mesh_status *status, const struct mesh *m, struc
     }
 }
 
+static size_t count_services(const struct mesh_services *services)
+{
+    struct mesh_service *s;
+    size_t n = 0;
+
+    TREE_FOREACH (s, mesh_services, (struct mesh_services *)(uintptr_t)services)
+        n++;
+    return n;
+}
+
 void mesh_status_write(struct buf *out, const struct mesh *m, const struct mesh_problems *problems,
                        uint32_t now_ms)
 {
     struct arena mem = {0};
-    struct mesh_info *list = arena_array(&mem, MESH_STATUS_SERVICES_MAX_ITEMS, sizeof(*list));
+    struct mesh_info *list = arena_array(
+        &mem, count_services(&m->excluded) + count_services(&m->services), sizeof(*list));
     struct mesh_status status = {
         .services = list,
         .still_serving = problems->problem && problems->still_running,
