@@ -13,6 +13,7 @@
 #include <signal.h>
 #include <stdio.h>
 #include <sys/prctl.h>
+#include <sys/timerfd.h>
 #include <sys/wait.h>
 #include <unistd.h>
 
@@ -41,28 +42,44 @@ static void kill_processes(pid_t runner)
     mem_free(all);
 }
 
+/* Returns whether there is input. The timeout of poll() does not count a suspend, but the timer does. */
+static bool await_input(int timer, kith_time until_us)
+{
+    struct pollfd fds[] = {{.fd = STDIN_FILENO, .events = POLLIN}, {.fd = -1, .events = POLLIN}};
+    struct itimerspec at = {
+        .it_value = {.tv_sec = until_us / KITH_SEC, .tv_nsec = until_us % KITH_SEC * 1000}};
+    kith_time left_us = kith_time_max(until_us - clock_boot_us(), 0);
+    int timeout_ms = -1;
+
+    if (until_us != KITH_NEVER && timerfd_settime(timer, TFD_TIMER_ABSTIME, &at, NULL) == 0)
+        fds[1].fd = timer;
+    else if (until_us != KITH_NEVER)
+        timeout_ms = (int)(kith_time_min(left_us, RECHECK) / KITH_MS) + 1;
+    return poll(fds, 2, timeout_ms) > 0 && fds[0].revents;
+}
+
 /* Returns when kith-run has exited. */
 static void enforce_expiries(const char *group, pid_t runner)
 {
+    int timer = timerfd_create(CLOCK_BOOTTIME, TFD_CLOEXEC);
     kith_time until_us = KITH_NEVER;
     bool was_expired = false;
 
     for (;;) {
-        kith_time left_us = until_us - clock_boot_us();
-        bool expired = left_us <= 0;
-        /* The timeout of poll() does not count a suspend. */
-        int timeout_ms = (int)(kith_time_min(expired ? RECHECK : left_us, RECHECK) / KITH_MS) + 1;
+        kith_time now_us = clock_boot_us();
+        bool expired = until_us <= now_us;
 
         if (expired && !confine_freeze(group, /* frozen= */ true))
             kill_processes(runner);
         else if (was_expired && !expired)
             (void)confine_freeze(group, /* frozen= */ false);
         was_expired = expired;
-        if (poll(&(struct pollfd){.fd = STDIN_FILENO, .events = POLLIN}, 1,
-                 until_us == KITH_NEVER ? -1 : timeout_ms) > 0 &&
+        if (await_input(timer, expired ? now_us + RECHECK : until_us) &&
             read(STDIN_FILENO, &until_us, sizeof until_us) != (ssize_t)sizeof until_us)
-            return;
+            break;
     }
+    if (timer >= 0)
+        close(timer);
 }
 
 /* Standard input is a pipe whose other end only kith-run has. */

@@ -92,7 +92,8 @@ bool run_lease_is_ending(const struct run_lease_watch *l)
 
 bool run_lease_relay(struct run_lease_watch *l, const char *dir, int guard)
 {
-    (void)guard_set_expiry(guard, l->relayed_us); /* before the read, which may hang */
+    if (!l->is_guarded) /* before the read, which may hang */
+        l->is_guarded = guard_set_expiry(guard, l->relayed_us);
     reload_expiry(l, dir);
     kith_time now_us = clock_boot_us();
 
@@ -108,6 +109,7 @@ bool run_lease_await(struct run_lease_watch *l, const char *dir)
 {
     for (kith_time waited_us = 0; waited_us < START_WAIT; waited_us += RELAY_POLL_LATE) {
         reload_expiry(l, dir);
+        l->is_guarded = false;
         if (!run_lease_is_ending(l))
             return true;
         usleep(RELAY_POLL_LATE);

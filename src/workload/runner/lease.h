@@ -23,6 +23,7 @@ struct run_lease_watch {
     kith_time until_us; /* when the timer fires */
     bool expired;
     bool unlimited;
+    bool is_guarded;      /* the guard has `relayed_us` */
     kith_time relayed_us; /* the last known expiry, for run_lease_relay() */
 };
 
