@@ -541,7 +541,8 @@ void control_on_data_moved(struct control *c, struct turn *t, const struct event
         return;
     slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);
     preflight_on_result(&c->local_instances, &c->context, t, e);
-    storage_on_result(&c->storage, &c->context, t, e);
+    if (!storage_on_result(&c->storage, &c->context, t, e))
+        return;
     auto_update_on_result(c, t, e);
     c->context.dirty = true;
 }

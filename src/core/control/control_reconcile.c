@@ -60,6 +60,24 @@ static void add_deadline(struct context *ctx, kith_time at_us)
     ctx->deadline_us = kith_time_min(ctx->deadline_us, at_us);
 }
 
+static void reconcile_local(struct control *c, struct turn *t, bool full_pass, bool overdue)
+{
+    struct context *ctx = &c->context;
+
+    if (full_pass || overdue || ctx->dirty) {
+        enum storage_timer storage =
+            full_pass || ctx->dirty
+                ? STORAGE_DUE
+                : storage_on_timer(&c->storage, &c->kv, &c->local_instances, ctx, t);
+
+        host_reconcile(&c->scheduler, &c->local_instances, ctx, t,
+                       full_pass || ctx->dirty || storage == STORAGE_LEASE_EXTENDED);
+        if (storage == STORAGE_DUE || ctx->dirty)
+            storage_reconcile(&c->storage, &c->kv, &c->scheduler, &c->local_instances, ctx, t);
+    }
+    add_deadline(ctx, storage_deadline(&c->storage));
+}
+
 /* Returns false if nothing was due. */
 static bool run_reconcilers(struct control *c, struct turn *t)
 {
@@ -84,6 +102,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
     for (unsigned round = 0; round < 2; round++) {
         bool full_pass = ctx->dirty;
 
+        c->storage.is_outdated |= ctx->cluster_dirty;
         ctx->dirty = ctx->cluster_dirty = false;
         ctx->deadline_us = control_watch_lost_hosts(c, t);
         legacy_state_convert(&c->storage.legacy_services, ctx, t);
@@ -94,11 +113,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         add_deadline(ctx, bus_tokens_reconcile(&c->authorizer.bus_tokens, ctx, t));
         add_deadline(
             ctx, network_reconcile(&c->network, &c->scheduler.lost_hosts, &c->endpoints, ctx, t));
-        if (full_pass || overdue || ctx->dirty) {
-            host_reconcile(&c->scheduler, &c->local_instances, ctx, t, full_pass || ctx->dirty);
-            storage_reconcile(&c->storage, &c->kv, &c->scheduler, &c->local_instances, ctx, t);
-        }
-        add_deadline(ctx, c->storage.deadline_us);
+        reconcile_local(c, t, full_pass, overdue);
         if (ctx->mesh_check_due)
             reconcile_mesh(c, t);
         ctx->mesh_check_due = false;

@@ -14,6 +14,14 @@ struct copy_key copy_key(const struct ulid *node, const struct ulid *set)
     return key;
 }
 
+bool copy_is_list_key(struct bytes key)
+{
+    static const struct ulid no_set;
+
+    return key.len == sizeof(struct copy_key) &&
+           memcmp(key.data + sizeof(struct ulid), no_set.b, sizeof(no_set.b)) == 0;
+}
+
 struct copy_row copy_row_stored(const struct state *state, const struct ulid *node,
                                 const struct ulid *set, struct arena *mem)
 {

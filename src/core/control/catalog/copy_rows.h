@@ -24,6 +24,8 @@ struct copy_key {
 };
 
 struct copy_key copy_key(const struct ulid *node, const struct ulid *set);
+/* Whether it is the key of a host's list of unchanged snapshots. */
+bool copy_is_list_key(struct bytes key);
 /* Decodes the row into `mem`. Returns zeros if there is none. */
 struct copy_row copy_row_stored(const struct state *state, const struct ulid *node,
                                 const struct ulid *set, struct arena *mem);

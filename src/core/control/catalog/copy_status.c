@@ -22,7 +22,7 @@ const char *copy_status_find_disk_fault(const struct catalog *c, const struct vo
         return "its disk has failed, is full or hangs";
     if (!volume_is_pooled(v) || !node_is_alive(c, node))
         return NULL;
-    struct bytes fault = copy_row_of(c->state, node, &v->pool.set, mem).fault;
+    struct bytes fault = copy_row_stored(c->state, node, &v->pool.set, mem).fault;
 
     return fault.len ? arena_str(mem, fault) : NULL;
 }
@@ -30,7 +30,7 @@ const char *copy_status_find_disk_fault(const struct catalog *c, const struct vo
 const struct ulid *copy_status_find_ahead(const struct catalog *c, const struct volume *v)
 {
     struct arena mem = {0};
-    struct history_gap gap = copy_row_of(c->state, &v->home, &v->pool.set, &mem).gap;
+    struct history_gap gap = copy_row_stored(c->state, &v->home, &v->pool.set, &mem).gap;
     const struct ulid *found = NULL;
 
     for (const struct ulid *id = standbys_next(c, v, NULL); id && !found;

@@ -5,7 +5,7 @@
 #include "lib/base/variables.h"
 
 #define SLOTS_INITIAL 64u
-#define CACHE_MAX     65536u /* cached bytes that survive from one step to the next */
+#define CACHE_MAX     262144u /* cached bytes that survive from one step to the next */
 
 struct cached_spec {
     const struct content *content;   /* NULL if the slot is free */

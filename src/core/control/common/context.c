@@ -1,5 +1,6 @@
 #include "core/control/common/context.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/common/service_events.h"
 #include "lib/base/mem.h"
 
@@ -76,6 +77,18 @@ static void on_realm_row(struct context *c, struct turn *t)
     c->dirty = c->cluster_dirty = true;
 }
 
+/* A host with standby copies gets these rows all the time. They need only the parts that have deadlines. */
+static bool is_routine_row(const struct context *c, const struct turn *t, const struct row *row)
+{
+    if (row->table == TABLE_ID_COPY)
+        return copy_is_list_key(row->key);
+    if (row->table != TABLE_ID_LEASE || t->boot_us >= c->pool_access.fresh_until_us)
+        return false;
+    struct ulid own = copy_lease_id(&c->self);
+
+    return bytes_starts(row->key, ulid_bytes(&own));
+}
+
 void context_on_row(struct context *c, struct turn *t, const struct row *row)
 {
     bool remote_only;
@@ -97,6 +110,10 @@ void context_on_row(struct context *c, struct turn *t, const struct row *row)
         record_exit(&c->recent_exits, &c->catalog);
     if (c->catalog.last_row_irrelevant)
         return;
+    if (is_routine_row(c, t, row)) {
+        c->deadline_us = t->now_us;
+        return;
+    }
     remote_only = c->local_instances_stable && !c->catalog.last_row_local &&
                   (row->table == TABLE_ID_PLACEMENT || row->table == TABLE_ID_INSTANCE);
     c->dirty = c->dirty || !remote_only;

@@ -39,8 +39,7 @@ static struct bytes probe_disk(struct volume_ctx *w, struct task *task, const st
         (task->state != TASK_RUNNING &&
          volume_ctx_check_deadline(w, pool_batch_next_us(task->updated_us, interval_us))))
         pool_batch_add(w, task, &order);
-    if (task->state == TASK_RUNNING &&
-        volume_ctx_check_deadline(w, task->began_us + COPY_PROBE_TIMEOUT))
+    if (task->state == TASK_RUNNING && pool_batch_await(w, task, interval_us, COPY_PROBE_TIMEOUT))
         return bytes_str(FAULT_TEXT_DISK_HANGS);
     return last;
 }

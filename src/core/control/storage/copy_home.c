@@ -517,6 +517,7 @@ bool copy_home_reconcile(struct volume_ctx *w)
     bool must_wait = false;
 
     w->lease->delays_restart = false;
+    w->lease->deadline_us = 0;
     HOME_SETS_FOREACH (v, w) {
         struct set_ctx ctx = make_set_ctx(w, v);
         enum task_state opening = open_set(&ctx);

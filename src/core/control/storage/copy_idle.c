@@ -101,7 +101,7 @@ bool copy_idle_is_snapshot_due(struct volume_ctx *w, const struct volume *first,
                                             .snapshot = taken.snapshot,
                                             .since_ms = taken.since_ms});
     }
-    return volume_ctx_check_deadline(w, compare->began_us + COPY_COMPARE_TIMEOUT);
+    return pool_batch_await(w, compare, interval_us, COPY_COMPARE_TIMEOUT);
 }
 
 /* ---- the list of unchanged snapshots ---- */

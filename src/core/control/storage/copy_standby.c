@@ -8,6 +8,7 @@
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/copy_fetch.h"
 #include "core/control/storage/copy_health.h"
+#include "core/control/storage/pool_batch.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/wire/text.h"
 
@@ -28,11 +29,11 @@ static const char *check_fit(struct volume_ctx *w, const struct volume *first,
     struct task *task =
         tasks_get(w->tasks, w->turn, TASK_FIT_TIMER, &first->pool.set, &first->pool.generation);
 
-    if (volume_ctx_check_deadline(w, task->updated_us + COPY_FIT_INTERVAL)) {
+    if (volume_ctx_check_deadline(w, pool_batch_next_us(task->updated_us, COPY_FIT_INTERVAL))) {
         const struct service *s = volume_ctx_find_unplaceable(w, group, &w->context->self);
 
         task_end(task, w->turn, /* bytes= */ 0, s ? s->row.name : (struct bytes){0});
-        (void)volume_ctx_check_deadline(w, task->updated_us + COPY_FIT_INTERVAL);
+        (void)volume_ctx_check_deadline(w, pool_batch_next_us(task->updated_us, COPY_FIT_INTERVAL));
     }
     if (task->failures < 2)
         return "";

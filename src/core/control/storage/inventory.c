@@ -135,7 +135,7 @@ static void survey_sets(struct survey *s)
 
         memcpy(set.set.b, row->key.data + self.len, sizeof(set.set.b));
         const struct volume *first = copy_set_first(all, &set.set);
-        struct copy_row own = copy_row_of(s->state, &s->c->self, &set.set, &s->mem);
+        struct copy_row own = copy_row_stored(s->state, &s->c->self, &set.set, &s->mem);
 
         s->hash += hash64(row->key) + own.retained;
         if (first) {

@@ -3,6 +3,7 @@
 #include "core/control/storage/pool_ops.h"
 #include "core/wire/gen/backup.h"
 
+#define PROMPT   (1 * KITH_SEC)  /* no interval or timeout is shorter */
 #define GRID_MAX (10 * KITH_SEC) /* the most by which a task is brought forward */
 
 static kith_time greatest_common_divisor(kith_time a, kith_time b)
@@ -16,6 +17,13 @@ kith_time pool_batch_next_us(kith_time last_us, kith_time interval_us)
         interval_us <= GRID_MAX ? interval_us : greatest_common_divisor(interval_us, GRID_MAX);
 
     return last_us - last_us % grid_us + interval_us;
+}
+
+bool pool_batch_await(struct volume_ctx *w, const struct task *task, kith_time interval_us,
+                      kith_time timeout_us)
+{
+    (void)volume_ctx_check_deadline(w, pool_batch_next_us(w->turn->now_us, interval_us));
+    return volume_ctx_check_deadline(w, task->began_us + timeout_us);
 }
 
 void pool_batch_add(struct volume_ctx *w, struct task *task, const struct pool_order *order)
@@ -82,7 +90,7 @@ void pool_batch_reconcile(struct volume_ctx *w)
 }
 
 bool pool_batch_on_result(struct tasks *tasks, const struct turn *t,
-                          const struct event_data_moved *e)
+                          const struct event_data_moved *e, bool *ret_news)
 {
     struct task *task = tasks_find_running(tasks, e->number);
     struct arena mem = {0};
@@ -93,15 +101,25 @@ bool pool_batch_on_result(struct tasks *tasks, const struct turn *t,
         return false;
     if (pool_result_decode(&all, e->result, &mem, &err) != 0)
         all.batch_n = 0;
-    for (; task; task = task->next) {
+    enum task_kind kind = task->kind;
+
+    *ret_news = false;
+    for (task = tasks->first; task; task = task->next) {
         struct event_data_moved own = {.why = e->why};
 
-        if (task->state != TASK_RUNNING || task->id != e->number)
+        if (task->kind != kind || task->state != TASK_RUNNING)
             continue;
+        if (task->id != e->number) { /* it waits for the next batch */
+            *ret_news = true;
+            continue;
+        }
         if (task->batch_index < all.batch_n)
             own.result = all.batch[task->batch_index];
         else if (!own.why.len)
             own.why = bytes_str("kith-backup has returned no result for the set");
+        *ret_news |= own.why.len || task->failures || !task->run_count ||
+                     !bytes_equal(own.result, buf_bytes(&task->result)) ||
+                     t->now_us >= task->began_us + PROMPT;
         task_record_result(task, t, &own);
     }
     arena_deinit(&mem);

@@ -1,5 +1,6 @@
 #include "core/control/storage/storage.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/realm_lease.h"
 #include "core/control/placement/slot_data.h"
@@ -80,8 +81,11 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
         storage_load_volumes(c, t);
     if (row->table == TABLE_ID_BACKUP && row->key.data[0] != BACKUP_KEY_STATUS)
         s->backups.tick_due = c->dirty = true;
-    if (row->table == TABLE_ID_COPY || row->table == TABLE_ID_SNAPSHOT)
+    if ((row->table == TABLE_ID_COPY && !copy_is_list_key(row->key)) ||
+        row->table == TABLE_ID_SNAPSHOT)
         c->dirty = true;
+    else if (row->table == TABLE_ID_COPY) /* a migration may be waiting for a current copy */
+        c->deadline_us = t->now_us;
     /* A new version may protect an old blob again. */
     if (row->table == TABLE_ID_SPEC || row->table == TABLE_ID_MEMBER ||
         row->table == TABLE_ID_VERDICT || row->table == TABLE_ID_REALM ||
@@ -100,20 +104,48 @@ void storage_on_row(struct storage *s, struct context *c, struct turn *t, const 
     }
 }
 
-void storage_on_result(struct storage *s, struct context *c, struct turn *t,
+bool storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e)
 {
-    if (pool_batch_on_result(&s->tasks, t, e)) {
+    bool has_news;
+
+    if (pool_batch_on_result(&s->tasks, t, e, &has_news)) {
         copy_idle_on_batch(&s->tasks, c, t, e->number);
-        return;
+        return has_news;
     }
     if (image_pushes_on_result(&s->pushes, c, t, e) || backup_runs_on_result(&s->backups, e) ||
         copy_pause_on_result(&s->tasks, t, e))
-        return;
+        return true;
     image_copies_on_result(&s->images, c, t, e);
     pool_reports_on_result(&s->tasks, c, t, e);
     if (!tasks_on_result(&s->tasks, t, e) && !image_tags_on_result(&s->tags, t, e))
         (void)blobs_on_result(&s->blobs, c, t, e);
+    return true;
+}
+
+enum storage_timer storage_on_timer(struct storage *s, struct key_store *store,
+                                    const struct local_instances *locals, struct context *c,
+                                    struct turn *t)
+{
+    struct volume_ctx w = {.context = c,
+                           .turn = t,
+                           .instances = locals,
+                           .store = store,
+                           .lease = &s->lease,
+                           .draft.base = &c->catalog.volumes};
+
+    if (s->is_outdated || t->now_us >= s->deadline_us || !write_lease_is_routine(&w))
+        return STORAGE_DUE;
+    bool is_extended = write_lease_extend(&w);
+
+    arena_deinit(&w.draft.mem);
+    return is_extended ? STORAGE_LEASE_EXTENDED : STORAGE_IDLE;
+}
+
+kith_time storage_deadline(const struct storage *s)
+{
+    return s->lease.deadline_us ? kith_time_min(s->deadline_us, s->lease.deadline_us)
+                                : s->deadline_us;
 }
 
 /* No later task replaces these, and they would keep snapshots from being deleted. An effect without an order only ends
@@ -144,6 +176,7 @@ void storage_reconcile(struct storage *s, struct key_store *store, struct schedu
                            .draft.base = &c->catalog.volumes,
                            .deadline_us = KITH_NEVER};
 
+    s->is_outdated = false;
     forced_thaw_reconcile(&w);
     replica_roles_reconcile(&w);
     replica_fetch_reconcile(&w);

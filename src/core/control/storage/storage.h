@@ -30,6 +30,7 @@ struct storage { /* valid when zeroed */
     struct write_lease lease;
     struct buf legacy_services; /* host/legacy_state.h */
     bool delays_shutdown;       /* a shutdown must wait for the final snapshots */
+    bool is_outdated; /* rows have changed since the last reconcile step; the caller sets it */
     kith_time deadline_us;
 };
 
@@ -40,10 +41,19 @@ void storage_load_volumes(struct context *c, struct turn *t);
 /* Call for every changed row. */
 void storage_on_row(struct storage *s, struct context *c, struct turn *t, const struct row *row);
 
-void storage_on_result(struct storage *s, struct context *c, struct turn *t,
+/* Returns false if the result calls for no reconcile step. */
+bool storage_on_result(struct storage *s, struct context *c, struct turn *t,
                        const struct event_data_moved *e);
 
-/* Reconciles all storage, and sets s->deadline_us. */
+enum storage_timer { STORAGE_IDLE, STORAGE_LEASE_EXTENDED, STORAGE_DUE };
+
+/* Call when any deadline has passed. The write lease is renewed every second, so this does that without
+ * storage_reconcile(), which visits every volume. */
+enum storage_timer storage_on_timer(struct storage *s, struct key_store *store,
+                                    const struct local_instances *locals, struct context *c,
+                                    struct turn *t);
+kith_time storage_deadline(const struct storage *s);
+/* Reconciles all storage. */
 void storage_reconcile(struct storage *s, struct key_store *store, struct scheduler *place,
                        struct local_instances *locals, struct context *c, struct turn *t);
 

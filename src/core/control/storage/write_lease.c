@@ -75,6 +75,12 @@ static bool has_withdrawn_all(const struct volume_ctx *w)
     return true;
 }
 
+static bool check_deadline(struct volume_ctx *w, kith_time at_us)
+{
+    w->lease->deadline_us = at_us;
+    return w->turn->now_us >= at_us;
+}
+
 /* A repeated request keeps its timing, because the grant does not tell which copy has succeeded. */
 static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
 {
@@ -84,7 +90,7 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
 
     if (lease->request_seq != last->number + 1)
         lease->requested = choose_timing(w);
-    else if (!volume_ctx_check_deadline(w, lease->retry_us))
+    else if (!check_deadline(w, lease->retry_us))
         return;
     kith_time term_us = lease->requested.term_us, covered_us = remainder_us(w, last);
     kith_time ttl_us =
@@ -99,7 +105,7 @@ static void request_renewal(struct volume_ctx *w, const struct lease_row *last)
     access->has_grace &= lease->requested.has_grace;
     lease->request_seq = last->number + 1;
     lease->retry_us = t->now_us + LEASE_RETRY;
-    (void)volume_ctx_check_deadline(w, lease->retry_us);
+    lease->deadline_us = lease->retry_us;
     propose_lease(
         w, &(struct lease_row){
                .node = w->context->self,
@@ -127,10 +133,9 @@ static void apply_grant(struct volume_ctx *w, const struct lease_row *row)
     access->has_grace = lease->granted.has_grace;
     if (row->fence > access->fencing_token)
         access->fencing_token = row->fence;
-    w->context->dirty = true;
 }
 
-bool write_lease_renew(struct volume_ctx *w)
+static bool renew_lease(struct volume_ctx *w)
 {
     struct context *c = w->context;
     struct write_lease *lease = w->lease;
@@ -152,9 +157,45 @@ bool write_lease_renew(struct volume_ctx *w)
 
     lease->delays_restart = lease->downtime_us && !lease->granted.covers_restart;
     if (!is_held || lease->delays_restart ||
-        volume_ctx_check_deadline(w, t->now_us + row.requested_us + interval_us - t->boot_us))
+        check_deadline(w, t->now_us + row.requested_us + interval_us - t->boot_us))
         request_renewal(w, &row);
     return is_held && t->boot_us < c->pool_access.fresh_until_us;
+}
+
+bool write_lease_renew(struct volume_ctx *w)
+{
+    uint64_t granted_seq = w->lease->granted_seq;
+    bool is_fresh = renew_lease(w);
+
+    w->context->dirty |= w->lease->granted_seq != granted_seq;
+    return is_fresh;
+}
+
+bool write_lease_is_routine(const struct volume_ctx *w)
+{
+    const struct context *c = w->context;
+    const struct pool_access *access = &c->pool_access;
+    const struct volume *v;
+
+    if (!w->lease->deadline_us || w->turn->boot_us >= access->fresh_until_us ||
+        w->lease->downtime_us || c->leaving || c->halting || access->withdrawn_generations.len ||
+        access->thawed_generations.len)
+        return false;
+    VOLUMES_FOREACH (v, w) {
+        if (v->state != VOLUME_STATE_READY || v->pool.fencing == VOLUME_FENCING_ARMING)
+            return false;
+    }
+    return true;
+}
+
+bool write_lease_extend(struct volume_ctx *w)
+{
+    const struct pool_access *access = &w->context->pool_access, before = *access;
+
+    if (!renew_lease(w) || access->fencing_token != before.fencing_token ||
+        access->has_grace != before.has_grace)
+        w->context->dirty = true;
+    return access->lease_until_us != before.lease_until_us;
 }
 
 bool write_lease_revoke(struct volume_ctx *w, const struct volume *v)

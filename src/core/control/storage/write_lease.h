@@ -35,6 +35,8 @@ struct write_lease { /* valid when zeroed */
     struct ulid run_id;
     uint64_t request_seq, granted_seq; /* sequence numbers of rows */
     struct lease_timing requested, granted;
+    /* The next renewal is due. 0: no set needs it; the caller clears it before each step. */
+    kith_time deadline_us;
     kith_time retry_us;   /* when to resend the last request */
     int64_t writable_ms;  /* on the wall clock: the latest expiry that a writer may have received */
     kith_time granted_us; /* when the lease was last renewed */
@@ -48,6 +50,11 @@ struct write_lease { /* valid when zeroed */
 
 /* Acquires or renews this host's lease, and updates context.pool. Returns whether the host holds a fresh lease. */
 bool write_lease_renew(struct volume_ctx *w);
+/* Whether a renewal only moves the expiry of a fresh lease, so that no decision about a volume waits for it. */
+bool write_lease_is_routine(const struct volume_ctx *w);
+/* Renews such a lease between reconcile steps, and requests one if anything else happens to it. Returns whether the
+ * expiry has moved. */
+bool write_lease_extend(struct volume_ctx *w);
 /* Revokes the lease of a volume's home after it has expired. Returns true once the home is fenced off from the
  * volume. */
 bool write_lease_revoke(struct volume_ctx *w, const struct volume *v);

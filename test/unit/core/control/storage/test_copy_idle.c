@@ -176,6 +176,25 @@ static void test_helpers_and_rows_are_per_host(void **state)
     cluster_free(s.w);
 }
 
+static void test_a_renewal_of_the_lease_visits_no_volume(void **state)
+{
+    (void)state;
+    struct story s = begin();
+    struct storage *storage = &s.w->nodes[s.home].control->storage;
+    uint64_t first_seq = storage->lease.granted_seq;
+    unsigned steps = 0;
+
+    for (kith_time until_us = s.w->now_us + KITH_MIN; s.w->now_us < until_us;) {
+        storage->delays_shutdown = true; /* a reconcile step clears it */
+        world_step(s.w);
+        steps += !storage->delays_shutdown;
+        assert_false(s.w->nodes[s.home].processes->lease.frozen);
+    }
+    assert_in_range(storage->lease.granted_seq - first_seq, 59, 61);
+    assert_in_range(steps, 15, 25);
+    cluster_free(s.w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -186,6 +205,7 @@ int main(void)
         cmocka_unit_test(test_passes_continue_while_a_host_has_an_older_version),
         cmocka_unit_test(test_an_idle_copy_is_repaired_and_moved_to),
         cmocka_unit_test(test_helpers_and_rows_are_per_host),
+        cmocka_unit_test(test_a_renewal_of_the_lease_visits_no_volume),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
