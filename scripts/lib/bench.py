@@ -16,7 +16,7 @@ from bench_bridge import bridge  # noqa: E402
 from bench_checks import checks  # noqa: E402
 from bench_cluster import PARTS as CLUSTER_PARTS, cluster as large_cluster  # noqa: E402
 from bench_containers import containers  # noqa: E402
-from bench_data import PARTS as DATA_PARTS, data  # noqa: E402
+from bench_data import NAMES as DATA_PARTS, data  # noqa: E402
 from bench_deploy import PARTS as DEPLOY_PARTS, deploy  # noqa: E402
 from bench_dns import dns  # noqa: E402
 from bench_earn import earn  # noqa: E402
@@ -123,7 +123,10 @@ def options_of(arguments):
     parser.add_argument("--hosts", type=int, choices=range(10, 251), metavar="10..250")
     parser.add_argument("--idle-seconds", type=float)
     parser.add_argument("--alone", action="store_true")
+    parser.add_argument("--against", metavar="BUILD")
     options = parser.parse_args(arguments)
+    if options.against and options.name != "data":
+        parser.error("argument --against: only for data")
     known = {"messages": MESSAGE_PARTS, "deploy": DEPLOY_PARTS, "data": DATA_PARTS, "logs": LOG_PARTS,
              "cluster": CLUSTER_PARTS, "rivals": RIVAL_PARTS}.get(options.name, PARTS)
     try:

@@ -9,10 +9,13 @@ import subprocess
 import time
 from collections.abc import Callable, Iterator
 
+import bench_idle_stacks
+import bench_many_deploys
 import bench_outages
 from bench_moves import plain_move
 import bench_patroni
 import bench_reboot
+import bench_site_faults
 from bench_rows import Rows
 from cluster import Failed, wait
 from copy_lab import Bank, CopyCluster, sh
@@ -166,11 +169,21 @@ PARTS: dict[str, Callable[[Rows, int | None], None]] = {"power": power_loss, "pl
                                                         "move": plain_move, "reboot": bench_reboot.measure}
 PARTS |= {name: functools.partial(bench_outages.measure, name) for name in bench_outages.CASES}
 PARTS |= {name: functools.partial(bench_patroni.measure, name) for name in bench_patroni.CASES}
+# These and the faults of the site also run on a second build.
+COMPARED = {"idle-stacks": bench_idle_stacks.measure, "many-deploys": bench_many_deploys.measure}
+NAMES = [*PARTS, *COMPARED, *bench_site_faults.CASES]
 
 
 def data(options: argparse.Namespace) -> Rows:
     rows = Rows(options.name)
+    if options.against and (single := PARTS.keys() & options.rows):
+        raise Failed("--against does not apply to " + ", ".join(sorted(single)))
     for name in options.rows:
-        PARTS[name](rows, options.rounds)
+        if name in PARTS:
+            PARTS[name](rows, options.rounds)
+        elif name in COMPARED:
+            COMPARED[name](rows, options.rounds, options.against)
+    if faults := [name for name in options.rows if name in bench_site_faults.CASES]:
+        bench_site_faults.measure(faults, rows, options.rounds, options.against)
     rows.add("all", "load average of the machine", "", os.getloadavg()[0])
     return rows

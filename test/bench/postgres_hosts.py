@@ -24,10 +24,12 @@ RECONNECT_S = 0.25
 LOSS_OF_CONNECTION = {"connect_timeout": 2, "tcp_user_timeout": 5000, "keepalives_idle": 2, "keepalives_interval": 1}
 
 
-def measure_isolated(rows: Rows, script: str, *arguments: str) -> None:
-    """Runs a script in namespaces of its own, and adds the rows that it prints with report()."""
+def measure_isolated(rows: Rows, script: str, *arguments: str, against: str | None = None) -> None:
+    """Runs a script in namespaces of its own, and adds the rows that it prints with report(). `against` is a second build."""
     if not psycopg2:
         raise Skipped("the client needs Debian's python3-psycopg2")
+    for case, metric, unit, value, must in run_isolated(script, *arguments, build=against) if against else []:
+        rows.row(case, metric, unit, must, versus=against, own=True).peer_values.append(value)
     for row in run_isolated(script, *arguments):
         rows.add(*row)
 

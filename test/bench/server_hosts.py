@@ -4,6 +4,7 @@ from __future__ import annotations
 import contextlib
 import json
 import os
+import shutil
 import subprocess
 import sys
 import tempfile
@@ -15,14 +16,16 @@ ROOT = Path(__file__).resolve().parents[2]
 sys.path += [str(ROOT / directory) for directory in ("scripts/lib", "test/support/labs", "test/chaos", "test/operator")]
 from cluster import Failed, wait  # noqa: E402
 from copy_lab import isolate_mounts  # noqa: E402
-from servers import Server, make_network  # noqa: E402
+from proxied import provide_haproxy  # noqa: E402
+from servers import Server, make_network, remove_cgroups  # noqa: E402
 
 
-def run_isolated(script: str, *arguments: str) -> list[Any]:
+def run_isolated(script: str, *arguments: str, build: str | None = None) -> list[Any]:
     """Runs a script in namespaces of its own, where it can download nothing. Returns the lines of JSON that it prints."""
     isolate_mounts()
     done = subprocess.run(["unshare", "--mount", "--net", "--pid", "--fork", "--mount-proc", "--kill-child", "bash", "-c", '"$@"; exit',
-                           "init", sys.executable, script, *arguments], stdout=subprocess.PIPE, text=True, check=False)
+                           "init", sys.executable, script, *arguments], stdout=subprocess.PIPE, text=True, check=False,
+                          env=os.environ | ({"KITH_BUILD": os.path.abspath(build)} if build else {}))
     if done.returncode:
         raise Failed(f"{script} has failed")
     return [json.loads(line) for line in done.stdout.splitlines()]
@@ -57,15 +60,24 @@ class Hosts:
             server.start_daemon()
         self.await_voters()
 
+    def save_logs(self) -> None:
+        saved = tempfile.mkdtemp(prefix="kith-bench-logs-")
+        for server in self.servers:
+            shutil.copy(f"{server.data}.log", saved)
+            Path(saved, f"{server.name}.events").write_text(self.kith("events", "-n", "200", via=server))
+        print(f"the logs of that round are in {saved}", file=sys.stderr)
+
     def await_voters(self) -> None:
         wait("three voters", lambda: all(self.query("info", via=s)["counters"].get("keys.voters_there") == 3 for s in self.servers),
              90, 0.5)
 
 
 @contextlib.contextmanager
-def started_hosts(disks: int = 1) -> Iterator[Hosts]:
+def started_hosts(disks: int = 1, ingress: bool = False) -> Iterator[Hosts]:
     with tempfile.TemporaryDirectory(prefix="kith-bench-") as directory:
         os.chmod(directory, 0o755)
+        if ingress:
+            provide_haproxy(directory)
         hosts = Hosts(Path(directory), disks)
         try:
             hosts.start()
@@ -77,3 +89,4 @@ def started_hosts(disks: int = 1) -> Iterator[Hosts]:
         finally:
             for server in hosts.servers:
                 server.power_off()
+            remove_cgroups(hosts.directory)
