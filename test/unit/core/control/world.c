@@ -141,7 +141,7 @@ static struct turn turn_of(struct node *n)
 {
     return (struct turn){
         .now_us = n->world->now_us,
-        .wall_us = n->world->now_us,
+        .wall_us = n->world->now_us + n->ahead_us,
         .boot_us = n->world->now_us + n->slept_us,
         .rng = &n->rng,
         .ulids = &n->ulids,

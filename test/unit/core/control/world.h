@@ -67,6 +67,7 @@ struct node {
     bool unheard;        /* this host cannot reach the alert receivers */
     bool still;          /* its registry's disk takes no writes: nobody hears of what it decides */
     kith_time slept_us;  /* it was suspended for so long: no timer counted that */
+    kith_time ahead_us;  /* of its wall clock */
     bool carries;        /* the message bus: kithd --messages */
     const char *doors;   /* into that, which it asks for; NULL: none */
     bool cut_from[WORLD_NODES_MAX];

@@ -133,6 +133,20 @@ static void test_passes_continue_while_a_host_has_an_older_version(void **state)
     cluster_free(s.w);
 }
 
+static void test_passes_continue_while_the_clock_of_the_home_is_ahead(void **state)
+{
+    (void)state;
+    struct story s = begin();
+
+    s.w->nodes[s.home].ahead_us = 40 * KITH_SEC;
+    assert_false(skips_passes(&s));
+    assert_true(cluster_info(s.w, s.third, "aa")->copies[0].time_ms <= s.w->now_us / KITH_MS);
+    s.w->nodes[s.home].ahead_us = 0;
+    assert_true(skips_passes(&s));
+    assert_current(&s);
+    cluster_free(s.w);
+}
+
 static void test_an_idle_copy_is_repaired_and_moved_to(void **state)
 {
     (void)state;
@@ -203,6 +217,7 @@ int main(void)
         cmocka_unit_test(test_a_copy_that_lacks_one_write_ages),
         cmocka_unit_test(test_a_comparison_that_fails_or_hangs_leads_to_a_pass),
         cmocka_unit_test(test_passes_continue_while_a_host_has_an_older_version),
+        cmocka_unit_test(test_passes_continue_while_the_clock_of_the_home_is_ahead),
         cmocka_unit_test(test_an_idle_copy_is_repaired_and_moved_to),
         cmocka_unit_test(test_helpers_and_rows_are_per_host),
         cmocka_unit_test(test_a_renewal_of_the_lease_visits_no_volume),

@@ -1,0 +1,81 @@
+/* The older snapshots of a standby in a plain pool, whose volume gets no passes while it is unchanged. */
+#include "workload/storage/pool_older.h"
+
+#include "../../daemon/store/temp_dir.h"
+#include "test.h"
+
+#include <unistd.h>
+
+#define MINUTE_MS INT64_C(60000)
+
+struct standby {
+    struct temp_dir dir;
+    struct backup_job job;
+    struct pool_order order;
+    struct pool_set set;
+    struct ulid_source ulids;
+    struct rng rng;
+};
+
+/* The previous copy was current until a second before. The snapshot has one directory, with the name `contents`. */
+static void receive(struct standby *s, int64_t minute, const char *contents)
+{
+    struct ulid *id = &s->order.snapshot.id;
+
+    s->order.previous.id = *id;
+    s->order.previous.time_ms = ulid_is_zero(id) ? 0 : minute * MINUTE_MS - 1000;
+    assert_int_equal(ulid_next(&s->ulids, id, minute * KITH_MIN, &s->rng), 0);
+    assert_true(backup_job_mkdir(&s->job, pool_set_path(&s->set, "snap/%s", ulid_text(id).s)));
+    assert_true(backup_job_mkdir(&s->job, pool_set_snapshot_path(&s->set, id)));
+    assert_true(backup_job_mkdir(
+        &s->job, pool_set_path(&s->set, "snap/%s/d/%s", ulid_text(id).s, contents)));
+    pool_older_rotate(&s->set);
+}
+
+static bool keeps(struct standby *s, const char *contents)
+{
+    struct backup_entries all = backup_job_list(&s->job, s->set.directory);
+
+    for (size_t i = 0; i < all.count; i++) {
+        if (access(pool_set_path(&s->set, "%s/%s", all.items[i].name, contents), F_OK) == 0)
+            return true;
+    }
+    return false;
+}
+
+static void test_the_data_from_before_a_quiet_time_outlast_a_mistake(void **state)
+{
+    (void)state;
+    struct standby s = {.set = {.job = &s.job, .order = &s.order}};
+
+    temp_dir_create(&s.dir);
+    rng_seed(&s.rng, 1);
+    /* Without a `parent_dir`, the free space of the machine plays no part. */
+    s.set.pool = (struct pool){.job = &s.job,
+                               .parent_dir = "",
+                               .root = arena_printf(&s.job.mem, "%s", temp_dir_path(&s.dir, ".")),
+                               .no_btrfs_reason = "a test"};
+    s.set.directory = arena_printf(&s.job.mem, "%s/%s", s.set.pool.root, ulid_text(&s.order.set).s);
+    assert_true(backup_job_mkdir(&s.job, s.set.directory));
+    assert_true(backup_job_mkdir(&s.job, pool_set_path(&s.set, "snap")));
+    receive(&s, 31, "draft");
+    receive(&s, 33, "final");
+    assert_true(keeps(&s, "draft"));
+    assert_false(keeps(&s, "final"));
+    for (int64_t minute = 72; minute < 130; minute += 10) {
+        receive(&s, minute, "mistake");
+        assert_true(keeps(&s, "final"));
+    }
+    buf_deinit(&s.job.why);
+    arena_deinit(&s.job.mem);
+    temp_dir_remove(&s.dir);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(test_the_data_from_before_a_quiet_time_outlast_a_mistake),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
