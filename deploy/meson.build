@@ -40,6 +40,7 @@ install_data('systemd/kith-shutdown', install_dir: get_option('libexecdir') / 'k
 install_data('systemd/kith-shutdown.conf', install_dir: unitdir / 'service.d')
 install_data('systemd/kith-shutdown.conf', install_dir: unitdir / 'mount.d')
 install_data('systemd/kith-shutdown-self.conf', rename: 'kith-shutdown.conf', install_dir: unitdir / 'kith-shutdown.service.d')
+install_data('systemd/kith-memory.conf', rename: '00-kith-memory.conf', install_dir: unitdir / 'system.slice.d')
 install_data('systemd/kith.sysusers', rename: 'kith.conf', install_dir: 'lib/sysusers.d')
 install_data('kith-ssh', install_dir: get_option('bindir'))
 install_data('debian/get-nats-server', install_dir: datadir / 'kith')

@@ -1039,6 +1039,39 @@ paths:
             X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
         '304': {description: Not modified.}
         default: {$ref: '#/components/responses/Error'}
+  /eviction:
+    get:
+      operationId: eviction
+      tags: [alerts]
+      summary: Show whether containers that fill a disk are evicted.
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Eviction'}
+        default: {$ref: '#/components/responses/Error'}
+    put:
+      operationId: putEviction
+      tags: [alerts]
+      summary: Turn the eviction of containers that fill a disk on or off.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        required: true
+        content:
+          application/json:
+            schema: {$ref: '#/components/schemas/Eviction'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /figures:
     post:
       operationId: giveFigures
@@ -6251,6 +6284,7 @@ components:
         state: {type: string, enum: [creating, ready, copying, stopping, stopped, starting, removing, converting, switching, unavailable]}
         target: {type: string, description: The host that it is moving to.}
         bytes: {type: integer, description: Its size on disk at the last measurement.}
+        limit_bytes: {type: integer, description: 'The lowest size limit that one of its services sets, or 0.'}
         backup: {type: [string, 'null'], format: date-time, description: The time of its last backup.}
         services: {type: array, items: {type: string}, description: The services that mount it.}
         note: {type: string, description: Why the last move or creation failed.}
@@ -6820,6 +6854,13 @@ components:
         text: {type: string}
         warning: {type: string, description: 'A possible mistake, such as a name that does not exist. Usually empty.'}
       required: [text, warning]
+      additionalProperties: false
+    Eviction:
+      type: object
+      description: Whether a container without data is evicted when its writable layer fills a disk.
+      properties:
+        enabled: {type: boolean}
+      required: [enabled]
       additionalProperties: false
     BackedUp:
       type: object

@@ -1015,6 +1015,7 @@ components:
         state: {type: string, enum: [creating, ready, copying, stopping, stopped, starting, removing, converting, switching, unavailable]}
         target: {type: string, description: The host that it is moving to.}
         bytes: {type: integer, description: Its size on disk at the last measurement.}
+        limit_bytes: {type: integer, description: 'The lowest size limit that one of its services sets, or 0.'}
         backup: {type: [string, 'null'], format: date-time, description: The time of its last backup.}
         services: {type: array, items: {type: string}, description: The services that mount it.}
         note: {type: string, description: Why the last move or creation failed.}
@@ -1584,6 +1585,13 @@ components:
         text: {type: string}
         warning: {type: string, description: 'A possible mistake, such as a name that does not exist. Usually empty.'}
       required: [text, warning]
+      additionalProperties: false
+    Eviction:
+      type: object
+      description: Whether a container without data is evicted when its writable layer fills a disk.
+      properties:
+        enabled: {type: boolean}
+      required: [enabled]
       additionalProperties: false
     BackedUp:
       type: object

@@ -87,6 +87,7 @@ kith_files = files(
     'kith/observe/alerts.c',
     'kith/observe/backtest.c',
     'kith/observe/graph.c',
+    'kith/observe/eviction.c',
     'kith/observe/heal.c',
     'kith/observe/logs.c',
     'kith/observe/metrics.c',

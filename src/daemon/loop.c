@@ -7,6 +7,7 @@
 #include "daemon/audit_actor.h"
 #include "daemon/counts.h"
 #include "daemon/logs/log_actor.h"
+#include "daemon/metrics/pressure_watch.h"
 #include "daemon/net/process_id.h"
 #include "daemon/pid1.h"
 #include "daemon/shell_host.h"
@@ -35,10 +36,10 @@ struct loop {
     struct host_sampler sampler;
     kith_time sample_us; /* time of the next sample */
     struct pollset_item signal, writer, procs, checks, lookups, recorder, streams_item, alerts_item,
-        mesh_item, network_item, acme_item, audit_item, logs_item;
+        mesh_item, network_item, acme_item, audit_item, logs_item, pressure_item;
     struct gossip_metrics gossip;
     /* each is NULL until its first use */
-    zactor_t *streams, *alerts, *mesh, *network, *acme, *logs, *audit;
+    zactor_t *streams, *alerts, *mesh, *network, *acme, *logs, *audit, *pressure;
     struct telemetry *telemetry;
     struct shutdown_query shutdown;
     struct ulid self, boot;
@@ -128,6 +129,13 @@ static void send_to_network_actor(struct loop *l, const struct effect *e)
     send_job(l->network, &l->network_item, e);
 }
 
+static void send_to_pressure_watch(struct loop *l, const struct effect *e)
+{
+    if (l->pressure == NULL)
+        l->pressure = watch_actor(l, &l->pressure_item, pressure_watch_new(l->parts->data));
+    send_job(l->pressure, &l->pressure_item, e);
+}
+
 static void start_acme(struct loop *l)
 {
     if (l->acme == NULL)
@@ -156,6 +164,8 @@ static void send_to_lazy_actor(struct loop *l, const struct effect *e)
     } else if (e->kind == EFFECT_ACME) {
         start_acme(l);
         send_job(l->acme, &l->acme_item, e);
+    } else if (e->kind == EFFECT_RANK_MEMORY) {
+        send_to_pressure_watch(l, e);
     } else if (e->kind == EFFECT_AUDIT) {
         send_to_audit_actor(l, e);
     } else if (e->kind == EFFECT_READ_LOG) {
@@ -261,6 +271,8 @@ static void send_to_transport(struct loop *l, const struct effect *e, kith_time 
 {
     if (e->kind == EFFECT_ADMIT)
         transport_admit(l->transport, &e->admit, now_us);
+    else if (e->kind == EFFECT_RING)
+        apply_ring_keys(l, e);
     else
         transport_execute(l->transport, e, now_us);
 }
@@ -274,10 +286,8 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
     case EFFECT_SUBSCRIBE:
     case EFFECT_GATEWAY:
     case EFFECT_ADMIT:
-        send_to_transport(l, e, now_us);
-        break;
     case EFFECT_RING:
-        apply_ring_keys(l, e);
+        send_to_transport(l, e, now_us);
         break;
     case EFFECT_STORE:
     case EFFECT_BACKUP:
@@ -300,11 +310,11 @@ static void execute_effect(struct loop *l, const struct effect *e, kith_time now
         send_job(l->parts->procs, &l->procs, e);
         break;
     case EFFECT_METRICS:
-    case EFFECT_RANK_MEMORY:
     case EFFECT_READ_HISTORY:
         send_to_recorder(l, e, now_us);
         break;
     case EFFECT_ACME:
+    case EFFECT_RANK_MEMORY:
     case EFFECT_AUDIT:
     case EFFECT_READ_LOG:
     case EFFECT_NETWORK:
@@ -617,6 +627,7 @@ static void run_turn(struct loop *l)
     receive_reports(l, l->mesh, &l->mesh_item);
     receive_reports(l, l->network, &l->network_item);
     receive_reports(l, l->acme, &l->acme_item);
+    receive_reports(l, l->pressure, &l->pressure_item);
     receive_reports(l, l->logs, &l->logs_item);
     receive_reports(l, l->audit, &l->audit_item);
     if (pollset_ready(&l->signal) != 0)
@@ -656,6 +667,7 @@ static void remove_poll_items(struct loop *l)
     pollset_remove(&l->mesh_item);
     pollset_remove(&l->network_item);
     pollset_remove(&l->acme_item);
+    pollset_remove(&l->pressure_item);
     pollset_remove(&l->audit_item);
     pollset_remove(&l->logs_item);
 }
@@ -688,6 +700,7 @@ int loop_run(const struct loop_parts *parts, const struct event_start *start)
     actor_msg_stop(&l.streams);
     actor_msg_stop(&l.alerts);
     actor_msg_stop(&l.acme);
+    actor_msg_stop(&l.pressure);
     actor_msg_stop(&l.audit);
     actor_msg_stop(&l.logs);
     if (!l.keep_services && l.exit_code != LOOP_RESTART) {

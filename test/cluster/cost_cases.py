@@ -242,6 +242,7 @@ BODIES = [
      POST /api/v1/stacks/:/variables, POST /api/v1/stacks/:/redeploy, PUT /api/v1/stacks/:/auto-update,
      POST /api/v1/backups/secrets, POST /api/v1/backups/:/run, POST /api/v1/backups/:/restore,
      POST /api/v1/backups/holds, POST /api/v1/backups/:/actions, POST /api/v1/batches/:/cancel,
+     PUT /api/v1/eviction,
      POST /api/v1/silences, POST /api/v1/heals/on, POST /api/v1/heals/off, POST /api/v1/figures, POST /api/v1/backup, POST /api/v1/join,
      POST /api/v1/leave, POST /api/v1/voters/reset, PUT /v1/agent/reload, PUT /v1/agent/token/:, PUT /v1/agent/check/update/:,
      PUT /v1/agent/check/register, PUT /v1/agent/maintenance, PUT /v1/agent/service/maintenance/:, PUT /v1/catalog/deregister,

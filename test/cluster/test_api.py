@@ -679,6 +679,9 @@ def healing_is_switched_on_and_off(cluster):
     expect("on", call(here, "POST", "/heals/on")[0], 200)
     wait("it stays as it was put", lambda: "on: no" not in there.kith("heal", "flows", "--file"), 10)
     expect("nothing is wrong", get(there, "/heals?all"), [])
+    for enabled in False, True:
+        expect("eviction", call(here, "PUT", "/eviction", {"enabled": enabled})[0], 200)
+        expect("its setting", get(here, "/eviction"), {"enabled": enabled})
     expect("off", call(here, "POST", "/heals/off")[0], 200)
 
 

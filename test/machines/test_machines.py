@@ -19,6 +19,7 @@ import copy_steps  # noqa: E402
 import daemon_steps  # noqa: E402
 import host_steps  # noqa: E402
 import outage_steps  # noqa: E402
+import pressure_steps  # noqa: E402
 import shop  # noqa: E402
 import snapshots  # noqa: E402
 import stack_steps  # noqa: E402
@@ -34,7 +35,7 @@ def chain(*steps):
 
 STARTS_FROM = {
     **chain(None, booted, joined, deployed),
-    **dict.fromkeys(outage_steps.STEPS + host_steps.STEPS, deployed),
+    **dict.fromkeys(outage_steps.STEPS + host_steps.STEPS + pressure_steps.STEPS, deployed),
     host_steps.late_disk: joined,
     **chain(joined, *stack_steps.STEPS),
     **chain(joined, *copy_steps.STEPS),

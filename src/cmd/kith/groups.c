@@ -31,7 +31,7 @@ const struct verb_group verb_groups[] = {
     {"monitoring",
      "Metrics, alerts and auto-remediation",
      {"dashboard", "top", "plot", "forecast", "advise", "report", "alerts", "alerts *", "heal",
-      "heal *", "telemetry", "telemetry *"}},
+      "heal *", "eviction", "eviction *", "telemetry", "telemetry *"}},
     {"storage",
      "Volumes, snapshots and backups",
      {"volumes", "volume *", "data", "move", "backups", "backups *", "restore"}},

@@ -18,11 +18,15 @@
 #include "core/control/host/adopt.h"
 #include "core/control/host/app_token.h"
 #include "core/control/host/disk_limit.h"
+#include "core/control/host/disk_pressure.h"
+#include "core/control/host/eviction_setting.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/host.h"
 #include "core/control/host/lifecycle.h"
+#include "core/control/host/memory_pressure.h"
 #include "core/control/host/mesh_use.h"
 #include "core/control/host/preflight.h"
+#include "core/control/host/pressure_metrics.h"
 #include "core/control/host/rebind.h"
 #include "core/control/network/path_report.h"
 #include "core/control/network/silent_hosts.h"
@@ -38,6 +42,7 @@
 #include "core/control/storage/volume_home.h"
 #include "core/state/cluster_time.h"
 #include "core/state/table_schema.h"
+#include "core/wire/gen/run.h"
 #include "lib/base/mem.h"
 
 struct control *control_new(const struct members *members)
@@ -50,6 +55,8 @@ struct control *control_new(const struct members *members)
     c->context.network = &c->network;
     c->traffic_meter = traffic_meter_new();
     c->context.audit = audit_new(members);
+    c->context.disk_pressure = disk_pressure_new();
+    c->context.memory_pressure = memory_pressure_new();
     c->context.deadline_us = c->context.kv_deadline_us = KITH_NEVER;
     return c;
 }
@@ -60,6 +67,8 @@ void control_free(struct control *c)
         return;
     authorizer_deinit(&c->authorizer);
     audit_free(c->context.audit);
+    disk_pressure_free(c->context.disk_pressure);
+    memory_pressure_free(c->context.memory_pressure);
     local_instances_deinit(&c->local_instances);
     scheduler_deinit(&c->scheduler);
     traffic_moves_drop_plan(&c->rebalancer.traffic);
@@ -454,11 +463,21 @@ void control_on_disk_usage(struct control *c, struct turn *t, const struct event
 {
     struct local_instance *inst = local_instance_find(&c->local_instances, &e->instance);
 
+    if (e->scope != MEASURE_SCOPE_ROUTINE) {
+        disk_pressure_on_measured(&c->local_instances, &c->context, t, e);
+        return;
+    }
     if (inst)
         disk_limit_on_measured(&c->context, t, inst, e->bytes);
     /* A data directory that is a volume has the id of the first instance that ran on it. */
     volume_home_on_size(&c->storage.tasks, &c->context, t, e);
     c->context.dirty = true;
+}
+
+void control_on_pressure(struct control *c, struct turn *t, const struct event_pressure *e)
+{
+    memory_pressure_on_event(&c->local_instances, &c->context, t, e);
+    disk_pressure_on_event(&c->local_instances, &c->context, t, e);
 }
 
 void control_on_timezone(struct control *c, struct turn *t, const struct event_zone_read *e)
@@ -503,6 +522,9 @@ void control_on_sample(struct control *c, struct turn *t)
                                                    inventory_has_data(&c->storage.inventory));
     c->alerts.inputs.data_hidden = c->storage.disk.hides_data;
     network_tick(&c->network, &c->context, t, c->endpoints.discovery.mesh_used);
+    eviction_setting_apply_default(&c->context, t);
+    memory_pressure_tick(&c->local_instances, &c->context, t);
+    pressure_metrics_update(&c->alerts.inputs, &c->local_instances, &c->context, t->now_us);
     alerts_tick(&c->alerts, &c->context, &corrected);
     update_mesh(c, t);
     mesh_canaries_tick(&c->context, t, &c->mesh_report.status);

@@ -382,6 +382,8 @@ static void handle_file_result(struct peer *p, struct turn *t, const struct even
         control_on_log_read(p->control, t, &event->log_read);
     else if (event->kind == EVENT_DISK_MEASURED)
         control_on_disk_usage(p->control, t, &event->disk_measured);
+    else if (event->kind == EVENT_PRESSURE)
+        control_on_pressure(p->control, t, &event->pressure);
     else if (event->kind == EVENT_ZONE_READ)
         control_on_timezone(p->control, t, &event->zone_read);
     else if (event->kind == EVENT_HISTORY_READ)
@@ -413,7 +415,6 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
     switch (e->kind) {
     case EVENT_START:
     case EVENT_FLUSH:
-    case EVENT_PRESSURE:
         break;
     case EVENT_FRAME:
         handle_frame(p, t, &e->frame);
@@ -450,6 +451,7 @@ static void run_event(struct peer *p, struct turn *t, const struct event *e, str
         control_on_network_event(p->control, t, e);
         break;
     case EVENT_DISK_MEASURED:
+    case EVENT_PRESSURE:
     case EVENT_ZONE_READ:
     case EVENT_LOG_READ:
     case EVENT_HISTORY_READ:

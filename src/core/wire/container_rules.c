@@ -125,6 +125,9 @@ bool container_rules_check_mount(const struct mount_spec *m, struct buf *why)
     if ((m->uid || m->gid || m->mode) && m->kind != MOUNT_KIND_CONTENT &&
         m->kind != MOUNT_KIND_SECRET)
         return fail_with(why, "only content and secrets have uid, gid and mode");
+    if (m->size_bytes && m->kind != MOUNT_KIND_VOLUME)
+        return fail_with(
+            why, "only a named volume has a size; for the others, see resources.limits.disk");
     if (m->mode > 0777)
         return fail_with(why, "a mode can be at most 0777");
     return check_source(m, why);

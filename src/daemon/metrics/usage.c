@@ -196,3 +196,13 @@ void usage_sample(struct usage *u, const struct metric_process *processes, size_
     u->sampled = true;
     mem_free(ticks);
 }
+
+pid_t usage_next_process(const struct usage *u, uint32_t index, size_t *cursor)
+{
+    while (*cursor < u->entries_n) {
+        const struct proc_entry *proc = &u->entries[(*cursor)++];
+        if (proc->owner == index && proc->pid != u->roots[index].pid)
+            return proc->pid;
+    }
+    return 0;
+}

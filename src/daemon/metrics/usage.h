@@ -6,6 +6,8 @@
  */
 #include "core/wire/effect.h"
 
+#include <sys/types.h>
+
 struct usage;
 
 struct usage_sum {
@@ -20,5 +22,9 @@ void usage_free(struct usage *u);
 /* Fills one entry of `ret` for each of `processes`. The entry is zero if the process is not running. */
 void usage_sample(struct usage *u, const struct metric_process *processes, size_t n,
                   struct usage_sum *ret);
+
+/* Iterates over the processes that the last sample has found for `processes[index]`, except its kith-run. Start with
+ * *cursor 0. Returns 0 at the end. */
+pid_t usage_next_process(const struct usage *u, uint32_t index, size_t *cursor);
 
 #endif

@@ -35,6 +35,11 @@ void redo_close(struct redo *r)
     buf_deinit(&r->entry);
 }
 
+void redo_reserve(struct redo *r, uint64_t bytes)
+{
+    (void)fallocate(r->fd, FALLOC_FL_KEEP_SIZE, 0, (off_t)bytes);
+}
+
 void redo_rewind(struct redo *r)
 {
     r->end = 0;

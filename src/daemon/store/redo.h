@@ -39,6 +39,9 @@ struct redo {
 int redo_open(struct redo *ret, const char *path);
 void redo_close(struct redo *r);
 
+/* Allocates disk space for the first `bytes` of the file, without changing its size. Best effort. */
+void redo_reserve(struct redo *r, uint64_t bytes);
+
 /* Makes the next entry overwrite the start of the file. Call it when no entry is needed any more. */
 void redo_rewind(struct redo *r);
 

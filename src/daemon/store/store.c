@@ -2,6 +2,7 @@
 
 #include "daemon/store/lock.h"
 #include "lib/base/mem.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 
 #include <assert.h>
@@ -233,6 +234,18 @@ static int recover_log_state(struct store *s, const struct redo_content *c)
     return 0;
 }
 
+/* The log files own the space. That of a spare file, once deleted, would go to whatever fills the disk. */
+static void reserve_space(struct store *s, const char *dir)
+{
+    enum { DISK_DIVISOR = 256 };
+    struct disk_space disk = disk_measure(dir);
+    uint64_t share = disk.total / DISK_DIVISOR;
+    uint64_t bytes = share < STORE_CHECKPOINT_BYTES ? share : STORE_CHECKPOINT_BYTES;
+
+    for (unsigned i = 0; i < 2 && disk_has_space(disk, 2 * bytes); i++)
+        redo_reserve(&s->redo[i], bytes);
+}
+
 static int open_redo(struct store *s, const char *dir)
 {
     struct redo_content content[2] = {0};
@@ -247,6 +260,8 @@ static int open_redo(struct store *s, const char *dir)
         if (!r)
             r = redo_read(&s->redo[i], s->id, s->checkpointed, &content[i]);
     }
+    if (!r)
+        reserve_space(s, dir);
     if (!r)
         r = file_sync_directory_of(buf_cstr(&path)); /* the files may be new */
     int problem = r ? set_last_error(s, -r) : recover_log_state(s, content);

@@ -4,6 +4,7 @@
 #include "lib/os/log.h"
 #include "workload/runtime/container.h"
 
+#include <errno.h>
 #include <stdio.h>
 #include <sys/stat.h>
 
@@ -45,9 +46,12 @@ void discards_add(struct discards *d, struct pollset *set, const char *data,
 
     d->set = set;
     d->data_dir = data;
-    mkdir(arena_printf(&mem, "%s/" TRASH, data), 0700);
+    const char *trash = arena_printf(&mem, "%s/" TRASH, data);
+    /* On a full disk, the layer itself becomes the trash directory. */
+    bool has_trash = mkdir(trash, 0700) == 0 || errno == EEXIST;
+
     if (rename(arena_printf(&mem, "%s/" CONTAINER_WRITABLE "/%s", data, id.s),
-               arena_printf(&mem, "%s/" TRASH "/%s", data, id.s)) == 0)
+               has_trash ? arena_printf(&mem, "%s/%s", trash, id.s) : trash) == 0)
         d->pending = true;
     if (d->pending && !d->remover.running)
         empty_trash(d);

@@ -14,6 +14,7 @@
 #include "lib/base/mem.h"
 #include "lib/base/tree.h"
 #include "lib/os/clock.h"
+#include "lib/os/disk_usage.h"
 #include "lib/os/log.h"
 #include "lib/os/procfs.h"
 #include "lib/os/tcp.h"
@@ -57,6 +58,8 @@ static inline int compare_instance(const struct instance *a, const struct instan
 TREE_HEAD(instance_tree, instance);
 TREE_FUNCTIONS(instance_tree, instance, by_id, compare_instance)
 
+enum { MEASURE_SCOPES = MEASURE_SCOPE_VOLUME + 1 };
+
 struct procs {
     zsock_t *pipe;
     struct pollset set;
@@ -65,7 +68,8 @@ struct procs {
     uint64_t open_files, image_bytes;
     struct instance_tree instances;
     struct execs *execs; /* NULL until first used */
-    struct sizes *sizes; /* NULL until first used */
+    /* Created on demand. Each scope has a queue, so that a layer never waits for a large volume. */
+    struct sizes *sizes[MEASURE_SCOPES];
     struct discards discards;
     kith_time next_sweep_us; /* when log retention next runs for exited instances */
 };
@@ -115,7 +119,8 @@ void procs_free(struct procs *p)
     TREE_FOREACH_SAFE(i, instance_tree, &p->instances, next)
     remove_instance(p, i);
     execs_free(p->execs);
-    sizes_free(p->sizes);
+    for (int scope = 0; scope < MEASURE_SCOPES; scope++)
+        sizes_free(p->sizes[scope]);
     discards_deinit(&p->discards);
     pollset_remove(&p->jobs);
     pollset_deinit(&p->set);
@@ -183,6 +188,8 @@ static void send_exited(struct procs *p, const struct ulid *id, const struct run
     r->event.exited = (struct event_exited){.instance = *id,
                                             .exit_status = e->status,
                                             .oom_killed = e->oom_killed,
+                                            .host_oom = e->host_oom,
+                                            .disk_full = !disk_has_space(disk_measure(p->data), 0),
                                             .lease_expired = e->lease_expired};
     actor_msg_send(p->pipe, r);
 }
@@ -235,29 +242,30 @@ static void update_log_source(struct procs *p, const struct effect_log_source *e
     arena_deinit(&mem);
 }
 
-/* Measures an instance's disk usage: its data directory and its container's writable layer. The id may also be a
- * volume's. */
+/* Measures an instance's disk usage: its data directory, its container's writable layer, or both. The id may also be
+ * a volume's. */
 static void measure_disk_usage(struct procs *p, const struct effect_measure_disk *e)
 {
-    const struct ulid *id = &e->id;
     /* A data directory may have the same id as the first instance that used it. */
-    struct instance *i = e->directory.len ? NULL : find_running(p, id);
+    struct instance *i = e->directory.len ? NULL : find_running(p, &e->id);
     struct arena mem = {0};
     struct run_intent intent;
-    if (p->sizes == NULL)
-        p->sizes = sizes_new(&p->set, p->pipe, p->kith_run);
-    if (i != NULL && rundir_read_intent(i->dir, &intent, &mem)) {
-        const char *writable_layer = arena_printf(
-            &mem, "%s/%s/%s/upper", p->data,
-            ulid_is_zero(&intent.version) ? "boxes" : CONTAINER_WRITABLE, ulid_text(id).s);
-        const char *directory = pool_layout_follow(arena_str(&mem, intent.data_dir), &mem);
+    const char *dirs[4] = {0}, **next = dirs;
+    const char *volume = storage_volume_path(&mem, p->data, &e->id, e->directory);
 
-        sizes_request(p->sizes, id, (const char *[]){directory, writable_layer, NULL});
-    } else {
-        const char *volume = storage_volume_path(&mem, p->data, id, e->directory);
-        if (volume && access(volume, F_OK) == 0)
-            sizes_request(p->sizes, id, (const char *[]){pool_layout_follow(volume, &mem), NULL});
+    if (e->scope == MEASURE_SCOPE_LAYER || (i != NULL && e->scope == MEASURE_SCOPE_ROUTINE)) {
+        *next++ = arena_printf(&mem, "%s/boxes/%s/upper", p->data, ulid_text(&e->id).s);
+        *next++ =
+            arena_printf(&mem, "%s/" CONTAINER_WRITABLE "/%s/upper", p->data, ulid_text(&e->id).s);
     }
+    if (e->scope != MEASURE_SCOPE_LAYER && i != NULL && rundir_read_intent(i->dir, &intent, &mem))
+        *next = pool_layout_follow(arena_str(&mem, intent.data_dir), &mem);
+    else if (e->scope != MEASURE_SCOPE_LAYER && volume && access(volume, F_OK) == 0)
+        *next = pool_layout_follow(volume, &mem);
+    if (p->sizes[e->scope] == NULL)
+        p->sizes[e->scope] = sizes_new(&p->set, p->pipe, p->kith_run);
+    if (dirs[0] != NULL || e->scope != MEASURE_SCOPE_ROUTINE)
+        sizes_request(p->sizes[e->scope], e, dirs);
     arena_deinit(&mem);
 }
 
@@ -294,6 +302,7 @@ static bool make_intent(struct procs *p, const struct effect_start *e, struct ru
     ret->limits = e->limits;
     ret->lease_us = e->lease_us;
     ret->lease_freezes = e->lease_freezes;
+    ret->oom_score = e->oom_score;
     ret->lease_grace_ms = e->lease_grace_ms;
     ret->open_files = p->open_files;
     /* kith-run is to report the started process directly to this daemon. */
@@ -656,8 +665,9 @@ static void poll_once(struct procs *p, bool *ret_end)
             on_runner_exit(p, i);
     }
     kill_overdue(p, clock_now_us());
-    if (p->sizes != NULL)
-        sizes_poll(p->sizes);
+    for (int scope = 0; scope < MEASURE_SCOPES; scope++)
+        if (p->sizes[scope] != NULL)
+            sizes_poll(p->sizes[scope]);
     if (p->execs != NULL)
         execs_tick(p->execs, clock_now_us());
     receive_jobs(p, ret_end);
@@ -740,6 +750,7 @@ static void adopt_instance(struct adoption_scan *scan, const char *name)
     } else if (rundir_read_exit(a.dir, &e)) {
         i->exit_status = e.status;
         i->oom_killed = e.oom_killed;
+        i->host_oom = e.host_oom;
         i->lease_expired = e.lease_expired;
     } else {
         confine_sweep("", name);

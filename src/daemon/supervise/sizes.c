@@ -12,6 +12,7 @@
 
 struct measurement {
     struct ulid instance;
+    uint8_t scope;
     char **argv; /* allocated in `mem` */
     struct arena mem;
     STAILQ_ENTRY(measurement) by_age;
@@ -100,38 +101,47 @@ static void start_next(struct sizes *s)
     }
 }
 
-void sizes_request(struct sizes *s, const struct ulid *instance, const char *const *dirs)
+void sizes_request(struct sizes *s, const struct effect_measure_disk *e, const char *const *dirs)
 {
     struct measurement *m = NULL;
     uint32_t n = 0;
     STAILQ_FOREACH(m, &s->queue, by_age)
     {
-        if (ulid_equal(&m->instance, instance))
+        if (ulid_equal(&m->instance, &e->id))
             return;
     }
     while (dirs[n] != NULL)
         n++;
     m = mem_alloc(sizeof *m);
-    m->instance = *instance;
-    m->argv = arena_array(&m->mem, n + 3, sizeof *m->argv);
+    m->instance = e->id;
+    m->scope = e->scope;
+    m->argv = arena_array(&m->mem, n + 5, sizeof *m->argv);
     m->argv[0] = s->kith_run;
     m->argv[1] = arena_str(&m->mem, bytes_str("measure"));
+    char **rest = m->argv + 2;
+    if (e->recent_s) {
+        *rest++ = arena_str(&m->mem, bytes_str("--recent"));
+        *rest++ = arena_printf(&m->mem, "%u", e->recent_s);
+    }
     for (uint32_t i = 0; i < n; i++)
-        m->argv[2 + i] = arena_str(&m->mem, bytes_str(dirs[i]));
+        rest[i] = arena_str(&m->mem, bytes_str(dirs[i]));
     STAILQ_INSERT_TAIL(&s->queue, m, by_age);
     start_next(s);
 }
 
 void sizes_poll(struct sizes *s)
 {
-    char text[32];
+    char text[48], *rest;
     if (s->fd < 0 || pollset_ready(&s->item) == 0)
         return;
     ssize_t got = read(s->fd, text, sizeof text - 1); /* the walker writes once, before it exits */
     text[got > 0 ? got : 0] = '\0';
     struct report *r = report_new(EVENT_DISK_MEASURED);
-    r->event.disk_measured = (struct event_disk_measured){
-        .instance = STAILQ_FIRST(&s->queue)->instance, .bytes = strtoull(text, NULL, 10)};
+    r->event.disk_measured =
+        (struct event_disk_measured){.instance = STAILQ_FIRST(&s->queue)->instance,
+                                     .scope = STAILQ_FIRST(&s->queue)->scope,
+                                     .bytes = strtoull(text, &rest, 10)};
+    r->event.disk_measured.recent_bytes = strtoull(rest, /* end= */ NULL, 10);
     actor_msg_send(s->pipe, r);
     /* Without a pidfd, the walker may not have exited yet. */
     (void)waitid(P_PID, (id_t)s->walker.pid, &(siginfo_t){0}, WEXITED | WNOWAIT);

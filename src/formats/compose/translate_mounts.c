@@ -252,15 +252,30 @@ static void apply_driver_options(struct translation *t, struct mount_spec *mount
     mount->read_only |= strstr(listed, ",ro,") != NULL;
 }
 
-static bool is_per_replica(struct translation *t, const struct tree *volume)
+static void apply_volume_extension(struct translation *t, struct mount_spec *mount,
+                                   const struct tree *volume)
 {
     const struct tree *extension = tree_get(volume, "x-kith");
-    const struct tree *value = tree_get(extension, "per_replica");
+    const struct tree *per_replica = tree_get(extension, "per_replica"),
+                      *size = tree_get(extension, "size");
     bool on = false;
+    int64_t bytes = 0;
 
-    if (extension && (!value || extension->count != 1 || !scalars_parse_bool(value->text, &on)))
-        compose_error(t->c, extension->key_at, "x-kith of a volume is {per_replica: true}");
-    return on;
+    if (!extension || (mount->kind != MOUNT_KIND_VOLUME && !size))
+        return;
+    if ((!per_replica && !size) || extension->count != (per_replica && size ? 2u : 1u) ||
+        (per_replica && !scalars_parse_bool(per_replica->text, &on)))
+        compose_error(t->c, extension->key_at,
+                      "x-kith of a volume is {per_replica: true} or {size: 10GiB}");
+    else if (size && (!scalars_parse_size(size->text, &bytes) || bytes < (1 << 20)))
+        compose_error(t->c, size->at, "the size of a volume is at least 1MiB, such as 10GiB");
+    else if (size && (on || mount->kind != MOUNT_KIND_VOLUME))
+        compose_error(t->c, size->at,
+                      "a volume with per_replica or driver_opts cannot have a size");
+    else if (on)
+        mount->kind = MOUNT_KIND_SLOT;
+    else
+        mount->size_bytes = (uint64_t)bytes;
 }
 
 /* Files leave optional NFS settings empty, as in `type: ${NFS_TYPE:-}`, to get an ordinary volume. */
@@ -319,8 +334,7 @@ static void mount_volume(struct mount_builder *m, const struct tree *item)
         make_anonymous(t, mount);
     else if (has_driver_options(volume))
         apply_driver_options(t, mount, tree_get(volume, "driver_opts"));
-    else if (is_per_replica(t, volume))
-        mount->kind = MOUNT_KIND_SLOT;
+    apply_volume_extension(t, mount, volume);
     if (volume && mount->kind == MOUNT_KIND_TMPFS)
         share_tmpfs(t, mount, volume);
 }

@@ -189,6 +189,7 @@ static const struct schema_key mount_keys[] = {
     {"read_only", "read_only: true", SCHEMA_BOOL, FIELD(mount_spec, read_only)},
     {"no_copy", "no_copy: true", SCHEMA_BOOL, FIELD(mount_spec, no_copy)},
     {"must_exist", "must_exist: true", SCHEMA_BOOL, FIELD(mount_spec, must_exist)},
+    {"size", "size: 10GiB", SCHEMA_SIZE, FIELD(mount_spec, size_bytes), .min = 1 << 20},
     {"uid", "uid: 1000", SCHEMA_U32, FIELD(mount_spec, uid), .max = UINT32_MAX - 1},
     {"gid", "gid: 1000", SCHEMA_U32, FIELD(mount_spec, gid), .max = UINT32_MAX - 1},
     {"mode", "mode: 0440", SCHEMA_CUSTOM, FIELD(mount_spec, mode), .read = read_mode},

@@ -2,6 +2,7 @@
 
 #include "core/wire/gen/alert.h"
 #include "core/wire/gen/client.h"
+#include "core/wire/gen/heal.h"
 #include "core/wire/gen/key.h"
 #include "core/wire/gen/topic.h"
 #include "core/wire/shown.h"
@@ -367,6 +368,10 @@ static const struct column done_items[] = {{.name = "text", .field = "text"},
                                            {.name = "warning", .field = "warning"}};
 static COLUMNS(done, done);
 
+static const struct column eviction_items[] = {
+    {.name = "enabled", .title = "ENABLED", .field = "enabled"}};
+static COLUMNS(eviction, eviction_setting);
+
 static const struct column failed_items[] = {
     {.name = "code", .field = "code"},
     {.name = "text", .field = "text"},
@@ -457,6 +462,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_ALERT_RULE_LIST, .list_field = "rules", .columns = &rule_columns},
     {.kind = WIRE_HEAL_LIST, .list_field = "heals", .columns = &heal_columns},
     {.kind = WIRE_HEAL_FLOW_LIST, .list_field = "flows", .columns = &heal_flow_columns},
+    {.kind = WIRE_EVICTION_SETTING, .columns = &eviction_columns},
     {.kind = WIRE_DELIVERY, .list_field = "messages", .columns = &delivery_columns},
     {.kind = WIRE_PUBLISHED, .columns = &published_columns},
     {.kind = WIRE_DONE, .columns = &done_columns, .text_field = "text"},

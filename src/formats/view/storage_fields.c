@@ -83,6 +83,7 @@ static const struct column volume_items[] = {
     {.name = "state", .title = "STATE", .as = COLUMN_COMPUTED, .make = make_volume_state},
     {.name = "target", .title = "MOVES TO", .field = "target"},
     {.name = "bytes", .field = "bytes"},
+    {.name = "limit_bytes", .field = "limit_bytes"},
     {.title = "SIZE", .as = COLUMN_COMPUTED, .make = make_volume_size},
     {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
     {.name = "copies", .field = "copies", .as = COLUMN_ROWS, .rows = &copy_columns},

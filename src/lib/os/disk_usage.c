@@ -33,6 +33,7 @@ bool disk_is_under_pressure(struct disk_space disk)
 }
 
 static _Thread_local struct tree_size measured; /* nftw() has no context argument */
+static _Thread_local int64_t recent_since_s;
 
 static int add_file_size(const char *path, const struct stat *st, int type, struct FTW *at)
 {
@@ -41,8 +42,11 @@ static int add_file_size(const char *path, const struct stat *st, int type, stru
     if (type == FTW_NS || st->st_nlink == 0)
         return 0;
     uint64_t links = S_ISDIR(st->st_mode) ? 1 : st->st_nlink;
+    uint64_t bytes = (uint64_t)st->st_blocks * BLOCK_BYTES / links;
 
-    measured.allocated += (uint64_t)st->st_blocks * BLOCK_BYTES / links;
+    measured.allocated += bytes;
+    if (st->st_ctime >= recent_since_s)
+        measured.recent += bytes;
     if (S_ISREG(st->st_mode))
         measured.apparent += (uint64_t)st->st_size / links;
     return 0;
@@ -50,6 +54,12 @@ static int add_file_size(const char *path, const struct stat *st, int type, stru
 
 struct tree_size disk_measure_tree(const char *dir)
 {
+    return disk_measure_tree_since(dir, INT64_MAX);
+}
+
+struct tree_size disk_measure_tree_since(const char *dir, int64_t since_s)
+{
+    recent_since_s = since_s;
     measured = (struct tree_size){0};
     nftw(dir, add_file_size, OPEN_DIRS_MAX, FTW_PHYS | FTW_MOUNT);
     return measured;

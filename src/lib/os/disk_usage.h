@@ -32,10 +32,12 @@ bool disk_is_under_pressure(struct disk_space disk);
 struct tree_size {
     uint64_t allocated; /* as du(1) counts. It can miss data that is being written back */
     uint64_t apparent;  /* the lengths of the regular files */
+    uint64_t recent;    /* the part of `allocated` that has changed since a given time */
 };
 
 /* Stays on one file system, follows no symbolic link, and skips what it cannot read. Each hard link counts for an
  * equal part of its file. */
 struct tree_size disk_measure_tree(const char *dir);
+struct tree_size disk_measure_tree_since(const char *dir, int64_t since_s);
 
 #endif

@@ -1,9 +1,11 @@
 #include "workload/runner/check.h"
+#include "core/wire/oom_scores.h"
 #include "lib/os/clock.h"
 #include "workload/runner/call.h"
 #include "workload/runner/child.h"
 #include "workload/runner/isolation.h"
 #include "workload/runner/stopper.h"
+#include "workload/runtime/oom_score.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 #include <errno.h>
@@ -57,6 +59,7 @@ static int exec_program(void *arg)
         setsid();
         ioctl(0, TIOCSCTTY, 0);
     }
+    oom_score_write(/* pid= */ 0, oom_score_clamp(OOM_SCORE_OTHER));
     const char *failed = child_prepare_exec(p->who, p->dir, p->open_files, p->parent);
     /* After the change of user, so that root's permissions do not apply. */
     if (failed == NULL && p->workdir != NULL && chdir(p->workdir) != 0)

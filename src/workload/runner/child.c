@@ -6,6 +6,7 @@
 #include "workload/runner/fetch.h"
 #include "workload/runner/handover.h"
 #include "workload/runner/tool.h"
+#include "workload/runtime/oom_score.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
 #include <errno.h>
@@ -163,21 +164,6 @@ static void reset_signals(void)
     sigprocmask(SIG_SETMASK, &none, NULL);
 }
 
-/* A negative score protects only the daemon, so reset it. A positive score applies to a whole enclosing container,
- * so keep it. */
-static void drop_oom_protection(void)
-{
-    char text[16] = "";
-    int fd = open("/proc/self/oom_score_adj", O_RDWR | O_CLOEXEC);
-    if (fd < 0)
-        return;
-    if (read(fd, text, sizeof text - 1) > 0 && text[0] == '-') {
-        ssize_t ignored = pwrite(fd, "0", 1, 0);
-        (void)ignored;
-    }
-    close(fd);
-}
-
 /* Best effort: without root, some inherited settings cannot be reset. */
 static void reset_inherited(uint64_t open_files)
 {
@@ -186,7 +172,6 @@ static void reset_inherited(uint64_t open_files)
     sched_setscheduler(0, SCHED_OTHER, &plain);
     setpriority(PRIO_PROCESS, 0, 0);
     syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, /* derived from the nice value */ 0);
-    drop_oom_protection();
     if (open_files > 0 && getrlimit(RLIMIT_NOFILE, &limit) == 0 && open_files < limit.rlim_cur) {
         limit.rlim_cur = open_files;
         setrlimit(RLIMIT_NOFILE, &limit);
@@ -221,6 +206,7 @@ struct child_args {
     const char *dir;
     struct child_user who;
     uint64_t open_files;
+    int oom_score; /* as in run_intent */
     const struct confined *confined;
     bool kith_program; /* the program is one of Kith's */
     pid_t parent;
@@ -273,6 +259,8 @@ static int exec_program(void *arg)
         fail_child(p, "cannot redirect the standard streams");
     if (confine_enter(p->confined) != 0)
         fail_child(p, "cannot enter its cgroup");
+    if (p->oom_score)
+        oom_score_write(/* pid= */ 0, oom_score_clamp(p->oom_score));
     /* Kith may be installed where the service's user has no access, such as below /root. */
     int program_fd = p->kith_program ? open(p->argv[0], O_PATH | O_CLOEXEC) : -1;
     const char *failed = child_prepare_exec(&p->who, p->dir, p->open_files, p->parent);
@@ -377,6 +365,7 @@ int child_start(const struct run_intent *intent, const struct confined *confined
     struct child_args plan = {.argv = make_argv(intent, &mem),
                               .env = make_env(intent, &mem),
                               .open_files = intent->open_files,
+                              .oom_score = intent->oom_score,
                               .kith_program = is_kith_program(intent),
                               .confined = confined};
     plan.dir = intent->data_dir.len > 0 ? arena_str(&mem, intent->data_dir) : "/";

@@ -5,7 +5,8 @@
  *
  * A program inherits none of the daemon's own settings: environment, descriptors, blocked or ignored signals, umask,
  * raised limit of open files, priority, scheduling class, or protection from the OOM killer. It does inherit what
- * applies to the whole host or container: CPU affinity (taskset), other limits, and a raised OOM score.
+ * applies to the whole host or container: CPU affinity (taskset), other limits, and a raised OOM score. Only
+ * the daemon's own proxy keeps the protection.
  */
 #include "core/wire/gen/run.h"
 #include "workload/runner/output.h"

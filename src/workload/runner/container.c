@@ -18,6 +18,7 @@
 #include "workload/runtime/container.h"
 #include "workload/runtime/host_paths.h"
 #include "workload/runtime/init_call.h"
+#include "workload/runtime/oom_score.h"
 #include "workload/runtime/portmap.h"
 #include "workload/runtime/rundir.h"
 
@@ -193,16 +194,6 @@ static int create_dockerenv(const struct start *s)
     return 0;
 }
 
-static bool is_oom_protected(void)
-{
-    char text[16] = "";
-    int fd = open("/proc/self/oom_score_adj", O_RDONLY | O_CLOEXEC);
-    ssize_t got = fd >= 0 ? read(fd, text, sizeof text - 1) : 0;
-    if (fd >= 0)
-        close(fd);
-    return got > 0 && text[0] == '-';
-}
-
 static uint64_t grantable_capabilities(void)
 {
     uint64_t set = 0;
@@ -281,7 +272,7 @@ static int write_config(const struct start *s)
                        : NULL,
         .grantable = grantable_capabilities(),
         .open_files_max = files.rlim_max,
-        .oom_protected = is_oom_protected(),
+        .oom_score = oom_score_clamp(s->intent->oom_score),
     };
     if (container_argv(s->intent, plan.image, &argv, s->mem) == 0) {
         snprintf(s->why, s->why_size, "the image has no command: set run.exec");

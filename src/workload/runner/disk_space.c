@@ -1,5 +1,6 @@
 #include "workload/runner/disk_space.h"
 
+#include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
 #include "workload/runner/fetch.h"
 #include "workload/runtime/outlog.h"
@@ -10,6 +11,8 @@
 #include <limits.h>
 #include <signal.h>
 #include <stdio.h>
+#include <stdlib.h>
+#include <string.h>
 #include <sys/prctl.h>
 #include <sys/resource.h>
 #include <sys/syscall.h>
@@ -52,15 +55,24 @@ int clean_run(const char *data)
 
 int measure_run(char **dirs)
 {
-    uint64_t total_bytes = 0;
+    uint64_t total_bytes = 0, recent_bytes = 0;
+    int64_t since_s = INT64_MAX;
     sigset_t none;
     sigemptyset(&none);
     sigprocmask(SIG_SETMASK, &none, NULL);
     prctl(PR_SET_PDEATHSIG, SIGKILL);
-    setpriority(PRIO_PROCESS, 0, NICE_LOWEST);
-    syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
-    for (; *dirs != NULL; dirs++)
-        total_bytes += disk_measure_tree(*dirs).allocated;
-    printf("%" PRIu64 "\n", total_bytes);
+    if (strcmp(dirs[0], "--recent") == 0 && dirs[1] != NULL) {
+        since_s = clock_wall_us() / KITH_SEC - (uint32_t)strtoul(dirs[1], /* end= */ NULL, 10);
+        dirs += 2;
+    } else {
+        setpriority(PRIO_PROCESS, 0, NICE_LOWEST);
+        syscall(SYS_ioprio_set, /* IOPRIO_WHO_PROCESS */ 1, 0, IDLE_CLASS);
+    }
+    for (; *dirs != NULL; dirs++) {
+        struct tree_size size = disk_measure_tree_since(*dirs, since_s);
+        total_bytes += size.allocated;
+        recent_bytes += size.recent;
+    }
+    printf("%" PRIu64 " %" PRIu64 "\n", total_bytes, recent_bytes);
     return 0;
 }

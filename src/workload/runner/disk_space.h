@@ -10,8 +10,9 @@
 int clean_run(const char *data);
 
 /*
- * `kith-run measure DIRECTORY...`, which kithd runs (daemon/supervise/sizes.h), prints the directories' disk usage in
- * bytes, excluding mounts inside them. Returns its exit status.
+ * `kith-run measure [--recent SECONDS] DIRECTORY...`, which kithd runs (daemon/supervise/sizes.h), prints the
+ * directories' disk usage in bytes, excluding mounts inside them, and the part of it that has changed recently. It has
+ * the lowest priority, except with --recent: a writer that fills the disk would starve it. Returns its exit status.
  */
 int measure_run(char **dirs);
 

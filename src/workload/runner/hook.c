@@ -22,6 +22,7 @@ static struct run_intent make_helper_intent(const struct run_intent *intent,
                                .argv = argv,
                                .argv_n = n,
                                .stop = intent->stop,
+                               .oom_score = intent->oom_score,
                                .open_files = intent->open_files};
 }
 

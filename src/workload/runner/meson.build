@@ -28,6 +28,7 @@ kith_runner = static_library(
         'lease.c',
         'mounts.c',
         'network.c',
+    'oom_cause.c',
         'output.c',
         'probe.c',
         'reload.c',

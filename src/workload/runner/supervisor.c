@@ -11,6 +11,7 @@
 #include "workload/runner/isolation.h"
 #include "workload/runner/lease.h"
 #include "workload/runner/network.h"
+#include "workload/runner/oom_cause.h"
 #include "workload/runner/output.h"
 #include "workload/runner/reload.h"
 #include "workload/runner/secrets.h"
@@ -53,7 +54,8 @@ struct run {
     bool hook_in_container; /* before_start is running in the container, which outlives it */
     struct run_lease_watch lease;
     int64_t started_ms, status;
-    bool oom_killed;
+    struct oom_evidence oom;
+    enum oom_cause oom_cause;
 };
 
 /* ---- reports to kithd ---- */
@@ -111,8 +113,10 @@ static int write_state(struct run *r)
 
 static int write_exit(const struct run *r)
 {
-    struct run_exit e = {
-        .status = r->status, .ended_ms = clock_wall_us() / KITH_MS, .oom_killed = r->oom_killed};
+    struct run_exit e = {.status = r->status,
+                         .ended_ms = clock_wall_us() / KITH_MS,
+                         .oom_killed = r->oom_cause == OOM_CAUSE_LIMIT,
+                         .host_oom = r->oom_cause == OOM_CAUSE_HOST};
     e.lease_expired = r->lease.expired;
     struct buf out = {0};
     run_exit_encode(&out, &e);
@@ -345,6 +349,8 @@ static int start_container(struct run *r, char *why, size_t why_size)
     int rc = container_create(&r->container, r->dir, &r->intent, r->signal_fd, report_progress, why,
                               why_size);
     if (rc == 0)
+        oom_cause_watch_process(&r->oom, r->container.pid);
+    if (rc == 0)
         rc = run_before_start(r, why, why_size);
     r->stopper.in_container = true;
     if (rc == 0)
@@ -404,6 +410,7 @@ static int start_instance(struct run *r, char *why, size_t why_size)
         confine_make(&r->confined, "", &r->intent.limits, ulid_text(&r->intent.instance).s, why,
                      why_size) != 0)
         return CHILD_HOST_ERROR;
+    oom_cause_watch_limit(&r->oom, &r->confined);
     if (r->intent.limits.oom_kill != OOM_KILL_PROCESS)
         r->memory_fd = confine_watch_oom(&r->confined);
     if (!run_lease_begin(&r->lease, r->intent.lease_us)) {
@@ -428,15 +435,6 @@ static int start_instance(struct run *r, char *why, size_t why_size)
     if (rc != 0)
         return rc;
     return child_start(&r->intent, &r->confined, &r->stopper.first, &r->pipes, why, why_size);
-}
-
-/* An instance that has survived the loss of a worker may exit for another reason. An init or a shell reports its
- * child's signal as 128 + N. */
-static bool ended_by_oom(const struct run *r)
-{
-    bool was_killed = r->status == -SIGKILL || r->status == 128 + SIGKILL;
-    return (was_killed || r->intent.limits.oom_kill != OOM_KILL_PROCESS) &&
-           confine_was_oom_killed(&r->confined);
 }
 
 int supervisor_run(const char *dir)
@@ -475,9 +473,11 @@ int supervisor_run(const char *dir)
     else if (rc != 0)
         output_write_note(&r.output, "ends", why);
     r.up = rc == 0;
+    oom_cause_watch_process(&r.oom, getpid()); /* unless it has a cgroup of its own */
     if (r.stopper.first > 0)
         supervise_children(&r);
-    r.oom_killed = ended_by_oom(&r);
+    r.oom_cause = oom_cause_find(&r.oom, &r.confined, &r.intent.limits, r.status);
+    oom_cause_deinit(&r.oom);
     container_destroy(&r.container, &r.status);
     secrets_remove_files(&r.secrets);
     confine_remove(&r.confined);

@@ -46,12 +46,13 @@ static bool read_mount(struct cgroup_mount *m, const char *line)
     return m->memory || m->cpu || m->pids;
 }
 
-void cgroup_find_own(const char *root, const struct cgroup_mount *m, char group[PATH_MAX])
+void cgroup_find_of(const char *root, const char *process, const struct cgroup_mount *m,
+                    char group[PATH_MAX])
 {
     char path[PATH_MAX], line[PATH_MAX + 256];
     const char *controller = m->memory ? "memory" : m->cpu ? "cpu" : "pids";
     group[0] = '\0';
-    snprintf(path, sizeof path, "%s/proc/self/cgroup", root);
+    snprintf(path, sizeof path, "%s/proc/%s/cgroup", root, process);
     FILE *file = fopen(path, "re");
     while (file != NULL && fgets(line, sizeof line, file) != NULL) {
         char *list = strchr(line, ':');
@@ -70,6 +71,11 @@ void cgroup_find_own(const char *root, const struct cgroup_mount *m, char group[
     }
     if (file != NULL)
         fclose(file);
+}
+
+void cgroup_find_own(const char *root, const struct cgroup_mount *m, char group[PATH_MAX])
+{
+    cgroup_find_of(root, "self", m, group);
 }
 
 /* Reads one number, or two if `second` is not NULL. A missing file or "max" leaves the outputs unchanged. */

@@ -30,5 +30,8 @@ struct cgroup_limits cgroup_limits(const char *root);
 unsigned cgroup_find_mounts(const char *root, struct cgroup_mount ret[CGROUP_MOUNTS_MAX]);
 /* The process's own group in that hierarchy, as a path below the mount point: "" or "/...". */
 void cgroup_find_own(const char *root, const struct cgroup_mount *m, char ret[PATH_MAX]);
+/* The same for the process with this name in /proc. */
+void cgroup_find_of(const char *root, const char *process, const struct cgroup_mount *m,
+                    char ret[PATH_MAX]);
 
 #endif

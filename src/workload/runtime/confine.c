@@ -477,12 +477,12 @@ bool confine_was_oom_killed(const struct confined *c)
     return false;
 }
 
-int confine_watch_oom(const struct confined *c)
+static int watch_group(const struct confined *c, const char *relative)
 {
-    const char *dir = c->dirs[CONFINE_MEMORY];
-    char path[PATH_MAX + 32], both[32];
-    if (c->v2 || dir[0] == '\0')
+    char dir[PATH_MAX + 8], path[PATH_MAX + 32], both[32];
+    if (c->v2 || c->dirs[CONFINE_MEMORY][0] == '\0')
         return -1;
+    snprintf(dir, sizeof dir, "%s/%s", c->dirs[CONFINE_MEMORY], relative);
     snprintf(path, sizeof path, "%s/memory.oom_control", dir);
     int control = open(path, O_RDONLY | O_CLOEXEC);
     int fd = control >= 0 ? eventfd(0, EFD_CLOEXEC | EFD_NONBLOCK) : -1;
@@ -494,6 +494,16 @@ int confine_watch_oom(const struct confined *c)
     if (control >= 0)
         close(control);
     return fd;
+}
+
+int confine_watch_oom(const struct confined *c)
+{
+    return watch_group(c, ".");
+}
+
+int confine_watch_outer_oom(const struct confined *c)
+{
+    return watch_group(c, "..");
 }
 
 bool confine_handle_oom(const struct confined *c, int watch_fd)

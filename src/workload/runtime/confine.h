@@ -55,6 +55,8 @@ bool confine_was_oom_killed(const struct confined *c);
 /* cgroup v1 kills only the largest process, which may be a worker. Returns an eventfd that signals an OOM in the
  * group or an ancestor. Returns -1 on failure, without a memory limit, or with v2, which kills the whole group. */
 int confine_watch_oom(const struct confined *c);
+/* The same for the ancestors alone. */
+int confine_watch_outer_oom(const struct confined *c);
 /* Call when watch_fd is readable. Returns true if a process in this group was killed. */
 bool confine_handle_oom(const struct confined *c, int watch_fd);
 

@@ -232,8 +232,8 @@ static void put_process(struct buf *out, const struct container_plan *p)
     buf_str(out, "\"cwd\":");
     put_text(out, dir.len && dir.data[0] == '/' ? dir : bytes_str("/"));
     put_rlimits(out, p);
-    if (p->oom_protected || in->container.oom_score_adj)
-        buf_printf(out, ",\"oomScoreAdj\":%" PRId64, in->container.oom_score_adj);
+    buf_printf(out, ",\"oomScoreAdj\":%" PRId64,
+               in->container.oom_score_adj ? in->container.oom_score_adj : p->oom_score);
     if (in->container.no_new_privileges || own_user_is_dedicated(p->user->uid))
         buf_str(out, ",\"noNewPrivileges\":true");
     if (p->apparmor)

@@ -66,8 +66,7 @@ struct container_plan {
     const char *secrets;     /* directory with the secret files, or NULL */
     uint64_t grantable;      /* the capabilities that this process can pass on */
     uint64_t open_files_max; /* hard limit */
-    /* this process has a negative OOM score, which the container must not inherit */
-    bool oom_protected;
+    int oom_score;           /* applies unless the container sets its own */
 };
 
 /* Returns the capabilities of root in the container (lib/base/capabilities.h). cap_add and cap_drop combine as in

@@ -16,6 +16,8 @@ kith_runtime_sources = files(
     'veth_ipv6.c',
     'netlink.c',
     'numa.c',
+    'memory_group.c',
+    'oom_score.c',
     'outlog.c',
     'outlog_files.c',
     'outlog_reader.c',

@@ -390,6 +390,30 @@ void pool_grow_ahead(struct pool *p, uint64_t bytes)
         (void)pool_reserve(p, bytes < possible - margin ? bytes : possible - margin, &warning);
 }
 
+/* Only the home of a volume has a link to it: DATA/data/_volumes/ID, or DATA/data/SERVICE/SLOT. */
+static bool has_volume_in_use(struct pool *p)
+{
+    struct backup_entries parents = backup_job_list(p->job, p->parent_dir);
+
+    for (size_t i = 0; i < parents.count; i++) {
+        struct backup_entries entries = backup_job_list(p->job, parents.items[i].path);
+
+        for (size_t k = 0; k < entries.count; k++) {
+            if (pool_layout_target(entries.items[k].path, &p->job->mem))
+                return true;
+        }
+    }
+    return false;
+}
+
+bool pool_needs_rest_for_writers(struct pool *p)
+{
+    struct pool_space space;
+
+    return pool_layout_measure(p->root, &space) && space.left < space.headroom / 2 &&
+           space.left < DISK_RESERVE_MAX && has_volume_in_use(p);
+}
+
 /* ---- shrinking ---- */
 
 /* Only space outside of chunks can be given back, so this merges a few that are mostly empty. */

@@ -36,6 +36,8 @@ bool pool_open(struct pool *p, struct backup_job *job, bool create);
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning);
 /* Like pool_reserve() for writes that are only expected: it takes no space that the disk cannot spare. */
 void pool_grow_ahead(struct pool *p, uint64_t bytes);
+/* Whether the pool is nearly full, and has volumes in use. A standby copy must not take the rest. */
+bool pool_needs_rest_for_writers(struct pool *p);
 /* Returns some of the image's excess space to the disk. One call does a limited amount of work. */
 bool pool_shrink(struct pool *p);
 /* Does nothing unless the pool is empty. Fails if it is empty and another task has it open. */

@@ -11,7 +11,6 @@
 #include <stdio.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/socket.h>
 #include <unistd.h>
 
 #define OFFERS_MAX 256
@@ -133,10 +132,19 @@ static bool is_complete(const char *path)
     return pool_subvolume_info(path, &info) && memcmp(info.received_uuid, none, sizeof(none)) != 0;
 }
 
+struct reception {
+    struct pool_set *set;
+    bool lacks_space;
+};
+
 /* A stream does not announce its size, so the pool grows as it arrives. If it cannot, the rest may still fit. */
-static void keep_headroom(void *arg)
+static bool keep_headroom(void *arg)
 {
-    (void)pool_set_reserve(arg, 0);
+    struct reception *r = arg;
+
+    (void)pool_set_reserve(r->set, 0);
+    r->lacks_space = pool_needs_rest_for_writers(&r->set->pool);
+    return !r->lacks_space;
 }
 
 /* On the home, the services need the space more than a saved snapshot does. */
@@ -147,20 +155,22 @@ static bool has_spare_space(struct pool_set *s)
     return !s->result.warning.len;
 }
 
-static void end_stream_without_space(void *arg)
+static bool keep_spare_space(void *arg)
 {
-    if (!has_spare_space(arg))
-        (void)shutdown(STDIN_FILENO, SHUT_RD);
+    const struct reception *r = arg;
+
+    return has_spare_space(r->set);
 }
 
 /* Without --chroot, paths in the stream could leave the directory. */
 static bool receive_stream(struct pool_set *s, const char *incoming)
 {
     struct backup_job *job = s->job;
+    struct reception reception = {.set = s};
     struct subprocess receive = {
         .argv = (const char *[]){"btrfs", "--quiet", "receive", "-e", "--chroot", incoming, NULL},
-        .pace = s->order->saved ? end_stream_without_space : keep_headroom,
-        .arg = s};
+        .pace = s->order->saved ? keep_spare_space : keep_headroom,
+        .arg = &reception};
     char line[LINE_BYTES];
 
     offer_parents(s);
@@ -170,7 +180,11 @@ static bool receive_stream(struct pool_set *s, const char *incoming)
                                line + 1);
     if (s->pool.no_btrfs_reason || strcmp(line, KIND_BTRFS) != 0)
         return pool_rsync_receive(s, line);
-    if (subprocess_run(&receive, &job->mem) == 0)
+    int status = subprocess_run(&receive, &job->mem);
+
+    if (reception.lacks_space)
+        return backup_job_fail(job, "its own volumes need the rest");
+    if (status == 0)
         return is_complete(find_received(s, incoming)) ||
                backup_job_fail(job, "the snapshot has arrived incomplete");
     if (strstr(receive.errors, "parent subvol") || strstr(receive.errors, "clone"))

@@ -35,6 +35,12 @@ static void limit_writes(const void *arg)
     }
 }
 
+static void end_relay(struct run *r)
+{
+    close(r->relay[1]);
+    r->relay[1] = r->blocked.fd = -1;
+}
+
 static void keep_tail(struct buf *errors)
 {
     if (errors->len <= ERRORS_KEPT)
@@ -51,15 +57,14 @@ static void relay_input(struct run *r)
 
     if (moved > 0) {
         r->relayed_bytes = (r->relayed_bytes + (size_t)moved) % SUBPROCESS_PACE_BYTES;
-        if (r->relayed_bytes == 0)
-            r->program->pace(r->program->arg);
+        if (r->relayed_bytes == 0 && !r->program->pace(r->program->arg))
+            end_relay(r);
     } else if (moved < 0 && (errno == EAGAIN || errno == EINTR)) {
         r->blocked = r->blocked.fd == STDIN_FILENO
                          ? (struct pollfd){.fd = r->relay[1], .events = POLLOUT}
                          : (struct pollfd){.fd = STDIN_FILENO, .events = POLLIN};
     } else {
-        close(r->relay[1]);
-        r->relay[1] = r->blocked.fd = -1;
+        end_relay(r);
     }
 }
 

@@ -21,8 +21,8 @@ struct subprocess {
     kith_time timeout_us; /* 0: none */
     size_t output_max;    /* 0: 64 MiB */
     /* If set, the caller's standard input is relayed to the program, and this is called after every
-     * SUBPROCESS_PACE_BYTES. The program gets no more input until the call returns. */
-    void (*pace)(void *arg);
+     * SUBPROCESS_PACE_BYTES. The program gets no more input until the call returns, and none after false. */
+    bool (*pace)(void *arg);
     void *arg;
     /* Results: */
     int status;          /* the return value of subprocess_run() */

@@ -16,11 +16,12 @@ FILL = """for size in 512M 32M 2M 128K; do while fallocate -l $size /tmp/greedy.
     while [ -s /tmp/greedy.1 ]; do head -c 1M /dev/zero >>/tmp/greedy.0; sleep 0.5; done 2>/dev/null"""
 
 
-def deploy_tenant(world: World, stack: str, script: str, *mounts: str, may_fail: bool = False, **keys: Any) -> Outcome:
+def deploy_tenant(world: World, stack: str, script: str, *mounts: str, may_fail: bool = False,
+                  volumes: dict[str, Any] | None = None, **keys: Any) -> Outcome:
     """Deploys a stack whose service `app` runs the script, and then sleeps."""
     file = world.directory / stack / "compose.yaml"
     file.parent.mkdir(exist_ok=True)
-    file.write_text(json.dumps({"name": stack, "services": {"app": {
+    file.write_text(json.dumps({"name": stack, "volumes": volumes or {}, "services": {"app": {
         "image": world.checkout.build(0, False), "command": ["bash", "-c", script.replace("$", "$$") + "\nexec sleep 3600"],
         "init": True, "user": "0", "restart": "always", "volumes": [*mounts, *["/usr:/usr:ro"] * (not world.project.postgres)], **keys}}}))
     outcome = world.kith("deploy", "-f", str(file), may_fail=may_fail)
@@ -73,9 +74,29 @@ def leak_memory(world: World, where: str) -> None:
 def fill_layer(world: World, where: str) -> None:
     """A service without volumes fills the server's disk through its writable layer."""
     server = deploy_greedy(world, "fill-layer", where, FILL)
+    if not (world.query("eviction") or {}).get("enabled"):  # an upgraded cluster has to opt in
+        world.kith("eviction on")
     run_greedy(world, "fill-layer", where)
     server.shell(f"find {server.data} -xdev -name 'greedy.[0-9]*' -exec truncate -s 0 {{}} + || :")
     remove_greedy(world)
+
+
+@step("pressure", quiet=True)
+def exceed_volume(world: World) -> None:
+    """A service writes more than the size of its volume. It has to wait until that is raised."""
+    def deploy(size: str) -> None:
+        deploy_tenant(world, "greedy", ":", "files:/files", volumes={"files": {"x-kith": {"size": size}}})
+
+    require(not world.may_be_mixed)
+    settle(world, "exceed-volume")
+    deploy("8m")
+    world.kith("exec", "greedy-app", "--", "fallocate", "-l", "16M", "/files/large")
+    demand(world, "false-health", "volume-size", persists(
+        lambda: "it does not wait" * ("waits because the volume greedy_files" not in str(world.query("instances", "greedy-app")))))
+    deploy("64m")
+    world.kith("exec", "greedy-app", "--", "test", "-s", "/files/large")
+    world.kith("down", "greedy", "--volumes")
+    repair(world)
 
 
 @step("disk", ("db", "other"), quiet=True)

@@ -3,6 +3,7 @@
 
 #include "test.h"
 
+#include "core/wire/oom_scores.h"
 #include "daemon/actor_message.h"
 #include "lib/base/mem.h"
 #include "lib/os/clock.h"
@@ -75,6 +76,7 @@ void start_argv(struct host *h, unsigned n, const char *const *argv, uint32_t ar
     struct bound_port port = {.name = bytes_str("http"), .port = 20001};
     struct effect e = {.kind = EFFECT_START};
     e.start = (struct effect_start){.instance = hosted_id(n),
+                                    .oom_score = OOM_SCORE_OTHER,
                                     .service = bytes_str("api"),
                                     .slot = bytes_str("0"),
                                     .argv = args,

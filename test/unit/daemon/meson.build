@@ -23,6 +23,7 @@ unit_modules = [
     'metrics/needs',
     'metrics/anomaly_watch',
     'metrics/usage',
+    'metrics/disk_gauge',
     'net/handshake',
     'net/process_id',
     'net/queue',

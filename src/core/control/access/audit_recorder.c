@@ -383,6 +383,8 @@ static bool describe_by_kind(struct entry_builder *d, enum wire_kind kind, const
         describe_telemetry(d, &((const struct put_telemetry *)request)->settings);
     else if (kind == WIRE_PUT_RESIDENCY)
         describe_residency(d, request);
+    else if (kind == WIRE_PUT_EVICTION)
+        buf_str(&d->detail, ((const struct put_eviction *)request)->enabled ? "on" : "off");
     else if (kind == WIRE_PUT_HEAL_FLOWS)
         buf_str(&d->detail, ((const struct put_heal_flows *)request)->flows.enabled ? "on" : "off");
     else if (kind == WIRE_GET_BUS)

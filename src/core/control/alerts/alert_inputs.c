@@ -48,12 +48,21 @@
 
 #define FAILED_RELEASE_TIME (60 * KITH_MIN) /* how long it is reported, unless a release follows */
 
+static const char *const shortage_series[SHORTAGE_KINDS] = {
+    [SHORTAGE_MEMORY] = "kith/out_of_memory",
+    [SHORTAGE_DISK] = "kith/disk_pressure",
+    [SHORTAGE_EVICTION] = "kith/evicted",
+    [SHORTAGE_VOLUME] = "kith/volume_used",
+};
+
 /* The zero id. Its coordinator evaluates the cluster-wide series. */
 static const struct ulid cluster_scope;
 
 void alert_inputs_deinit(struct alert_inputs *f)
 {
     mem_free(f->samples);
+    for (int k = 0; k < SHORTAGE_KINDS; k++)
+        buf_deinit(&f->shortages[k]);
     arena_deinit(&f->mem);
     *f = (struct alert_inputs){0};
 }
@@ -272,6 +281,28 @@ static void collect_backup_pause(struct metric_batch *out, const struct context 
     add_metric(out, SERIES_PAUSED, paused ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     if (paused)
         out->metrics[out->count - 1].why = s->row.name;
+}
+
+static void collect_shortages(struct metric_batch *out, const struct alert_inputs *f)
+{
+    for (int k = 0; k < SHORTAGE_KINDS; k++) {
+        if (k == SHORTAGE_VOLUME)
+            add_metric(out, shortage_series[k], f->volume_permille * (FIXED_ONE / 10),
+                       METRIC_UNIT_PERCENT);
+        else
+            add_metric(out, shortage_series[k], f->shortages[k].len ? FIXED_ONE : 0,
+                       METRIC_UNIT_COUNT);
+        out->metrics[out->count - 1].why = buf_bytes(&f->shortages[k]);
+    }
+}
+
+static bool is_shortage(struct bytes series)
+{
+    for (int k = 0; k < SHORTAGE_KINDS; k++) {
+        if (bytes_equal_str(series, shortage_series[k]))
+            return true;
+    }
+    return false;
 }
 
 /* An instance that waits for its data says so itself, but a running one may pass its checks without them. */
@@ -533,7 +564,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
                       METRICS_PER_SERVICE * (size_t)c->catalog.with_row_n +
                       METRICS_PER_VOLUME * (size_t)c->catalog.volumes.count +
                       members_dead_count(c->catalog.members) + c->catalog.stalled_nodes.n +
-                      PATH_REPORT_SERIES + c->network->flapping.count;
+                      PATH_REPORT_SERIES + c->network->flapping.count + SHORTAGE_KINDS;
     struct metric_batch out = {.metrics = arena_array(mem, capacity, sizeof(*out.metrics)),
                                .mem = mem};
     kith_time skew_us = state_clock_skew(t->state);
@@ -559,6 +590,7 @@ const struct metric_value *alert_inputs_collect(const struct alert_inputs *f,
     add_metric(&out, "kith/data_hidden", f->data_hidden ? FIXED_ONE : 0, METRIC_UNIT_COUNT);
     out.count += path_report_collect(out.metrics + out.count, c, t, mem);
     collect_flapping(&out, c, t);
+    collect_shortages(&out, f);
     collect_data_fault(&out, c, t);
     collect_backup_pause(&out, c);
     collect_audit_breaks(&out, c, t);
@@ -619,5 +651,5 @@ bool alert_inputs_can_evaluate(const struct alert_inputs *f, const struct contex
            bytes_equal_str(series, SERIES_NETWORK) ||
            bytes_equal_str(series, SERIES_PORT_CONFLICTS) || bytes_equal_str(series, SERIES_IPV6) ||
            bytes_equal_str(series, SERIES_PAUSED) || bytes_equal_str(series, SERIES_MAJORITY) ||
-           path_report_has_series(series);
+           path_report_has_series(series) || is_shortage(series);
 }

@@ -14,6 +14,8 @@
 
 #define ALERT_INPUTS_MAX_AGE (25 * KITH_SEC) /* older metrics are ignored */
 
+enum { SHORTAGE_MEMORY, SHORTAGE_DISK, SHORTAGE_EVICTION, SHORTAGE_VOLUME, SHORTAGE_KINDS };
+
 struct alert_inputs { /* zero-initialize before use */
     struct arena mem;
     struct metric_value *samples;
@@ -25,6 +27,8 @@ struct alert_inputs { /* zero-initialize before use */
     bool ipv6_down;          /* its containers or published ports lack IPv6 because of a fault */
     uint32_t port_conflicts; /* number of published ports that other programs occupy on this host */
     bool ingress_cert_bad;   /* the ingress certificates cannot be used */
+    struct buf shortages[SHORTAGE_KINDS]; /* the causes (host/pressure_metrics.h); empty: none */
+    uint64_t volume_permille;             /* of its limit, for SHORTAGE_VOLUME */
 };
 
 void alert_inputs_deinit(struct alert_inputs *f);

@@ -121,6 +121,32 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("{subject} is nearly out of memory"),
      .advice = TEXT(
          "`kith top` shows what uses it. Set resources.limits, or move a service with `kith move`.")},
+    {.name = TEXT("out-of-memory"),
+     .series = TEXT("kith/out_of_memory"),
+     .condition = TEXT("kith/out_of_memory > 0"),
+     .summary = TEXT("{subject} ran out of memory"),
+     .advice = TEXT("Give the service that grows a memory limit, and reserve memory for those that "
+                    "must keep running.")},
+    {.name = TEXT("disk-pressure"),
+     .series = TEXT("kith/disk_pressure"),
+     .condition = TEXT("kith/disk_pressure > 0"),
+     .summary = TEXT("{subject} is running out of disk space"),
+     .advice = TEXT("Free space, or limit what grows. With `kith eviction on`, a container without "
+                    "data is stopped before its writable layer fills the disk.")},
+    {.name = TEXT("container-evicted"),
+     .series = TEXT("kith/evicted"),
+     .condition = TEXT("kith/evicted > 0"),
+     .summary = TEXT("{subject} ran out of disk space, and evicted a container"),
+     .advice = TEXT("Make the service write less, or give it a volume with a `size`. It restarts "
+                    "after a delay, which `kith restart SERVICE` ends.")},
+    {.name = TEXT("volume-full"),
+     .series = TEXT("kith/volume_used"),
+     .condition = TEXT("kith/volume_used > 90 %"),
+     .threshold = 90 * SCALE,
+     .unit = METRIC_UNIT_PERCENT,
+     .summary = TEXT("a volume on {subject} is near or above its size limit"),
+     .advice =
+         TEXT("Raise its `size`, or delete files. Above the limit, its writers are stopped.")},
     {.name = TEXT("certificate-ends"),
      .series = TEXT("kith/certificate_left"),
      .condition = TEXT("kith/certificate_left < 14d"),

@@ -5,6 +5,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
 #include "core/control/catalog/versions.h"
+#include "core/control/catalog/volume_sizes.h"
 #include "core/state/cluster_time.h"
 #include "core/state/restore.h"
 #include "core/wire/fault_text.h"
@@ -369,6 +370,14 @@ const char *copy_status_why_no_failover(const struct catalog *c, const struct tu
         return "it needs three voters";
     if (defect || v->pool.fencing != VOLUME_FENCING_ON)
         return defect ? defect : "its failover is manual";
+    const struct volume *filler =
+        node_is_alive(c, &v->home) ? volume_sizes_find_filler(c, v) : NULL;
+
+    if (filler && bytes_equal_str(copy_row_of(t->state, &v->home, &v->pool.set, mem).fault,
+                                  FAULT_TEXT_DISK_FULL))
+        return arena_printf(
+            mem, "the volume " BYTES_FMT " has filled that disk, and would fill the next one",
+            BYTES_ARG(filler->name));
     const struct observed_lease *lease = copy_lease_of(c, &v->home);
 
     if (lease && lease->row.covers_restart && !node_is_alive(c, &v->home) &&

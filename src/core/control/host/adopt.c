@@ -69,6 +69,7 @@ static void adopt_exited(struct local_instances *locals, struct context *c, stru
     lifecycle_on_exited(locals, c, t, i,
                         &(struct event_exited){.exit_status = found->exit_status,
                                                .oom_killed = found->oom_killed,
+                                               .host_oom = found->host_oom,
                                                .lease_expired = found->lease_expired});
 }
 

@@ -28,6 +28,35 @@ static int write_setting(struct context *c, struct turn *t, bool enabled)
     return r;
 }
 
+/* A host with a founder's token may also have joined an existing cluster, or restored one. */
+static bool has_earlier_services(const struct context *c)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, &c->catalog)
+    {
+        if ((int64_t)ulid_ms(&s->id) < c->started_ms)
+            return true;
+    }
+    return false;
+}
+
+void eviction_setting_apply_default(struct context *c, struct turn *t)
+{
+    const struct first_start *first = t->first_start;
+    const struct members *members = c->catalog.members;
+
+    if (!first || !first->founder || first->token_reused || first->stage != FIRST_START_OVER ||
+        state_get(t->state, TABLE_ID_CLUSTER, bytes_str(EVICTION_KEY)))
+        return;
+    bool has_state =
+        c->caught_up || members_alive_count(members) + members_dead_count(members) <= 1;
+
+    if (has_state && members_feature_level(members) >= FEATURE_RESILIENCE &&
+        !has_earlier_services(c))
+        (void)write_setting(c, t, /* enabled= */ true);
+}
+
 void eviction_setting_handle_get(struct turn *t, const struct incoming *in)
 {
     struct eviction_setting setting = {.enabled = eviction_setting_is_on(t->state)};

@@ -4,6 +4,8 @@
 #include "core/control/common/context.h"
 
 bool eviction_setting_is_on(const struct state *state);
+/* Turns it on in a cluster that this host has just created. Call about once a second. */
+void eviction_setting_apply_default(struct context *c, struct turn *t);
 
 void eviction_setting_handle_get(struct turn *t, const struct incoming *in);
 void eviction_setting_handle_put(struct context *c, struct turn *t, const struct incoming *in);

@@ -17,7 +17,8 @@ struct local_instance;
 struct local_instances;
 
 /* Describes for users how the last process exited. */
-void exit_policy_print_status(struct buf *out, const struct local_instance *i);
+void exit_policy_print_status(struct buf *out, const struct context *c,
+                              const struct local_instance *i);
 
 /* Applies `on_exit` to the exit in i->exit_status. `how` describes the exit for users. */
 void exit_policy_apply(struct local_instances *locals, struct context *c, struct turn *t,

@@ -6,6 +6,7 @@
 #include "core/control/host/app_token.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/data_faults.h"
+#include "core/control/host/eviction.h"
 #include "core/control/host/exit_policy.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/file_templates.h"
@@ -17,6 +18,7 @@
 #include "core/control/host/local_migration.h"
 #include "core/control/host/local_secrets.h"
 #include "core/control/host/log_source.h"
+#include "core/control/host/memory_pressure.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/rebind.h"
 #include "core/control/host/request_drain.h"
@@ -90,6 +92,7 @@ static void start_process(struct context *c, struct turn *t, struct local_instan
             version_oldest_equivalent(t->state, &i->service, &i->spec_id, /* checks= */ false);
     i->launch.ports = i->ports;
     i->launch.ports_n = i->ports_n;
+    i->launch.oom_score = memory_pressure_first_score(c, i);
     fencing_prepare_start(c, i);
     i->values_hash = spec_vars_hash(&c->catalog, i->spec);
     i->secrets_version = secret_versions_newest(t->state, i->spec);
@@ -172,11 +175,11 @@ void lifecycle_on_ports_checked(struct local_instances *locals, struct context *
 }
 
 /* Includes how the previous process exited, which would otherwise be visible only between two starts. */
-static void set_started_reason(struct local_instance *i, const char *how)
+static void set_started_reason(const struct context *c, struct local_instance *i, const char *how)
 {
     struct buf before = {0};
 
-    exit_policy_print_status(&before, i);
+    exit_policy_print_status(&before, c, i);
     if (i->exit_history.count)
         local_instance_set_reason(i, "%s; before that it %s", how, buf_cstr(&before));
     else
@@ -278,7 +281,7 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
         listen_wait_expedite_check(i, t->now_us);
     }
     set_started_reason(
-        i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
+        c, i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_instance_publish(c, t, i);
 }
 
@@ -292,9 +295,12 @@ void lifecycle_on_exited(struct local_instances *locals, struct context *c, stru
         return;
     i->exit_status = e->exit_status;
     i->out_of_memory = e->oom_killed;
+    i->host_oom = e->host_oom && old_phase != PHASE_ENDING; /* else the signal may be this host's */
+    if (i->host_oom)
+        memory_pressure_on_kill(c, t, i);
     health_probes_end(i);
     start_intent_delete(t, i);
-    exit_policy_print_status(&how, i);
+    exit_policy_print_status(&how, c, i);
     if (old_phase != PHASE_ENDING && e->lease_expired && i->scheduled_run_ms) {
         i->abort_reason = EXIT_REASON_LEASE_LOST;
         exit_policy_on_aborted(locals, c, t, i);
@@ -320,6 +326,7 @@ void lifecycle_on_exited(struct local_instances *locals, struct context *c, stru
         lifecycle_set_idle(locals, c, t, i,
                            i->final_state ? i->final_state : INSTANCE_STATE_STOPPED);
     }
+    eviction_on_exited(c, t, i, e);
     lifecycle_clean(t, &i->id);
     buf_deinit(&how);
 }

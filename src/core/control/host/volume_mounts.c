@@ -8,6 +8,7 @@
 #include "core/control/host/data_faults.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/lifecycle.h"
+#include "core/control/host/volume_limit.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
@@ -138,6 +139,8 @@ const char *volume_mounts_stop_reason(const struct local_instances *locals, cons
         return "its data is being restored";
     if (is_dir_being_removed(c, i->spec))
         return "its data directory was removed";
+    if (volume_limit_is_exceeded(c, i))
+        return "its volume has exceeded its size limit";
     VOLUME_USES_FOREACH (m, &c->catalog.volumes, i->spec) {
         const struct volume *v = volumes_find(&c->catalog.volumes, m->volume);
 
@@ -395,7 +398,7 @@ bool volume_mounts_must_wait(struct local_instances *locals, struct context *c, 
         local_instance_publish(c, t, i);
     }
     return content != NULL || awaits_removed_writer(locals, c, t, i) || awaits_directory(c, t, i) ||
-           awaits_restore(c, t, i) || awaits_snapshot(c, t, i);
+           awaits_restore(c, t, i) || awaits_snapshot(c, t, i) || volume_limit_must_wait(c, t, i);
 }
 
 static bool stands_in_for_tmpfs(struct bytes name)

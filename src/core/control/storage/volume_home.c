@@ -3,7 +3,11 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/volume_sizes.h"
+#include "core/control/host/disk_limit.h"
+#include "core/control/host/disk_pressure.h"
 #include "core/control/host/fencing.h"
+#include "core/control/host/volume_limit.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/stacks/start_order.h"
@@ -183,9 +187,15 @@ static void measure_volume(struct volume_ctx *w, const struct volume *v)
                                 ? VOLUME_MEASURE_FIRST << (task->run_count - 1)
                                 : VOLUME_MEASURE_MAX;
 
+    if (task->state == TASK_DONE && volume_limit_applies(w->instances, v->name)) {
+        kith_time pause_us = (task->updated_us - task->began_us) * DISK_LIMIT_PAUSE_FACTOR;
+
+        interval_us = kith_time_min(interval_us, kith_time_max(VOLUME_LIMIT_INTERVAL, pause_us));
+    }
     if (task->state == TASK_NEW || (task->state == TASK_DONE &&
                                     volume_ctx_check_deadline(w, task->updated_us + interval_us))) {
         task_set_running(task, /* number= */ 0);
+        task->began_us = w->turn->now_us;
         effects_add(w->turn->out,
                     &(struct effect){.kind = EFFECT_MEASURE_DISK,
                                      .measure_disk = {.id = v->id,
@@ -193,6 +203,16 @@ static void measure_volume(struct volume_ctx *w, const struct volume *v)
                                                                        ? v->name
                                                                        : bytes_str("")}});
     }
+}
+
+static void publish_disk_blame(struct volume_ctx *w, const struct volume *v)
+{
+    struct stored_row row = volume_sizes_read(w->turn->state, v);
+
+    if (disk_pressure_blames_volume(w->context, &v->id, row.fills_disk) == row.fills_disk)
+        return;
+    row.fills_disk = !row.fills_disk;
+    stored_rows_write(w->context, w->turn, ulid_bytes(&v->id), &row);
 }
 
 /* Standby copies follow a deletion within seconds, so an operator must hear of it. The mark stays until it is accepted
@@ -222,6 +242,7 @@ void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
             c, t, ulid_bytes(&v->id),
             &(struct stored_row){.bytes = e->bytes,
                                  .abandoned = row.abandoned,
+                                 .fills_disk = row.fills_disk,
                                  .emptied_from_bytes = size_before_emptying(v, &row, e->bytes)});
     }
 }
@@ -302,6 +323,8 @@ void volume_home_reconcile(struct volume_ctx *w)
     VOLUMES_FOREACH (v, w) {
         if (ulid_equal(&v->home, self) && v->state != VOLUME_STATE_REMOVING)
             adopt_into_stack(w, v);
+        if (ulid_equal(&v->home, self) && v->state == VOLUME_STATE_READY && volume_is_pooled(v))
+            publish_disk_blame(w, v);
         if (volume_has_leftover_on(v, self))
             delete_local_copy(w, v);
         else if (!fencing_is_pool_open(w->context, v) ||

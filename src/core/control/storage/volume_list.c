@@ -7,6 +7,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
 #include "core/control/common/reply.h"
+#include "core/control/host/volume_limit.h"
 #include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/stored_rows.h"
@@ -109,6 +110,8 @@ static void add_mounting_services(const struct catalog *c, struct volume_info *i
             (spec_mounts_volume(service_spec(c, services[k]), info->name) ||
              spec_mounts_volume(start_order_choose_spec(c, services[k], mem), info->name)))
             names[info->services_n++] = services[k]->row.name;
+        info->limit_bytes =
+            volume_limit_lower(info->limit_bytes, service_spec(c, services[k]), info->name);
     }
 }
 

@@ -231,8 +231,8 @@ accepted("container_spec: workdir hosts hostname domainname init read_only shm_b
 accepted("container_spec: ulimits groups cap_drop no_new_privileges hardened no_apparmor; ulimit_spec: soft hard", "box",
          container={"ulimits": {"core": {"soft": -1, "hard": -1}}, "groups": ["0", "65534"], "cap_drop": ["CHOWN"],
                     "no_new_privileges": False, "hardened": True, "no_apparmor": True, "sysctls": {"net.ipv4.ip_forward": "1"}})
-accepted("mount_spec: at read_only no_copy options uid gid mode content seed", "box",
-         mounts=[{"volume": "a_data", "at": "@B_VOLUME@/own", "no_copy": True, "seed": "./seed"},
+accepted("mount_spec: at read_only no_copy options uid gid mode content seed size_bytes", "box",
+         mounts=[{"volume": "a_data", "at": "@B_VOLUME@/own", "no_copy": True, "seed": "./seed", "size": "1GiB"},
                  {"slot": "b_data", "at": "/slot", "read_only": True}, {"tmpfs": "/memory", "options": "suid,dev,exec"},
                  {"secret": "a-password", "at": "/run/b-password", "uid": 0, "gid": 65534, "mode": "0777"},
                  {"content": "./seed", "at": "@B_DIR@/own"}])

@@ -49,6 +49,7 @@ unit_modules = [
     'host/slot_migration',
     'host/health_probes',
     'host/disk_limit',
+    'host/pressure',
     'host/exit_policy',
     'host/health',
     'host/host',

@@ -194,7 +194,7 @@ static void service_inherits_nothing_private_to_the_daemon(void **state)
     assert_int_equal(await_exit(&h, 1), 0);
     await_output(&h, 1,
                  "300\n0022\nSigBlk:\t0000000000000000\nSigIgn:\t0000000000000000\n"
-                 "0\n0\n4\n"); /* `ls` has a fourth to look with */
+                 "700\n0\n4\n"); /* `ls` has a fourth to look with */
     close(stray);
     host_deinit(&h);
 }

@@ -55,6 +55,8 @@ static const struct verdict verdicts[] = {
      "mounts: [{volume: v, at: /v, subpath: s, no_copy: true, read_only: true, must_exist: true}]",
      .compose = "volumes: [{type: volume, source: v, target: /v, read_only: true, volume: {subpath: s, nocopy: true}}]",
      .top = "volumes: {v: {external: true}}"},
+    {"mounts.size", "mounts: [{volume: v, at: /v, size: 10GiB}]", .compose = "volumes: ['v:/v']",
+     .top = "volumes: {v: {name: v, x-kith: {size: 10g}}}"},
     {"mounts.host", "mounts: [{host: /srv, at: /s, read_only: true}]", .compose = "volumes: ['/srv:/s:ro']"},
     {"mounts.tmpfs mounts.options", "mounts: [{tmpfs: /t, options: size=1m}]", .compose = "tmpfs: ['/t:size=1m']"},
     {"mounts.device mounts.type", "mounts: [{device: ':/export', type: nfs, at: /n}]", .compose = "volumes: ['n:/n']",

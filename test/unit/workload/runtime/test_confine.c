@@ -3,6 +3,7 @@
 
 #include "../../daemon/rig.h"
 #include "workload/runtime/confine.h"
+#include "workload/runtime/memory_group.h"
 #include <errno.h>
 #include <signal.h>
 #include <stdio.h>
@@ -325,10 +326,35 @@ static void cpuset_is_not_the_cpu_controller(void **state)
     free(root);
 }
 
+static void v2_memory_is_read_from_the_tightest_ancestor(void **state)
+{
+    (void)state;
+    char *root = rig_temp_dir();
+    put(root, "/proc/self/mountinfo", V2);
+    put(root, "/proc/7/cgroup", "0::/box/app\n");
+    put(root, "/proc/meminfo", "MemTotal: 100 kB\nMemFree: 1 kB\nMemAvailable: 50 kB\n");
+    put(root, "/sys/fs/cgroup/box/app/memory.max", "max\n");
+    put(root, "/sys/fs/cgroup/box/app/memory.events", "max 9\noom 2\noom_kill 5\n");
+    put(root, "/sys/fs/cgroup/box/app/memory.events.local", "oom 0\noom_kill 3\n");
+    struct memory_group g = memory_group_find(root, 7);
+    assert_int_equal(memory_group_count_kills(&g), 3);
+    assert_int_equal(memory_group_count_ooms(&g), 2);
+    assert_int_equal(memory_group_measure(root, &g).available_bytes, 50 << 10);
+    put(root, "/sys/fs/cgroup/box/memory.max", "9000\n");
+    put(root, "/sys/fs/cgroup/box/memory.current", "8000\n");
+    put(root, "/sys/fs/cgroup/box/memory.stat", "file 700\ninactive_file 200\nactive_file 30\n");
+    assert_int_equal(memory_group_measure(root, &g).total_bytes, 9000);
+    assert_int_equal(memory_group_measure(root, &g).available_bytes, 1230);
+    memory_group_deinit(&g);
+    rig_remove(root);
+    free(root);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(v1_has_a_group_for_each_limit_below_the_daemons),
+        cmocka_unit_test(v2_memory_is_read_from_the_tightest_ancestor),
         cmocka_unit_test(v2_has_one_group_for_all),
         cmocka_unit_test(a_runner_that_is_still_in_the_scopes_top_group_is_waited_for),
         cmocka_unit_test(the_leaf_is_entered_after_systemd_has_moved_the_runner),

@@ -1,0 +1,34 @@
+#ifndef KITH_RUNTIME_MEMORY_GROUP_H
+#define KITH_RUNTIME_MEMORY_GROUP_H
+/*
+ * Reads the memory cgroup of a process, in either cgroup version, and the memory of the host. `root` is a prefix for
+ * all paths; "" for the real host. Formats: cgroup-v1/memory.rst and cgroup-v2.rst of the kernel's documentation.
+ */
+#include <stdbool.h>
+#include <stdint.h>
+#include <sys/types.h>
+
+struct memory_group { /* zeroed: there is none, and all its counters are 0 */
+    char *dir;
+    size_t mount_len; /* of the part of `dir` that is the mount point */
+    bool v2;
+};
+
+struct memory_level {
+    uint64_t total_bytes, available_bytes;
+};
+
+struct memory_group memory_group_find(const char *root, pid_t pid);
+void memory_group_deinit(struct memory_group *g);
+
+/* How many of its own processes the OOM killer has killed, whichever limit was reached. */
+uint64_t memory_group_count_kills(const struct memory_group *g);
+/* The same for all groups together. */
+uint64_t memory_group_count_all_kills(const char *root);
+/* How often the group has run out of memory at its own limit. Only v2 counts that. */
+uint64_t memory_group_count_ooms(const struct memory_group *g);
+
+/* The level of whichever has the least available: the host, the group or an ancestor. Page cache is available. */
+struct memory_level memory_group_measure(const char *root, const struct memory_group *g);
+
+#endif

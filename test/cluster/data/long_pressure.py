@@ -1,0 +1,273 @@
+#!/usr/bin/python3
+"""A stack that exhausts its host's memory or disk is named, and does not hurt the database of another one.
+
+A host's memory is a cgroup of the test, and its disk is an image. Arguments select steps.
+"""
+import contextlib
+import json
+import os
+import re
+import sys
+from pathlib import Path
+
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
+sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
+from cluster import Skipped, eventually, expect, expect_in, expect_not_in, story, wait  # noqa: E402
+from copy_lab import CopyCluster, sh  # noqa: E402
+
+MIB = 1 << 20
+SMALL_DISKS = dict.fromkeys((1, 2, 3), ("4G", "ext4"))
+# Each worker is smaller than the database and than kithd.
+LEAK = "for n in $(seq 64); do dd if=/dev/zero bs=4M count=1 | sleep 3600 & sleep 0.2; done"
+HOG = "exec dd if=/dev/zero of=/dev/null bs=400M count=1"
+
+
+def fill_script(directory, pause_s):
+    return "for size in 64M 4M 64K 4K; do while fallocate -l $size %s/$((n += 1)); do sleep %s; done; done" % (directory, pause_s)
+
+
+def deploy(cluster, stack, script=":", volume=None, **keys):
+    """The stack's service runs the script after begin()."""
+    command = "until rm /tmp/begin 2>/dev/null; do sleep 0.5; done; %s; exec sleep 3600" % script
+    service = {"image": cluster.image, "command": ["bash", "-c", command.replace("$", "$$")], "network_mode": "host", "init": True,
+               "restart": "always", "volumes": ["/usr:/usr:ro"] + ["data:/data"] * (volume is not None), **keys}
+    path = Path(cluster.folder, stack + ".yaml")
+    path.write_text(json.dumps({"name": stack, "services": {"app": service}, "volumes": {"data": volume}}))
+    cluster.run("deploy", "-f", str(path))
+
+
+def begin(cluster, stack):
+    cluster.run("exec", stack + "-app", "--", "touch", "/tmp/begin", check=False)  # the script may end the session
+
+
+def instance(cluster, service):
+    found = cluster.peers[0].ask("instances", service)
+    expect("instances of " + service, len(found), 1)
+    return found[0]
+
+
+def score(cluster, service):
+    return int(Path("/proc/%d/oom_score_adj" % instance(cluster, service)["pid"]).read_text())
+
+
+def output(cluster, *words):
+    return " ".join(cluster.run(*words, check=False).stdout.split())
+
+
+def alert(cluster, rule):
+    return " ".join(a["text"] for a in cluster.peers[0].ask("alerts") if a["rule"] == rule)
+
+
+def await_alert(cluster, rule):
+    return wait("the alert " + rule, lambda: alert(cluster, rule), 90, 0.5)
+
+
+def await_why(cluster, service, part):
+    wait("the reason", lambda: expect_in("kith why", part, output(cluster, "why", service)) or True, 90, 0.5)
+
+
+def await_restart(cluster, service):
+    wait("the restart of " + service, lambda: instance(cluster, service)["state"] == "running", 90, 0.5)
+
+
+def start_database(cluster, **more):
+    bank = cluster.bank("db")
+    cluster.deploy(bank, **more)
+    bank.await_writer(1)
+    return bank
+
+
+def expect_unharmed(bank):
+    commits = len(bank.writers[0].acks)
+    wait("another commit", lambda: len(bank.writers[0].acks) > commits or len(bank.writers) > 1, 60)
+    expect("starts of the database", len(bank.writers), 1)
+
+
+@contextlib.contextmanager
+def host_in_cgroup():
+    """Yields the cluster, and a function that leaves its only host 128 MiB."""
+    own = re.search(r"^\d+:memory:(.*)", Path("/proc/self/cgroup").read_text(), re.M)
+    if not own:
+        raise Skipped("only with cgroup v1 are containers below their daemon's group")
+
+    def limit_memory():
+        used = int(re.search(r"total_rss (\d+)", (group / "memory.stat").read_text())[1])
+        (group / "memory.swappiness").write_text("0")
+        (group / "memory.limit_in_bytes").write_text(str(used + 128 * MIB))
+
+    def remove_groups():
+        with contextlib.suppress(OSError):
+            for directory, _, _ in os.walk(group, topdown=False):
+                os.rmdir(directory)
+        return not group.exists()
+
+    group = Path("/sys/fs/cgroup/memory" + own[1], "kith-test-%d" % os.getpid())
+    try:
+        with CopyCluster(1) as cluster:
+            peer, command = cluster.peers[0], cluster.peers[0].command
+            group.mkdir()
+            peer.command = lambda *flags: ["sh", "-ec", 'echo 0 >"$0"; exec "$@"', str(group / "cgroup.procs"), *command(*flags)]
+            cluster.start().wait_alive(60)
+            yield cluster, limit_memory
+    finally:
+        wait("the removal of the cgroup", remove_groups, 60)
+
+
+def a_leak_is_killed_and_named():
+    """A leak in many small workers outgrows its reservation. The database keeps committing to its pool."""
+    with host_in_cgroup() as (cluster, limit_memory):
+        bank = start_database(cluster, data={"copies": 1})
+        deploy(cluster, "greedy", LEAK, mem_reservation="16m")
+        limit_memory()
+        begin(cluster, "greedy")
+        wait("a kill", lambda: len(bank.writers) > 1 or not cluster.running() or alert(cluster, "out-of-memory"), 120, 0.5)
+        expect("running daemons", len(cluster.running()), 1)
+        expect_unharmed(bank)
+        for command in "alerts", "status", "events":
+            expect_in(command, "the largest users are greedy-app", output(cluster, command, "-o", "json"))
+        cluster.run("down", "greedy")
+        wait("the end of the alert", lambda: not alert(cluster, "out-of-memory"), 120, 0.5)
+        expect_unharmed(bank)
+
+
+def a_kill_has_its_true_cause():
+    """A memory limit is blamed only if it was reached."""
+    with host_in_cgroup() as (cluster, limit_memory):
+        for stack, keys in ("tight", {"mem_limit": "32m"}), ("wide", {"mem_limit": "2g"}), ("free", {}):
+            deploy(cluster, stack, HOG, **keys)
+        limit_memory()
+        begin(cluster, "tight")
+        await_why(cluster, "tight-app", "more memory than resources.limits allow")
+        expect_not_in("events", "out-of-memory", cluster.run("events"))
+        for stack in "wide", "free":
+            begin(cluster, stack)
+            await_why(cluster, stack + "-app", "its host ran out of memory")
+        cluster.run("apply", cluster.service_file({"service": "plain", "run": {"exec": ["sh", "-c", "sleep 2; " + HOG]}}))
+        await_why(cluster, "plain", "its host ran out of memory")
+        expect_in("the alert", "h1 ran out of memory", await_alert(cluster, "out-of-memory"))
+
+
+def running_instances_are_ranked():
+    """A new daemon corrects the scores that an earlier version has left, without a restart. A user's own score stays."""
+    with CopyCluster(1) as cluster:
+        cluster.start().wait_alive(60)
+        peer, wanted = cluster.peers[0], {"reserved-app": 50, "data-app": 300, "own-app": 123, "plain": 700}
+        deploy(cluster, "reserved", mem_reservation="256m")
+        deploy(cluster, "data", volume={})
+        deploy(cluster, "own", oom_score_adj=123)
+        cluster.run("apply", cluster.service_file({"service": "plain", "run": {"exec": ["sleep", "3600"]}}), "--wait")
+        expect("scores", {name: score(cluster, name) for name in wanted}, wanted)
+        pids = {name: instance(cluster, name)["pid"] for name in wanted}
+        peer.kill()
+        for name in "reserved-app", "data-app", "plain":
+            Path("/proc/%d/oom_score_adj" % pids[name]).write_text("0")
+        cluster.start().wait_alive(60)
+        eventually("scores", [peer], lambda _: {name: score(cluster, name) for name in wanted}, wanted)
+        expect("processes", {name: instance(cluster, name)["pid"] for name in wanted}, pids)
+        expect("the scores of kith-run", {Path("/proc/%s/oom_score_adj" % pid).read_text() for pid in peer.runners()},
+               {Path("/proc/self/oom_score_adj").read_text()})
+
+
+def a_filling_layer_is_evicted():
+    """The container restarts with an empty layer, and the database never sees a full disk."""
+    with CopyCluster(1, disks=SMALL_DISKS) as cluster:
+        cluster.start().wait_alive(60)
+        bank = start_database(cluster)
+        deploy(cluster, "greedy", fill_script("/tmp", "$((n > 48 ? 2 : 0))"))
+        begin(cluster, "greedy")
+        wait("an eviction", lambda: instance(cluster, "db")["restarts"] or alert(cluster, "container-evicted"), 120, 0.5)
+        expect("restarts of the database", instance(cluster, "db")["restarts"], 0)
+        expect_in("status", "the writable layer of greedy-app", output(cluster, "status"))
+        await_restart(cluster, "greedy-app")
+        expect_in("events", "evicted because its host ran out of disk space", cluster.run("events"))
+        expect("its files", cluster.run("exec", "greedy-app", "--", "ls", "/tmp").split(), [])
+        expect_unharmed(bank)
+
+
+def a_filler_that_exits_stays_on_its_host():
+    """A container fills the disk at once, so that it could not start there again."""
+    with CopyCluster(2, disks=SMALL_DISKS) as cluster:
+        cluster.start().wait_alive(60)
+        eventually("the default", cluster.peers, lambda peer: peer.ask("eviction"), {"enabled": True})
+        deploy(cluster, "greedy", fill_script("/tmp", 0) + "; exit 1")
+        before = instance(cluster, "greedy-app")
+        begin(cluster, "greedy")
+        await_alert(cluster, "container-evicted")
+        await_restart(cluster, "greedy-app")
+        expect("the instance", instance(cluster, "greedy-app")["id"], before["id"])
+
+
+def without_eviction_the_filler_is_named():
+    """The host still stores changes on its full disk, such as the one that turns eviction on."""
+    with CopyCluster(1, disks=SMALL_DISKS) as cluster:
+        cluster.start().wait_alive(60)
+        cluster.run("eviction", "off")
+        deploy(cluster, "greedy", fill_script("/tmp", 0))
+        begin(cluster, "greedy")
+        wait("a full disk", lambda: os.statvfs(cluster.peers[0].data).f_bavail == 0, 120)
+        expect_in("the alert", "the largest users are the writable layer of greedy-app", await_alert(cluster, "disk-pressure"))
+        for n in range(20):
+            cluster.run("apply", cluster.service_file({"service": "large", "count": 0, "run": {"exec": ["true"]},
+                                                       "env": {"V%d" % k: str(n) + "x" * 4000 for k in range(12)}}))
+        expect("restarts", instance(cluster, "greedy-app")["restarts"], 0)
+        cluster.run("eviction", "on")
+        await_alert(cluster, "container-evicted")
+        wait("free space", lambda: os.statvfs(cluster.peers[0].data).f_bavail > 500000, 120)
+
+
+def a_volume_has_a_size_limit():
+    """A writer waits above the limit, and continues with the same data under a higher one."""
+    with CopyCluster(1) as cluster:
+        cluster.start().wait_alive(60)
+        script = "fallocate -l 30M /data/file"
+        deploy(cluster, "logs", script, volume={})
+        pid = instance(cluster, "logs-app")["pid"]
+        deploy(cluster, "logs", script, volume={"x-kith": {"size": "20MiB"}})
+        expect("its process after a new limit", instance(cluster, "logs-app")["pid"], pid)
+        expect("the limit", cluster.volume("logs_data")["limit_bytes"], 20 * MIB)
+        begin(cluster, "logs")
+        await_why(cluster, "logs-app", "waits because the volume logs_data has 30 MiB, and its limit is 20 MiB")
+        expect("its process exists", os.path.exists("/proc/%d" % pid), False)
+        expect_in("the alert", "logs_data", await_alert(cluster, "volume-full"))
+        deploy(cluster, "logs", script, volume={"x-kith": {"size": "1g"}})
+        expect("its files", cluster.run("exec", "logs-app", "--", "ls", "/data").split(), ["file"])
+
+
+def a_volume_that_fills_its_disk_stays():
+    """The standby has a recent copy and free space, which the volume would use up next."""
+    with CopyCluster(3, disks=SMALL_DISKS) as cluster:
+        cluster.start().wait_alive(60)
+        script = "for round in $(seq 120); do %s; sleep 1; done 2>/dev/null" % fill_script("/data", 0.1)
+        deploy(cluster, "greedy", script, volume={}, **{"x-kith": {"data": {"copies": 1, "every": "1h"}}})
+        home = cluster.await_protected("greedy_data")["host"]
+        begin(cluster, "greedy")
+        volume = cluster.await_volume("greedy_data", "a decision", lambda v: v["host"] != home or "fill the next" in v.get("problem", ""))
+        expect("its host", volume["host"], home)
+        expect_in("the alert", "the volume greedy_data", await_alert(cluster, "disk-pressure"))
+        cluster.run("volume", "promote", "greedy_data")
+        cluster.await_volume("greedy_data", "the promotion by hand", lambda v: v["host"] != home)
+
+
+def a_copy_leaves_space_for_a_database():
+    """The standby's pool cannot grow, and another stack's database is in it."""
+    with CopyCluster(2, disks={2: ("1200M", "ext4")}) as cluster:
+        cluster.start().wait_alive(60)
+        cluster.run("drain", "h1")
+        bank = start_database(cluster, data={"copies": 1})
+        cluster.run("undrain", "h1")
+        cluster.await_protected("db", "manual")
+        argv = {"image": cluster.image, "exec": ["sleep", "3600"]}
+        cluster.deploy(cluster.bank("large"), run=argv, data={"copies": 1})
+        if cluster.await_protected("large", "manual")["host"] != "h1":
+            cluster.run("volume", "move", "large", "h1", "--wait")
+        sh("sh", "-ec", 'for n in $(seq 20); do head -c 50M /dev/zero >"$0/$n"; sync "$0/$n"; sleep 0.1; done', cluster.files("large"))
+        cluster.await_volume("large", "a refused pass", lambda v: "need the rest" in str(v) or len(bank.writers) > 1)
+        expect_unharmed(bank)
+
+
+STEPS = (a_leak_is_killed_and_named, a_kill_has_its_true_cause, running_instances_are_ranked, a_filling_layer_is_evicted,
+         a_filler_that_exits_stays_on_its_host, without_eviction_the_filler_is_named, a_volume_has_a_size_limit,
+         a_volume_that_fills_its_disk_stays, a_copy_leaves_space_for_a_database)
+
+if __name__ == "__main__":
+    sys.exit(story(*([globals()[name] for name in sys.argv[1:]] or STEPS)))
