@@ -5,8 +5,8 @@
  * hosts are off. The permission is in the home's copy row, so it survives a reboot. The daemon renews the writers'
  * leases locally, so they still freeze without it.
  *
- * The permission is suspended whenever a majority is in sight, and ends with the next real lease. If a standby has taken
- * over instead, the writes open an incident (catalog/incidents.h).
+ * The permission is suspended whenever a majority is in sight, and ends with the next real lease. If a standby has
+ * taken over instead, the writes open an incident (catalog/incidents.h).
  */
 #include "core/control/storage/volume_ctx.h"
 #include "core/wire/gen/inventory.h"

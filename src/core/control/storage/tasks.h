@@ -55,7 +55,6 @@ enum task_kind {
     /* Creates, restores and deletes user-visible snapshots (snapshot_home.h). */
     TASK_USER_SNAPSHOTS,
     TASK_FETCH_SAVED, /* snapshot_fetch.h */
-    TASK_GATHER_TIMER,
     /* These three are for restored_pool.h. */
     TASK_LIST_SETS,
     TASK_FIND_SAVED,
