@@ -16,6 +16,7 @@
  * kith-run calls it. It reports its progress on stdout, line by line. After a failure the last line has the reason. The
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
  */
+#include "core/wire/oom_scores.h"
 #include "daemon/transfer/program.h"
 #include "lib/base/version.h"
 #include "workload/image/image_accept.h"
@@ -27,6 +28,7 @@
 #include "workload/image/image_sweep.h"
 #include "workload/image/image_tool.h"
 #include "workload/runtime/images.h"
+#include "workload/runtime/oom_score.h"
 
 #include <fcntl.h>
 #include <signal.h>
@@ -104,6 +106,8 @@ int main(int argc, char **argv)
         printf("kith-image %s\n", kith_version);
         return 0;
     }
+    /* Unpacking an image may need much memory, and can be repeated. */
+    oom_score_write(/* pid= */ 0, oom_score_clamp(OOM_SCORE_OTHER));
     if (argc > 2 && strcmp(argv[1], "cdi") == 0)
         return image_cdi_print(argv + 2, (unsigned)argc - 2);
     if (argc == 4 && strcmp(argv[1], "get") == 0)

@@ -193,6 +193,7 @@ static int run_once(struct restic *r, struct subprocess *call, const char *const
     memcpy(argv + at, arguments, n * sizeof(*argv));
     call->argv = argv;
     call->env = r->env;
+    call->is_expendable = true;
     if (call->input)
         lseek(call->input, 0, SEEK_SET);
     if (subprocess_run(call, &r->job->mem) != 0)

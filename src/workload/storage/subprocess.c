@@ -1,7 +1,9 @@
 #include "workload/storage/subprocess.h"
 
+#include "core/wire/oom_scores.h"
 #include "lib/base/buf.h"
 #include "lib/os/spawn.h"
+#include "workload/runtime/oom_score.h"
 #include "workload/storage/write_limit.h"
 
 #include <errno.h>
@@ -25,10 +27,12 @@ struct run {
     size_t relayed_bytes;  /* since the last call of `pace` */
 };
 
-static void limit_writes(const void *arg)
+static void confine_child(const void *arg)
 {
     const struct subprocess *p = arg;
 
+    if (p->is_expendable)
+        oom_score_write(/* pid= */ 0, oom_score_clamp(OOM_SCORE_OTHER));
     if (p->writable && !write_limit_apply(p->writable)) {
         dprintf(STDERR_FILENO, "cannot confine %s: %s\n", p->argv[0], strerror(errno));
         _exit(1);
@@ -93,7 +97,7 @@ static struct spawn_result run_program(struct run *r)
                 SPAWN_ERROR_PIPE, STDIN_FILENO, STDOUT_FILENO},
         .fds_n = p->keeps_streams ? 5 : 3,
         .death_signal = SIGKILL,
-        .before_exec = limit_writes,
+        .before_exec = confine_child,
         .arg = p,
     };
     struct spawn_monitor monitor = {
