@@ -376,6 +376,7 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
     network_on_row(&c->network, &c->context, row);
     https_on_row(&c->https, &c->context, t, row);
     telemetry_agent_on_row(&c->telemetry, row);
+    adopt_correct_rows(&c->local_instances, &c->context, t, row);
 }
 
 void control_on_ports_reserved(struct control *c, struct turn *t,

@@ -140,6 +140,23 @@ void adopt_delete_stale_row(const struct local_instances *locals, struct context
         (void)context_delete(c, t, TABLE_ID_INSTANCE, row->key, /* major= */ 0);
 }
 
+void adopt_correct_rows(const struct local_instances *locals, struct context *c, struct turn *t,
+                        const struct row *row)
+{
+    bool is_of_lost_run =
+        row->table == TABLE_ID_INSTANCE && row->version.major < state_incarnation(t->state);
+    struct local_instance *i;
+
+    if ((!is_of_lost_run && row->table != TABLE_ID_MEMBER) ||
+        !bytes_starts(row->key, ulid_bytes(&c->self)))
+        return;
+    TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
+    {
+        if (catalog_instance(&c->catalog, &c->self, &i->id))
+            local_instance_publish(c, t, i);
+    }
+}
+
 void adopt_instances(struct local_instances *locals, struct context *c, struct turn *t,
                      const struct event_start *start)
 {

@@ -702,6 +702,32 @@ static void test_a_reverted_home_yields_to_its_newer_standby(void **state)
     cluster_free(s.w);
 }
 
+/* The other hosts send it the rows of the run that its disk has lost, and it then raises its incarnation. */
+static void test_a_reverted_host_corrects_the_rows_of_its_instances(void **state)
+{
+    (void)state;
+    struct story s = begin_with(3, "a", 1, /* manual= */ true);
+    struct node *home = &s.w->nodes[s.home];
+    const struct instance *i = service_first_instance(world_service(s.w, s.home, "db"));
+    struct instance_row stale = *world_says(s.w, i);
+    struct turn t = world_begin(home);
+    struct buf key = {0}, value = {0};
+
+    stale.state = INSTANCE_STATE_STOPPED;
+    instance_row_encode(&value, &stale);
+    instance_key_put(&key, &home->id, instance_id(i));
+    assert_int_equal(state_put(t.state, TABLE_ID_INSTANCE, buf_bytes(&key), buf_bytes(&value),
+                               /* major= */ 0, /* expires_ms= */ 0),
+                     0);
+    world_finish(home, &t);
+    world_revive(s.w, s.home);
+    world_pass(s.w, KITH_SEC);
+    assert_int_equal(world_healthy(s.w, s.third, "db"), 1);
+    buf_deinit(&key);
+    buf_deinit(&value);
+    cluster_free(s.w);
+}
+
 /* Ids stay in the future after the clock is corrected, until the daemon restarts. */
 static void pass_with_future_ids(const struct story *s)
 {
@@ -1474,6 +1500,7 @@ int main(void)
         cmocka_unit_test(test_a_promoted_copy_that_cannot_be_opened_passes_to_the_next),
         cmocka_unit_test(test_a_standby_without_room_is_replaced),
         cmocka_unit_test(test_a_promoted_host_without_room_passes_the_volume_on),
+        cmocka_unit_test(test_a_reverted_host_corrects_the_rows_of_its_instances),
         cmocka_unit_test(test_a_reverted_home_yields_to_its_newer_standby),
         cmocka_unit_test(test_a_reverted_home_is_noticed_after_its_clock_was_ahead),
         cmocka_unit_test(test_with_manual_failover_an_operator_chooses_between_the_histories),
