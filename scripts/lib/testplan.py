@@ -75,6 +75,7 @@ TEST_UPGRADES = {
     "cluster/data/long_mixed_versions.py": "0.3.0",
     "cluster/data/long_standby_idle.py": "0.4.0",
     "cluster/data/long_standby_limits.py": "0.3.0",
+    "cluster/data/long_standby_mixed.py": "0.4.0",
     "cluster/long_operator.py": "0.3.0 0.4.0",
     "cluster/long_realm_upgrade.py": "0.4.0",
     "cluster/long_stack_upgrade.py": "0.3.0",

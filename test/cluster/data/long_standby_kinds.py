@@ -1,7 +1,5 @@
 #!/usr/bin/python3
-"""The same faults with both kinds of standby: another host, and a standby cluster.
-
-With $KITH_BUILD_0_4_0, one cluster runs that release instead: first as the active one, and then as the standby."""
+"""The same faults with both kinds of standby: another host, and a standby cluster."""
 import json
 import os
 import sys
@@ -82,7 +80,7 @@ class StandbyCluster(Pair):
     sizes = {"eu": 1, "us": 1}
 
     def __init__(self, sites):
-        sites.bridge("eu", "us")
+        self.line = sites.bridge("eu", "us")
         self.deploy(sites["eu"], {})
         sites.create_realm("shop", "eu", "us", "--every", "1s")
         [self.standby] = sites["us"].peers
@@ -169,27 +167,46 @@ def the_copy_is_retained_beside_reverted_data(pair):
     wait("the retained row", lambda: "sixth" in pair.retained_rows(), PATIENCE_S, 1)
 
 
-def play(kind):
+def a_late_report_is_no_divergence(pair):
+    """The bridge breaks just after a pass, so the home does not learn which snapshot the copy has. It takes several more."""
+    def await_snapshot(host):
+        last = host.in_pool("*/snap/*/d")[-1]
+        pair.site.shell("shop-db", "echo >>/rows/log")
+        wait("a new snapshot", lambda: host.in_pool("*/snap/*/d")[-1] > last, PATIENCE_S, 0.01)
+
+    retained = pair.standby.in_pool("*/live-*")
+    await_snapshot(pair.standby)
+    pair.line.cut = True
+    for _ in range(4):
+        await_snapshot(pair.home)
+    pair.line.repair()
+    pair.write("eighth")
+    expect("retained generations", pair.standby.in_pool("*/live-*"), retained)
+
+
+def a_damaged_copy_needs_force(pair):
+    """Without the active cluster it cannot be repaired."""
+    standby = pair.standby.cluster
+    pair.line.cut = True
+    wait("the loss of the bridge", lambda: standby.ask("bridge", pair.site.name)[0]["state"] != "up", PATIENCE_S, 0.5)
+    damage_table(pair.standby.pool + ".img")
+    for words in (["volume", "verify", VOLUME], ["verify", "shop"], ["takeover", "shop", "--lost"]):
+        expect_in("the refusal", "its copy is damaged", standby.refusal(*words))
+    standby.run("takeover", "shop", "--lost", "--force")
+    pair.swap()
+    pair.await_row("eighth")
+
+
+def play(kind, *more):
     with Sites(**kind.sizes) as sites:
         sites.start()
         return sites.play(a_new_copy_is_verified, a_request_finds_damage, a_planned_switch_repairs_first,
-                          the_copy_replaces_reverted_data, the_copy_is_retained_beside_reverted_data, fixture=kind(sites))
-
-
-def play_with_release(build):
-    with Sites({"eu": build}, **StandbyCluster.sizes) as sites:
-        sites.start()
-        pair = StandbyCluster(sites)
-        pair.write("first", "cp /cold /rows")
-        pair.standby.kith("volume", "verify", VOLUME, timeout=PATIENCE_S)
-        return sites.play(a_planned_switch_repairs_first, the_copy_replaces_reverted_data, fixture=pair)
+                          the_copy_replaces_reverted_data, the_copy_is_retained_beside_reverted_data, *more, fixture=kind(sites))
 
 
 def main():
     images.need("nft")
-    if build := os.environ.get("KITH_BUILD_0_4_0"):
-        return play_with_release(build)
-    return play(StandbyCluster) or play(StandbyHost)
+    return play(StandbyCluster, a_late_report_is_no_divergence, a_damaged_copy_needs_force) or play(StandbyHost)
 
 
 if __name__ == "__main__":

@@ -86,6 +86,8 @@ static bool describe_replica(struct volume_info *info, const struct catalog *c,
     *copy = standbys_describe_copy(
         &held.row, replicas_is_current(&realm.row, held.row.replica->epoch),
         !ulid_equal(&held.row.check.realm_request, &realm.row.verify), t->wall_us / KITH_MS);
+    if (held.row.check.error.len) /* passes also fail whenever the other cluster is away */
+        copy->error = held.row.check.error;
     copy->host = node_name(c, &held.node);
     copy->up = node_is_alive(c, &held.node);
     *info = (struct volume_info){.id = v->id,
