@@ -1,7 +1,8 @@
 """Whether memory, descriptors and processes level off during 200 deploys and as many job runs on three hosts.
 
-Each deploy replaces a site behind the ingress, and a service whose volume has a standby copy. Histories and caches
-fill up in the first half, so the last quarter is compared with the third.
+Each deploy replaces a site behind the ingress, and a service whose volume has a standby copy. Caches fill up in
+the first half, so the last quarter is compared with the third. The memory of kithd includes its events, and the rows
+of commands and versions.
 """
 from __future__ import annotations
 
