@@ -160,8 +160,8 @@ static void check_lost_writes(struct findings *f, const struct volume_info *v)
         const char *recovery =
             ulid_is_zero(&loss->retained)
                 ? ""
-                : FINDINGS_ADVICE(f, "`kith volume export %s --out lost.tar` downloads them. ",
-                                  ulid_text(&loss->retained).s);
+                : FINDINGS_ADVICE(f, "`kith volume export %s --out %s.tar` downloads them. ",
+                                  ulid_text(&loss->retained).s, ulid_text(&loss->retained).s);
 
         findings_add(f, FINDING_WARNING, "volumes",
                      FINDINGS_ADVICE(f, "%s`kith volume ack " BYTES_FMT "` ends this warning.",

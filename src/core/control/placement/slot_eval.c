@@ -1,5 +1,6 @@
 #include "core/control/placement/slot_eval.h"
 
+#include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/graceful_stop.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/stacks/migration_lock.h"
@@ -274,6 +275,26 @@ static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
     return true;
 }
 
+/* The kernel still accepts connections for an instance that is frozen without its host's write lease. */
+static bool is_frozen(struct scheduler *sched, const struct catalog *c, const struct turn *t,
+                      struct slot_eval *eval)
+{
+    const struct volume *volume =
+        c->volumes.pooled_n ? slot_data_find_pinning_volume(c, eval->service) : NULL;
+
+    if (!volume || volume->pool.fencing != VOLUME_FENCING_ON ||
+        !is_bound_to_its_host(sched, c, t, eval))
+        return false;
+    kith_time expiry_us = lease_expiry_us(copy_lease_of(c, &volume->home));
+
+    if (t->now_us < expiry_us) {
+        schedule_recheck(sched, expiry_us);
+        return false;
+    }
+    eval->why = "it is frozen, because its host's lease has expired";
+    return true;
+}
+
 /* A standby has taken over the volumes, so an instance still running on the previous host is useless. */
 static bool has_failed_over(const struct catalog *c, struct slot_eval *eval)
 {
@@ -326,7 +347,7 @@ static bool is_slot_free(struct scheduler *sched, const struct catalog *c, struc
     eval->why = "its host left";
     return !host || !host->row || host->forgotten || host->state == MEMBER_STATE_LEFT ||
            has_lease_expired(sched, c, t, eval) || has_failed_over(c, eval) ||
-           is_instance_lost(sched, c, t, host, i, eval);
+           is_frozen(sched, c, t, eval) || is_instance_lost(sched, c, t, host, i, eval);
 }
 
 /* Whether the slot is bound to a host that is down. */

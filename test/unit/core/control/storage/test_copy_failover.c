@@ -175,6 +175,29 @@ static void test_a_full_disk_gets_a_last_pass(void **state)
     cluster_free(w);
 }
 
+static void test_a_frozen_instance_is_not_healthy_although_its_port_is_open(void **state)
+{
+    (void)state;
+    begin();
+    struct service_spec spec = world_spec("store", 1, NULL);
+
+    spec.data = DATA_KIND_PERSISTENT;
+    spec.copies = cluster_spec(w, "store", "0", 1, /* manual= */ false).copies;
+    world_apply(w, 0, &spec, 1);
+    world_pass(w, 30 * KITH_SEC);
+    unsigned host = world_host_of(w, "store"), other = (host + 1) % 3;
+
+    world_crash(w, host);
+    world_pass(w, 3500 * KITH_MS);
+    assert_int_equal(world_healthy(w, other, "store"), 1);
+    world_pass(w, 5 * KITH_SEC);
+    assert_int_equal(world_healthy(w, other, "store"), 0);
+    world_restart(w, host);
+    world_until(w, world_healthy(w, other, "store"), RECOVERY);
+    assert_int_equal(world_logged(w, "end store", 0), 0);
+    cluster_free(w);
+}
+
 static void test_callers_beside_a_replaced_instance_are_placed_elsewhere(void **state)
 {
     (void)state;
@@ -379,6 +402,7 @@ int main(void)
         cmocka_unit_test(test_frozen_time_does_not_count_against_max_loss),
         cmocka_unit_test(test_a_silent_host_or_a_failed_disk_is_not_waited_for),
         cmocka_unit_test(test_a_full_disk_gets_a_last_pass),
+        cmocka_unit_test(test_a_frozen_instance_is_not_healthy_although_its_port_is_open),
         cmocka_unit_test(test_callers_beside_a_replaced_instance_are_placed_elsewhere),
         cmocka_unit_test(test_lost_writes_are_reported_until_they_are_acknowledged),
         cmocka_unit_test(test_only_the_rows_of_closed_incidents_are_deleted),
