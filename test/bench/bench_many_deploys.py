@@ -30,7 +30,7 @@ LIMITS = {"memory of kithd": ("MiB", 1.5), "memory of haproxy": ("MiB", 1.5), "d
 
 def deploy(hosts: Hosts, release: int) -> None:
     common: dict[str, object] = {"image": f"oci:{hosts.directory}/images:site", "init": True, "environment": {"RELEASE": str(release)}}
-    server = {**common, "command": ["httpd", "-f", "-p", "8000", "-h", "/data"], "restart": "always", "expose": [8000]}
+    server = dict(common, command=["httpd", "-f", "-p", "8000", "-h", "/data"], restart="always", expose=[8000])
     file = hosts.directory / "compose.yaml"
     file.write_text(json.dumps({"name": "shop", "volumes": {"pages": {}}, "services": {
         "web": {**server, "x-kith": {"min_up": "200ms", "ingress": "shop.example"}},

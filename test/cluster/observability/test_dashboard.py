@@ -539,7 +539,8 @@ def lost_writes_are_acknowledged_on_the_stack_page(cluster, b):
         window.fetch = async (path, options) => {
             if (String(path).endsWith("/volumes")) {
                 const all = await (await ask(path)).json();
-                return new Response(JSON.stringify(all.map((v) => ({...v, services: ["diary-worker"], lost_writes: [{text: "<b>lost</b>"}]}))));
+                const incident = {services: ["diary-worker"], lost_writes: [{text: "<b>lost</b>"}]};
+                return new Response(JSON.stringify(all.map((v) => ({...v, ...incident}))));
             }
             const response = await ask(path, options);
             if (String(path).includes("/volumes/diary_rows/ack") && response.ok)
