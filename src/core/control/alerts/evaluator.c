@@ -78,13 +78,18 @@ bool evaluator_can_resolve(const struct evaluator *e, uint64_t id, kith_time now
     return !adopted || now_us - adopted->since_us >= EVALUATOR_GRACE;
 }
 
+static bool is_past_threshold(const struct alert_rule *rule, const struct metric_value *metric)
+{
+    return rule->below ? metric->value < rule->threshold : metric->value > rule->threshold;
+}
+
 /* An unknown value keeps the condition's previous state. */
 static bool is_condition_true(const struct evaluator *e, const struct alert_rule *rule,
                               const struct metric_value *metric, uint64_t id)
 {
     if (metric->value == METRIC_UNKNOWN)
         return find_true_condition(e, id) || find_timer(e->adopted, e->adopted_n, id);
-    return rule->below ? metric->value < rule->threshold : metric->value > rule->threshold;
+    return is_past_threshold(rule, metric);
 }
 
 struct match_list {
@@ -136,7 +141,10 @@ const struct alert_match *evaluator_step(struct evaluator *e, const struct alert
 
     for (uint32_t r = 0; r < rules_n; r++) {
         for (uint32_t i = 0; i < metrics_n && !rules[r].disabled; i++) {
-            if (!metric_matches(rules[r].series, metrics[i].series))
+            /* Most values are harmless, and they are cheaper to compare than the names. */
+            if ((metrics[i].value != METRIC_UNKNOWN &&
+                 !is_past_threshold(&rules[r], &metrics[i])) ||
+                !metric_matches(rules[r].series, metrics[i].series))
                 continue;
             uint64_t id = evaluator_alert_id(rules[r].name, metrics[i].series, node);
 

@@ -16,8 +16,8 @@ struct local_instances;
 
 void adopt_instances(struct local_instances *locals, struct context *c, struct turn *t,
                      const struct event_start *start);
-/* Call when any row has changed. A host that has returned to an older disk receives the rows of its lost runs, before or
- * after it raises its incarnation. This replaces them with the present state of its instances. */
+/* Call when any row has changed. A host that has returned to an older disk receives the rows of its lost runs, before
+ * or after it raises its incarnation. This replaces them with the present state of its instances. */
 void adopt_correct_rows(const struct local_instances *locals, struct context *c, struct turn *t,
                         const struct row *row);
 /* Call when a row of table instance has changed. Deletes a row of this host that has no local instance: the host
