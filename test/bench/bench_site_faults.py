@@ -128,7 +128,7 @@ CASES = {f"{name}-{seconds}": Case(f"{case.title} for {seconds} s", case.fault, 
 CASES |= {
     "site-power-loss": Case("site: power loss", lambda _, home: until_reboot(home, home.power_off), limit_s=10),
     "site-cut-off": Case("site: one host is cut off", lambda _, home: cut_off([home]), limit_s=10),
-    "site-disk-fails": Case("site: the disk fails for good", lambda _, home: until_reboot(home, lambda: home.fail_disk(home.data)),
+    "site-disk-fails": Case("site: the disk fails permanently", lambda _, home: until_reboot(home, lambda: home.fail_disk(home.data)),
                             limit_s=45, alerts=True),
     "site-daemon-away": Case("site: kithd stays away", lambda _, home: until_reboot(home, lambda: home.stop_daemon(signal.SIGKILL)),
                              limit_s=45, alerts=True)}

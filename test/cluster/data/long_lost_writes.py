@@ -10,7 +10,6 @@ import sqlite3
 import sys
 import tarfile
 import time
-from pathlib import Path
 
 HERE = os.path.dirname(os.path.abspath(__file__))
 sys.path[:0] = [os.path.join(HERE, path) for path in ("../../../scripts/lib", "..", "../../support/labs")]
@@ -74,11 +73,11 @@ def is_closed(connection):
 
 
 def count_exported_commits(cluster, retained):
-    folder = Path(cluster.folder, retained)
-    cluster.run("volume", "export", retained, "--out", f"{folder}.tar")
-    with tarfile.open(f"{folder}.tar") as archive:
-        archive.extractall(folder)
-    return sqlite3.connect(folder / "bank.db").execute("SELECT n FROM commits").fetchone()[0]
+    directory = cluster.directory / retained
+    cluster.run("volume", "export", retained, "--out", f"{directory}.tar")
+    with tarfile.open(f"{directory}.tar") as archive:
+        archive.extractall(directory)
+    return sqlite3.connect(directory / "bank.db").execute("SELECT n FROM commits").fetchone()[0]
 
 
 def services_start_on_one_host(cluster):
@@ -205,7 +204,7 @@ def a_wrong_thaw_ends_at_the_first_contact(cluster):
 def main():
     isolate_mounts()
     with Namespaces(3) as hosts, Lab(hosts, "lab", 0, 3) as cluster:
-        provide_haproxy(cluster.folder)
+        provide_haproxy(str(cluster.directory))
         cluster.start().wait_alive(60)
         return story(*on(cluster, services_start_on_one_host, a_hung_daemon_loses_nothing, a_daemon_that_stays_away_is_replaced,
                          the_lost_commits_are_within_the_reported_span, each_remedy_ends_its_incident, an_operator_thaws_a_database,
