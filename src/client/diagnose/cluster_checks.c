@@ -418,7 +418,10 @@ static void check_alerts(struct findings *f, const void *response, int64_t now_m
         findings_add(f, critical ? FINDING_FAILED : FINDING_WARNING, "alerts",
                      arena_str(&f->mem, a->advice), BYTES_FMT "%s: " BYTES_FMT, BYTES_ARG(a->rule),
                      a->silenced_until_ms ? " (silenced)" : "", BYTES_ARG(a->text));
-        findings_match_alert(f, a->subject, a->rule);
+        /* One finding covers both alerts of an incident. */
+        findings_match_alert(f, a->subject,
+                             bytes_equal_str(a->rule, "writes-retained") ? bytes_str("writes-lost")
+                                                                         : a->rule);
     }
     if (all->omitted)
         findings_add(f, FINDING_WARNING, "alerts", NULL, "%u more are firing", all->omitted);

@@ -50,7 +50,7 @@ static const struct verb verbs[] = {
      "kith volume thaw shop_db h2 h3 --force", kith_volume_thaw},
     {"volume ack", "NAME...", 1, CHANGE_NAMES_MAX, 0,
      "acknowledge the writes that a failover has lost",
-     "It ends the alert writes-lost, and the warning in `kith status`. Retained data are kept.\n",
+     "It ends its alerts, and the warning in `kith status`. Retained data are kept.\n",
      "kith volume ack shop_db", kith_volume_ack},
     {"volume verify", "NAME", 1, 1, 0, "verify the standby copies of a volume",
      "Each standby reads its whole copy from its disk, as it does once a day. The command waits for that,\n"

@@ -38,8 +38,8 @@ def post(peer, path, body=None, token=None):
         return call(peer, "POST", "/volumes/" + path, body, {"Authorization": "Bearer " + (token or owner_token(peer))})[0]
 
 
-def list_alerts(cluster):
-    return sorted(alert["subject"] for alert in cluster.running()[0].ask("alerts") if alert["rule"] == "writes-lost")
+def list_alerts(cluster, field="subject", rule="writes-lost"):
+    return sorted(alert[field] for alert in cluster.running()[0].ask("alerts") if alert["rule"] == rule)
 
 
 def await_alerts(cluster, *subjects):
@@ -155,6 +155,7 @@ def each_remedy_ends_its_incident(cluster):
     await_alerts(cluster, "acknowledged")
     expect("the owner's request", post(cluster.peers[2], "acknowledged/ack"), 200)
     await_alerts(cluster)
+    wait("the end of the second alerts", lambda: not list_alerts(cluster, rule="writes-retained"), 90, 0.5)
     kept = [row["name"] for row in cluster.peers[0].ask("volume", "retained") if row["reason"] == "failover"]
     expect("what is kept", sorted(kept), ["acknowledged", "exported"])
 
@@ -193,9 +194,15 @@ def a_wrong_thaw_ends_at_the_first_contact(cluster):
     others = [peer.name for peer in cluster.peers if peer is not home]
     wait("the thaw", lambda: home.kith("volume", "thaw", bank.name, *others, "--force") == "", 60, 0.5)
     wait("commits on both sides", lambda: len(acks) > count + 20, 60)
+    [first_alert] = wait("the majority's alert", lambda: [
+        alert["id"] for alert in cluster.named(others[0]).ask("alerts") if alert["rule"] == "writes-lost"], 90, 0.5)
     cluster.hosts.heal(home.number)
     [loss] = cluster.await_volume(bank.name, "the incident", lambda v: any(
         loss["retained"] and "thaw" in loss["text"] for loss in v["lost_writes"]))["lost_writes"]
+    [text] = wait("the second alert", lambda: list_alerts(cluster, "text", "writes-retained"), 90, 0.5)
+    expect_in("its text", loss["text"], text)
+    expect("the first alert continues", list_alerts(cluster, "id"), [first_alert])
+    expect_in("the volume's note", "forced thaw", cluster.volume(bank.name)["note"])
     commits = count_exported_commits(cluster, loss["retained"])
     await_commits(bank)
     expect("the export has the last commit", commits >= acks[-1][0], True)

@@ -43,7 +43,7 @@ def acknowledge_losses(world: World) -> None:
 
     def describe_alerts() -> str:
         latest = {notification.alert_id: notification for notification in world.seen.notifications}
-        return " ".join(n.text for n in latest.values() if n.firing and n.text.startswith("writes-lost"))
+        return " ".join(n.text for n in latest.values() if n.firing and n.text.startswith(("writes-lost", "writes-retained")))
 
     settle(world, "acknowledge-losses")
     require(names := list_volumes())

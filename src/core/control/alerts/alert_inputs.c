@@ -336,19 +336,26 @@ static const char *make_series_part(const struct volume *v, struct arena *mem)
     return arena_printf(mem, "%.*s", VOLUME_NAME_LONGEST, name);
 }
 
-/* Each incident has its own series, so that a receiver hears of it although an earlier one is still open. */
+static void add_incident(struct metric_batch *out, const struct catalog *c, const char *kind,
+                         const struct incident *incident)
+{
+    add_metric(out,
+               arena_printf(out->mem, "%s/%s/%s", kind,
+                            make_series_part(incident->volume, out->mem),
+                            ulid_text(&incident->loss.generation).s),
+               FIXED_ONE, METRIC_UNIT_COUNT);
+    out->metrics[out->count - 1].why = bytes_str(incidents_describe(c, incident, out->mem));
+}
+
+/* A receiver hears of each series once. So every incident has its own, and a second one when its host has returned
+ * with the data and the final time span. */
 static void collect_incidents(struct metric_batch *out, const struct catalog *c,
                               const struct incidents *all)
 {
     for (uint32_t k = 0; k < all->count; k++) {
-        const struct incident *at = &all->items[k];
-
-        add_metric(
-            out,
-            arena_printf(out->mem, "lost_writes/%s/%s%s", make_series_part(at->volume, out->mem),
-                         ulid_text(&at->loss.generation).s, at->loss.thawed ? "-thawed" : ""),
-            FIXED_ONE, METRIC_UNIT_COUNT);
-        out->metrics[out->count - 1].why = bytes_str(incidents_describe(c, at, out->mem));
+        add_incident(out, c, "lost_writes", &all->items[k]);
+        if (!ulid_is_zero(&all->items[k].retained))
+            add_incident(out, c, "retained_writes", &all->items[k]);
     }
 }
 

@@ -346,6 +346,12 @@ static const struct alert_rule defaults[] = {
      .condition = TEXT("lost_writes/*/* > 0"),
      .summary = TEXT("the volume {subject} has continued from an older copy"),
      .advice = TEXT(
+         "The alert writes-retained follows once the writes can be recovered. `kith volume ack VOLUME` accepts the loss.")},
+    {.name = TEXT("writes-retained"),
+     .series = TEXT("retained_writes/*/*"),
+     .condition = TEXT("retained_writes/*/* > 0"),
+     .summary = TEXT("the lost writes of the volume {subject} can be recovered"),
+     .advice = TEXT(
          "`kith volume export ID` downloads the retained data. That ends this alert, as do `kith volume discard ID` and `kith volume ack VOLUME`.")},
     {.name = TEXT("volume-degraded"),
      .series = TEXT("volume/*/degraded"),

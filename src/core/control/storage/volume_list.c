@@ -203,6 +203,9 @@ static void describe_incidents(struct volume_info *info, const struct catalog *c
             .until_ms = at->loss.until_ms,
             .retained = at->retained,
             .text = bytes_str(incidents_describe(c, at, mem))};
+    /* The note of the promotion has only the age of the copy. */
+    if (end > first && all->items[end - 1].loss.thawed)
+        info->note = bytes_str("lost the writes of a forced thaw: `kith status` has the time span");
 }
 
 static void send_volume_list(const struct context *c, struct turn *t, const struct incoming *in,
