@@ -252,6 +252,9 @@ static void apply_driver_options(struct translation *t, struct mount_spec *mount
     mount->read_only |= strstr(listed, ",ro,") != NULL;
 }
 
+#define VOLUME_SIZE_MIN (INT64_C(1) << 20)
+#define VOLUME_SIZE_MAX (INT64_C(1) << 60)
+
 static void apply_volume_extension(struct translation *t, struct mount_spec *mount,
                                    const struct tree *volume)
 {
@@ -267,8 +270,10 @@ static void apply_volume_extension(struct translation *t, struct mount_spec *mou
         (per_replica && !scalars_parse_bool(per_replica->text, &on)))
         compose_error(t->c, extension->key_at,
                       "x-kith of a volume is {per_replica: true} or {size: 10GiB}");
-    else if (size && (!scalars_parse_size(size->text, &bytes) || bytes < (1 << 20)))
-        compose_error(t->c, size->at, "the size of a volume is at least 1MiB, such as 10GiB");
+    else if (size && (!scalars_parse_size(size->text, &bytes) || bytes < VOLUME_SIZE_MIN ||
+                      bytes > VOLUME_SIZE_MAX))
+        compose_error(t->c, size->at,
+                      "the size of a volume must be between 1MiB and 1024PiB, such as 10GiB");
     else if (size && (on || mount->kind != MOUNT_KIND_VOLUME))
         compose_error(t->c, size->at,
                       "a volume with per_replica or driver_opts cannot have a size");

@@ -48,8 +48,10 @@ const char *nearest_word(struct bytes word, const char *const *words, size_t cou
     for (size_t i = 0; i < count; i++) {
         size_t len = strlen(words[i]);
         size_t d = len <= MAX_WORD_LEN ? edit_distance(word, bytes_of(words[i], len)) : len;
+        bool wins_tie = best && d == best_distance && bytes_starts(bytes_str(words[i]), word) &&
+                        !bytes_starts(bytes_str(best), word);
 
-        if (d < best_distance && 3 * d <= len + 1) {
+        if ((d < best_distance || wins_tie) && 3 * d <= len + 1) {
             best = words[i];
             best_distance = d;
         }

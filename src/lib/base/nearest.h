@@ -6,8 +6,8 @@
  */
 #include "lib/base/bytes.h"
 
-/* Returns the nearest of `count` words, or the first in a tie. Returns NULL if every word needs more than two edits,
- * or edits to more than about a third of its letters. */
+/* Returns the nearest of `count` words. In a tie, that is the first that begins with `word`, or else the first.
+ * Returns NULL if every word needs more than two edits, or edits to more than about a third of its letters. */
 const char *nearest_word(struct bytes word, const char *const *words, size_t count);
 
 #endif

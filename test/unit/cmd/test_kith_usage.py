@@ -41,6 +41,7 @@ def mistakes():
             (["kv", "pt", "a", "b"], "did you mean 'kv put'?"),
             (["cluster", "inti"], "did you mean 'cluster init'?"),
             (["tokn", "ls"], "did you mean 'token ls'?"),
+            (["eviction", "of"], "did you mean 'eviction off'?"),
             (["images", "purne"], "did you mean 'images prune'?"),
             (["certs", "enabel", "a@b.example", "--accept-terms"], "did you mean 'certs enable'?"),
             (["images", "nginx"], "unexpected argument 'nginx'"),

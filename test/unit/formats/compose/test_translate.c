@@ -173,6 +173,16 @@ static void volumes_are_named_as_in_docker(void **state)
     assert_int_equal(m[4].kind, MOUNT_KIND_SLOT);
 }
 
+static void a_bad_volume_size_gets_both_bounds(void **state)
+{
+    (void)state;
+    refuse(
+        "services: {a: {image: a, volumes: ['v:/v']}}\nvolumes: {v: {x-kith: {size: 99999999999TiB}}}",
+        (struct translate_options){0}, "between 1MiB and 1024PiB");
+    refuse("services: {a: {image: a, volumes: ['v:/v']}}\nvolumes: {v: {x-kith: {size: 1k}}}",
+           (struct translate_options){0}, "between 1MiB and 1024PiB");
+}
+
 static void the_image_gives_defaults(void **state)
 {
     (void)state;
@@ -696,6 +706,7 @@ int main(void)
         cmocka_unit_test(services_with_data_inherit_the_defaults_of_the_stack),
         cmocka_unit_test(local_paths_become_content_or_volumes),
         cmocka_unit_test(volumes_are_named_as_in_docker),
+        cmocka_unit_test(a_bad_volume_size_gets_both_bounds),
         cmocka_unit_test(the_image_gives_defaults),
         cmocka_unit_test(ports_are_merged_and_remapped),
         cmocka_unit_test(extension_scalars_keep_their_spelling),

@@ -2,7 +2,7 @@
 
 #include "test.h"
 
-static const char *const words[] = {"count", "run", "needs", "partition", "on_change"};
+static const char *const words[] = {"count", "run", "needs", "partition", "on_change", "on", "off"};
 
 static const char *pick(const char *word)
 {
@@ -19,6 +19,7 @@ static void test_typing_mistakes(void **state)
     assert_string_equal(pick("ruN"), "run");
     assert_string_equal(pick("patritions"), "partition");
     assert_string_equal(pick("on-change"), "on_change");
+    assert_string_equal(pick("of"), "off"); /* "on" is as near */
 }
 
 static void test_other_words(void **state)
