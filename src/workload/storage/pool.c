@@ -27,6 +27,7 @@
 #define SHRINK_BYTES        (UINT64_C(1) << 30) /* at a time, because the pool cannot grow meanwhile */
 #define MKFS_METADATA_BYTES (UINT64_C(8) << 20)
 #define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
+#define CLEANER_WAIT        (3 * KITH_SEC)
 #define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 
 static bool fail_pool(struct pool *p, const char *verb, const char *path)
@@ -390,8 +391,9 @@ void pool_grow_ahead(struct pool *p, uint64_t bytes)
         (void)pool_reserve(p, bytes < possible - margin ? bytes : possible - margin, &warning);
 }
 
-/* Only the home of a volume has a link to it: DATA/data/_volumes/ID, or DATA/data/SERVICE/SLOT. */
-static bool has_volume_in_use(struct pool *p)
+/* Only the home of a volume has a link to it: DATA/data/_volumes/ID, or DATA/data/SERVICE/SLOT. A previous home
+ * keeps the links of a set until it has received a copy. */
+static bool has_volume_in_use(struct pool *p, const struct ulid *except_set)
 {
     struct backup_entries parents = backup_job_list(p->job, p->parent_dir);
 
@@ -399,19 +401,27 @@ static bool has_volume_in_use(struct pool *p)
         struct backup_entries entries = backup_job_list(p->job, parents.items[i].path);
 
         for (size_t k = 0; k < entries.count; k++) {
-            if (pool_layout_target(entries.items[k].path, &p->job->mem))
+            const char *target = pool_layout_target(entries.items[k].path, &p->job->mem);
+
+            if (target && strncmp(target, ulid_text(except_set).s, ULID_TEXT_LEN) != 0)
                 return true;
         }
     }
     return false;
 }
 
-bool pool_needs_rest_for_writers(struct pool *p)
+enum pool_margin pool_measure_margin(struct pool *p, const struct ulid *set, uint64_t bytes)
 {
     struct pool_space space;
 
-    return pool_layout_measure(p->root, &space) && space.left < space.headroom / 2 &&
-           space.left < DISK_RESERVE_MAX && has_volume_in_use(p);
+    if (p->no_btrfs_reason || !pool_layout_measure(p->root, &space))
+        return POOL_MARGIN_INTACT;
+    uint64_t margin = space.headroom / 2 < DISK_RESERVE_MAX ? space.headroom / 2 : DISK_RESERVE_MAX;
+
+    /* A pool without an image shares its space with everything else on the disk. */
+    if (space.left >= bytes + margin || (p->image && !has_volume_in_use(p, set)))
+        return POOL_MARGIN_INTACT;
+    return space.left >= bytes + margin / 2 ? POOL_MARGIN_LOW : POOL_MARGIN_CRITICAL;
 }
 
 /* ---- shrinking ---- */
@@ -555,6 +565,21 @@ bool pool_subvolume_delete(struct pool *p, const char *path)
     if (lock >= 0)
         close(lock);
     return ok;
+}
+
+/* btrfs frees a deleted subvolume in the background. Unlike syncfs(), this ioctl starts that work. */
+void pool_await_cleaner(struct pool *p)
+{
+    struct subprocess wait = {.argv = (const char *[]){"btrfs", "subvolume", "sync", p->root, NULL},
+                              .timeout_us = CLEANER_WAIT};
+    int root = open(p->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
+
+    if (root < 0)
+        return;
+    (void)ioctl(root, BTRFS_IOC_SYNC);
+    (void)subprocess_run(&wait, &p->job->mem);
+    (void)ioctl(root, BTRFS_IOC_SYNC);
+    close(root);
 }
 
 /* `btrfs send -p` also offers the parent as a source of clones, and that corrupts copies. A direct write into

@@ -36,8 +36,17 @@ bool pool_open(struct pool *p, struct backup_job *job, bool create);
 bool pool_reserve(struct pool *p, uint64_t bytes, const char **ret_warning);
 /* Like pool_reserve() for writes that are only expected: it takes no space that the disk cannot spare. */
 void pool_grow_ahead(struct pool *p, uint64_t bytes);
-/* Whether the pool is nearly full, and has volumes in use. A standby copy must not take the rest. */
-bool pool_needs_rest_for_writers(struct pool *p);
+
+/* The free space that standby copies leave for the volumes in use on this host. */
+enum pool_margin {
+    POOL_MARGIN_INTACT,   /* or there are no such volumes */
+    POOL_MARGIN_LOW,      /* a copy may change, but not grow */
+    POOL_MARGIN_CRITICAL, /* less than half is left: nothing is received */
+};
+
+/* The margin after a copy of `set` has taken `bytes` more. In a plain pool, pool_reserve() keeps the disk's reserve. */
+enum pool_margin pool_measure_margin(struct pool *p, const struct ulid *set, uint64_t bytes);
+
 /* Returns some of the image's excess space to the disk. One call does a limited amount of work. */
 bool pool_shrink(struct pool *p);
 /* Does nothing unless the pool is empty. Fails if it is empty and another task has it open. */
@@ -48,6 +57,8 @@ bool pool_subvolume_create(struct pool *p, const char *path);
 bool pool_subvolume_snapshot(struct pool *p, const char *from, const char *path, bool read_only);
 bool pool_subvolume_seal(struct pool *p, const char *path);   /* makes it a read-only snapshot */
 bool pool_subvolume_delete(struct pool *p, const char *path); /* if it exists */
+/* Waits, for a limited time, until btrfs has freed the space of deleted subvolumes. */
+void pool_await_cleaner(struct pool *p);
 /* Writes a stream for `btrfs receive` to `out`: incremental from `parent`, or full if that is NULL. */
 bool pool_subvolume_send(struct pool *p, const char *path, const char *parent, int out);
 /* Protects a subvolume from deletion until this process exits. Returns false, without setting a reason, if it does

@@ -4,14 +4,12 @@
 #include "lib/os/file.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_plain.h"
-#include "workload/storage/subprocess.h"
 
 #include <fcntl.h>
 #include <stdio.h>
 #include <stdlib.h>
 #include <string.h>
 #include <sys/file.h>
-#include <sys/ioctl.h>
 #include <sys/stat.h>
 #include <unistd.h>
 
@@ -22,7 +20,6 @@
 #define PERIODS_KEPT    2
 #define SHORT_DIVISOR   10 /* space is short below 10 % of the disk */
 #define ULID_TIME_BYTES 6
-#define CLEANER_WAIT    (3 * KITH_SEC)
 
 static const int64_t periods_ms[] = {5 * MINUTE_MS, 60 * MINUTE_MS, DAY_MS};
 
@@ -151,21 +148,6 @@ static bool is_space_short(const struct pool *p, uint64_t bytes)
     return disk.free + image.left < bytes + image.headroom + disk.total / SHORT_DIVISOR;
 }
 
-/* btrfs frees a deleted subvolume in the background. Unlike syncfs(), this ioctl starts that work. */
-static void await_cleaner(struct pool *p)
-{
-    struct subprocess wait = {.argv = (const char *[]){"btrfs", "subvolume", "sync", p->root, NULL},
-                              .timeout_us = CLEANER_WAIT};
-    int root = open(p->root, O_RDONLY | O_DIRECTORY | O_CLOEXEC);
-
-    if (root < 0)
-        return;
-    (void)ioctl(root, BTRFS_IOC_SYNC);
-    (void)subprocess_run(&wait, &p->job->mem);
-    (void)ioctl(root, BTRFS_IOC_SYNC);
-    close(root);
-}
-
 void pool_older_release(struct pool *p, uint64_t bytes)
 {
     if (!is_space_short(p, bytes))
@@ -174,7 +156,7 @@ void pool_older_release(struct pool *p, uint64_t bytes)
 
     for (size_t i = 0; i < all.count && is_space_short(p, bytes); i++) {
         if (delete_older(p, &all.items[i]) && !p->no_btrfs_reason)
-            await_cleaner(p);
+            pool_await_cleaner(p);
     }
 }
 

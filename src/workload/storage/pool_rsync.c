@@ -97,19 +97,11 @@ static bool parse_header(struct header *ret, const char *line)
 /* The parent, or else the newest snapshot, which may still have much in common with the new one. NULL: none. */
 static const char *choose_basis(struct pool_set *s, const struct header *h)
 {
-    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
-
     if (!ulid_is_zero(&h->parent))
         return pool_set_snapshot_path(s, &h->parent);
     if (!ulid_is_zero(&s->order->repair))
         return NULL;
-    for (size_t i = all.count; i-- > 0;) {
-        const char *snapshot = pool_set_path(s, "snap/%s/d", all.items[i].name);
-
-        if (access(snapshot, F_OK) == 0)
-            return snapshot;
-    }
-    return NULL;
+    return pool_set_find_newest_snapshot(s);
 }
 
 /* The --rsh command connects rsync to the stream, and exits when that closes. */
@@ -192,7 +184,11 @@ bool pool_rsync_receive(struct pool_set *s, const char *header)
         return false;
     const char *basis = choose_basis(s, &h);
 
-    return pool_set_reserve(s, h.bytes) && prepare_target(s, &h, basis, path) &&
+    if (!pool_set_reserve(s, h.bytes))
+        return false;
+    if (pool_measure_margin(&s->pool, &s->order->set, h.bytes) == POOL_MARGIN_CRITICAL)
+        return pool_set_refuse_copy(s);
+    return prepare_target(s, &h, basis, path) &&
            (h.method == METHOD_SAME || run_client(s, &h, basis)) &&
            pool_subvolume_seal(&s->pool, path);
 }

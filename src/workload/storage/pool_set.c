@@ -97,6 +97,13 @@ bool pool_set_reserve(struct pool_set *s, uint64_t bytes)
     return ok;
 }
 
+bool pool_set_refuse_copy(struct pool_set *s)
+{
+    s->result.warning = (struct bytes){0}; /* both would not fit into the copy's row */
+    return backup_job_fail(s->job, "its pool cannot grow, and its own volumes need the rest: free "
+                                   "disk space there, or delete files from this volume");
+}
+
 bool pool_set_lock(struct pool_set *s, bool create)
 {
     if (!create && access(s->directory, F_OK) != 0)
@@ -224,6 +231,19 @@ static bool is_kept(const struct pool_order *order, const char *name)
     for (uint32_t k = 0; k < order->keep_n; k++)
         kept |= strcmp(name, ulid_text(&order->keep[k]).s) == 0;
     return kept;
+}
+
+const char *pool_set_find_newest_snapshot(struct pool_set *s)
+{
+    struct backup_entries all = backup_job_list(s->job, pool_set_path(s, "snap"));
+
+    for (size_t i = all.count; i-- > 0;) {
+        const char *snapshot = pool_set_path(s, "snap/%s/d", all.items[i].name);
+
+        if (access(snapshot, F_OK) == 0)
+            return snapshot;
+    }
+    return NULL;
 }
 
 void pool_set_prune_snapshots(struct pool_set *s)

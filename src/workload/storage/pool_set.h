@@ -42,8 +42,13 @@ const char *pool_set_incoming_name(const struct pool_set *s);
 bool pool_set_run_batch(struct pool_set *s, void (*run)(struct pool_set *one, void *arg),
                         void *arg);
 
+/* Returns the path of the newest snapshot of a pass, or NULL. */
+const char *pool_set_find_newest_snapshot(struct pool_set *s);
+
 /* pool_reserve(), with its warning in the result. */
 bool pool_set_reserve(struct pool_set *s, uint64_t bytes);
+/* Fails a pass because of pool_measure_margin(). Returns false. */
+bool pool_set_refuse_copy(struct pool_set *s);
 /* Waits for the set's lock, which a killed task may still hold. It is held until this process exits. */
 bool pool_set_lock(struct pool_set *s, bool create);
 

@@ -1,5 +1,6 @@
 #include "workload/storage/pool_transfer.h"
 
+#include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_plain.h"
@@ -132,6 +133,11 @@ static bool is_complete(const char *path)
     return pool_subvolume_info(path, &info) && memcmp(info.received_uuid, none, sizeof(none)) != 0;
 }
 
+static enum pool_margin measure_margin(struct pool_set *s)
+{
+    return pool_measure_margin(&s->pool, &s->order->set, /* bytes= */ 0);
+}
+
 struct reception {
     struct pool_set *set;
     bool lacks_space;
@@ -143,7 +149,7 @@ static bool keep_headroom(void *arg)
     struct reception *r = arg;
 
     (void)pool_set_reserve(r->set, 0);
-    r->lacks_space = pool_needs_rest_for_writers(&r->set->pool);
+    r->lacks_space = measure_margin(r->set) != POOL_MARGIN_INTACT;
     return !r->lacks_space;
 }
 
@@ -183,7 +189,7 @@ static bool receive_stream(struct pool_set *s, const char *incoming)
     int status = subprocess_run(&receive, &job->mem);
 
     if (reception.lacks_space)
-        return backup_job_fail(job, "its own volumes need the rest");
+        return pool_set_refuse_copy(s);
     if (status == 0)
         return is_complete(find_received(s, incoming)) ||
                backup_job_fail(job, "the snapshot has arrived incomplete");
@@ -204,6 +210,21 @@ static bool retain_diverged(struct pool_set *s)
            pool_subvolume_snapshot(&s->pool, snapshot, retained, /* read_only= */ false);
 }
 
+/* Passes that are too small for keep_headroom() add up. To refuse them all would also stop the copies of volumes that
+ * do not grow, and the pass that brings a deletion. */
+static bool check_growth(struct pool_set *s, const char *received)
+{
+    if (measure_margin(s) == POOL_MARGIN_INTACT)
+        return true;
+    (void)pool_set_reserve(s, 0);
+    const char *previous = pool_set_find_newest_snapshot(s);
+
+    return measure_margin(s) == POOL_MARGIN_INTACT ||
+           (previous &&
+            disk_measure_tree(received).allocated <= disk_measure_tree(previous).allocated) ||
+           pool_set_refuse_copy(s);
+}
+
 static bool receive_snapshot(struct pool_set *s)
 {
     struct backup_job *job = s->job;
@@ -213,8 +234,10 @@ static bool receive_snapshot(struct pool_set *s)
     if (!pool_transfer_discard(s) || !pool_set_reserve(s, 0) || !retain_diverged(s) ||
         !backup_job_mkdir(job, pool_set_path(s, "snap")) || !backup_job_mkdir(job, incoming))
         return false;
-    if (receive_stream(s, incoming) && backup_job_sync(job, incoming) &&
-        backup_job_rename(job, incoming, path)) {
+    bool has_space = measure_margin(s) != POOL_MARGIN_CRITICAL || pool_set_refuse_copy(s);
+
+    if (has_space && receive_stream(s, incoming) && backup_job_sync(job, incoming) &&
+        check_growth(s, find_received(s, incoming)) && backup_job_rename(job, incoming, path)) {
         (void)unlink(pool_set_path(s, POOL_NO_PARENT));
         s->result.repaired = s->order->repair;
         return true;
@@ -222,6 +245,8 @@ static bool receive_snapshot(struct pool_set *s)
     const char *why = arena_str(&job->mem, buf_bytes(&job->why));
 
     (void)pool_transfer_discard(s);
+    if (has_space && measure_margin(s) != POOL_MARGIN_INTACT) /* or the retries would add up */
+        pool_await_cleaner(&s->pool);
     if (s->result.warning.len) /* the warning explains a lack of space */
         return backup_job_fail(job, BYTES_FMT "; %s", BYTES_ARG(s->result.warning), why);
     return backup_job_fail(job, "%s", why);
