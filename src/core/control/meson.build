@@ -382,6 +382,7 @@ kith_control_sources = files(
     'requests/telemetry_requests.c',
     'requests/why_remote.c',
     'requests/why_conflicts.c',
+    'requests/why_memory.c',
     'requests/why_output.c',
     'requests/why_not.c',
     'scaling/demand.c',

@@ -4,13 +4,11 @@
 #include "core/control/host/health_probes.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/local_instance.h"
-#include "core/control/host/memory_pressure.h"
 #include "core/control/placement/version_check.h"
 
 #define SIGNAL_TERM 15
 
-void exit_policy_print_status(struct buf *out, const struct context *c,
-                              const struct local_instance *i)
+void exit_policy_print_status(struct buf *out, const struct local_instance *i)
 {
     int64_t exit_status = i->exit_status;
 
@@ -22,10 +20,8 @@ void exit_policy_print_status(struct buf *out, const struct context *c,
         buf_printf(out, "exited with status %lld", (long long)exit_status);
     if (i->out_of_memory)
         buf_str(out, ": it needed more memory than resources.limits allow");
-    if (i->host_oom) {
-        buf_str(out, ": its host ran out of memory");
-        memory_pressure_print_culprits(out, c);
-    }
+    if (i->host_oom)
+        buf_str(out, ": " EXIT_REASON_HOST_OOM);
 }
 
 static void mark_done(struct local_instances *locals, struct context *c, struct turn *t,
@@ -105,7 +101,7 @@ void exit_policy_on_aborted(struct local_instances *locals, struct context *c, s
     struct buf how = {0};
 
     buf_printf(&how, "%s: ", i->abort_reason);
-    exit_policy_print_status(&how, c, i);
+    exit_policy_print_status(&how, i);
     if (i->scheduled_run_ms && i->exit_status == 0)
         i->exit_status = -SIGNAL_TERM; /* a clean exit after the stop signal is not a success */
     if (i->scheduled_run_ms)

@@ -12,13 +12,14 @@
 
 /* The abort_reason of a job run whose lease was lost. */
 #define EXIT_REASON_LEASE_LOST "lost its lease"
+/* Everyone who may see a service reads its reasons, so they name no neighbour (requests/why_memory.h). */
+#define EXIT_REASON_HOST_OOM "its host ran out of memory"
 
 struct local_instance;
 struct local_instances;
 
 /* Describes for users how the last process exited. */
-void exit_policy_print_status(struct buf *out, const struct context *c,
-                              const struct local_instance *i);
+void exit_policy_print_status(struct buf *out, const struct local_instance *i);
 
 /* Applies `on_exit` to the exit in i->exit_status. `how` describes the exit for users. */
 void exit_policy_apply(struct local_instances *locals, struct context *c, struct turn *t,

@@ -175,11 +175,11 @@ void lifecycle_on_ports_checked(struct local_instances *locals, struct context *
 }
 
 /* Includes how the previous process exited, which would otherwise be visible only between two starts. */
-static void set_started_reason(const struct context *c, struct local_instance *i, const char *how)
+static void set_started_reason(struct local_instance *i, const char *how)
 {
     struct buf before = {0};
 
-    exit_policy_print_status(&before, c, i);
+    exit_policy_print_status(&before, i);
     if (i->exit_history.count)
         local_instance_set_reason(i, "%s; before that it %s", how, buf_cstr(&before));
     else
@@ -281,7 +281,7 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
         listen_wait_expedite_check(i, t->now_us);
     }
     set_started_reason(
-        c, i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
+        i, i->state == INSTANCE_STATE_RUNNING ? "runs" : "started, waits for its first checks");
     local_instance_publish(c, t, i);
 }
 
@@ -300,7 +300,7 @@ void lifecycle_on_exited(struct local_instances *locals, struct context *c, stru
         memory_pressure_on_kill(c, t, i);
     health_probes_end(i);
     start_intent_delete(t, i);
-    exit_policy_print_status(&how, c, i);
+    exit_policy_print_status(&how, i);
     if (old_phase != PHASE_ENDING && e->lease_expired && i->scheduled_run_ms) {
         i->abort_reason = EXIT_REASON_LEASE_LOST;
         exit_policy_on_aborted(locals, c, t, i);

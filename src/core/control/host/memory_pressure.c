@@ -159,11 +159,6 @@ void memory_pressure_print_users(struct buf *out, const struct context *c, kith_
         top_users_print(out, &c->memory_pressure->users);
 }
 
-void memory_pressure_print_culprits(struct buf *out, const struct context *c)
-{
-    buf_str(out, buf_cstr(&c->memory_pressure->culprits));
-}
-
 void memory_pressure_print_kill(struct buf *out, const struct context *c, kith_time now_us)
 {
     struct memory_pressure *m = c->memory_pressure;

@@ -25,9 +25,7 @@ void memory_pressure_on_kill(struct context *c, struct turn *t,
 
 /* As top_users_print(), if memory is short or has just been. */
 void memory_pressure_print_users(struct buf *out, const struct context *c, kith_time now_us);
-/* The same for the time of the last kill. */
-void memory_pressure_print_culprits(struct buf *out, const struct context *c);
-/* Describes that kill, while it is to be reported. */
+/* Describes the last kill, while it is to be reported. */
 void memory_pressure_print_kill(struct buf *out, const struct context *c, kith_time now_us);
 
 #endif

@@ -21,6 +21,7 @@
 #include "core/control/requests/rollout.h"
 #include "core/control/requests/text_reply.h"
 #include "core/control/requests/why_conflicts.h"
+#include "core/control/requests/why_memory.h"
 #include "core/control/scaling/autoscaler.h"
 #include "core/control/services/affinity.h"
 #include "core/control/services/bus.h"
@@ -654,6 +655,7 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
 
     if (s) {
         add_service(&l, &control->scheduler, c, t, s);
+        why_memory_explain(&l, &c->catalog, in->permissions, s, /* only= */ NULL);
         why_conflicts_explain(&l, &c->catalog, in->permissions, s);
         add_autoscaling(&l, &control->autoscaler, c, t, s);
         add_remediation(&l, t, s);
@@ -663,6 +665,7 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
         https_explain(&l, c, t, s);
     } else if (i) {
         add_instance(&l, c, i);
+        why_memory_explain(&l, &c->catalog, in->permissions, i->service, i);
     }
     if (!s && !i) {
         turn_fail(t, in, FAIL_CODE_NOT_FOUND, "%s",
