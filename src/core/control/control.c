@@ -471,7 +471,7 @@ void control_on_disk_usage(struct control *c, struct turn *t, const struct event
     if (inst)
         disk_limit_on_measured(&c->context, t, inst, e->bytes);
     /* A data directory that is a volume has the id of the first instance that ran on it. */
-    volume_home_on_size(&c->storage.tasks, &c->context, t, e);
+    volume_home_on_size(&c->storage.tasks, &c->local_instances, &c->context, t, e);
     c->context.dirty = true;
 }
 

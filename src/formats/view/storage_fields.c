@@ -11,6 +11,11 @@ static json_t *make_volume_size(const void *item)
     return column_size(((const struct volume_info *)item)->bytes);
 }
 
+static json_t *make_volume_limit(const void *item)
+{
+    return column_size(((const struct volume_info *)item)->limit_bytes);
+}
+
 /* A volume whose host is down is shown as unavailable, unless it is being removed. */
 static json_t *make_volume_state(const void *item)
 {
@@ -85,6 +90,7 @@ static const struct column volume_items[] = {
     {.name = "bytes", .field = "bytes"},
     {.name = "limit_bytes", .field = "limit_bytes"},
     {.title = "SIZE", .as = COLUMN_COMPUTED, .make = make_volume_size},
+    {.title = "LIMIT", .optional = true, .as = COLUMN_COMPUTED, .make = make_volume_limit},
     {.name = "backup", .title = "LAST BACKUP", .field = "backup_ms", .as = COLUMN_TIME},
     {.name = "copies", .field = "copies", .as = COLUMN_ROWS, .rows = &copy_columns},
     {.title = "COPIES", .optional = true, .as = COLUMN_COMPUTED, .make = format_copies},

@@ -1,13 +1,15 @@
 #include "core/control/host/volume_limit.h"
 
 #include "core/control/alerts/alert_text.h"
+#include "core/control/catalog/service_status.h"
 #include "core/control/catalog/volume_sizes.h"
+#include "lib/base/volume_names.h"
 
 #define FULL_PERMILLE 1000
 
 struct volume_usage { /* zeroed: there is no limit */
-    const struct mount_spec *mount;
-    uint64_t bytes, permille; /* the latter is rounded up */
+    const struct volume *volume;
+    uint64_t bytes, limit, permille; /* the last is rounded up */
 };
 
 uint64_t volume_limit_lower(uint64_t limit, const struct service_spec *spec, struct bytes volume)
@@ -21,16 +23,16 @@ uint64_t volume_limit_lower(uint64_t limit, const struct service_spec *spec, str
     return limit;
 }
 
-bool volume_limit_applies(const struct local_instances *locals, struct bytes volume)
+uint64_t volume_limit_find(const struct local_instances *locals, struct bytes volume)
 {
     struct local_instance *i;
+    uint64_t limit = 0;
 
     TREE_FOREACH_FROM(i, local_tree, local_instances_first(locals))
     {
-        if (volume_limit_lower(/* limit= */ 0, i->spec, volume))
-            return true;
+        limit = volume_limit_lower(limit, i->spec, volume);
     }
-    return false;
+    return limit;
 }
 
 static struct volume_usage find_fullest(const struct context *c, const struct service_spec *spec)
@@ -45,17 +47,28 @@ static struct volume_usage find_fullest(const struct context *c, const struct se
         uint64_t permille = bytes ? (bytes * FULL_PERMILLE - 1) / m->size_bytes + 1 : 0;
 
         if (permille > fullest.permille)
-            fullest = (struct volume_usage){m, bytes, permille};
+            fullest = (struct volume_usage){v, bytes, m->size_bytes, permille};
     }
     return fullest;
 }
 
-static void print_usage(struct buf *out, const struct volume_usage *u)
+static void print_usage(struct buf *out, const struct volume *v, uint64_t bytes, uint64_t limit)
 {
-    buf_printf(out, "the volume " BYTES_FMT " has ", BYTES_ARG(u->mount->volume));
-    alert_text_print_value(out, u->bytes, METRIC_UNIT_BYTES);
+    buf_printf(out, "the volume " BYTES_FMT " has ", BYTES_ARG(v->name));
+    alert_text_print_value(out, bytes, METRIC_UNIT_BYTES);
     buf_str(out, ", and its limit is ");
-    alert_text_print_value(out, u->mount->size_bytes, METRIC_UNIT_BYTES);
+    alert_text_print_value(out, limit, METRIC_UNIT_BYTES);
+}
+
+/* It gives the path, because `kith exec` cannot enter a service that waits. */
+void volume_limit_print_excess(struct buf *out, const struct catalog *c, const struct volume *v,
+                               uint64_t bytes, uint64_t limit)
+{
+    print_usage(out, v, bytes, limit);
+    buf_printf(out,
+               ": raise its `size`, or delete files on " BYTES_FMT ", in data/" VOLUMES_SERVICE
+               "/%s/data under kithd's directory (default: /var/lib/kith)",
+               BYTES_ARG(node_name(c, &v->home)), ulid_text(&v->id).s);
 }
 
 bool volume_limit_is_exceeded(const struct context *c, const struct local_instance *i)
@@ -70,9 +83,8 @@ bool volume_limit_must_wait(struct context *c, struct turn *t, struct local_inst
 
     if (u.permille <= FULL_PERMILLE)
         return false;
-    print_usage(&text, &u);
-    local_instance_set_reason(i, "waits because %s: raise its `size`, or delete files",
-                              buf_cstr(&text));
+    volume_limit_print_excess(&text, &c->catalog, u.volume, u.bytes, u.limit);
+    local_instance_set_reason(i, "waits because %s", buf_cstr(&text));
     local_instance_publish(c, t, i);
     buf_deinit(&text);
     return true;
@@ -92,7 +104,7 @@ uint64_t volume_limit_print_fullest(struct buf *out, const struct local_instance
         if (u.permille > fullest.permille)
             fullest = u;
     }
-    if (fullest.mount)
-        print_usage(out, &fullest);
+    if (fullest.volume)
+        print_usage(out, fullest.volume, fullest.bytes, fullest.limit);
     return fullest.permille;
 }

@@ -14,8 +14,11 @@
 
 /* Returns the lower of `limit` and the service's limit for the volume. 0 is no limit, and `spec` may be NULL. */
 uint64_t volume_limit_lower(uint64_t limit, const struct service_spec *spec, struct bytes volume);
-/* Whether an instance of this host sets a limit for the volume. */
-bool volume_limit_applies(const struct local_instances *locals, struct bytes volume);
+/* Returns the lowest limit that an instance of this host sets for the volume, or 0. */
+uint64_t volume_limit_find(const struct local_instances *locals, struct bytes volume);
+/* Describes a volume above its limit, and the remedies. */
+void volume_limit_print_excess(struct buf *out, const struct catalog *c, const struct volume *v,
+                               uint64_t bytes, uint64_t limit);
 
 bool volume_limit_is_exceeded(const struct context *c, const struct local_instance *i);
 /* The same before a start. It publishes the reason. */

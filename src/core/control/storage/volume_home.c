@@ -187,7 +187,7 @@ static void measure_volume(struct volume_ctx *w, const struct volume *v)
                                 ? VOLUME_MEASURE_FIRST << (task->run_count - 1)
                                 : VOLUME_MEASURE_MAX;
 
-    if (task->state == TASK_DONE && volume_limit_applies(w->instances, v->name)) {
+    if (task->state == TASK_DONE && volume_limit_find(w->instances, v->name)) {
         kith_time pause_us = (task->updated_us - task->began_us) * DISK_LIMIT_PAUSE_FACTOR;
 
         interval_us = kith_time_min(interval_us, kith_time_max(VOLUME_LIMIT_INTERVAL, pause_us));
@@ -218,32 +218,36 @@ static void publish_disk_blame(struct volume_ctx *w, const struct volume *v)
 /* Standby copies follow a deletion within seconds, so an operator must hear of it. The mark stays until it is accepted
  * (backup_runs.h), or half of the data are back. */
 static uint64_t size_before_emptying(const struct volume *v, const struct stored_row *last,
-                                     uint64_t bytes)
+                                     uint64_t bytes, uint64_t limit)
 {
     if (!volume_is_pooled(v) || !v->pool.policy.count)
         return 0;
     if (last->emptied_from_bytes)
         return bytes < last->emptied_from_bytes / 2 ? last->emptied_from_bytes : 0;
+    if (limit && last->bytes > limit) /* its writers were stopped until someone deleted files */
+        return 0;
     return emptied_between(last->bytes, bytes) ? last->bytes : 0;
 }
 
-void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
-                         const struct event_disk_measured *e)
+void volume_home_on_size(struct tasks *tasks, const struct local_instances *locals,
+                         struct context *c, struct turn *t, const struct event_disk_measured *e)
 {
     const struct volume *v = volumes_get(&c->catalog.volumes, &e->instance);
     struct stored_row row;
 
     if (v && v->state == VOLUME_STATE_READY && ulid_equal(&v->home, &c->self)) {
+        uint64_t limit = volume_limit_find(locals, v->name);
+
         task_end(tasks_get(tasks, t, TASK_MEASURE_SIZE, &v->id, &no_move), t, e->bytes,
                  (struct bytes){0});
         if (!stored_rows_read(t, &c->self, ulid_bytes(&v->id), &row))
             row = (struct stored_row){0};
-        stored_rows_write(
-            c, t, ulid_bytes(&v->id),
-            &(struct stored_row){.bytes = e->bytes,
-                                 .abandoned = row.abandoned,
-                                 .fills_disk = row.fills_disk,
-                                 .emptied_from_bytes = size_before_emptying(v, &row, e->bytes)});
+        stored_rows_write(c, t, ulid_bytes(&v->id),
+                          &(struct stored_row){.bytes = e->bytes,
+                                               .abandoned = row.abandoned,
+                                               .fills_disk = row.fills_disk,
+                                               .emptied_from_bytes =
+                                                   size_before_emptying(v, &row, e->bytes, limit)});
     }
 }
 

@@ -16,7 +16,7 @@
 #define VOLUME_MEASURE_MAX   (10 * KITH_MIN)
 
 void volume_home_reconcile(struct volume_ctx *w);
-void volume_home_on_size(struct tasks *tasks, struct context *c, struct turn *t,
-                         const struct event_disk_measured *e);
+void volume_home_on_size(struct tasks *tasks, const struct local_instances *locals,
+                         struct context *c, struct turn *t, const struct event_disk_measured *e);
 
 #endif

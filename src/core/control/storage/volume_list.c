@@ -117,6 +117,20 @@ static void add_mounting_services(const struct catalog *c, struct volume_info *i
     }
 }
 
+static void describe_excess(struct volume_info *info, const struct catalog *c,
+                            const struct volume *v, struct arena *mem)
+{
+    struct buf text = {0};
+
+    if (!info->services_n || !info->limit_bytes || info->bytes <= info->limit_bytes)
+        return;
+    if (info->problem.len)
+        buf_printf(&text, BYTES_FMT "; ", BYTES_ARG(info->problem));
+    volume_limit_print_excess(&text, c, v, info->bytes, info->limit_bytes);
+    info->problem = arena_bytes(mem, wire_text_clip(buf_bytes(&text), VOLUME_INFO_PROBLEM_MAX));
+    buf_deinit(&text);
+}
+
 static uint32_t count_wanted_copies(const struct catalog *c, const struct volume *v,
                                     const struct service *const *services, uint32_t services_n)
 {
@@ -236,7 +250,8 @@ static void send_volume_list(const struct context *c, struct turn *t, const stru
         describe_incidents(&infos[count], &c->catalog, &incidents, mem);
         describe_fault(&infos[count], &c->catalog, mem);
         describe_realm_copy(&infos[count], &c->catalog, t, &all->items[k], mem);
-        add_mounting_services(&c->catalog, &infos[count++], services, services_n, mem);
+        add_mounting_services(&c->catalog, &infos[count], services, services_n, mem);
+        describe_excess(&infos[count++], &c->catalog, &all->items[k], mem);
     }
     if (request->replica && !count)
         count = describe_replica(infos, &c->catalog, t, request->name, mem);
