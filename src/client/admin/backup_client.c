@@ -103,6 +103,8 @@ static int request_and_wait(struct backup_client *b, enum wire_kind kind, const 
     if (!accepted)
         return status;
     b->conn->change_accepted = true;
+    if (accepted->warning.len)
+        kith_progress("warning: " BYTES_FMT, BYTES_ARG(accepted->warning));
     if (b->detach)
         return b->print(b->user, accepted->text);
     do {

@@ -29,9 +29,13 @@ bool retained_data_exist(struct connection *conn, const struct ulid *id)
 int retained_data_change(struct connection *conn, const struct manage_data *request)
 {
     int status = KITH_DONE;
+    const struct done *done = connection_request_long(conn, WIRE_MANAGE_DATA, request, WIRE_DONE,
+                                                      ACTION_TIMEOUT_MS, &status);
 
-    (void)connection_request_long(conn, WIRE_MANAGE_DATA, request, WIRE_DONE, ACTION_TIMEOUT_MS,
-                                  &status);
+    if (done && request->action == DATA_ACTION_RESTORE && !bytes_equal_str(done->text, "done"))
+        kith_progress(BYTES_FMT, BYTES_ARG(done->text));
+    if (done && done->warning.len)
+        kith_progress("warning: " BYTES_FMT, BYTES_ARG(done->warning));
     return status;
 }
 

@@ -8,7 +8,7 @@
 const struct retained_list *retained_data_query(struct connection *conn, struct bytes stack);
 bool retained_data_exist(struct connection *conn, const struct ulid *id);
 
-/* Waits until the host has finished. */
+/* Waits until the host has finished, and prints what it reports about tied volumes. */
 int retained_data_change(struct connection *conn, const struct manage_data *request);
 
 /* Writes a tar archive to a new file, which is removed after a failure, or to stdout if `path` is NULL. It resets

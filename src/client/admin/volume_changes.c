@@ -299,3 +299,34 @@ int volume_snapshot_change(struct connection *conn, struct change_volume_snapsho
     *ret = removes ? NULL : response;
     return status;
 }
+
+static bool has_service(const struct volume_info *v, struct bytes service)
+{
+    for (uint32_t i = 0; i < v->services_n; i++) {
+        if (bytes_equal(v->services[i], service))
+            return true;
+    }
+    return false;
+}
+
+struct ulid volume_find_replaced_data(struct connection *conn, struct bytes service)
+{
+    const struct volume_list *all = connection_query(
+        conn, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, CONN_TIMEOUT_MS);
+    const struct volume_snapshot_list *list = NULL;
+
+    for (uint32_t i = 0; all && !list && i < all->volumes_n; i++) {
+        if (has_service(&all->volumes[i], service))
+            list = connection_query(conn, WIRE_GET_VOLUME_SNAPSHOTS,
+                                    &(struct get_volume_snapshots){all->volumes[i].name},
+                                    WIRE_VOLUME_SNAPSHOT_LIST, CONN_TIMEOUT_MS);
+    }
+    for (uint32_t i = list ? list->snapshots_n : 0; i-- > 0;) {
+        const struct volume_snapshot_info *s = &list->snapshots[i];
+
+        if (s->reason == SNAPSHOT_REASON_RESTORE && bytes_equal(s->service, service) &&
+            bytes_equal_str(s->state, "ready"))
+            return s->id;
+    }
+    return (struct ulid){0};
+}

@@ -32,4 +32,7 @@ int volume_await_services(struct connection *conn, struct bytes name);
 int volume_snapshot_change(struct connection *conn, struct change_volume_snapshot request,
                            const struct volume_snapshot_list **ret);
 
+/* Returns the newest snapshot with data that a rollback of the service has replaced, or zero. It prints nothing. */
+struct ulid volume_find_replaced_data(struct connection *conn, struct bytes service);
+
 #endif

@@ -70,8 +70,8 @@ static const struct verb verbs[] = {
      "replace a volume with a snapshot or retained data",
      "The volumes that are tied to it are restored too. Everything that mounts them stops, and starts\n"
      "again. The previous data are kept as a new snapshot.\n"
-     "With the id of retained data, only NAME is replaced, which may be SERVICE/SLOT. It must be on the\n"
-     "host that has these data. The previous data are retained too.\n",
+     "Retained data replace only NAME, which may be SERVICE/SLOT, and the volumes that `data.together`\n"
+     "ties to it. NAME must be on the host that has these data. The previous data are retained too.\n",
      "kith volume restore shop_db 01M8Z3V6Q4T9XK2B7N5RWC0HDE", kith_volume_restore},
     {"volume retained", "[STACK]", 0, 1, 0, "list the data that Kith has kept aside",
      "REASON is superseded (the volume or slot has continued with other data), failover (they have writes\n"

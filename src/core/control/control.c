@@ -555,9 +555,10 @@ void control_on_sample(struct control *c, struct turn *t)
 
 void control_on_data_moved(struct control *c, struct turn *t, const struct event_data_moved *e)
 {
+    bool is_inventory = retained_requests_on_result(&c->pending_reads, &c->context, t, e);
+
     inventory_on_result(&c->storage.inventory, &c->local_instances, &c->context, t, e);
-    if (disk_watch_on_result(&c->storage.disk, t, e) ||
-        retained_requests_on_result(&c->pending_reads, t, e) ||
+    if (disk_watch_on_result(&c->storage.disk, t, e) || is_inventory ||
         backup_request_complete(&c->pending_reads, &c->context, t, e) ||
         mount_requests_on_result(&c->pending_reads, t, e) ||
         file_watch_on_result(&c->local_instances, &c->context, t, e))

@@ -84,6 +84,7 @@ kith_control_sources = files(
     'catalog/spec_fields.c',
     'catalog/spec_cache.c',
     'catalog/stalled_nodes.c',
+    'catalog/tied_volumes.c',
     'catalog/graceful_stop.c',
     'catalog/tags.c',
     'catalog/telemetry_rows.c',

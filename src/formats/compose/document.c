@@ -34,6 +34,20 @@ static void append_diagnostic(struct buf *out, struct compose_at at, bool quote,
     buf_deinit(message);
 }
 
+/* Whether the lines from `start` on also occur before it. */
+static bool is_repeated(const struct buf *text, size_t start)
+{
+    size_t len = text->len - start;
+
+    for (size_t at = 0; at + len <= start; at++) {
+        if ((!at || text->data[at - 1] == '\n') &&
+            memcmp(text->data + at, text->data + start, len) == 0)
+            return true;
+    }
+    return false;
+}
+
+/* A default or an anchor is checked for each service that uses it. Its error counts each time, and is shown once. */
 void compose_error(struct compose_context *c, struct compose_at at, const char *format, ...)
 {
     struct buf message = {0};
@@ -49,7 +63,11 @@ void compose_error(struct compose_context *c, struct compose_at at, const char *
     va_start(args, format);
     buf_vprintf(&message, format, args);
     va_end(args);
+    size_t start = c->errors.len;
+
     append_diagnostic(&c->errors, at, /* quote= */ true, &message);
+    if (is_repeated(&c->errors, start))
+        c->errors.len = start;
 }
 
 void compose_warn(struct compose_context *c, struct compose_at at, const char *format, ...)

@@ -67,13 +67,14 @@ static const struct retained_data *find_entry(struct backup_job *job, const stru
 }
 
 /* The directory that a service would see. */
-static const char *locate_files(struct backup_job *job, const struct retained_data *entry)
+static const char *locate_files(struct backup_job *job, const struct retained_data *entry,
+                                bool is_volume)
 {
     const char *path = pool_layout_follow(make_path(job, entry->path), &job->mem);
 
     if (entry->reason == RETAINED_REASON_STANDBY)
         (void)pool_subvolume_pin(parent_of(job, path));
-    return job->order.inventory->is_volume && entry->reason != RETAINED_REASON_RESTORE
+    return is_volume && entry->reason != RETAINED_REASON_RESTORE
                ? join_path(job, path, STORAGE_VOLUME_FILES)
                : path;
 }
@@ -121,77 +122,103 @@ bool retained_prepare_target(struct backup_job *job, const struct data_ref *targ
     return target->directory.len || backup_job_mkdir(job, path);
 }
 
+/* One volume or data directory of a restore. */
+struct part {
+    struct data_ref target;
+    const char *name; /* in a draft, and in the directory of replaced data */
+    const char *source;
+    const char *files; /* what it replaces */
+    const char *live;  /* the subvolume with those files; NULL: they are outside the pool */
+};
+
 /* Copies into a private directory, because the copy belongs to a service's user. */
-static bool copy_to_draft(struct backup_job *job, const char *source, const char *draft)
+static bool copy_to_draft(struct backup_job *job, const struct part *parts, uint32_t count,
+                          const char *draft)
 {
-    if (backup_job_remove(job, draft) && backup_job_mkdir(job, draft) &&
-        run_tool(job, (const char *[]){"cp", "-aT", "--reflink=auto", "--", source,
-                                       join_path(job, draft, PART), NULL}))
-        return backup_job_sync(job, draft);
-    (void)backup_job_remove(job, draft);
-    return false;
+    bool ok = backup_job_remove(job, draft) && backup_job_mkdir(job, draft);
+
+    for (uint32_t k = 0; ok && k < count; k++)
+        ok = run_tool(job, (const char *[]){"cp", "-aT", "--reflink=auto", "--", parts[k].source,
+                                            join_path(job, draft, parts[k].name), NULL});
+    if (!ok)
+        (void)backup_job_remove(job, draft);
+    return ok && backup_job_sync(job, draft);
 }
 
-/* Makes a retained copy below `root`. Returns the directory that has it as PART, or NULL. */
-static const char *retain_copy(struct backup_job *job, const char *source, const char *root)
+/* Makes retained copies of the sources below `root`. Returns the directory that has them, or NULL. */
+static const char *retain_copies(struct backup_job *job, const struct part *parts, uint32_t count,
+                                 const char *root)
 {
-    const struct inventory_order *order = job->order.inventory;
     const char *replaced = join_path(job, root, BACKUP_REPLACED);
     const char *draft = join_path(job, replaced, DRAFT);
-    const char *kept = join_path(job, replaced, ulid_text(&order->request).s);
+    const char *kept = join_path(job, replaced, ulid_text(&job->order.inventory->request).s);
 
     if (!backup_job_mkdir(job, root) || !backup_job_mkdir(job, replaced) ||
-        !copy_to_draft(job, source, draft))
+        !copy_to_draft(job, parts, count, draft))
         return NULL;
-    retained_write_label(job, basename(kept), PART, &order->target);
+    for (uint32_t k = 0; k < count; k++)
+        retained_write_label(job, basename(kept), parts[k].name, &parts[k].target);
     return backup_job_rename(job, draft, kept) && backup_job_sync(job, kept) ? kept : NULL;
 }
 
-static bool exchange_files(struct backup_job *job, const char *holder, const char *files)
+static bool exchange_files(struct backup_job *job, const char *holder, const struct part *parts,
+                           uint32_t count)
 {
-    unsigned flags = access(files, F_OK) == 0 ? RENAME_EXCHANGE : RENAME_NOREPLACE;
+    for (uint32_t k = 0; k < count; k++) {
+        const char *copy = join_path(job, holder, parts[k].name), *files = parts[k].files;
+        unsigned flags = access(files, F_OK) == 0 ? RENAME_EXCHANGE : RENAME_NOREPLACE;
 
-    if (renameat2(AT_FDCWD, join_path(job, holder, PART), AT_FDCWD, files, flags) != 0)
-        return backup_job_fail(job, "cannot replace %s: %s", files, strerror(errno));
-    return backup_job_sync(job, files);
+        if (renameat2(AT_FDCWD, copy, AT_FDCWD, files, flags) != 0)
+            return backup_job_fail(job, "cannot replace %s: %s%s", files, strerror(errno),
+                                   k ? "; other volumes are already replaced, so repeat the restore"
+                                     : "");
+    }
+    return backup_job_sync(job, parts->files);
 }
 
 /* btrfs renames only within a subvolume, so the present data are retained by a reflink copy. */
-static bool restore_in_pool(struct backup_job *job, const char *source, bool from_pool,
-                            const char *live, const char *files)
+static bool restore_in_pool(struct backup_job *job, const struct part *parts, uint32_t count,
+                            bool from_pool)
 {
-    const char *draft = join_path(job, live, DRAFT), *warning;
+    const char *draft = join_path(job, parts->live, DRAFT), *warning;
+    struct part *present = arena_array(&job->mem, count, sizeof(*present));
+    uint32_t present_n = 0;
+    uint64_t bytes = 0;
     struct pool pool;
 
     if (!pool_open(&pool, job, /* create= */ false))
         return false;
-    uint64_t bytes = pool.no_btrfs_reason ? disk_measure_tree(files).allocated : 0;
-
-    if (pool.no_btrfs_reason || !from_pool)
-        bytes += disk_measure_tree(source).allocated;
-    bool ok = pool_reserve(&pool, bytes, &warning) && copy_to_draft(job, source, draft) &&
-              (access(files, F_OK) != 0 || retain_copy(job, files, pool.root)) &&
-              exchange_files(job, draft, files);
+    for (const struct part *p = parts; p < parts + count; p++) {
+        if (pool.no_btrfs_reason)
+            bytes += disk_measure_tree(p->files).allocated;
+        if (pool.no_btrfs_reason || !from_pool)
+            bytes += disk_measure_tree(p->source).allocated;
+        if (access(p->files, F_OK) == 0)
+            present[present_n++] =
+                (struct part){.target = p->target, .name = p->name, .source = p->files};
+    }
+    bool ok = pool_reserve(&pool, bytes, &warning) && copy_to_draft(job, parts, count, draft) &&
+              (!present_n || retain_copies(job, present, present_n, pool.root)) &&
+              exchange_files(job, draft, parts, count);
 
     (void)backup_job_remove(job, draft);
     return ok;
 }
 
 /* The copy is first retained itself, so that the exchange leaves the present data in a listed place. */
-static bool restore_outside_pool(struct backup_job *job, const struct retained_data *entry,
-                                 const char *path, const char *files)
+static bool restore_outside_pool(struct backup_job *job, const struct part *part)
 {
-    const char *source = locate_files(job, entry);
+    const char *path = retained_locate(job, &part->target);
 
-    if (!backup_job_check_space(job, parent_of(job, path), disk_measure_tree(source).allocated,
-                                "the copy"))
+    if (!backup_job_check_space(job, parent_of(job, path),
+                                disk_measure_tree(part->source).allocated, "the copy"))
         return false;
-    const char *kept = retain_copy(job, source, job->root);
+    const char *kept = retain_copies(job, part, 1, job->root);
 
     if (!kept)
         return false;
-    lineage_unbind(path, &job->order.inventory->target.id);
-    return exchange_files(job, kept, files);
+    lineage_unbind(path, &part->target.id);
+    return exchange_files(job, kept, part, 1);
 }
 
 /* Copies any files that are in the place of the link into the pool. Both originals are retained. */
@@ -206,17 +233,16 @@ static bool relink_target(struct backup_job *job, const struct data_ref *target,
     const char *real =
         join_path(job, make_path(job, bytes_str(POOL_DIRECTORY)), pool_set_target(&s, &target->id));
     const char *files = is_volume ? join_path(job, real, STORAGE_VOLUME_FILES) : real;
+    struct part part = {*target, PART, source, files, parent_of(job, real)};
 
-    if (access(source, F_OK) == 0 &&
-        ((is_volume && !backup_job_mkdir(job, real)) ||
-         !restore_in_pool(job, source, /* from_pool= */ false, parent_of(job, real), files)))
+    if (access(source, F_OK) == 0 && ((is_volume && !backup_job_mkdir(job, real)) ||
+                                      !restore_in_pool(job, &part, 1, /* from_pool= */ false)))
         return false;
     return pool_set_link(&s, &target->id, path);
 }
 
-static bool adopt_target(struct backup_job *job)
+static bool adopt_target(struct backup_job *job, const struct data_ref *target)
 {
-    const struct data_ref *target = &job->order.inventory->target;
     const char *path = retained_locate(job, target);
 
     buf_reset(&job->why);
@@ -230,20 +256,69 @@ static bool adopt_target(struct backup_job *job)
            lineage_verify(path, &target->id, &job->why);
 }
 
-static bool restore_entry(struct backup_job *job, const struct retained_data *entry)
+static bool locate_target(struct backup_job *job, struct part *part)
 {
-    const struct data_ref *target = &job->order.inventory->target;
-    const char *path = retained_locate(job, target);
+    const char *path = retained_locate(job, &part->target);
 
-    if (!path || !retained_prepare_target(job, target))
+    if (!path || !retained_prepare_target(job, &part->target))
         return false;
     const char *real = pool_layout_follow(path, &job->mem);
-    const char *files = target->directory.len ? real : join_path(job, real, STORAGE_VOLUME_FILES);
 
-    return (real == path ? restore_outside_pool(job, entry, path, files)
-                         : restore_in_pool(job, locate_files(job, entry), is_in_pool(entry),
-                                           parent_of(job, real), files)) &&
-           adopt_target(job);
+    part->files = part->target.directory.len ? real : join_path(job, real, STORAGE_VOLUME_FILES);
+    part->live = real == path ? NULL : parent_of(job, real);
+    return true;
+}
+
+/* Finds the data of a tied volume next to `entry`. */
+static bool find_tied_part(struct part *ret, struct backup_job *job, const struct inventory *all,
+                           const struct retained_data *entry, const struct ulid *volume)
+{
+    const struct pool_order *order = &job->order.pool;
+    const char *parent = parent_of(job, make_path(job, entry->path));
+
+    *ret = (struct part){.target.id = *volume,
+                         .name = arena_printf(&job->mem, "%s", ulid_text(volume).s)};
+    for (uint32_t k = 0; k < order->directories_n; k++) {
+        if (ulid_equal(&order->directories[k].volume, volume))
+            ret->target.directory = order->directories[k].name;
+    }
+    for (uint32_t k = 0; k < all->retained_n; k++) {
+        const struct retained_data *other = &all->retained[k];
+
+        if (ulid_equal(&other->origin.id, volume) &&
+            strcmp(parent_of(job, make_path(job, other->path)), parent) == 0) {
+            ret->source = locate_files(job, other, /* is_volume= */ !ret->target.directory.len);
+            return locate_target(job, ret);
+        }
+    }
+    return backup_job_fail(
+        job, "the data of a tied volume are no longer there: see `kith volume retained`");
+}
+
+static bool restore_entry(struct backup_job *job, const struct inventory *all,
+                          const struct retained_data *entry)
+{
+    const struct inventory_order *order = job->order.inventory;
+    uint32_t count = 1 + job->order.pool.volumes_n;
+    struct part *parts = arena_array(&job->mem, count, sizeof(*parts));
+
+    parts[0] = (struct part){.target = order->target,
+                             .name = PART,
+                             .source = locate_files(job, entry, order->is_volume)};
+    if (!locate_target(job, parts))
+        return false;
+    for (uint32_t k = 1; k < count; k++) {
+        if (!find_tied_part(&parts[k], job, all, entry, &job->order.pool.volumes[k - 1]))
+            return false;
+        if (!parts->live || !parts[k].live || strcmp(parts->live, parts[k].live) != 0)
+            return backup_job_fail(job, "a tied volume is not in the pool: see `kith status`");
+    }
+    bool ok = parts->live ? restore_in_pool(job, parts, count, is_in_pool(entry))
+                          : restore_outside_pool(job, parts);
+
+    for (uint32_t k = 0; ok && k < count; k++)
+        ok = adopt_target(job, &parts[k].target);
+    return ok;
 }
 
 /* ---- exporting ---- */
@@ -259,7 +334,7 @@ static bool create_archive(struct backup_job *job, const char *archive)
 
     if (!entry)
         return false;
-    const char *files = locate_files(job, entry);
+    const char *files = locate_files(job, entry, job->order.inventory->is_volume);
     bool ok =
         backup_job_mkdir(job, directory) &&
         backup_job_check_space(job, directory, disk_measure_tree(files).allocated, "the archive") &&
@@ -345,10 +420,10 @@ static bool run_change(struct backup_job *job, const struct inventory *all)
     const struct inventory_order *order = job->order.inventory;
 
     if (order->action == DATA_ACTION_ADOPT)
-        return adopt_target(job);
+        return adopt_target(job, &order->target);
     const struct retained_data *entry = find_entry(job, all, &order->retained);
 
-    return entry && (order->action == DATA_ACTION_RESTORE ? restore_entry(job, entry)
+    return entry && (order->action == DATA_ACTION_RESTORE ? restore_entry(job, all, entry)
                                                           : discard_entry(job, entry));
 }
 

@@ -4,7 +4,8 @@
  * Runs an inventory_order for core/control/storage/inventory.h. Retained data are named by id and looked up in a fresh
  * scan (retained_scan.h), so an outdated request cannot reach data that are in use.
  *
- * A restore copies, and leaves its source alone. The copy takes the place of the present data in one exchange.
+ * A restore copies, and leaves its source alone. The copy takes the place of the present data in one exchange. The
+ * `volumes` of the pool_order are restored too, from the same directory. No exchange begins before all copies are made.
  */
 #include "workload/storage/backup_job.h"
 

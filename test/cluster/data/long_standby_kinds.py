@@ -197,6 +197,37 @@ def a_damaged_copy_needs_force(pair):
     pair.await_row("eighth")
 
 
+def fill(directory, left_mib):
+    sh("sync", "-f", directory)
+    space = os.statvfs(directory)
+    sh("fallocate", "--length", str(space.f_bavail * space.f_frsize - (left_mib << 20)), directory + "/filler")
+    return directory + "/filler"
+
+
+def a_snapshot_does_not_fill_the_next_pool(pair):
+    """The space runs out during its transfer. The move ends, the service writes, and the snapshot follows later."""
+    def describe_snapshot():
+        return next(item for item in pair.site.ask("volume", "snapshots", VOLUME) if item["id"] == snapshot["id"])
+
+    pair.write("saved", "dd if=/dev/urandom of=/rows/large bs=1M count=200")
+    [snapshot] = pair.site.ask("volume", "snapshot", VOLUME)
+    pair.write("deleted", "rm -f /rows/large")
+    pair.write("before the move")
+    for path in pair.standby.in_pool("*/older-*/*/data/large"):  # Kith would make room by deleting it
+        sh("btrfs", "subvolume", "delete", path.rsplit("/", 3)[0])
+    sh("btrfs", "filesystem", "sync", pair.standby.pool)
+    sh("btrfs", "subvolume", "sync", pair.standby.pool)  # deleted snapshots free their space late
+    fillers = fill(pair.standby.data, 300), fill(pair.standby.pool, 640)
+    pair.switch_over()
+    expect_in("the refusal", "cannot grow", pair.site.refusal("volume", "restore", VOLUME, snapshot["id"]))
+    expect("the snapshot's host", describe_snapshot()["host"], pair.standby.name)
+    pair.write("after the move")
+    sh("rm", *fillers)
+    wait("the snapshot", lambda: describe_snapshot()["state"] == "ready", PATIENCE_S, 0.5)
+    pair.site.run("volume", "restore", VOLUME, snapshot["id"])
+    pair.await_row("saved")
+
+
 def play(kind, *more):
     with Sites(**kind.sizes) as sites:
         sites.start()
@@ -206,7 +237,8 @@ def play(kind, *more):
 
 def main():
     images.need("nft")
-    return play(StandbyCluster, a_late_report_is_no_divergence, a_damaged_copy_needs_force) or play(StandbyHost)
+    return (play(StandbyCluster, a_late_report_is_no_divergence, a_damaged_copy_needs_force)
+            or play(StandbyHost, a_snapshot_does_not_fill_the_next_pool))
 
 
 if __name__ == "__main__":

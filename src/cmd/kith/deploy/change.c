@@ -1,4 +1,5 @@
 /* The commands that send a `change` request, such as scale, stop, rollback, move, drain and undo. */
+#include "client/admin/volume_changes.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/batch.h"
@@ -179,6 +180,19 @@ int kith_restart(struct kith *k)
     return change_services(k, (struct change){.kind = COMMAND_KIND_RESTART, .empty = empty});
 }
 
+/* The volume's host chooses the id of the new snapshot, so it is known only after the wait. */
+static int roll_back_and_name_snapshot(struct kith *k, struct change request)
+{
+    struct bytes service = bytes_str(kith_word(k, 0));
+    struct ulid earlier = volume_find_replaced_data(&k->conn, service);
+    int status = change_service(k, request);
+    struct ulid kept = volume_find_replaced_data(&k->conn, service);
+
+    if (!ulid_is_zero(&kept) && !ulid_equal(&kept, &earlier))
+        kith_progress("the replaced data are kept as the snapshot %s", ulid_text(&kept).s);
+    return status;
+}
+
 int kith_rollback(struct kith *k)
 {
     struct change request = {.kind = COMMAND_KIND_ROLLBACK,
@@ -200,6 +214,8 @@ int kith_rollback(struct kith *k)
     if (rollout && !rollout->supports_version)
         return kith_failed(
             "this host runs a release that can only roll back one version: upgrade it");
+    if (rollout && request.with_data && args_has(&k->args, FLAG_WAIT))
+        return roll_back_and_name_snapshot(k, request);
     return rollout ? change_service(k, request) : status;
 }
 

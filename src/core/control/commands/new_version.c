@@ -264,7 +264,10 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
     buf_printf(&cmd->text, BYTES_FMT ": back to ", BYTES_ARG(s->row.name));
     version_describe(&cmd->text, cmd->turn->state, &s->id, &target);
     if (with_data) {
-        buf_printf(&cmd->text, ", with the data of the snapshot %s", ulid_text(&cmd->snapshot).s);
+        buf_printf(&cmd->text, ", with the data of the snapshot %s (%s)",
+                   ulid_text(&cmd->snapshot).s,
+                   rollback_data_describe(&cmd->control->context.catalog, &next, &cmd->snapshot,
+                                          &cmd->mem));
         cmd->undo_log.why_irreversible =
             "it has replaced data: use `kith rollback --with-data` again";
         rollback_data_mark_good(cmd, &s->id, &spec_id);

@@ -9,6 +9,7 @@
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/release_data.h"
 #include "core/control/commands/release_revert.h"
+#include "core/control/commands/rollback_data.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
@@ -250,6 +251,17 @@ static void note_unrestored_data(const struct planner *p)
     }
 }
 
+static void note_replaced_data(const struct planner *p)
+{
+    for (uint32_t k = 0; k < p->plan->request.specs_n; k++) {
+        if (is_restored(p, k))
+            p->plan->notes =
+                bytes_str(arena_printf(p->mem, BYTES_FMT " (%s)", BYTES_ARG(p->plan->notes),
+                                       rollback_data_describe(&p->context->catalog, &p->specs[k],
+                                                              &p->plan->snapshots[k], p->mem)));
+    }
+}
+
 static const char *check_restore(const struct planner *p)
 {
     bool has_snapshots = false;
@@ -476,6 +488,7 @@ const char *release_rollback_prepare(struct release_rollback *ret, const struct 
                             BYTES_ARG(ret->target), why);
     if (request->with_data)
         note_unrestored_data(&p);
+    note_replaced_data(&p);
     plan_deployment(&p);
     return NULL;
 }

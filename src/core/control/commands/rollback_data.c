@@ -3,6 +3,7 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/tied_volumes.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/control_internal.h"
 
@@ -88,6 +89,18 @@ bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
     if (why)
         buf_printf(&cmd->text, "its data cannot be rolled back, and nothing has changed: %s", why);
     return !why;
+}
+
+const char *rollback_data_describe(const struct catalog *c, const struct service_spec *spec,
+                                   const struct ulid *snapshot, struct arena *mem)
+{
+    const struct volume *v = snapshot_volume_of(c, spec);
+    const char *effect = tied_volumes_describe_snapshot(c, v, snapshot, mem);
+
+    if (*effect)
+        effect = arena_printf(mem, "the rollback %s; ", effect);
+    return arena_printf(mem, "%s`kith volume snapshots " BYTES_FMT "` will list the replaced data",
+                        effect, BYTES_ARG(v->name));
 }
 
 void rollback_data_mark_good(struct cmd_txn *cmd, const struct ulid *service,

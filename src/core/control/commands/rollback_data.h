@@ -9,6 +9,11 @@ bool rollback_data_find_snapshot(struct cmd_txn *cmd, const struct service *s,
                                  const struct ulid *previous, const struct service_spec *next,
                                  struct ulid *ret);
 
+/* Says, in `mem`, what else the restore affects, and where the replaced data go. `spec` uses a volume of the
+ * snapshot. */
+const char *rollback_data_describe(const struct catalog *c, const struct service_spec *spec,
+                                   const struct ulid *snapshot, struct arena *mem);
+
 /* Declares the new version good. An automatic rollback would start the other version on the restored data. */
 void rollback_data_mark_good(struct cmd_txn *cmd, const struct ulid *service,
                              const struct ulid *version);

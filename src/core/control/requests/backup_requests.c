@@ -5,6 +5,7 @@
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/tied_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/secrets/sealing.h"
@@ -138,6 +139,26 @@ static bool fail_no_data(struct request_ctx *req, const struct service *s, struc
                   BYTES_ARG(s->row.name));
 }
 
+static void confirm_request(struct request_ctx *req, const struct service *s,
+                            const struct backup_request_row *request)
+{
+    const char *text = arena_printf(&req->mem, "the %s of " BYTES_FMT " is request %s",
+                                    request->restore ? "restore" : "backup", BYTES_ARG(s->row.name),
+                                    ulid_text(&request->id).s);
+    const char *warning =
+        request->restore ? tied_volumes_describe_backup(&req->c->catalog, s, &req->mem) : "";
+    struct waiter client = waiter_of(req->in);
+    struct buf out = {0};
+
+    if (*warning && (request->at_ms || request->snapshot.len))
+        warning = arena_printf(&req->mem, "%s. Choose matching backups with --at", warning);
+    done_encode(&out,
+                &(struct done){.text = bytes_str(text),
+                               .warning = wire_text_clip(bytes_str(warning), DONE_WARNING_MAX)});
+    waiter_respond_stored(&client, req->t, WIRE_DONE, buf_bytes(&out));
+    buf_deinit(&out);
+}
+
 /* Checks all selected slots before it writes a request row for any of them. */
 static bool submit_requests(struct request_ctx *req, const struct service *s, struct bytes slot,
                             struct backup_request_row request)
@@ -167,12 +188,7 @@ static bool submit_requests(struct request_ctx *req, const struct service *s, st
         if (!put_request(req, s, &all[k].slot, &request))
             return false;
     }
-    struct waiter client = waiter_of(req->in);
-
-    waiter_respond_done(&client, req->t,
-                        bytes_str(arena_printf(&req->mem, "the %s of " BYTES_FMT " is request %s",
-                                               request.restore ? "restore" : "backup",
-                                               BYTES_ARG(s->row.name), ulid_text(&request.id).s)));
+    confirm_request(req, s, &request);
     return true;
 }
 

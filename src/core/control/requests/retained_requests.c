@@ -4,6 +4,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/tied_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/fencing.h"
@@ -173,6 +174,43 @@ static const char *resolve_action(struct action *a, const struct catalog *c)
     return NULL;
 }
 
+/* Locks the target first, and then the volumes that are restored with it. The caller's permission covers one stack. */
+static struct data_lock make_lock(struct action *a, const struct catalog *c)
+{
+    struct data_lock lock = {.mode = DATA_LOCK_REPLACE, .for_retained = true};
+    const struct volume *v = a->target.volume;
+
+    if (a->target.placement) {
+        lock.has_directory = true;
+        lock.service = a->target.placement->service;
+        lock.slot = a->target.placement->slot;
+    } else {
+        lock.volumes[lock.volumes_n++] = a->target.ref.id;
+    }
+    if (!v || a->request.action != DATA_ACTION_RESTORE || !v->stack.len ||
+        !tied_volumes_are_together(c, v, &a->mem))
+        return lock;
+    for (uint32_t k = 0; k < c->volumes.count && lock.volumes_n < BACKUP_VOLUMES_MAX; k++) {
+        const struct volume *tied = &c->volumes.items[k];
+
+        if (tied != v && copy_set_has(v, tied) && bytes_equal(tied->stack, v->stack) &&
+            tied_volumes_find_retained(c, &a->item, tied, &a->mem))
+            lock.volumes[lock.volumes_n++] = tied->id;
+    }
+    return lock;
+}
+
+static bool is_being_copied(const struct catalog *c, const struct data_lock *lock)
+{
+    for (uint32_t k = 0; k < lock->volumes_n; k++) {
+        const struct volume *v = volumes_get(&c->volumes, &lock->volumes[k]);
+
+        if (v && (v->state != VOLUME_STATE_READY || v->incoming.len))
+            return true;
+    }
+    return false;
+}
+
 static const char *check_restore(struct action *a, const struct catalog *c)
 {
     const struct volume *v = a->target.volume;
@@ -192,7 +230,9 @@ static const char *check_restore(struct action *a, const struct catalog *c)
                             " " BYTES_FMT " --wait`",
                             BYTES_ARG(host), v ? "volume " : "", BYTES_ARG(a->request.name),
                             BYTES_ARG(host));
-    if ((v && (v->state != VOLUME_STATE_READY || v->incoming.len)) ||
+    struct data_lock lock = make_lock(a, c);
+
+    if (is_being_copied(c, &lock) ||
         (p && !ulid_is_zero(&p->row.move_to) && !ulid_equal(&p->row.move_to, &a->target.node)))
         return "its present data are being moved or copied: wait until that has finished";
     return NULL;
@@ -244,20 +284,6 @@ static bool is_busy(const struct action *a, const struct inventory_tasks *tasks,
             (a->target.volume && !fencing_is_pool_open(c, a->target.volume)));
 }
 
-static struct data_lock make_lock(const struct target *target)
-{
-    struct data_lock lock = {.mode = DATA_LOCK_REPLACE, .for_retained = true};
-
-    if (target->placement) {
-        lock.has_directory = true;
-        lock.service = target->placement->service;
-        lock.slot = target->placement->slot;
-    } else {
-        lock.volumes[lock.volumes_n++] = target->ref.id;
-    }
-    return lock;
-}
-
 static void start_action(struct action *a, struct inventory_tasks *tasks, struct context *c,
                          struct turn *t, uint64_t query)
 {
@@ -277,7 +303,7 @@ static void start_action(struct action *a, struct inventory_tasks *tasks, struct
     /* An adoption may replace the files in the pool. */
     if (r->action == DATA_ACTION_RESTORE ||
         (a->target.volume && volume_is_pooled(a->target.volume)))
-        c->data_lock = make_lock(&a->target);
+        c->data_lock = make_lock(a, &c->catalog);
     inventory_start_action(tasks, c, t, order, query);
 }
 
@@ -375,6 +401,8 @@ void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries
         host_query_fail(t, &query, FAIL_CODE_REJECTED, "%s", why);
     } else if (host_query_route_host(queries, c, t, in, &query, &a.item.node, WIRE_MANAGE_DATA)) {
         attach_incident(&query, &a, &c->catalog);
+        if (a.request.action == DATA_ACTION_RESTORE)
+            query.instance = a.request.retained; /* what the query targets, for finish_restore() */
         if (is_busy(&a, tasks, c))
             host_query_fail(t, &query, FAIL_CODE_BUSY,
                             "its host is saving, restoring or opening data: try again");
@@ -382,6 +410,79 @@ void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries
             start_action(&a, tasks, c, t, query.id);
     }
     arena_deinit(&a.mem);
+}
+
+/* ---- results ---- */
+
+static bool is_locked(const struct data_lock *lock, const struct volume *v)
+{
+    for (uint32_t k = 0; k < lock->volumes_n; k++) {
+        if (ulid_equal(&lock->volumes[k], &v->id))
+            return true;
+    }
+    return false;
+}
+
+static void close_incident(const struct catalog *c, struct turn *t, const struct ulid *retained,
+                           struct arena *mem)
+{
+    struct incidents all = incidents_list(c, mem);
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        if (ulid_equal(&all.items[k].retained, retained))
+            (void)incidents_close(t, &all.items[k].volume->id, &all.items[k].loss.generation);
+    }
+}
+
+static void describe_unrestored(struct buf *out, const struct volume *v,
+                                const struct retained_item *item)
+{
+    buf_printf(out, "%s" BYTES_FMT,
+               out->len ? ", " : "tied volumes keep their present data: ", BYTES_ARG(v->name));
+    if (item)
+        buf_printf(out, " (`kith volume restore " BYTES_FMT " %s` restores the same instant)",
+                   BYTES_ARG(v->name), ulid_text(&item->data.id).s);
+    else
+        buf_str(out, " (no data of that instant are retained)");
+}
+
+/* Reports what has become of each volume that is tied to the target. */
+static void finish_restore(const struct context *c, struct turn *t, const struct host_query *query)
+{
+    const struct catalog *catalog = &c->catalog;
+    const struct volume *v = volumes_get(&catalog->volumes, &c->data_lock.volumes[0]);
+    struct buf text = {0}, warning = {0}, out = {0};
+    struct arena mem = {0};
+    const struct retained_item *source = find_item(catalog, &query->instance, &mem);
+    struct volume_group group =
+        v && source ? volumes_group(catalog, v->name, &mem) : (struct volume_group){0};
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        const struct volume *tied = volumes_find(&catalog->volumes, group.names[k]);
+
+        if (!tied || tied == v)
+            continue;
+        const struct retained_item *item = tied_volumes_find_retained(catalog, source, tied, &mem);
+
+        if (!item || !is_locked(&c->data_lock, tied)) {
+            describe_unrestored(&warning, tied, item);
+            continue;
+        }
+        close_incident(catalog, t, &item->data.id, &mem);
+        buf_printf(&text, "%s" BYTES_FMT,
+                   text.len ? ", " : "tied volumes are restored to the same instant: ",
+                   BYTES_ARG(tied->name));
+    }
+    if (!text.len)
+        buf_str(&text, "done");
+    done_encode(&out,
+                &(struct done){.text = wire_text_clip(buf_bytes(&text), DONE_TEXT_MAX),
+                               .warning = wire_text_clip(buf_bytes(&warning), DONE_WARNING_MAX)});
+    host_query_reply(t, query, WIRE_DONE, buf_bytes(&out));
+    buf_deinit(&out);
+    buf_deinit(&warning);
+    buf_deinit(&text);
+    arena_deinit(&mem);
 }
 
 static bool is_last_part(struct bytes encoded, struct arena *mem)
@@ -392,8 +493,8 @@ static bool is_last_part(struct bytes encoded, struct arena *mem)
     return archive_part_decode(&part, encoded, mem, &err) == 0 && !part.data.len;
 }
 
-bool retained_requests_on_result(struct host_queries *queries, struct turn *t,
-                                 const struct event_data_moved *e)
+bool retained_requests_on_result(struct host_queries *queries, const struct context *c,
+                                 struct turn *t, const struct event_data_moved *e)
 {
     const uint64_t flags = INVENTORY_CHANGE | INVENTORY_EXPORT;
     struct host_query query;
@@ -409,6 +510,8 @@ bool retained_requests_on_result(struct host_queries *queries, struct turn *t,
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
     else if (is_export)
         host_query_reply(t, &query, WIRE_ARCHIVE_PART, e->result);
+    else if (!ulid_is_zero(&query.instance))
+        finish_restore(c, t, &query);
     else
         reply_done(t, &query, "done");
     return true;

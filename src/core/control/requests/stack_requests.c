@@ -677,6 +677,70 @@ static void add_lost_protection(struct changes *changes, const struct catalog *c
         add_change(changes, "its snapshots can no longer be restored");
 }
 
+/* Returns the first pooled volume of the table that `next` is tied to. The others join its copy set. */
+static const struct volume *find_join_target(const struct catalog *c, const struct apply *request,
+                                             const struct service_spec *next)
+{
+    const struct volume *target = NULL;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *other = &request->specs[k];
+
+        if (other != next && !specs_keep_data_together(next, other))
+            continue;
+        VOLUME_USES_FOREACH (m, &c->volumes, other) {
+            const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+            v = v && volume_is_pooled(v) ? copy_set_first(&c->volumes, &v->pool.set) : NULL;
+            if (v && (!target || v < target))
+                target = v;
+        }
+    }
+    return target;
+}
+
+static void add_joining_volumes(struct changes *changes, const struct catalog *c,
+                                const struct apply *request, const struct service_spec *next,
+                                struct arena *mem)
+{
+    const struct volume *target = next->copies ? find_join_target(c, request, next) : NULL;
+    const struct snapshot_location *snapshots;
+
+    if (!target)
+        return;
+    VOLUME_USES_FOREACH (m, &c->volumes, next) {
+        const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+        if (!v || !volume_is_pooled(v) || copy_set_has(target, v))
+            continue;
+        struct bytes name = wire_text_clip(v->name, PLAN_VOLUME_NAME_MAX / 2);
+
+        add_change(changes,
+                   arena_printf(mem, "restarts to tie " BYTES_FMT " to " BYTES_FMT, BYTES_ARG(name),
+                                BYTES_ARG(wire_text_clip(target->name, PLAN_VOLUME_NAME_MAX / 2))));
+        if (snapshots_of_volume(&snapshots, c->state, &v->id, mem))
+            add_change(changes,
+                       arena_printf(mem, "the snapshots of " BYTES_FMT " can no longer be restored",
+                                    BYTES_ARG(name)));
+    }
+}
+
+/* A copy set is never split. */
+static bool stays_tied(const struct catalog *c, const struct service_spec *current,
+                       const struct service_spec *next)
+{
+    if (!current->copies || !current->copies->together || !next->copies || next->copies->together)
+        return false;
+    const struct volume *v = snapshot_volume_of(c, current);
+
+    for (uint32_t k = 0; v && k < c->volumes.count; k++) {
+        if (copy_set_has(v, &c->volumes.items[k]) &&
+            !spec_mounts_volume(current, c->volumes.items[k].name))
+            return true;
+    }
+    return false;
+}
+
 static bool is_used_outside(const struct catalog *c, struct bytes stack, struct bytes network,
                             struct arena *mem)
 {
@@ -721,6 +785,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     struct bundle previous;
 
     if (!s) {
+        add_joining_volumes(changes, &c->catalog, request, spec, mem);
         add_unused_networks(changes, &c->catalog, spec, mem);
         step.changes = changes->items;
         step.changes_n = changes->count;
@@ -750,6 +815,10 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     if (exposed)
         add_change(changes, arena_printf(mem, "drops protection of %s", exposed));
     add_lost_protection(changes, &c->catalog, request, current, spec, mem);
+    add_joining_volumes(changes, &c->catalog, request, spec, mem);
+    if (stays_tied(&c->catalog, current, spec))
+        add_change(changes,
+                   "its volumes stay tied until a deploy without `copies` and `snapshots`");
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;

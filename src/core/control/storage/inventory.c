@@ -212,18 +212,39 @@ static uint64_t hash_inputs(const struct survey *s, const struct inventory_order
     return hash;
 }
 
+/* A restore covers all volumes that it has locked. The first is its target. */
+static void list_tied_volumes(struct pool_order *ret, const struct context *c, struct arena *mem)
+{
+    const struct data_lock *lock = &c->data_lock;
+    struct pool_directory *dirs = arena_array(mem, lock->volumes_n, sizeof(*dirs));
+
+    ret->volumes = lock->volumes + 1;
+    ret->volumes_n = lock->volumes_n - 1;
+    ret->directories = dirs;
+    for (uint32_t k = 0; k < ret->volumes_n; k++) {
+        const struct volume *v = volumes_get(&c->catalog.volumes, &ret->volumes[k]);
+
+        if (v && volume_is_directory(v->name))
+            dirs[ret->directories_n++] = (struct pool_directory){v->id, v->name};
+    }
+}
+
 /* A task replaces the one with the same workspace. Exports have none, and run alongside. */
 static void send_order(const struct context *c, struct turn *t, const struct inventory_order *order,
                        uint64_t number)
 {
     const struct volume *v = volumes_get(&c->catalog.volumes, &order->target.id);
-    struct volume_pool pool = v ? v->pool : (struct volume_pool){0};
+    struct pool_order pool = {0};
 
+    if (v)
+        pool = (struct pool_order){.set = v->pool.set, .generation = v->pool.generation};
+    if (order->action == DATA_ACTION_RESTORE && c->data_lock.volumes_n > 1)
+        list_tied_volumes(&pool, c, &t->out->mem);
     backup_order_send(
         t,
         &(struct backup_order){.task = BACKUP_TASK_INVENTORY,
                                .workspace = bytes_str((number & INVENTORY_EXPORT) ? "" : WORKSPACE),
-                               .pool = {.set = pool.set, .generation = pool.generation},
+                               .pool = pool,
                                .inventory = order},
         number);
 }

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/tied_volumes.h"
 #include "core/control/common/reply.h"
 #include "core/control/storage/snapshot_home.h"
 #include "core/wire/text.h"
@@ -208,10 +209,17 @@ static void send_result(struct volume_ctx *w, const struct pending_snapshot *pen
 {
     const struct catalog *c = &w->context->catalog;
     struct snapshot_location loc = {pending->node, pending->request.set, s};
-    struct volume_snapshot_info info =
-        describe_snapshot(c, volumes_get(&c->volumes, &pending->volume), &loc, &w->draft.mem);
+    const struct volume *v = volumes_get(&c->volumes, &pending->volume);
+    struct volume_snapshot_info info = describe_snapshot(c, v, &loc, &w->draft.mem);
+    const char *effect = v && s->reason == SNAPSHOT_REASON_RESTORE
+                             ? tied_volumes_describe_snapshot(c, v, &s->source, &w->draft.mem)
+                             : "";
     struct buf out = {0};
 
+    if (*effect && !info.note.len)
+        info.note =
+            wire_text_clip(bytes_str(arena_printf(&w->draft.mem, "this request %s", effect)),
+                           VOLUME_SNAPSHOT_INFO_NOTE_MAX);
     volume_snapshot_list_encode(
         &out, &(struct volume_snapshot_list){.snapshots = &info, .snapshots_n = 1});
     waiter_respond_stored(&pending->client, w->turn, WIRE_VOLUME_SNAPSHOT_LIST, buf_bytes(&out));

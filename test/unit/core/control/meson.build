@@ -113,6 +113,7 @@ unit_modules = [
     'storage/disk_watch',
     'storage/image_catalog',
     'storage/inventory',
+    'storage/replica_fetch',
     'storage/snapshots',
     'storage/volumes',
     'telemetry/telemetry_agent',

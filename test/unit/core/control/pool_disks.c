@@ -575,6 +575,14 @@ static const char *receive(struct node *n, struct node *from, const struct pool_
     return NULL;
 }
 
+/* The other cluster is not modelled, so its snapshots have no commits. */
+static const char *receive_replica(struct node *n, const struct pool_order *order)
+{
+    if (!find(disk_of(n), &order->snapshot.id, /* is_snapshot= */ true))
+        (void)add(disk_of(n), &order->set, &order->snapshot.id, /* is_snapshot= */ true, NULL);
+    return NULL;
+}
+
 static const char *convert(struct node *n, const struct pool_order *order)
 {
     struct disk *disk = disk_of(n);
@@ -766,7 +774,7 @@ static const char *work(struct node *n, struct running_task *task)
         task->unchanged = is_unchanged(n, &order->generation, &order->previous.id);
         return take_snapshot(n, order);
     case POOL_TASK_RECEIVE:
-        return receive(n, task->from, order);
+        return task->from ? receive(n, task->from, order) : receive_replica(n, order);
     case POOL_TASK_PREPARE:
     case POOL_TASK_SWITCH:
         return convert(n, order);

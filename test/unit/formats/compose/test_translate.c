@@ -117,6 +117,10 @@ static void services_with_data_inherit_the_defaults_of_the_stack(void **state)
            "takes only");
     refuse("x-kith: {backup: b}\nservices: {a: {image: a, volumes: [/v]}}",
            (struct translate_options){0}, ":1:18: x-kith:");
+    refuse("x-kith: {data: {copies: 1, together: maybe}}\n"
+           "services: {a: {image: a, volumes: [/v]}, b: {image: a, volumes: [/v]}}",
+           (struct translate_options){0}, "data.together");
+    assert_null(strstr(strstr(buf_cstr(&l.c.errors), "data.together") + 1, "data.together"));
 }
 
 static void local_paths_become_content_or_volumes(void **state)
