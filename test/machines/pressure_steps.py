@@ -29,7 +29,9 @@ def greedy_neighbour(lab, script):
     deploy_probes(lab, [home], init=True, restart="always", command=["sh", "-c", command.replace("$", "$$")])
     before, ledger = protected_processes(home), Ledger(lab)
     in_probe(lab, home, "touch /tmp/begin")
+    began = lab.clock.now()
     yield home
+    print("   named %.0f s after the script began, by the machines' clock" % (lab.clock.now() - began), flush=True)
     lab.kith("down", "probes")
     expect("kithd, the ingress and the database", protected_processes(home), before)
     ledger.expect_no_loss()

@@ -7,13 +7,16 @@ import contextlib
 import json
 import os
 import re
+import shutil
 import sys
+import time
 from pathlib import Path
+from unittest import mock
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
 from cluster import Skipped, eventually, expect, expect_in, expect_not_in, story, wait  # noqa: E402
-from copy_lab import CopyCluster, sh  # noqa: E402
+from copy_lab import CopyCluster, copy_time_ms, sh  # noqa: E402
 
 MIB = 1 << 20
 SMALL_DISKS = dict.fromkeys((1, 2, 3), ("4G", "ext4"))
@@ -70,8 +73,8 @@ def await_restart(cluster, service):
     wait("the restart of " + service, lambda: instance(cluster, service)["state"] == "running", 90, 0.5)
 
 
-def start_database(cluster, **more):
-    bank = cluster.bank("db")
+def start_database(cluster, kind="sqlite", **more):
+    bank = cluster.bank("db", kind)
     cluster.deploy(bank, **more)
     bank.await_writer(1)
     return bank
@@ -114,9 +117,9 @@ def host_in_cgroup():
 
 
 def a_leak_is_killed_and_named():
-    """A leak in many small workers outgrows its reservation. The database keeps committing to its pool."""
+    """A leak in many small workers outgrows its reservation. PostgreSQL keeps committing to its pool."""
     with host_in_cgroup() as (cluster, limit_memory):
-        bank = start_database(cluster, data={"copies": 1})
+        bank = start_database(cluster, "postgres", data={"copies": 1})
         deploy(cluster, "greedy", LEAK, mem_reservation="16m")
         limit_memory()
         begin(cluster, "greedy")
@@ -128,6 +131,26 @@ def a_leak_is_killed_and_named():
         cluster.run("down", "greedy")
         wait("the end of the alert", lambda: not alert(cluster, "out-of-memory"), 120, 0.5)
         expect_unharmed(bank)
+
+
+def a_team_does_not_learn_the_culprit():
+    """The victim's team learns that the host ran out. An administrator also learns who used the memory."""
+    with host_in_cgroup() as (cluster, limit_memory):
+        role = Path(cluster.folder, "role.yaml")
+        role.write_text(json.dumps({"role": "shop", "rules": [{"may": "run", "on": ["stack:shop", "service:shop-*"]}]}))
+        cluster.run("role", "apply", str(role))
+        token = cluster.run("token", "create", "shop", "--role", "shop").split()[0]
+        deploy(cluster, "shop", oom_score_adj=1000, restart="no")
+        deploy(cluster, "greedy", LEAK.replace("0.2", "0.5"), oom_score_adj=700)
+        limit_memory()
+        begin(cluster, "greedy")
+        victim = instance(cluster, "shop-app")["id"]
+        for target in "shop-app", victim:
+            await_why(cluster, target, "the largest users are greedy-app")
+        with mock.patch.dict(os.environ, KITH_TOKEN=token):
+            expect_in("kith why", "its host ran out of memory", output(cluster, "why", "shop-app"))
+            for command in "why shop-app", "why " + victim, "instances", "services", "ps shop", "status", "alerts", "events":
+                expect_not_in(command, "greedy", output(cluster, *command.split(), "-o", "json"))
 
 
 def a_kill_has_its_true_cause():
@@ -169,10 +192,10 @@ def running_instances_are_ranked():
 
 
 def a_filling_layer_is_evicted():
-    """The container restarts with an empty layer, and the database never sees a full disk."""
+    """The container restarts with an empty layer, and PostgreSQL never sees a full disk."""
     with CopyCluster(1, disks=SMALL_DISKS) as cluster:
         cluster.start().wait_alive(60)
-        bank = start_database(cluster)
+        bank = start_database(cluster, "postgres")
         deploy(cluster, "greedy", fill_script("/tmp", "$((n > 48 ? 2 : 0))"))
         begin(cluster, "greedy")
         wait("an eviction", lambda: instance(cluster, "db")["restarts"] or alert(cluster, "container-evicted"), 120, 0.5)
@@ -233,6 +256,30 @@ def a_volume_has_a_size_limit():
         expect("its files", cluster.run("exec", "logs-app", "--", "ls", "/data").split(), ["file"])
 
 
+def an_oversized_volume_is_a_problem_until_files_are_deleted():
+    """The message says where they are, and following it does not count as a loss of data."""
+    with CopyCluster(2) as cluster:
+        cluster.start().wait_alive(60)
+        deploy(cluster, "logs", "fallocate -l 30M /data/file", volume={"x-kith": {"size": "20MiB"}}, **{"x-kith": {"data": {"copies": 1}}})
+        cluster.await_protected("logs_data", "manual")
+        begin(cluster, "logs")
+        await_why(cluster, "logs-app", "waits because the volume")
+        expect_in("status", "failed volumes logs_data", output(cluster, "status"))
+        for part in "SIZE LIMIT", "has 30 MiB, and its limit is 20 MiB":
+            expect_in("volumes", part, output(cluster, "volumes"))
+        host, directory = re.search(r"delete files on (\S+), in (\S+)", output(cluster, "why", "logs-app")).groups()
+        Path(cluster.named(host).data, directory, "file").unlink()
+        await_restart(cluster, "logs-app")
+        cluster.await_protected("logs_data", "manual")
+        expect_not_in("status", "lost most of its data", output(cluster, "status"))
+
+        file = Path(cluster.files("logs_data"), "file")
+        file.write_bytes(bytes(10 * MIB))
+        cluster.await_volume("logs_data", "its size", lambda v: v["bytes"] >= 10 * MIB)
+        file.unlink()
+        wait("the report of a loss within the limit", lambda: "lost most of its data" in output(cluster, "status"), 90, 0.5)
+
+
 def a_volume_that_fills_its_disk_stays():
     """The standby has a recent copy and free space, which the volume would use up next."""
     with CopyCluster(3, disks=SMALL_DISKS) as cluster:
@@ -248,26 +295,60 @@ def a_volume_that_fills_its_disk_stays():
         cluster.await_volume("greedy_data", "the promotion by hand", lambda v: v["host"] != home)
 
 
-def a_copy_leaves_space_for_a_database():
-    """The standby's pool cannot grow, and another stack's database is in it."""
+@contextlib.contextmanager
+def standby_with_a_database(plain_home=False):
+    """The standby of the volume `large` has a pool of 1 GiB that cannot grow, and another stack's database is in it."""
     with CopyCluster(2, disks={2: ("1200M", "ext4")}) as cluster:
+        cluster.peers[0].plain_pool = plain_home
         cluster.start().wait_alive(60)
         cluster.run("drain", "h1")
         bank = start_database(cluster, data={"copies": 1})
         cluster.run("undrain", "h1")
         cluster.await_protected("db", "manual")
         argv = {"image": cluster.image, "exec": ["sleep", "3600"]}
-        cluster.deploy(cluster.bank("large"), run=argv, data={"copies": 1})
+        cluster.deploy(cluster.bank("large"), run=argv, data={"copies": 1, "every": "1s"})
         if cluster.await_protected("large", "manual")["host"] != "h1":
             cluster.run("volume", "move", "large", "h1", "--wait")
-        sh("sh", "-ec", 'for n in $(seq 20); do head -c 50M /dev/zero >"$0/$n"; sync "$0/$n"; sleep 0.1; done', cluster.files("large"))
-        cluster.await_volume("large", "a refused pass", lambda v: "need the rest" in str(v) or len(bank.writers) > 1)
+        yield cluster, bank
+
+
+def add_files(cluster, count, size):
+    """Returns whether the standby has accepted them."""
+    def is_refused(volume):
+        return "need the rest" in volume.get("problem", "")
+
+    sh("sh", "-ec", 'for n in $(seq $1); do head -c $2 /dev/urandom >"$0/$$.$n"; sync "$0/$$.$n"; sleep 0.1; done',
+       cluster.files("large"), str(count), size)
+    since_ms = time.time() * 1000
+    return not is_refused(cluster.await_volume("large", "a pass", lambda v: is_refused(v) or copy_time_ms(v["copies"][0]) > since_ms))
+
+
+def a_copy_leaves_space_for_a_database():
+    """The standby cancels a large transfer."""
+    with standby_with_a_database() as (cluster, bank):
+        expect("the standby has accepted it", add_files(cluster, 20, "50M"), False)
         expect_unharmed(bank)
 
 
-STEPS = (a_leak_is_killed_and_named, a_kill_has_its_true_cause, running_instances_are_ranked, a_filling_layer_is_evicted,
-         a_filler_that_exits_stays_on_its_host, without_eviction_the_filler_is_named, a_volume_has_a_size_limit,
-         a_volume_that_fills_its_disk_stays, a_copy_leaves_space_for_a_database)
+def a_slowly_growing_copy_leaves_space_too():
+    """No pass is large, whether btrfs or rsync sends it. The one that brings a deletion is still accepted."""
+    for plain_home in False, True:
+        with standby_with_a_database(plain_home) as (cluster, bank):
+            expect("the standby has accepted half a pool", add_files(cluster, 10, "50M"), True)
+            while add_files(cluster, 1, "28M"):
+                expect("the database has 200 MiB left", shutil.disk_usage(cluster.peers[1].pool).free > 200 * MIB, True)
+            expect_in("status", "need the rest", output(cluster, "status"))
+            Path(cluster.files("db"), "table").write_bytes(bytes(50 * MIB))
+            for file in Path(cluster.files("large")).iterdir():
+                file.unlink()
+            cluster.await_pass("large")
+            expect_unharmed(bank)
+
+
+STEPS = (a_leak_is_killed_and_named, a_team_does_not_learn_the_culprit, a_kill_has_its_true_cause, running_instances_are_ranked,
+         a_filling_layer_is_evicted, a_filler_that_exits_stays_on_its_host, without_eviction_the_filler_is_named,
+         a_volume_has_a_size_limit, an_oversized_volume_is_a_problem_until_files_are_deleted, a_volume_that_fills_its_disk_stays,
+         a_copy_leaves_space_for_a_database, a_slowly_growing_copy_leaves_space_too)
 
 if __name__ == "__main__":
     sys.exit(story(*([globals()[name] for name in sys.argv[1:]] or STEPS)))

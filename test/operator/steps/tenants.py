@@ -93,6 +93,8 @@ def exceed_volume(world: World) -> None:
     world.kith("exec", "greedy-app", "--", "fallocate", "-l", "16M", "/files/large")
     demand(world, "false-health", "volume-size", persists(
         lambda: "it does not wait" * ("waits because the volume greedy_files" not in str(world.query("instances", "greedy-app")))))
+    demand(world, "false-health", "volume-size", persists(
+        lambda: "the volume has no problem" * ("its limit is 8 MiB" not in str(world.query("volumes")))))
     deploy("64m")
     world.kith("exec", "greedy-app", "--", "test", "-s", "/files/large")
     world.kith("down", "greedy", "--volumes")
