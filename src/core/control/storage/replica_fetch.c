@@ -39,16 +39,54 @@ static bool may_run_group(const struct replica_ctx *ctx, const struct member *m)
     return !drains_has(&c->drains, &m->id);
 }
 
-/* The higher the better. A host that cannot run the services still protects the data. Among equals, one
- * whose disk keeps damaging its copy comes last. */
+enum holding {                  /* from worst to best */
+               HOLDING_STUCK,   /* it should replace a failing copy, but cannot fetch one */
+               HOLDING_FAILING, /* its disk keeps damaging the copy */
+               HOLDING_NOTHING,
+               HOLDING_STARTED,
+               HOLDING_COMPLETE,
+               HOLDING_COUNT
+};
+
+static bool has_failing_copy(const struct replica_ctx *ctx)
+{
+    struct replica_copy copy;
+
+    for (struct row row = {0};
+         replicas_next(ctx->w->turn->state, &row, &copy, &ctx->w->draft.mem);) {
+        if (ulid_equal(&copy.set, &ctx->source->set) && copy.row.check.persistent &&
+            node_is_alive(&ctx->w->context->catalog, &copy.node))
+            return true;
+    }
+    return false;
+}
+
+static enum holding assess_holding(const struct replica_ctx *ctx, const struct ulid *node)
+{
+    struct copy_row row = pool_ops_read_row(ctx->w, node, &ctx->source->set);
+
+    if (!replicas_is_held(&row))
+        return HOLDING_NOTHING;
+    if (row.check.persistent)
+        return HOLDING_FAILING;
+    if (!ulid_is_zero(&row.snapshot.id))
+        return HOLDING_COMPLETE;
+    return row.unfit && has_failing_copy(ctx) ? HOLDING_STUCK : HOLDING_STARTED;
+}
+
+/* The higher the better. A host that cannot run the services still protects the data. */
 static unsigned rank_host(const struct replica_ctx *ctx, const struct member *m)
 {
-    struct copy_row row = pool_ops_read_row(ctx->w, &m->id, &ctx->source->set);
-    unsigned progress = !replicas_is_held(&row) ? 0 : ulid_is_zero(&row.snapshot.id) ? 1 : 2;
+    unsigned holding = assess_holding(ctx, &m->id);
 
-    if (replicas_is_held(&row) && row.check.persistent)
-        return may_run_group(ctx, m) ? 4 : 0;
-    return (may_run_group(ctx, m) ? 5 : 1) + progress;
+    return may_run_group(ctx, m) ? HOLDING_COUNT + holding : holding;
+}
+
+/* Its obstacle may pass, as an outage of the bridge does. */
+static bool should_retry_beside(const struct replica_ctx *ctx, const struct ulid *holder)
+{
+    return assess_holding(ctx, &ctx->w->context->self) == HOLDING_STUCK &&
+           assess_holding(ctx, holder) == HOLDING_FAILING;
 }
 
 static struct ulid choose_holder(const struct replica_ctx *ctx)
@@ -276,7 +314,7 @@ static void reconcile_set(struct replica_ctx *ctx)
     ctx->group = volumes_group(&w->context->catalog, ctx->source->volumes[0].name, &w->draft.mem);
     struct ulid holder = choose_holder(ctx);
 
-    if (!ulid_equal(&holder, &w->context->self)) {
+    if (!ulid_equal(&holder, &w->context->self) && !should_retry_beside(ctx, &holder)) {
         give_up_if_replaced(ctx, &holder);
     } else if (!awaits_previous_holder(ctx)) {
         fetch_snapshot(ctx);

@@ -6,6 +6,7 @@
  *
  * Every host computes which one holds a set: a live host that is not drained and may run the set's services,
  * preferably one that has a replica already. Other hosts delete theirs once the holder's is as new and verified.
+ * A holder whose disk keeps damaging its replica gives way to any host that can fetch one.
  */
 #include "core/control/storage/volume_ctx.h"
 

@@ -173,6 +173,19 @@ static void test_a_successor_without_space_is_passed_over(void **state)
     }
 }
 
+static void test_a_successor_keeps_trying(void **state)
+{
+    (void)state;
+    struct standby s = begin(2);
+
+    s.disks->failing[1 - s.holder] = POOL_TASK_BIT(POOL_TASK_RECEIVE);
+    damage_repeatedly(&s);
+    s.disks->failing[1 - s.holder] = 0;
+    run_passes(&s, 6);
+    assert_int_equal(assert_sound_and_current(&s), 1 - s.holder);
+    cluster_free(s.w);
+}
+
 static void test_without_a_successor_the_copy_is_repaired_in_place(void **state)
 {
     (void)state;
@@ -198,6 +211,7 @@ int main(void)
         cmocka_unit_test(test_another_host_takes_a_copy_that_is_damaged_again),
         cmocka_unit_test(test_a_damaged_copy_stays_until_its_successor_is_verified),
         cmocka_unit_test(test_a_successor_without_space_is_passed_over),
+        cmocka_unit_test(test_a_successor_keeps_trying),
         cmocka_unit_test(test_without_a_successor_the_copy_is_repaired_in_place),
     };
 
