@@ -27,6 +27,7 @@
 #define SHRINK_BYTES        (UINT64_C(1) << 30) /* at a time, because the pool cannot grow meanwhile */
 #define MKFS_METADATA_BYTES (UINT64_C(8) << 20)
 #define BALANCE_BYTES       (UINT64_C(384) << 20) /* unallocated; a balance without space can abort */
+#define NO_MARGIN_FILE      "no-copy-margin"      /* an operator creates it in the data directory */
 #define CLEANER_WAIT        (3 * KITH_SEC)
 #define DIRECTORY           (O_RDONLY | O_DIRECTORY | O_CLOEXEC)
 
@@ -419,7 +420,8 @@ enum pool_margin pool_measure_margin(struct pool *p, const struct ulid *set, uin
     uint64_t margin = space.headroom / 2 < DISK_RESERVE_MAX ? space.headroom / 2 : DISK_RESERVE_MAX;
 
     /* A pool without an image shares its space with everything else on the disk. */
-    if (space.left >= bytes + margin || (p->image && !has_volume_in_use(p, set)))
+    if (space.left >= bytes + margin || (p->image && !has_volume_in_use(p, set)) ||
+        access(arena_printf(&p->job->mem, "%s/" NO_MARGIN_FILE, p->job->data), F_OK) == 0)
         return POOL_MARGIN_INTACT;
     return space.left >= bytes + margin / 2 ? POOL_MARGIN_LOW : POOL_MARGIN_CRITICAL;
 }

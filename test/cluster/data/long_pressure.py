@@ -338,6 +338,10 @@ def a_slowly_growing_copy_leaves_space_too():
             while add_files(cluster, 1, "28M"):
                 expect("the database has 200 MiB left", shutil.disk_usage(cluster.peers[1].pool).free > 200 * MIB, True)
             expect_in("status", "need the rest", output(cluster, "status"))
+            override = Path(cluster.peers[1].data, "no-copy-margin")
+            override.touch()
+            cluster.await_pass("large")
+            override.unlink()
             Path(cluster.files("db"), "table").write_bytes(bytes(50 * MIB))
             for file in Path(cluster.files("large")).iterdir():
                 file.unlink()
