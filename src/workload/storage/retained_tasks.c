@@ -310,7 +310,8 @@ static bool restore_entry(struct backup_job *job, const struct inventory *all,
     for (uint32_t k = 1; k < count; k++) {
         if (!find_tied_part(&parts[k], job, all, entry, &job->order.pool.volumes[k - 1]))
             return false;
-        if (!parts->live || !parts[k].live || strcmp(parts->live, parts[k].live) != 0)
+        if (!parts->live || !parts[k].live ||
+            strcmp(basename(parts->live), basename(parts[k].live)) != 0)
             return backup_job_fail(job, "a tied volume is not in the pool: see `kith status`");
     }
     bool ok = parts->live ? restore_in_pool(job, parts, count, is_in_pool(entry))
