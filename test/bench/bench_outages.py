@@ -66,9 +66,9 @@ class Case:
 CASES = {"power-loss": Case("power loss", Server.power_off, 10, 10, may_lose=True),
          "disk-fails": Case("the disk fails", lambda home: home.fail_disk(home.data), 30, may_lose=True),
          "disk-fills": Case("the disk fills up", fill_disk, 30, may_lose=True),
-         "disk-hangs": Case("the disk hangs", lambda home: home.hang_disk(home.data), 30, may_lose=True),
+         "disk-hangs": Case("the disk hangs", lambda home: home.hang_disk(home.data), 45, may_lose=True),
          "data-disk-fails": Case("a data disk fails", lambda home: home.fail_disk(home.mounted[1]), 30, may_lose=True, disks=2),
-         "data-disk-hangs": Case("a data disk hangs", lambda home: home.hang_disk(home.mounted[1]), 30, may_lose=True, disks=2),
+         "data-disk-hangs": Case("a data disk hangs", lambda home: home.hang_disk(home.mounted[1]), 45, may_lose=True, disks=2),
          "restart": Case("kithd stopped for 30 s", stop_daemon, None, 1),
          "hiccup": Case("no majority for 3 s", cut_off, None, 5),
          "busy": Case("busy for 3 min", overload, None, 1)}
