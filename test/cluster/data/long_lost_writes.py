@@ -38,8 +38,13 @@ def post(peer, path, body=None, token=None):
         return call(peer, "POST", "/volumes/" + path, body, {"Authorization": "Bearer " + (token or owner_token(peer))})[0]
 
 
-def list_alerts(cluster, field="subject", rule="writes-lost"):
-    return sorted(alert[field] for alert in cluster.running()[0].ask("alerts") if alert["rule"] == rule)
+def list_alerts(cluster, rule="writes-lost"):
+    return sorted(alert["subject"] for alert in cluster.running()[0].ask("alerts") if alert["rule"] == rule)
+
+
+def await_alert(peer, rule, subject):
+    [found] = wait(rule, lambda: [alert for alert in peer.ask("alerts") if (alert["rule"], alert["subject"]) == (rule, subject)], 90, 0.5)
+    return found
 
 
 def await_alerts(cluster, *subjects):
@@ -194,14 +199,12 @@ def a_wrong_thaw_ends_at_the_first_contact(cluster):
     others = [peer.name for peer in cluster.peers if peer is not home]
     wait("the thaw", lambda: home.kith("volume", "thaw", bank.name, *others, "--force") == "", 60, 0.5)
     wait("commits on both sides", lambda: len(acks) > count + 20, 60)
-    [first_alert] = wait("the majority's alert", lambda: [
-        alert["id"] for alert in cluster.named(others[0]).ask("alerts") if alert["rule"] == "writes-lost"], 90, 0.5)
+    first_alert = await_alert(cluster.named(others[0]), "writes-lost", bank.name)
     cluster.hosts.heal(home.number)
     [loss] = cluster.await_volume(bank.name, "the incident", lambda v: any(
         loss["retained"] and "thaw" in loss["text"] for loss in v["lost_writes"]))["lost_writes"]
-    [text] = wait("the second alert", lambda: list_alerts(cluster, "text", "writes-retained"), 90, 0.5)
-    expect_in("its text", loss["text"], text)
-    expect("the first alert continues", list_alerts(cluster, "id"), [first_alert])
+    expect_in("the second alert", loss["text"], await_alert(home, "writes-retained", bank.name)["text"])
+    expect("the first alert continues", await_alert(home, "writes-lost", bank.name)["id"], first_alert["id"])
     expect_in("the volume's note", "forced thaw", cluster.volume(bank.name)["note"])
     commits = count_exported_commits(cluster, loss["retained"])
     await_commits(bank)
