@@ -19,6 +19,7 @@ from cluster import Skipped, eventually, expect, expect_in, expect_not_in, story
 from copy_lab import CopyCluster, copy_time_ms, sh  # noqa: E402
 
 MIB = 1 << 20
+PLAIN_COOLDOWN_S = 200  # a plain pool pauses its writers for up to 10 s, and then waits 20 times as long
 SMALL_DISKS = dict.fromkeys((1, 2, 3), ("4G", "ext4"))
 # Each worker is smaller than the database and than kithd.
 LEAK = "for n in $(seq 64); do dd if=/dev/zero bs=4M count=1 | sleep 3600 & sleep 0.2; done"
@@ -320,7 +321,8 @@ def add_files(cluster, count, size):
     sh("sh", "-ec", 'for n in $(seq $1); do head -c $2 /dev/urandom >"$0/$$.$n"; sync "$0/$$.$n"; sleep 0.1; done',
        cluster.files("large"), str(count), size)
     since_ms = time.time() * 1000
-    return not is_refused(cluster.await_volume("large", "a pass", lambda v: is_refused(v) or copy_time_ms(v["copies"][0]) > since_ms))
+    return not is_refused(cluster.await_volume("large", "a pass", lambda v: is_refused(v) or copy_time_ms(v["copies"][0]) > since_ms,
+                                               120 + PLAIN_COOLDOWN_S))
 
 
 def a_copy_leaves_space_for_a_database():
