@@ -339,7 +339,7 @@ def revert_disk(world: World, where: str) -> None:
     world.end_incident()
     converge(world)
     world.recent.append("revert-disk")
-    world.clock.sleep(LAG - world.clock.since(taken))
+    world.clock.sleep(LAG + 2)  # so that a standby must have some writes that the snapshot lacks
     incident = begin_incident(world, "revert-disk", [server])
     for role in filter(incident.hits, STORES.values()):
         has_copy = world.project.has_copy(role)

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/replicas.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/data_faults.h"
 #include "core/control/host/fencing.h"
@@ -128,8 +129,7 @@ static void survey_sets(struct survey *s)
     const struct volumes *all = &s->c->catalog.volumes;
     struct bytes self = ulid_bytes(&s->c->self);
 
-    /* Without the volume table, the current generation would pass for a retained one. */
-    for (const struct row *row = state_first(s->state, TABLE_ID_COPY, self); row && all->sequence;
+    for (const struct row *row = state_first(s->state, TABLE_ID_COPY, self); row;
          row = state_next(s->state, row, self)) {
         struct retaining_set set = {0};
 
@@ -137,6 +137,10 @@ static void survey_sets(struct survey *s)
         const struct volume *first = copy_set_first(all, &set.set);
         struct copy_row own = copy_row_stored(s->state, &s->c->self, &set.set, &s->mem);
 
+        /* Without the volume table, the current generation would pass for a retained one. A replica has none, and
+         * its cluster may never have had a volume. */
+        if (!all->sequence && !replicas_is_held(&own))
+            continue;
         s->hash += hash64(row->key) + own.retained;
         if (first) {
             set.generation = first->pool.generation;
