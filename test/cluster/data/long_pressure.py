@@ -137,7 +137,7 @@ def a_leak_is_killed_and_named():
 def a_team_does_not_learn_the_culprit():
     """The victim's team learns that the host ran out. An administrator also learns who used the memory."""
     with host_in_cgroup() as (cluster, limit_memory):
-        role = Path(cluster.folder, "role.yaml")
+        role = Path(cluster.directory, "role.yaml")
         role.write_text(json.dumps({"role": "shop", "rules": [{"may": "run", "on": ["stack:shop", "service:shop-*"]}]}))
         cluster.run("role", "apply", str(role))
         token = cluster.run("token", "create", "shop", "--role", "shop").split()[0]
