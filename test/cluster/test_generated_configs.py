@@ -175,7 +175,7 @@ class Writer(random.Random):
         return {"at": self.path(), **self.flags("read_only"), **self.choice([
             {"host": self.path(), "options": self.mostly(["nosuid"], 20), **self.flags("must_exist")},
             {"device": self.awkward(200), "type": self.awkward(64), "options": self.awkward(200)},
-            {"volume": name, **below, **self.flags("no_copy"), **self.some(0.3, seed=lambda: blob)},
+            {"volume": name, **below, **self.flags("no_copy"), **self.some(0.3, seed=lambda: blob, size=lambda: "1GiB")},
             {"slot": name, **below}, {"content": blob, **below, **owner}, {"secret": self.mostly(["key"], 63), **owner}])}
 
     def device(self):
