@@ -60,9 +60,9 @@ static void require_for_join(struct needs *n, struct bytes stack, const struct n
 
     SERVICES_FOREACH(s, c)
     {
-        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(target_spec(c, s)))
             continue;
-        struct network_attachment other = attachment_of(service_spec(c, s), &n->mem);
+        struct network_attachment other = attachment_of(target_spec(c, s), &n->mem);
         const struct network_use *other_use = find_network(&other, use->name);
 
         if (!other_use || !attachment_is_on(&other, stack, use))
@@ -83,7 +83,7 @@ void needs_add_networks(struct needs *n, const struct service_spec *spec)
     if (!spec_is_private(spec))
         return;
     const struct service *s = catalog_find_current(c, spec->name);
-    const struct service_spec *before = s ? service_spec(c, s) : NULL;
+    const struct service_spec *before = s ? target_spec(c, s) : NULL;
     struct network_attachment requested = attachment_of(spec, &n->mem), current = {0};
 
     if (spec_is_private(before) && bytes_equal(before->stack.name, spec->stack.name))
@@ -312,7 +312,7 @@ static bool has_own_network(const struct catalog *c, const struct service_spec *
         return spec->network.mode != NETWORK_MODE_HOST;
     const struct service *owner = catalog_find(c, spec->network.service);
 
-    return owner && spec_is_private(service_spec(c, owner));
+    return owner && spec_is_private(target_spec(c, owner));
 }
 
 /* On the host's network, any port that was not assigned to the instance belongs to another program. */

@@ -96,7 +96,7 @@ static const struct service_spec *find_live_spec(const struct needs *n, struct b
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find_current(c, name);
 
-    return s ? service_spec(c, s) : NULL;
+    return s ? target_spec(c, s) : NULL;
 }
 
 void needs_add_protection(struct needs *n, const struct apply *request)

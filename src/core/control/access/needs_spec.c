@@ -159,7 +159,7 @@ static bool is_allowed_to_authenticate(const struct spec_check *check,
     const struct catalog *c = &check->needs->control->context.catalog;
     const struct service *s =
         spec_value_is(value, "route_forward_auth.service") ? catalog_find(c, *value->text) : NULL;
-    const struct service_spec *target = s ? service_spec(c, s) : NULL;
+    const struct service_spec *target = s ? target_spec(c, s) : NULL;
 
     for (uint32_t k = 0; target && k < target->mesh.allow_n; k++) {
         if (bytes_equal(target->mesh.allow[k], check->spec->name))
@@ -297,7 +297,7 @@ static bool is_already_granted(const struct spec_check *check, struct spec_value
                                struct bytes text)
 {
     const struct catalog *c = &check->needs->control->context.catalog;
-    const struct service_spec *current = check->service ? service_spec(c, check->service) : NULL;
+    const struct service_spec *current = check->service ? target_spec(c, check->service) : NULL;
     bool is_exact = check->exempt_kinds == APPROVED_KINDS && find_granted_struct(&value);
 
     if (current && check->exempt_kinds == APPROVED_KINDS &&
@@ -411,7 +411,7 @@ void needs_add_rollback(struct needs *n, struct bytes service, const struct ulid
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find_current(c, service);
-    const struct service_spec *current = s ? service_spec(c, s) : NULL;
+    const struct service_spec *current = s ? target_spec(c, s) : NULL;
 
     if (!current || (!n->in_batch && new_version_is_rolled_back(s, version)))
         return;

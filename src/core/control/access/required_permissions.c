@@ -148,7 +148,7 @@ static void require_for_data_rollback(struct needs *n, struct bytes service)
     if (n->in_batch) /* earlier steps of the batch may change the volumes */
         NEED_ALL(RUN, ANY);
     else if (s)
-        require_for_copy_set(n, snapshot_volume_of(c, service_spec(c, s)));
+        require_for_copy_set(n, snapshot_volume_of(c, target_spec(c, s)));
 }
 
 static void change(struct needs *n, const void *request)
@@ -405,7 +405,7 @@ static void bus(struct needs *n, const void *request)
     const struct get_bus *r = request;
     const struct catalog *catalog = &n->control->context.catalog;
     const struct service *s = catalog_find(catalog, r->service);
-    const struct service_spec *spec = s ? service_spec(catalog, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(catalog, s) : NULL;
 
     if (spec)
         needs_add_bus_key(n, spec);
@@ -491,7 +491,7 @@ static void require_for_backup_source(struct needs *n, enum access_permission pe
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
-    struct bytes origin = restore_drill_origin(s ? service_spec(c, s) : NULL);
+    struct bytes origin = restore_drill_origin(s ? target_spec(c, s) : NULL);
 
     needs_add(n, permission, authority_object(OBJECT_KIND_SERVICE, s ? s->row.name : service));
     if (origin.len) /* a restore drill may use the backup target and password of its origin */
@@ -513,7 +513,7 @@ static void require_for_backup_volumes(struct needs *n, struct bytes service)
 {
     const struct catalog *c = &n->control->context.catalog;
     const struct service *s = catalog_find(c, service);
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
 
     if (!spec)
         return;

@@ -40,7 +40,7 @@ struct team_roles shared_user_find_teams(const struct catalog *c, const struct r
 bool shared_user_is_exposed(const struct team_roles *teams, const struct catalog *c,
                             const struct service *s)
 {
-    const struct service_spec *spec = teams->roles_n ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = teams->roles_n ? target_spec(c, s) : NULL;
 
     if (!spec || !dedicated_uid_uses_shared(spec))
         return false;

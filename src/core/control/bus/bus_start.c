@@ -101,7 +101,7 @@ void bus_start_tick(struct bus_start *b, struct control *c, const struct context
     if (!hosts || t->now_us - b->stable_since_us < BUS_STABLE_TIME)
         return;
     const struct service *s = catalog_find(&ctx->catalog, bytes_str(BUS_SERVICE));
-    const struct service_spec *current = s ? service_spec(&ctx->catalog, s) : NULL;
+    const struct service_spec *current = s ? target_spec(&ctx->catalog, s) : NULL;
 
     if (s && !is_other_variant(current, variant))
         return;

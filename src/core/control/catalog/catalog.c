@@ -108,7 +108,7 @@ void catalog_trim_cache(struct catalog *c)
     spec_cache_trim(c->spec_cache);
 }
 
-const struct service_spec *service_spec(const struct catalog *c, const struct service *s)
+const struct service_spec *target_spec(const struct catalog *c, const struct service *s)
 {
     return s->contents[1] ? spec_cache_get(c->spec_cache, s->contents[1]) : NULL;
 }

@@ -46,7 +46,7 @@ struct service_count {
     bool every_host;
 };
 
-/* There may be tens of thousands of services, so specifications are decoded on demand by service_spec(). */
+/* There may be tens of thousands of services, so specifications are decoded on demand by target_spec(). */
 struct service {
     struct ulid id; /* must be first: the id index points here */
     /* Borrows from `contents`; row.spec is the version in effect (versions.h). */
@@ -223,7 +223,7 @@ static inline bool service_has_spec(const struct service *s)
 
 /* Returns the specification, or NULL if it has not arrived. Valid until catalog_trim_cache(), or until a row of the
  * service changes. */
-const struct service_spec *service_spec(const struct catalog *c, const struct service *s);
+const struct service_spec *target_spec(const struct catalog *c, const struct service *s);
 /* May free the decoded specifications. Call at the start of each step's decisions. */
 void catalog_trim_cache(struct catalog *c);
 

@@ -174,7 +174,7 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
     struct realm realm;
 
     for (uint32_t k = 0; k < group->services_n; k++) {
-        const struct copies_spec *own = service_spec(c, group->services[k])->copies;
+        const struct copies_spec *own = target_spec(c, group->services[k])->copies;
 
         if (own && own->snapshots > all.snapshots)
             all.snapshots = own->snapshots;

@@ -347,7 +347,7 @@ static bool has_active_service(const struct catalog *c, const struct volume *v, 
     }
     SERVICES_FOREACH(s, c)
     {
-        if (service_is_active(c, s) && !s->has_verdict && service_spec(c, s)->depends_on_n &&
+        if (service_is_active(c, s) && !s->has_verdict && target_spec(c, s)->depends_on_n &&
             runs_previous_version_with(c, s, &group, mem))
             return true;
     }

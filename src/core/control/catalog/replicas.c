@@ -285,7 +285,7 @@ uint32_t replicas_list_parents(struct ulid ret[REPLICA_PARENTS_MAX], const struc
 /* Only one directory of a service can be a volume. A cache is not worth copying. */
 bool replicas_pools_directory(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
 
     return spec_pools_directory(spec) ||
            (spec && s->replicated && !s->is_job && !s->count.every_host && s->count.count <= 1 &&
@@ -323,7 +323,7 @@ bool replicas_awaits_data(const struct catalog *c, const struct service *s)
     arena_deinit(&mem);
     if (awaits || !s || s->replicated || !service_has_spec(s))
         return awaits;
-    return replicas_is_detaching(c, service_spec(c, s)->stack.name, s->row.name,
+    return replicas_is_detaching(c, target_spec(c, s)->stack.name, s->row.name,
                                  /* live_only= */ false);
 }
 

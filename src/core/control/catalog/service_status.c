@@ -192,7 +192,7 @@ bool service_is_active(const struct catalog *c, const struct service *s)
 bool service_blocks_stop(const struct catalog *c, const struct service *user,
                          const struct service *s)
 {
-    const struct service_spec *spec = service_depends_on(c, user, s) ? service_spec(c, user) : NULL;
+    const struct service_spec *spec = service_depends_on(c, user, s) ? target_spec(c, user) : NULL;
 
     for (uint32_t k = 0; spec && k < spec->needs_n; k++) {
         if (!(spec->foreign_needs >> k & 1) && catalog_find(c, spec->needs[k]) == s)
@@ -226,7 +226,7 @@ uint32_t service_desired_count(const struct catalog *c, const struct service *s)
         return 0;
     if (!service_is_per_host(s))
         return s->has_count ? s->count.count : s->spec_count.count;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
         alive += node_is_alive(c, &m->id) && tags_allow_service(m, spec);
@@ -270,7 +270,7 @@ uint32_t service_count_running(const struct catalog *c, const struct service *s)
 
 bool service_is_one_shot(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = service_has_spec(s) ? target_spec(c, s) : NULL;
 
     /* In a stack, no restart is the default, so it does not indicate a one-shot task. */
     return spec && !spec->stack.name.len && spec->on_exit != ON_EXIT_RESTART &&

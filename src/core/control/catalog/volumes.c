@@ -219,7 +219,7 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+            s->has_row && s->row.desired != DESIRED_REMOVED ? target_spec(c, s) : NULL;
 
         if (spec && spec_uses_volumes(&c->volumes, spec)) {
             users[users_n++] = (struct user){s, spec, false};
@@ -260,7 +260,7 @@ static const struct mount_spec *find_group_mount(const struct catalog *c,
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *other =
-            s->has_copies && service_exists(c, s) ? service_spec(c, s) : NULL;
+            s->has_copies && service_exists(c, s) ? target_spec(c, s) : NULL;
 
         if (specs_keep_data_together(spec, other) && spec_uses_volumes(&c->volumes, other))
             return volumes_next_use(&c->volumes, other, NULL);

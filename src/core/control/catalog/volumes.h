@@ -122,7 +122,7 @@ struct volume_group {
     uint32_t names_n;
 };
 
-/* Returns the group of the named volume, in `mem`. Names are borrowed as from service_spec(). Scans every service. */
+/* Returns the group of the named volume, in `mem`. Names are borrowed as from target_spec(). Scans every service. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem);
 
 /* Whether a volume of this specification is about to be converted for standby copies, which restarts its services. */

@@ -101,7 +101,7 @@ static bool is_drain_done(const struct context *c, const struct state *state,
                                         : (struct data_location){.node = {{0}}};
 
         if (ulid_equal(&data.node, &host->id) && service_is_active(&c->catalog, s) &&
-            service_spec(&c->catalog, s)->data == DATA_KIND_PERSISTENT)
+            target_spec(&c->catalog, s)->data == DATA_KIND_PERSISTENT)
             return false;
         INSTANCES_FOREACH (i, service_instances(s)) {
             if (!service_is_per_host(s) && ulid_equal(instance_node(i), &host->id) &&
@@ -118,7 +118,7 @@ static bool has_nothing_to_drain(const struct catalog *c, const struct ulid *id)
 {
     const struct service *s = catalog_get(c, id);
 
-    return s && service_is_active(c, s) && !slot_data_is_tracked(service_spec(c, s)) &&
+    return s && service_is_active(c, s) && !slot_data_is_tracked(target_spec(c, s)) &&
            service_count_done(s, /* succeeded= */ false) >= service_desired_count(c, s);
 }
 
@@ -127,7 +127,7 @@ static bool serves_previous_version(const struct catalog *c, const struct ulid *
 {
     const struct service *s = catalog_get(c, id);
 
-    return s && service_is_active(c, s) && start_order_find_unmet(c, service_spec(c, s)) &&
+    return s && service_is_active(c, s) && start_order_find_unmet(c, target_spec(c, s)) &&
            progress_count_healthy(c, s) >= service_desired_count(c, s);
 }
 
@@ -191,7 +191,7 @@ static bool was_release_reverted(const struct context *c, const struct state *st
     for (uint32_t k = 0; k < cmd->services_n && !spec; k++) {
         const struct service *s = catalog_get(&c->catalog, &cmd->services[k]);
 
-        spec = s ? service_spec(&c->catalog, s) : NULL;
+        spec = s ? target_spec(&c->catalog, s) : NULL;
     }
     const struct release_row *r =
         spec ? release_read(state, spec->stack.name, &cmd->id, &mem) : NULL;
@@ -214,7 +214,7 @@ static bool was_reverted(const struct context *c, const struct state *state,
     for (uint32_t k = 0; cmd->kind == COMMAND_KIND_APPLY && k < cmd->services_n && !reverted; k++) {
         const struct service *s = catalog_get(&c->catalog, &cmd->services[k]);
 
-        if (s && s->has_row && restore_drill_origin(service_spec(&c->catalog, s)).len)
+        if (s && s->has_row && restore_drill_origin(target_spec(&c->catalog, s)).len)
             continue; /* a drill stops its scratch service on purpose, before that is ready */
         if (!s || !s->has_row) {
             reverted = state_is_deleted(state, TABLE_ID_SERVICE, ulid_bytes(&cmd->services[k]));

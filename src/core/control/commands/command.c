@@ -43,7 +43,7 @@ static uint32_t count_to_apply(const struct service *s, const struct service_spe
 static void apply_to_existing(struct cmd_txn *cmd, const struct service *s,
                               const struct service_spec *requested, const struct ulid *spec_id)
 {
-    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *current = target_spec(&cmd->control->context.catalog, s);
     struct service_spec inherited = new_version_inherit(cmd, s, requested), *spec = &inherited;
     uint32_t count = count_to_apply(s, spec);
     bool same_count =
@@ -294,7 +294,7 @@ void command_apply(struct control *c, struct turn *t, const struct incoming *in)
 /* Returns the service's autoscaling settings, or NULL if its count is fixed. */
 static const struct scale_spec *autoscaling_of(const struct cmd_txn *cmd, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *spec = target_spec(&cmd->control->context.catalog, s);
 
     return spec && spec->scale.max ? &spec->scale : NULL;
 }
@@ -302,7 +302,7 @@ static const struct scale_spec *autoscaling_of(const struct cmd_txn *cmd, const 
 static bool has_directory_volume(const struct cmd_txn *cmd, const struct service *s)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
 
     return spec_pools_directory(spec) || volumes_directory_of(&c->volumes, spec);
 }
@@ -324,7 +324,7 @@ static bool scale_service(struct cmd_txn *cmd, const struct service *s,
     if (request->count > 1 && has_directory_volume(cmd, s)) {
         buf_str(
             &cmd->text,
-            s->replicated && !spec_pools_directory(service_spec(&cmd->control->context.catalog, s))
+            s->replicated && !spec_pools_directory(target_spec(&cmd->control->context.catalog, s))
                 ? REPLICAS_ONE_DIRECTORY_TEXT
                 : "its data directory has copies or snapshots, which support only one replica: remove those keys first");
         return false;
@@ -372,7 +372,7 @@ static bool restart_service(struct cmd_txn *cmd, const struct service *s,
 static bool start_service(struct cmd_txn *cmd, const struct service *s,
                           const struct change *request)
 {
-    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *spec = target_spec(&cmd->control->context.catalog, s);
     struct ulid id = s->id;
 
     cmd_txn_report(cmd, s->row.desired == DESIRED_RUNNING ? "not stopped:" : "starts",

@@ -310,7 +310,7 @@ static bool has_unhardened_service(const struct prepare_args *p, struct bytes st
 
     for (uint32_t k = 0; k < all.count; k++) {
         const struct container_spec *other =
-            &service_spec(c, catalog_find_current(c, all.items[k]))->container;
+            &target_spec(c, catalog_find_current(c, all.items[k]))->container;
 
         if (other->image.len && !other->hardened_default)
             return true;
@@ -336,7 +336,7 @@ static bool prepare_service(const struct prepare_args *p, struct service_spec *s
                             const struct bundle *bundle)
 {
     const struct service *s = catalog_find_current(&p->c->catalog, spec->name);
-    const struct service_spec *current = s ? service_spec(&p->c->catalog, s) : NULL;
+    const struct service_spec *current = s ? target_spec(&p->c->catalog, s) : NULL;
 
     if (s && !current && spec->stack.name.len)
         return refuse_deploy(p, spec->name,
@@ -390,7 +390,7 @@ struct stack_names deploy_list_services(const struct context *c, const struct tu
 
     for (uint32_t k = 0; k < all.count; k++) {
         const struct service *s = catalog_find_current(&c->catalog, all.items[k]);
-        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+        const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, stack) && s->row.desired != DESIRED_REMOVED &&
             !(request && (is_in_deployment(request, all.items[k], mem) ||
@@ -411,7 +411,7 @@ static bool may_remove(const struct catalog *c, const struct authority_subject *
 
         for (size_t j = 0; j < dependents.count; j++) {
             const struct service *dependent = catalog_get(c, &dependents.ids[j]);
-            const struct service_spec *spec = service_spec(c, dependent);
+            const struct service_spec *spec = target_spec(c, dependent);
 
             if ((spec && bytes_equal(spec->stack.name, stack)) ||
                 !validate_dependent_blocks(c, who, dependent, s))
@@ -459,7 +459,7 @@ static bool may_keep_orphan(const struct prepare_args *p, const struct apply *re
 {
     const struct catalog *c = &p->c->catalog;
     const struct service *s = catalog_find_current(c, name);
-    const struct service_spec *orphan = service_spec(c, s);
+    const struct service_spec *orphan = target_spec(c, s);
 
     if (s->is_job || !service_is_active(c, s) ||
         service_count_done(s, /* succeeded= */ false) >= service_desired_count(c, s))

@@ -100,7 +100,7 @@ void desired_state_remove(struct cmd_txn *cmd, struct ulid id)
 static void report_data_dir(struct cmd_txn *cmd, const struct ulid *id, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *spec = service_spec(c, catalog_get(c, id));
+    const struct service_spec *spec = target_spec(c, catalog_get(c, id));
 
     if (spec && slot_data_is_tracked(spec) && !spec->stack.name.len &&
         !bytes_equal(spec_data_dir(spec), name))

@@ -172,7 +172,7 @@ static const char *make_drill_specs(struct control *c, struct turn *t, const str
     SERVICES_FOREACH(s, catalog)
     {
         const struct row *row = state_get(t->state, TABLE_ID_SERVICE, ulid_bytes(&s->id));
-        const struct service_spec *spec = service_spec(catalog, s);
+        const struct service_spec *spec = target_spec(catalog, s);
 
         if (!row || !spec || s->is_job || spec->container.attached ||
             !realm_has_service(&realm->row, s->row.name) ||

@@ -37,7 +37,7 @@ void floating_update_all(struct control *c, struct turn *t, const struct incomin
         if (!s->has_row || s->row.desired == DESIRED_REMOVED ||
             !bytes_starts(s->row.name, bytes_str(FLOATING_NAME_PREFIX)))
             continue;
-        const struct service_spec *current = service_spec(&c->context.catalog, s);
+        const struct service_spec *current = target_spec(&c->context.catalog, s);
         struct service_spec spec = current ? *current : (struct service_spec){0};
 
         if (!ingress->selected_n || !floating_service_update(&spec, &options, &mem) ||

@@ -35,7 +35,7 @@ const char *image_update_begin(struct image_update *u, struct bytes stack)
         /* A failed release leaves its migration behind. */
         const struct service_spec *spec = e->role == RELEASE_ROLE_MIGRATION
                                               ? version_spec(state, &e->id, &e->version, u->mem)
-                                              : service_spec(c, s);
+                                              : target_spec(c, s);
 
         if (!spec)
             return "a version of the live release is missing";

@@ -181,7 +181,7 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
             "data can move only while its slot is placed, and this slot is waiting for its host: see `kith why`");
         return;
     }
-    if (service_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
+    if (target_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
         !ulid_is_zero(&row.node) && !node_is_alive(&c->context.catalog, &row.node)) {
         (void)refuse_move(
             cmd, m->service->row.name,
@@ -202,7 +202,7 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
     if (m->has_data && !ulid_equal(&row.move_to, &row.node))
         buf_str(&cmd->text, " with its data");
     const struct mount_spec *path =
-        slot_data_find_host_path(service_spec(&c->context.catalog, m->service));
+        slot_data_find_host_path(target_spec(&c->context.catalog, m->service));
 
     if (path && !ulid_equal(&row.move_to, &row.node))
         buf_printf(&cmd->text, "; warning: the files in " BYTES_FMT " do not move",
@@ -309,7 +309,7 @@ static bool has_data_on(const struct catalog *c, const struct service *s, const 
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (ulid_equal(&p->row.node, node) &&
-            (spec_is_stateful(service_spec(c, s)) || slot_data_is_pinned(c, p)))
+            (spec_is_stateful(target_spec(c, s)) || slot_data_is_pinned(c, p)))
             return true;
     }
     return false;
@@ -336,12 +336,12 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
         struct data_location data =
             s->is_job ? slot_data_locate(c, service_first_placement(s)) : (struct data_location){0};
 
-        if (s->is_job && service_spec(c, s)->data == DATA_KIND_PERSISTENT &&
+        if (s->is_job && target_spec(c, s)->data == DATA_KIND_PERSISTENT &&
             ulid_equal(&data.node, node) && members_feature_level(c->members) < FEATURE_STORAGE)
             buf_printf(&cmd->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
         const struct mount_spec *path =
-            service_is_placed_on(s, node) ? slot_data_find_host_path(service_spec(c, s)) : NULL;
+            service_is_placed_on(s, node) ? slot_data_find_host_path(target_spec(c, s)) : NULL;
 
         if (path)
             buf_printf(&cmd->text,

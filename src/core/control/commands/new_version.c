@@ -57,7 +57,7 @@ void new_version_apply(struct cmd_txn *cmd, const struct service *s,
 struct service_spec new_version_inherit(struct cmd_txn *cmd, const struct service *s,
                                         const struct service_spec *spec)
 {
-    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *current = target_spec(&cmd->control->context.catalog, s);
     struct service_spec ret = current ? resize_inherit(current, spec) : *spec;
     bool has_data = current && (current->dir_name.len || slot_data_is_tracked(current));
 
@@ -85,7 +85,7 @@ bool new_version_matches_current(struct cmd_txn *cmd, const struct service *s,
                                  const struct service_spec *spec)
 {
     struct service_spec current =
-        new_version_inherit(cmd, s, service_spec(&cmd->control->context.catalog, s));
+        new_version_inherit(cmd, s, target_spec(&cmd->control->context.catalog, s));
     struct service_spec other = new_version_inherit(cmd, s, spec);
 
     return new_version_specs_equal(&current, &other);
@@ -96,7 +96,7 @@ bool new_version_matches_current(struct cmd_txn *cmd, const struct service *s,
 static const struct service_spec *find_previous(struct cmd_txn *cmd, const struct service *s,
                                                 struct ulid *ret_id)
 {
-    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *current = target_spec(&cmd->control->context.catalog, s);
     const struct state *state = cmd->turn->state;
     struct ulid at = s->row.spec, before;
 
@@ -225,7 +225,7 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
 {
     struct ulid applied = service_applied_version(s),
                 spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, 0);
-    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *current = target_spec(&cmd->control->context.catalog, s);
     bool auto_rolled_back = new_version_is_rolled_back(s, version);
     struct ulid target = auto_rolled_back ? s->row.spec : *version;
     bool has_target = !ulid_is_zero(&target);

@@ -11,7 +11,7 @@ struct resizing {
 static struct resizing find_resizing(const struct catalog *c, const struct service_spec *spec)
 {
     const struct service *s = catalog_find_current(c, spec->name);
-    const struct service_spec *current = s && service_is_active(c, s) ? service_spec(c, s) : NULL;
+    const struct service_spec *current = s && service_is_active(c, s) ? target_spec(c, s) : NULL;
 
     if (!current)
         return (struct resizing){0};

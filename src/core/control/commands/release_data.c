@@ -24,7 +24,7 @@ static bool may_have_migrated(const struct search *s, const struct release_row *
 
     /* Retries soon evict the versions of failed releases, which must not implicate every volume of the stack. */
     if (!spec && migration && r->stage == RELEASE_STAGE_FAILED)
-        spec = service_spec(s->catalog, migration);
+        spec = target_spec(s->catalog, migration);
     return !spec || migration_snapshots_cover(s->catalog, spec, s->volume);
 }
 

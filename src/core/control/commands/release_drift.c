@@ -23,8 +23,8 @@ static bool runs_version(const struct catalog *c, const struct state *state,
     if (!released)
         return false;
     expected = *released;
-    (void)new_version_keep_protection(c, &expected, service_spec(c, s), mem);
-    return new_version_specs_equal(&expected, service_spec(c, s));
+    (void)new_version_keep_protection(c, &expected, target_spec(c, s), mem);
+    return new_version_specs_equal(&expected, target_spec(c, s));
 }
 
 const char *release_drift_describe(const struct catalog *c, const struct state *state,
@@ -47,7 +47,7 @@ const char *release_drift_describe(const struct catalog *c, const struct state *
             how = "was stopped";
         else if (!runs_version(c, state, e, s, mem))
             how = "runs another version";
-        else if (!has_digest(source, service_spec(c, s)->container.digest))
+        else if (!has_digest(source, target_spec(c, s)->container.digest))
             how = "has kept a later image";
         if (how)
             return arena_printf(mem, "the stack differs from release %u: " BYTES_FMT " %s",

@@ -46,7 +46,7 @@ static const struct service *find_member(const struct release_draft *d, struct b
 
     if (!s || !service_exists(catalog_of(d), s))
         return NULL;
-    const struct service_spec *spec = service_spec(catalog_of(d), s);
+    const struct service_spec *spec = target_spec(catalog_of(d), s);
 
     return bytes_equal(spec->stack.name, d->row.stack) && !spec->container.attached ? s : NULL;
 }
@@ -173,7 +173,7 @@ static void take_over_unfinished(struct release_draft *d)
 static void write_protected_fallback(struct release_draft *d, struct release_service *e,
                                      const struct service_spec *next)
 {
-    struct service_spec fallback = *service_spec(catalog_of(d), catalog_get(catalog_of(d), &e->id));
+    struct service_spec fallback = *target_spec(catalog_of(d), catalog_get(catalog_of(d), &e->id));
 
     if (PLANTED(PLANT_ROLLBACK_DROPS_BACKUP) ||
         !new_version_keep_protection(catalog_of(d), &fallback, next, &d->cmd->mem))
@@ -278,7 +278,7 @@ struct release_draft release_draft_begin(struct cmd_txn *cmd, struct bytes stack
 static bool may_keep_serving(const struct release_draft *d, const struct service *s)
 {
     const struct catalog *c = catalog_of(d);
-    const struct service_spec *orphan = service_spec(c, s);
+    const struct service_spec *orphan = target_spec(c, s);
     bool migrates = false;
 
     if (d->row.fallback && release_orphan_may_overlap(orphan))

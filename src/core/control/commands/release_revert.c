@@ -164,7 +164,7 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
                               const struct ulid *previous)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *current = service_spec(c, s);
+    const struct service_spec *current = target_spec(c, s);
     const struct service_spec *earlier =
         version_spec(cmd->turn->state, &s->id, previous, &cmd->mem);
 
@@ -260,7 +260,7 @@ static void revert_migration(struct cmd_txn *cmd, const struct release_row *r,
 static void revert_service(struct cmd_txn *cmd, const struct release_service *e,
                            const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *spec = target_spec(&cmd->control->context.catalog, s);
     /* The other members of a stateful group may count on the added ones by now. */
     bool keeps_count = s->autoscaled || s->count.count != e->count ||
                        (spec->data == DATA_KIND_PERSISTENT && e->count > e->previous_count);

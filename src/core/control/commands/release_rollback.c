@@ -196,7 +196,7 @@ static const char *plan_data(const struct planner *p, const struct service_spec 
     for (uint32_t k = 0; k < p->request->keep_n; k++) {
         const struct service *kept = catalog_find_current(c, kept_name(p, k));
 
-        if (kept && mounts_copy_set(p, service_spec(c, kept), v))
+        if (kept && mounts_copy_set(p, target_spec(c, kept), v))
             return "they are restored together with those of a service in --keep";
     }
     const char *release = releases_name(p->all, data.changed_by, p->mem);
@@ -275,7 +275,7 @@ static const char *check_restore(const struct planner *p)
     for (uint32_t k = 0; k < p->target->services_n; k++) {
         const struct catalog *c = &p->context->catalog;
         const struct service *s = catalog_find_current(c, p->target->services[k].name);
-        const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = s ? target_spec(c, s) : NULL;
         const struct volume *v = spec ? snapshot_volume_of(c, spec) : NULL;
 
         if (v && !node_is_alive(c, &v->home))
@@ -382,7 +382,7 @@ static void plan_deployment(const struct planner *p)
             ((then && then->role != RELEASE_ROLE_REMOVED) || is_kept(p, names.items[k]) ||
              (!release_find_service(p->newest, names.items[k]) &&
               !release_is_stray(c, p->turn->state, s))))
-            inactive[d->inactive_n++] = arena_bytes(p->mem, service_spec(c, s)->stack.service);
+            inactive[d->inactive_n++] = arena_bytes(p->mem, target_spec(c, s)->stack.service);
     }
     p->plan->request.deployment = p->plan->deployment = d;
 }
@@ -445,7 +445,7 @@ static const char *check_effect(const struct planner *p)
         const struct release_service *e = release_find_service(p->target, spec->name);
 
         if (!e || !s || !service_has_spec(s) || deploy_should_restart(s) ||
-            s->count.count != e->count || !new_version_specs_equal(service_spec(c, s), spec))
+            s->count.count != e->count || !new_version_specs_equal(target_spec(c, s), spec))
             return NULL;
         struct service_spec earlier = *version_spec(p->turn->state, &e->id, &e->version, p->mem);
 

@@ -133,7 +133,7 @@ static void repair_service(struct pass *p, const struct release_service *e, cons
 
     if (!spec || !service_exists(p->catalog, s) ||
         (!is_requested &&
-         release_is_downgrade(state, p->release, service_spec(p->catalog, s), spec)))
+         release_is_downgrade(state, p->release, target_spec(p->catalog, s), spec)))
         return;
     if (e->role == RELEASE_ROLE_MIGRATION && service_count_running(p->catalog, s))
         return;
@@ -290,7 +290,7 @@ static bool was_abandoned(struct pass *p, const struct release_service *e, const
         return verdict.bad;
     return spec && service_has_spec(s) &&
            (s->row.desired == DESIRED_STOPPED ||
-            !spec_same_process(spec, service_spec(p->catalog, s)));
+            !spec_same_process(spec, target_spec(p->catalog, s)));
 }
 
 static void check_service(struct pass *p, const struct release_service *e)
@@ -331,7 +331,7 @@ static void check_service(struct pass *p, const struct release_service *e)
     else if (is_rolling && !is_in_minority(p) && !has_converged(p->catalog, s) &&
              (is_migration || s->is_job || (s->has_verdict && !p->release->fallback) ||
               ulid_is_zero(&e->previous_version) ||
-              service_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
+              target_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
         check_instances(p, e, s);
 }
 
@@ -357,7 +357,7 @@ static kith_time progress_deadline_us(const struct pass *p)
         const struct release_service *e = &p->release->services[k];
         const struct service *s = catalog_find_current(p->catalog, e->name);
         const struct service_spec *spec =
-            s && decides_outcome(e) ? service_spec(p->catalog, s) : NULL;
+            s && decides_outcome(e) ? target_spec(p->catalog, s) : NULL;
 
         if (!spec)
             continue;
@@ -384,7 +384,7 @@ static const struct release_service *find_pending(struct pass *p)
             continue;
         found = e;
         if (decides_outcome(e) && s && service_has_spec(s) &&
-            !start_order_find_unmet(p->catalog, service_spec(p->catalog, s)))
+            !start_order_find_unmet(p->catalog, target_spec(p->catalog, s)))
             break;
     }
     return found;
@@ -472,7 +472,7 @@ static bool is_in_the_way(const struct pass *p, const struct service_spec *orpha
         const struct release_service *e = &p->release->services[k];
         const struct service *s = catalog_find_current(p->catalog, e->name);
         const struct service_spec *spec =
-            s && ulid_equal(&s->row.spec, &e->version) ? service_spec(p->catalog, s) : NULL;
+            s && ulid_equal(&s->row.spec, &e->version) ? target_spec(p->catalog, s) : NULL;
 
         if (spec && e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e) &&
             containers_write_same_data(&spec->container, &orphan->container) &&
@@ -484,7 +484,7 @@ static bool is_in_the_way(const struct pass *p, const struct service_spec *orpha
 
 static bool is_orphan_due(struct pass *p, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(p->catalog, s);
+    const struct service_spec *spec = target_spec(p->catalog, s);
 
     if (spec && !s->row.migrates_for && is_in_the_way(p, spec))
         return true;

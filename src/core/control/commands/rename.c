@@ -26,7 +26,7 @@ bool rename_is_name_free(struct cmd_txn *cmd, struct bytes name, const struct se
     referrer = references_find_referrer(c, name, &key);
     if (!referrer)
         return true;
-    const struct service_spec *spec = service_spec(c, owner);
+    const struct service_spec *spec = target_spec(c, owner);
 
     buf_printf(&cmd->text, BYTES_FMT " is a previous name of " BYTES_FMT, BYTES_ARG(name),
                BYTES_ARG(owner->row.name));
@@ -58,7 +58,7 @@ static bool validate_allow_lists(struct cmd_txn *cmd, const struct service *s, s
 
     SERVICES_FOREACH(other, c)
     {
-        const struct service_spec *spec = service_spec(c, other);
+        const struct service_spec *spec = target_spec(c, other);
         const struct mesh_spec *m = spec && spec->mesh.allow_n ? &spec->mesh : NULL;
 
         if (m && other == s) {
@@ -141,7 +141,7 @@ static bool validate_residency(struct cmd_txn *cmd, const struct service *s, str
 bool rename_validate(struct cmd_txn *cmd, const struct service *s, struct bytes name)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     size_t text_len = cmd->text.len;
 
     if (!label_is_valid(name))
@@ -223,7 +223,7 @@ static bool runs_once(const struct service_spec *spec)
 static void migrate_service(struct cmd_txn *cmd, const struct service *s, struct buf *skipped)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *current = service_spec(c, s);
+    const struct service_spec *current = target_spec(c, s);
     struct service_spec updated = rename_update_references(c, current, &cmd->mem);
     struct service_spec spec = new_version_inherit(cmd, s, &updated);
     struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, cmd->services_n);

@@ -37,7 +37,7 @@ static void print_size(struct buf *out, const struct resources *size)
 
 bool resize_service(struct cmd_txn *cmd, const struct service *s, const struct change *request)
 {
-    const struct service_spec *current = service_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *current = target_spec(&cmd->control->context.catalog, s);
     struct ulid spec_id = cmd_txn_derive_id(&cmd->id, DERIVED_SPEC, 0),
                 applied = service_applied_version(s);
 

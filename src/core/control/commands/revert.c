@@ -396,7 +396,7 @@ static bool is_referenced_since(const struct revert_plan *rv, struct bytes name)
 
     SERVICES_FOREACH(s, rv->catalog)
     {
-        const struct service_spec *spec = service_spec(rv->catalog, s);
+        const struct service_spec *spec = target_spec(rv->catalog, s);
 
         if (spec && references_use_name(spec, name) &&
             version_applied_us(rv->cmd->turn->state, &s->id, &s->row.spec) / KITH_MS >

@@ -60,7 +60,7 @@ static const char *select_snapshot(struct cmd_txn *cmd, const struct service *s,
                                    struct ulid *ret)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *current = service_spec(c, s);
+    const struct service_spec *current = target_spec(c, s);
     const struct volume *v = snapshot_volume_of(c, current),
                         *next_volume = snapshot_volume_of(c, next);
 

@@ -64,7 +64,7 @@ void undo_log_record_count(struct undo_log *a, const struct service *s, uint32_t
 static void record_desired_state(struct undo_log *a, const struct catalog *c,
                                  const struct service *s, enum desired desired)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct property_change change = {.subject = s->id,
                                      .property = PROPERTY_KIND_DESIRED,
                                      .from = {.number = s->row.desired},

@@ -464,7 +464,7 @@ bool validate_is_superseded(const struct catalog *c, const struct apply *request
 
     if (spec_ownership_find_spec(request, s->row.name))
         return true;
-    const struct service_spec *spec = d && d->remove_orphans ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = d && d->remove_orphans ? target_spec(c, s) : NULL;
 
     if (!spec || !d->stack.len || !bytes_equal(spec->stack.name, d->stack))
         return false;
@@ -542,7 +542,7 @@ bool validate_has_permission(const struct authority_subject *who, enum access_pe
 bool validate_dependent_blocks(const struct catalog *c, const struct authority_subject *who,
                                const struct service *dependent, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(c, dependent);
+    const struct service_spec *spec = target_spec(c, dependent);
 
     if (who)
         return validate_has_permission(who, ACCESS_PERMISSION_RUN, dependent->row.name);

@@ -13,7 +13,7 @@ static const struct service_spec *find_spec(const struct catalog *c, const struc
     }
     const struct service *s = catalog_find(c, name);
 
-    return s && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+    return s && s->row.desired != DESIRED_REMOVED ? target_spec(c, s) : NULL;
 }
 
 static const char *kind_name(enum mesh_kind kind)
@@ -118,7 +118,7 @@ static const struct mesh_spec *find_route_owner(const void *arg, struct bytes na
 
     if (!owner || validate_is_superseded(search->catalog, search->request, owner->service))
         return NULL;
-    const struct service_spec *spec = service_spec(search->catalog, owner->service);
+    const struct service_spec *spec = target_spec(search->catalog, owner->service);
 
     return spec ? &spec->mesh : NULL;
 }

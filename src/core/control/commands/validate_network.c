@@ -235,7 +235,7 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
     {
         if ((publishes || s->uses_network) && service_exists(c, s) &&
             !validate_is_superseded(c, request, s) &&
-            !validate_port_conflicts(c, spec, service_spec(c, s), why))
+            !validate_port_conflicts(c, spec, target_spec(c, s), why))
             return false;
     }
     return true;
@@ -300,7 +300,7 @@ bool validate_listeners(const struct catalog *c, const struct state *state,
             hosts = host_subnets_read(c, state, RANGE_DEFAULT, &mem);
         for (uint32_t j = 0; j < hosts.count && ok; j++)
             ok = !node_is_alive(c, &hosts.items[j].node) ||
-                 validate_against_host(c, &hosts.items[j], spec, s ? service_spec(c, s) : NULL,
+                 validate_against_host(c, &hosts.items[j], spec, s ? target_spec(c, s) : NULL,
                                        &err->text);
         if (!ok)
             err->service = spec->name;

@@ -26,7 +26,7 @@ static bool validate_mounts(const struct catalog *c, const struct service_spec *
                             uint32_t *new_volumes_n, struct buf *why)
 {
     const struct service *s = catalog_find(c, spec->name);
-    const struct volume *first = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+    const struct volume *first = volumes_directory_of(&c->volumes, s ? target_spec(c, s) : spec);
 
     if (!first && spec_pools_directory(spec) && c->volumes.count + ++*new_volumes_n > VOLUMES_MAX) {
         buf_printf(why, "a cluster has at most %u volumes: remove some", VOLUMES_MAX);
@@ -141,7 +141,7 @@ static bool validate_replicas(const struct catalog *c, const struct service_spec
 {
     const struct service *s = catalog_find(c, spec->name);
     const struct volume *directory =
-        volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+        volumes_directory_of(&c->volumes, s ? target_spec(c, s) : spec);
 
     if (spec->count <= 1 && spec->scale.max <= 1 && !spec->every_host)
         return true;
@@ -165,7 +165,7 @@ static const struct volume *find_used_volume(const struct catalog *c,
                                              const struct service_spec *spec)
 {
     const struct service *s = catalog_find(c, spec->name);
-    const struct volume *found = volumes_directory_of(&c->volumes, s ? service_spec(c, s) : spec);
+    const struct volume *found = volumes_directory_of(&c->volumes, s ? target_spec(c, s) : spec);
 
     VOLUME_MOUNTS_FOREACH (m, spec) {
         if (!found)
@@ -210,7 +210,7 @@ static bool validate_together(const struct catalog *c, const struct apply *reque
     SERVICES_FOREACH(s, c)
     {
         if (s->has_copies && service_exists(c, s) && !bytes_equal(s->row.name, spec->name))
-            check_same_host(c, spec, service_spec(c, s), why);
+            check_same_host(c, spec, target_spec(c, s), why);
     }
     return !why->len;
 }

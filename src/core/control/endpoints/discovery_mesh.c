@@ -24,7 +24,7 @@
 
 static bool has_outdated_instance(const struct catalog *c, const struct service *caller)
 {
-    const struct service_spec *spec = service_spec(c, caller);
+    const struct service_spec *spec = target_spec(c, caller);
     struct instance *i;
     bool outdated = false;
 
@@ -69,7 +69,7 @@ static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog 
         /* A service that is being removed has no claims left to compare. */
         const struct ingress_claim *winner =
             s->row.desired == DESIRED_REMOVED
-                ? ingress_claims_owner(c, ingress_route_of(service_spec(c, s), k, mem))
+                ? ingress_claims_owner(c, ingress_route_of(target_spec(c, s), k, mem))
                 : ingress_claims_winner(c, s, k);
 
         if (!winner)
@@ -134,7 +134,7 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
     for (uint32_t k = 0; k < e->services_n; k++) {
         struct bytes name = e->services[k].name;
         const struct service *s = catalog_find(&c->catalog, name);
-        const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+        const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE) {
             e->mesh_n += remote_mesh_fill_entry(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
@@ -175,7 +175,7 @@ void discovery_mesh_recheck_allow(struct discovery *d, const struct catalog *c)
     d->allow_pending = false;
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_spec(c, s);
+        const struct service_spec *spec = target_spec(c, s);
 
         if (spec && spec->mesh.allow_n)
             lookup_changes_add_name(&d->changes, s->row.name);

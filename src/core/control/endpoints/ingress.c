@@ -115,7 +115,7 @@ static bool has_ingress_names(const struct context *c)
     SERVICES_FOREACH(s, &c->catalog)
     {
         if (service_exists(&c->catalog, s) &&
-            ingress_routes_count(&service_spec(&c->catalog, s)->mesh))
+            ingress_routes_count(&target_spec(&c->catalog, s)->mesh))
             return true;
     }
     return false;

@@ -7,7 +7,7 @@
 
 static bool has_routes(const struct catalog *c, const struct service *s)
 {
-    return service_exists(c, s) && service_spec(c, s)->mesh.routes_n &&
+    return service_exists(c, s) && target_spec(c, s)->mesh.routes_n &&
            catalog_find(c, s->row.name) == s;
 }
 

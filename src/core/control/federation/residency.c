@@ -60,7 +60,7 @@ static bool selects_stack(const struct catalog *c, const struct state *state,
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_exists(c, s) ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = service_exists(c, s) ? target_spec(c, s) : NULL;
 
         if (spec && spec->stack.name.len && patterns_match(pattern, 1, spec->stack.name))
             return true;

@@ -11,7 +11,7 @@
 /* Whether a dependency has no healthy instance. Fixing the dependency comes first, and should fix this service too. */
 static bool has_unhealthy_dependency(const struct catalog *c, const struct service *dependent)
 {
-    const struct service_spec *spec = service_spec(c, dependent);
+    const struct service_spec *spec = target_spec(c, dependent);
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         const struct service *s = edges_at(c, dependent, spec, k).to;
@@ -63,7 +63,7 @@ static struct slot_sample sample_slot(const struct catalog *c, const struct serv
                                 .state = (enum instance_state)i->state,
                                 .healthy = is_healthy(c, i),
                                 .partitioned = !ulid_is_zero(&row->unreachable_dep),
-                                .stateful = service_spec(c, s)->data == DATA_KIND_PERSISTENT,
+                                .stateful = target_spec(c, s)->data == DATA_KIND_PERSISTENT,
                                 .blocked = row->waiting_for_n > 0 ||
                                            (!is_healthy(c, i) && has_unhealthy_dependency(c, s))};
 }
@@ -117,7 +117,7 @@ static struct heal_target make_target(struct heal_pass *pass, const struct servi
                                       const struct instance_row *row)
 {
     const struct catalog *c = &pass->deps->context->catalog;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct heal_target ret = {.flow = choose_slot_flow(pass, spec, monitor, row)};
 
     ret.problem = (struct heal_row){

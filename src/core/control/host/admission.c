@@ -68,7 +68,7 @@ static const struct service_spec *current_spec(const struct catalog *c,
 {
     const struct service *s = catalog_get(c, &i->service);
 
-    return s && service_has_spec(s) ? service_spec(c, s) : i->spec;
+    return s && service_has_spec(s) ? target_spec(c, s) : i->spec;
 }
 
 bool admission_affinity_ok(const struct local_instances *locals, const struct context *c,

@@ -374,7 +374,7 @@ static bool can_start_new_version(struct context *c, struct turn *t, struct loca
                                   kith_time *at_us)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    const struct service_spec *next = service_spec(&c->catalog, s);
+    const struct service_spec *next = target_spec(&c->catalog, s);
     struct data_location data;
 
     if (i->state != INSTANCE_STATE_RUNNING)

@@ -7,7 +7,7 @@
 
 static bool may_be_legacy(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = s && s->has_row ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s && s->has_row ? target_spec(c, s) : NULL;
 
     return spec && !s->row.healthy_baseline && s->row.desired != DESIRED_REMOVED && !s->is_job &&
            !spec->container.image.len && spec->data == DATA_KIND_CACHE &&
@@ -50,7 +50,7 @@ static struct ulid derive_next_version(struct ulid id)
 static void convert_service(struct context *c, struct turn *t, const struct service *s)
 {
     const struct ulid key[] = {s->id, derive_next_version(s->row.spec)};
-    struct spec_row version = {.spec = *service_spec(&c->catalog, s), .command = s->row.command};
+    struct spec_row version = {.spec = *target_spec(&c->catalog, s), .command = s->row.command};
     struct buf spec = {0}, service = {0};
     struct service_row row;
     struct wire_error err;

@@ -501,7 +501,7 @@ static bool has_same_inputs(const struct service_spec *a, const struct service_s
 void lifecycle_cancel_stale_fetch(struct context *c, struct turn *t, struct local_instance *i)
 {
     const struct service *s = catalog_get(&c->catalog, &i->service);
-    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
 
     if (i->fetching == FETCHING && !i->on_fallback && spec &&
         !rolling_has_startable_version(c, t, s, i) && !has_same_inputs(spec, i->spec))

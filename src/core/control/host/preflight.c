@@ -60,7 +60,7 @@ static bool has_other_image(const struct service_spec *current, const struct ser
 bool preflight_allows(struct context *c, struct turn *t, struct local_instance *i,
                       const struct service *s, kith_time *at_us)
 {
-    const struct service_spec *next = service_spec(&c->catalog, s);
+    const struct service_spec *next = target_spec(&c->catalog, s);
     struct preflight_state *p = &i->preflight;
 
     if (i->state != INSTANCE_STATE_RUNNING || ulid_equal(&i->spec_id, &s->row.spec) ||

@@ -83,10 +83,10 @@ static bool are_dependencies_met(const struct context *c, const struct turn *t,
     struct arena mem = {0};
     const struct bytes *names;
     uint32_t missing =
-        dep_order_list_unmet(c, service_spec(&c->catalog, s), t->now_us, &mem, &names, at_us);
+        dep_order_list_unmet(c, target_spec(&c->catalog, s), t->now_us, &mem, &names, at_us);
 
     arena_deinit(&mem);
-    return missing == 0 && (!start_order_find_unmet(&c->catalog, service_spec(&c->catalog, s)) ||
+    return missing == 0 && (!start_order_find_unmet(&c->catalog, target_spec(&c->catalog, s)) ||
                             start_order_has_begun(&c->catalog, s, &s->row.spec, /* self= */ NULL));
 }
 
@@ -95,7 +95,7 @@ static bool are_dependencies_met(const struct context *c, const struct turn *t,
 static bool is_added_slot(const struct context *c, const struct turn *t, const struct service *s,
                           const struct local_instance *i, const struct ulid *before)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
     uint32_t number = slot_number(&i->slot);
     struct arena mem = {0};
 
@@ -135,7 +135,7 @@ bool rolling_fallback_version(const struct context *c, const struct turn *t,
 
 static uint32_t batch_size(const struct context *c, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
 
     return spec && spec->parallelism ? spec->parallelism : 1;
 }
@@ -216,7 +216,7 @@ static enum difference reconcile_spec(struct context *c, struct turn *t, struct 
 
     if (ulid_equal(&i->spec_id, &s->row.spec)) /* fast path: decoding a specification is slow */
         return DIFF_NONE;
-    spec = service_spec(&c->catalog, s);
+    spec = target_spec(&c->catalog, s);
     if (!spec || !spec_same_process(i->spec, spec))
         return DIFF_PROCESS;
     if (i->state == INSTANCE_STATE_RUNNING &&
@@ -294,7 +294,7 @@ static bool is_known_by_address(const struct catalog *c, const struct service *s
     SERVICES_FOREACH(user, c)
     {
         if (user != s && service_depends_on(c, user, s) && service_is_active(c, user) &&
-            spec_uses_variable(service_spec(c, user), "endpoint"))
+            spec_uses_variable(target_spec(c, user), "endpoint"))
             return true;
     }
     return false;
@@ -344,7 +344,7 @@ static bool may_start_first(const struct context *c, const struct service *s,
 static bool may_overlap(const struct context *c, const struct service *s,
                         const struct local_instance *i)
 {
-    const struct service_spec *next = service_spec(&c->catalog, s);
+    const struct service_spec *next = target_spec(&c->catalog, s);
 
     return i->state == INSTANCE_STATE_RUNNING && !i->previous_addr && !service_is_per_host(s) &&
            has_no_port_conflict(i->spec, next->order) && has_no_port_conflict(next, next->order) &&

@@ -333,7 +333,7 @@ static void add_qualified_name(struct builder *b, struct ranked_name one, struct
 static void add_replica_name(struct builder *b, const struct network_attachment *group,
                              const struct container *c)
 {
-    const struct service_spec *spec = service_spec(b->catalog, c->instance->service);
+    const struct service_spec *spec = target_spec(b->catalog, c->instance->service);
     struct slot slot = instance_slot(c->instance);
     struct ranked_name one = {.name = {.scope = group->group,
                                        .address = c->row->network.address,
@@ -494,7 +494,7 @@ static void redirect_dependencies(struct builder *b, const struct container *c,
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(b->catalog, names[k]);
-        const struct service_spec *to = s ? service_spec(b->catalog, s) : NULL;
+        const struct service_spec *to = s ? target_spec(b->catalog, s) : NULL;
 
         if (to && to->mesh.kind != MESH_KIND_NONE &&
             (spec_is_private(to) ? find_reachable_service(b, &c->row->network, names[k]) != NULL
@@ -586,7 +586,7 @@ static void add_remote_calls(struct builder *b, const struct network_attachment 
 static struct plan_container fill_container(struct builder *b, const struct container *c)
 {
     const struct network_attachment *a = &c->row->network;
-    const struct service_spec *spec = service_spec(b->catalog, c->instance->service);
+    const struct service_spec *spec = target_spec(b->catalog, c->instance->service);
     const struct private_service *own =
         private_services_find(b->planner->services, &c->instance->service->id);
     struct plan_container ret = {.address = a->address,
@@ -617,7 +617,7 @@ static void add_calls_of_sidecars(struct builder *b, const struct container *con
     for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, self); row;
          row = state_next(state, row, self)) {
         const struct instance *i = catalog_instance_of(b->catalog, row);
-        const struct service_spec *spec = i ? service_spec(b->catalog, i->service) : NULL;
+        const struct service_spec *spec = i ? target_spec(b->catalog, i->service) : NULL;
 
         if (!spec || spec->network.mode != NETWORK_MODE_SERVICE)
             continue;

@@ -45,7 +45,7 @@ struct port_claims port_claims_from_spec(const struct service_spec *spec, struct
 
 struct port_claims port_claims_published(const struct catalog *c, const struct service *s)
 {
-    return s && s->uses_network && service_exists(c, s) ? published_claims(service_spec(c, s))
+    return s && s->uses_network && service_exists(c, s) ? published_claims(target_spec(c, s))
                                                         : (struct port_claims){0};
 }
 
@@ -58,7 +58,7 @@ struct port_claims port_claims_list_all(const struct catalog *c, const struct st
 
     if (!s || !service_exists(c, s))
         return (struct port_claims){0};
-    struct port_claims requested = port_claims_from_spec(service_spec(c, s), mem);
+    struct port_claims requested = port_claims_from_spec(target_spec(c, s), mem);
 
     if (!requested.count ||
         !state_get_into(state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||

@@ -10,7 +10,7 @@ static bool is_approved_unconfined(const struct catalog *c, const struct authori
 {
     const struct service *s = catalog_find_current(c, name);
     const struct service_spec *current =
-        s && s->row.desired != DESIRED_REMOVED ? service_spec(c, s) : NULL;
+        s && s->row.desired != DESIRED_REMOVED ? target_spec(c, s) : NULL;
 
     return current && current->network.mode == NETWORK_MODE_HOST && !current->network.confined &&
            authority_only_releases(who, current->stack.name);

@@ -75,7 +75,7 @@ static bool is_within_count(const struct service *s, const struct slot *slot)
 uint32_t backup_list_scopes(const struct backup_scope **ret, const struct catalog *c,
                             const struct service *s, struct arena *mem)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     const struct slot first = slot_ordinal(0);
     bool directories = spec && backup_has_directory(spec);
     struct placement *p;

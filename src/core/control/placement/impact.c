@@ -49,7 +49,7 @@ static struct impact_node *find_impact_node(const struct impact *graph, const st
 static void add_reverse_edges(struct impact *graph, struct impact_node *dependent,
                               struct arena *mem)
 {
-    const struct service_spec *spec = service_spec(graph->catalog, dependent->service);
+    const struct service_spec *spec = target_spec(graph->catalog, dependent->service);
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(graph->catalog, dependent->service, spec, k);
@@ -215,7 +215,7 @@ struct impact_list impact_of_service(struct impact *graph, const struct service 
 static bool loses_quorum(const struct catalog *c, const struct service *s,
                          const struct what_if *loss)
 {
-    const struct service_spec *spec = quorum_has_majority(loss->votes) ? NULL : service_spec(c, s);
+    const struct service_spec *spec = quorum_has_majority(loss->votes) ? NULL : target_spec(c, s);
 
     return spec && spec->partition == PARTITION_QUORUM && service_desired_count(c, s);
 }

@@ -145,7 +145,7 @@ static void restore_stack_membership(struct context *c, struct turn *t, const st
     if (!service_exists(&c->catalog, s) ||
         !stack_row_is_deleted(t->state, STACK_SERVICE, s->row.name))
         return;
-    struct stack_row owner = {.name = service_spec(&c->catalog, s)->stack.name};
+    struct stack_row owner = {.name = target_spec(&c->catalog, s)->stack.name};
 
     if (owner.name.len)
         stack_row_put(c, t, STACK_SERVICE, s->row.name, &owner);
@@ -161,7 +161,7 @@ static bool awaits_start_report(struct scheduler *scheduler, const struct catalo
     struct placement *p;
 
     if (age_us <= -START_REPORT_WAIT || age_us >= START_REPORT_WAIT || !service_has_spec(s) ||
-        !slot_data_is_tracked(service_spec(c, s)))
+        !slot_data_is_tracked(target_spec(c, s)))
         return false;
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {

@@ -29,7 +29,7 @@ bool slot_data_is_pinned(const struct catalog *c, const struct placement *p)
 {
     const struct service *s = p ? catalog_get(c, &p->service) : NULL;
 
-    if (!s || !s->has_row || !slot_data_may_pin(c, service_spec(c, s)))
+    if (!s || !s->has_row || !slot_data_may_pin(c, target_spec(c, s)))
         return false;
     struct data_location data = slot_data_locate_placed(c, p);
 
@@ -99,7 +99,7 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
 
     if (!s || !s->has_row || slot_compare(&p->slot, &first) != 0)
         return NULL;
-    return volumes_directory_of(&c->volumes, service_spec(c, s));
+    return volumes_directory_of(&c->volumes, target_spec(c, s));
 }
 
 bool slot_data_is_dropped(const struct state *state, const struct ulid *data)
@@ -162,7 +162,7 @@ bool slot_data_find_left_behind(const struct catalog *c, const struct placement 
 {
     const struct service *s =
         p && ulid_is_zero(&p->row.lineage) ? catalog_get(c, &p->service) : NULL;
-    const struct service_spec *spec = s && s->has_row && !s->is_job ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s && s->has_row && !s->is_job ? target_spec(c, s) : NULL;
 
     if (!spec || spec->data != DATA_KIND_PERSISTENT || slot_data_find_volume(c, p))
         return false;
@@ -245,9 +245,9 @@ const struct volume *slot_data_find_pinning_volume(const struct catalog *c, cons
     const struct service_spec *spec = start_order_choose_spec(c, s, &mem);
     const struct volume *volume = volumes_find_pinning(c, spec);
 
-    if (!volume && spec != service_spec(c, s)) {
+    if (!volume && spec != target_spec(c, s)) {
         /* Starting where the waiting version has to run saves a move. */
-        const struct volume *next = volumes_find_pinning(c, service_spec(c, s));
+        const struct volume *next = volumes_find_pinning(c, target_spec(c, s));
 
         volume = next && node_is_alive(c, &next->home) ? next : NULL;
     }

@@ -139,7 +139,7 @@ static bool is_instance_lost(struct scheduler *sched, const struct catalog *c, s
                              struct slot_eval *eval)
 {
     const struct lost_host *lost = lost_hosts_find(&sched->lost_hosts, &host->id);
-    const struct service_spec *spec = service_spec(c, eval->service);
+    const struct service_spec *spec = target_spec(c, eval->service);
     kith_time lost_us = lost ? lost->lost_us : t->now_us, until_us;
     bool is_certain, has_check = spec && spec->check.kind != CHECK_KIND_NONE;
 
@@ -261,7 +261,7 @@ static bool is_slot_released(struct scheduler *sched, const struct turn *t,
 static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
                               const struct turn *t, struct slot_eval *eval)
 {
-    const struct service_spec *spec = service_spec(c, eval->service);
+    const struct service_spec *spec = target_spec(c, eval->service);
     const struct observed_lease *lease = leases_find(&c->leases, &eval->service->id, &eval->slot);
     kith_time expiry_us = lease_expiry_us(lease);
 
@@ -391,7 +391,7 @@ static const struct instance *find_on_move_target(const struct slot_eval *eval)
 static const struct instance *find_resumable(struct scheduler *sched, const struct catalog *c,
                                              const struct turn *t, struct slot_eval *eval)
 {
-    const struct service_spec *spec = service_spec(c, eval->service);
+    const struct service_spec *spec = target_spec(c, eval->service);
     const struct instance *i;
     struct ulid data_host;
 

@@ -203,7 +203,7 @@ static bool is_in_minority(const struct scheduler *scheduler, const struct conte
 void version_check_reconcile(struct scheduler *scheduler, struct context *c, struct turn *t,
                              const struct service *s, kith_time *at_us)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
     struct rollback_timers *timers = &scheduler->rollback_timers;
     struct rollback_timer *timer = NULL;
     struct progress p = {0};
@@ -240,7 +240,7 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
 bool version_check_reject(struct context *c, struct turn *t, const struct service *s,
                           const char *why)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
 
     if (!spec || spec->rollback_ms == UINT32_MAX || !needs_verdict(t, s))
         return false;
@@ -301,7 +301,7 @@ static void handle_bad_version(const struct scheduler *scheduler, struct context
                                const struct mesh_info *info)
 {
     const struct service *s = catalog_find(&c->catalog, info->service);
-    const struct service_spec *spec = s ? service_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
     struct arena mem = {0};
 
     if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) ||

@@ -62,7 +62,7 @@ static struct graph *build_start_graph(const struct catalog *c, struct arena *me
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_has_spec(s) ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = service_has_spec(s) ? target_spec(c, s) : NULL;
 
         for (uint32_t k = 0; spec && k < spec->depends_on_n; k++, rank.minor++) {
             const struct service *to = catalog_find(c, spec->depends_on[k].service);
@@ -91,7 +91,7 @@ static struct node_info describe_node(const struct catalog *c, const struct serv
 static struct edge_info describe_edge(const struct catalog *c, const struct service *s, uint32_t k,
                                       struct arena *mem)
 {
-    struct edge_view e = edges_at(c, s, service_spec(c, s), k);
+    struct edge_view e = edges_at(c, s, target_spec(c, s), k);
     struct edge_info info = {.from = s->row.name,
                              .to = e.to ? e.to->row.name : e.name,
                              .optional = e.optional,
@@ -126,7 +126,7 @@ static void list_graph(const struct catalog *c, struct service_graph *ret, struc
         if (!s || !service_has_spec(s) || !bytes_equal(s->row.name, content_key(n)))
             continue;
         nodes[ret->nodes_n++] = describe_node(c, s, layers, graph_node_count(g));
-        for (uint32_t k = 0; k < edges_count(service_spec(c, s)); k++)
+        for (uint32_t k = 0; k < edges_count(target_spec(c, s)); k++)
             edges[ret->edges_n++] = describe_edge(c, s, k, mem);
     }
     graph_free(start_graph);
@@ -167,7 +167,7 @@ static void handle_get_graph(struct context *c, struct turn *t, const struct inc
         const struct service *s = catalog_find(&c->catalog, content_key(n));
 
         response.nodes_n++;
-        response.edges_n += s ? edges_count(service_spec(&c->catalog, s)) : 0;
+        response.edges_n += s ? edges_count(target_spec(&c->catalog, s)) : 0;
     }
     if (response.nodes_n > SERVICE_GRAPH_NODES_MAX_ITEMS ||
         response.edges_n > SERVICE_GRAPH_EDGES_MAX_ITEMS) {

@@ -36,7 +36,7 @@ static void fail_unknown_service(struct turn *t, const struct incoming *in, stru
 static void list_ignored_needs(const struct context *c, const struct service *s,
                                struct service_info *info, struct arena *mem)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
     struct bytes *ignored = arena_array(mem, spec ? spec->needs_n : 0, sizeof(*ignored));
 
     info->cyclic_deps = ignored;
@@ -153,7 +153,7 @@ static void fill_service(const struct endpoint_set *ep, const struct scheduler *
         .registered = count_registered(ep, c, s->row.name),
         .active_cluster = find_primary_cluster(t, s, mem),
     };
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
 
     if (info->condition == SERVICE_CONDITION_SCALED_TO_ZERO && info->registered)
         info->condition = SERVICE_CONDITION_HEALTHY;
@@ -348,7 +348,7 @@ static void add_instance(const struct endpoint_set *ep, const struct context *c,
                          struct endpoints *ret, struct arena *mem)
 {
     struct endpoint_info *items = (struct endpoint_info *)(uintptr_t)ret->endpoints;
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
     const struct instance_row *reported = instance_decode(i, mem);
 
     if (!instance_is_healthy(&c->catalog, i) ||

@@ -25,7 +25,7 @@ bool logs_match_stack(const struct catalog *c, struct bytes stored, struct bytes
                       struct bytes requested)
 {
     const struct service *s = catalog_resolve(c, service);
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
 
     if (requested.len)
         return bytes_equal(stored, requested);

@@ -27,7 +27,7 @@ struct report_builder {
 
 static struct bytes stack_of(const struct report_builder *r, const struct service *s)
 {
-    const struct service_spec *spec = s ? service_spec(r->catalog, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(r->catalog, s) : NULL;
 
     return spec ? spec->stack.name : (struct bytes){0};
 }

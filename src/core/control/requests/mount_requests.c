@@ -32,7 +32,7 @@ static struct bytes find_directory(const struct context *c, const struct turn *t
                                    const struct service_spec *spec, struct arena *mem)
 {
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
-    const struct service_spec *current = s ? service_spec(&c->catalog, s) : NULL;
+    const struct service_spec *current = s ? target_spec(&c->catalog, s) : NULL;
     struct stack_row stack;
 
     if (current && bytes_equal(current->stack.name, spec->stack.name))

@@ -151,7 +151,7 @@ static void add_ref(struct refs_query *r, const struct service *from, const stru
 
 static void add_refs(struct refs_query *r, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(r->catalog, s);
+    const struct service_spec *spec = target_spec(r->catalog, s);
     struct reference ref;
 
     if (!bytes_equal(spec->name, s->row.name))

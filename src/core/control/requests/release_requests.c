@@ -51,7 +51,7 @@ static const char *describe_drift(const struct listing *l, const struct release_
         return "";
     if (!s || !service_exists(l->catalog, s))
         return "removed";
-    if (!spec || !new_version_specs_equal(spec, service_spec(l->catalog, s)))
+    if (!spec || !new_version_specs_equal(spec, target_spec(l->catalog, s)))
         return "another version";
     if (s->row.desired == DESIRED_STOPPED)
         return e->role == RELEASE_ROLE_UNTOUCHED && e->was_stopped ? "" : "stopped";

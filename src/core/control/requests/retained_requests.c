@@ -30,7 +30,7 @@ static struct retained_info describe_origin(const struct catalog *c, const struc
         origin->directory.len
             ? references_data_owner(c, volume_directory_service(origin->directory))
             : NULL;
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
 
     if (!spec)
         return (struct retained_info){.name = origin->directory};
@@ -67,7 +67,7 @@ static struct target find_target(const struct catalog *c, struct bytes name, str
     const struct volume *v = volumes_find(&c->volumes, name);
     const struct service *s =
         !v && volume_is_directory(name) ? catalog_find(c, volume_directory_service(name)) : NULL;
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
     const struct placement *p =
         spec ? slot_data_find_placement(s, volume_directory_slot(name)) : NULL;
 
@@ -268,7 +268,7 @@ static const char *check_action(struct action *a, const struct context *c)
     SERVICES_FOREACH(s, catalog)
     {
         if (is_volume && service_count_running(catalog, s) &&
-            spec_mounts_volume(service_spec(catalog, s), v->name))
+            spec_mounts_volume(target_spec(catalog, s), v->name))
             return arena_printf(&a->mem,
                                 "a service runs with the volume " BYTES_FMT ": stop it first",
                                 BYTES_ARG(v->name));

@@ -25,7 +25,7 @@ static void print_location(struct buf *out, const struct context *c, const struc
 static void print_needs(struct buf *out, const struct context *c, const struct turn *t,
                         const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&c->catalog, s);
+    const struct service_spec *spec = target_spec(&c->catalog, s);
     kith_time at_us = KITH_NEVER;
     struct arena mem = {0};
     const struct bytes *names;

@@ -113,7 +113,7 @@ static void add_dependencies(const struct score_inputs *inputs, struct score *re
                              const struct service *s)
 {
     const struct catalog *c = &inputs->context->catalog;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct ratio ratio = {0};
     struct buf why = {0};
 

@@ -103,7 +103,7 @@ static struct bytes find_refusal(const struct stack_listing *l, const struct ser
 /* Returns a host that has data of the service and is down, or NULL. */
 static const struct ulid *find_down_data_host(const struct catalog *c, const struct service *s)
 {
-    bool stateful = spec_is_stateful(service_spec(c, s));
+    bool stateful = spec_is_stateful(target_spec(c, s));
     struct placement *p;
 
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
@@ -128,7 +128,7 @@ static void print_blocker(struct buf *out, const struct stack_listing *l, const 
     struct placement *p;
 
     if (down) {
-        const struct volume *v = snapshot_volume_of(c, service_spec(c, s));
+        const struct volume *v = snapshot_volume_of(c, target_spec(c, s));
         struct ulid standby;
 
         if (!v || copy_status_why_no_failover(c, l->t, v, &standby, l->mem))
@@ -151,7 +151,7 @@ static void print_blocker(struct buf *out, const struct stack_listing *l, const 
         placed += !(i && i->being_replaced);
     }
     if (placed < service_desired_count(c, s) &&
-        (spec_is_one_per_host(service_spec(c, s)) || !host_fit_exists(c, s, l->ranking)))
+        (spec_is_one_per_host(target_spec(c, s)) || !host_fit_exists(c, s, l->ranking)))
         host_fit_explain(out, c, s, l->ranking);
 }
 
@@ -389,7 +389,7 @@ static struct stack_info describe_stack(const struct stack_listing *l, const str
 
     for (uint32_t k = 0; k < names.count && info.services_n < STACK_INFO_SERVICES_MAX_ITEMS; k++) {
         const struct service *s = catalog_find_current(&l->c->catalog, names.items[k]);
-        const struct service_spec *spec = s ? service_spec(&l->c->catalog, s) : NULL;
+        const struct service_spec *spec = s ? target_spec(&l->c->catalog, s) : NULL;
 
         if (!spec || !bytes_equal(spec->stack.name, row->name))
             continue;
@@ -666,7 +666,7 @@ static void add_lost_protection(struct changes *changes, const struct catalog *c
         const struct service_spec *requested =
             spec_ownership_find_spec(request, group.services[k]->row.name);
 
-        merge_copies(&left, requested ? requested : service_spec(c, group.services[k]));
+        merge_copies(&left, requested ? requested : target_spec(c, group.services[k]));
     }
     if (current->copies->count && !left.count)
         add_change(changes, "removes its standby copies");
@@ -748,9 +748,9 @@ static bool is_used_outside(const struct catalog *c, struct bytes stack, struct 
 
     SERVICES_FOREACH(s, c)
     {
-        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(service_spec(c, s)))
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(target_spec(c, s)))
             continue;
-        struct network_attachment other = attachment_of(service_spec(c, s), mem);
+        struct network_attachment other = attachment_of(target_spec(c, s), mem);
 
         if (!bytes_equal(other.stack, stack) &&
             attachment_is_on(&other, stack,
@@ -791,7 +791,7 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         step.changes_n = changes->count;
         return step;
     }
-    const struct service_spec *current = service_spec(&c->catalog, s);
+    const struct service_spec *current = target_spec(&c->catalog, s);
     struct service_spec next = resize_inherit(current, spec);
 
     compare_seeds(changes, &current->container, &next.container, mem);
@@ -872,7 +872,7 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,
-            service_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k])), mem);
+            target_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k])), mem);
     deploy_plan_encode(&out, &plan);
     reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
     buf_deinit(&out);

@@ -202,7 +202,7 @@ static void submit_scale(struct control *c, struct turn *t, const struct service
 static void maybe_resize(struct autoscaler *scaling, struct control *c, const struct context *ctx,
                          struct turn *t, const struct service *s, struct scaled_service *tracked)
 {
-    const struct service_spec *spec = service_spec(&ctx->catalog, s);
+    const struct service_spec *spec = target_spec(&ctx->catalog, s);
     struct instance_size to;
 
     if (!vertical_scale_is_enabled(&spec->scale))

@@ -32,7 +32,7 @@ void image_logins_assign(const struct catalog *c, const struct turn *t, const st
 {
     struct container_spec *next = &spec->container;
     const struct service *s = next->image.len ? catalog_find_current(c, spec->name) : NULL;
-    const struct service_spec *current = s ? service_spec(c, s) : NULL;
+    const struct service_spec *current = s ? target_spec(c, s) : NULL;
     struct image_row row;
 
     if (next->login.len || members_feature_level(c->members) < FEATURE_IMAGES)

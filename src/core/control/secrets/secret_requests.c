@@ -23,7 +23,7 @@ static void find_users(struct secret_users *ret, const struct context *c, struct
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
-            s->has_row && s->row.desired != DESIRED_REMOVED ? service_spec(&c->catalog, s) : NULL;
+            s->has_row && s->row.desired != DESIRED_REMOVED ? target_spec(&c->catalog, s) : NULL;
         bool uses = spec && spec_items_contain(spec, SPEC_ITEM_SECRET, name);
 
         if (uses && ret->n < SECRET_INFO_SERVICES_MAX_ITEMS)

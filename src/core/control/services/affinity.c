@@ -13,7 +13,7 @@ const struct service_spec *affinity_find(const struct affinity_view *v, struct b
         if (bytes_equal(v->applied[k].name, current_name))
             return &v->applied[k];
     }
-    return s && s->row.desired != DESIRED_REMOVED ? service_spec(v->catalog, s) : NULL;
+    return s && s->row.desired != DESIRED_REMOVED ? target_spec(v->catalog, s) : NULL;
 }
 
 bool affinity_is_used(const struct catalog *c)

@@ -18,7 +18,7 @@ struct affinity_view {
 };
 
 /* Finds a specification by the service's current or previous name; NULL if there is none. The result is borrowed, as
- * from service_spec(). */
+ * from target_spec(). */
 const struct service_spec *affinity_find(const struct affinity_view *v, struct bytes name);
 
 /* Whether any service in the cluster has an affinity rule. */

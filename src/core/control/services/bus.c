@@ -252,7 +252,7 @@ static void print_mqtt_user(struct buf *out, const struct key32 *bus, struct byt
 static bool is_mqtt_enabled(const struct catalog *c)
 {
     const struct service *s = catalog_find(c, bytes_str(BUS_SERVICE));
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
 
     for (uint32_t k = 0; spec && k < spec->ports_n; k++) {
         if (bytes_equal_str(spec->ports[k].name, BUS_MQTT))
@@ -281,7 +281,7 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
 /* Returns NULL if the service has no bus user. */
 static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
 
     return spec && spec->bus.enabled && s->row.desired != DESIRED_REMOVED ? spec : NULL;
 }

@@ -27,7 +27,7 @@ static void load_used_ids(struct used_ids *used, const struct catalog *c)
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_spec(c, s);
+        const struct service_spec *spec = target_spec(c, s);
 
         if (spec && spec->dedicated_uid)
             buf_append(&used->ids, &spec->dedicated_uid, sizeof(spec->dedicated_uid));
@@ -66,7 +66,7 @@ static bool is_one_off_of_its_stack(const struct catalog *c, const struct servic
         return false;
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *other = service_spec(c, s);
+        const struct service_spec *other = target_spec(c, s);
 
         if (other && other->dedicated_uid == spec->dedicated_uid &&
             bytes_equal(other->stack.name, spec->stack.name))
@@ -83,7 +83,7 @@ void dedicated_uid_assign(const struct catalog *c, struct rng *rng, struct servi
     for (uint32_t k = 0; k < n; k++) {
         struct service_spec *spec = &specs[k];
         const struct service *s = catalog_find_current(c, spec->name);
-        const struct service_spec *current = s ? service_spec(c, s) : NULL;
+        const struct service_spec *current = s ? target_spec(c, s) : NULL;
         /* A batch step passes through here a second time, without its caller and with the id from the first pass. */
         uint32_t requested_id = limited ? 0 : spec->dedicated_uid;
 

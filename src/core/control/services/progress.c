@@ -39,7 +39,7 @@ static bool is_current(const struct catalog *c, const struct service *s, const s
 static bool has_succeeded(const struct catalog *c, const struct instance *i)
 {
     const struct service_spec *spec =
-        i->succeeded && instance_is_done(i) ? service_spec(c, i->service) : NULL;
+        i->succeeded && instance_is_done(i) ? target_spec(c, i->service) : NULL;
     struct slot slot = instance_slot(i);
 
     if (spec && spec->stack.name.len && !i->service->is_job)
@@ -57,7 +57,7 @@ static bool is_healthy(const struct catalog *c, const struct instance *i)
 static bool is_trying_new_version(const struct catalog *c, const struct service *s,
                                   const struct instance *i)
 {
-    const struct service_spec *spec = i->done ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = i->done ? target_spec(c, s) : NULL;
     bool finished = i->done && !(spec && spec->stack.name.len && !has_succeeded(c, i));
     struct arena mem = {0};
     bool trying = ulid_equal(instance_spec(i), &s->row.spec) && !finished &&
@@ -92,7 +92,7 @@ static uint64_t desired_vars_hash(const struct catalog *c, const struct service_
 
 static void count_healthy(const struct catalog *c, const struct service *s, struct progress *ret)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     uint64_t vars_hash = desired_vars_hash(c, spec);
     struct instance *i;
 
@@ -110,7 +110,7 @@ static void count_healthy(const struct catalog *c, const struct service *s, stru
 uint32_t progress_rank(const struct catalog *c, const struct service *s,
                        const struct ulid *instance)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     uint64_t vars_hash = desired_vars_hash(c, spec);
     uint32_t rank = 0;
     struct instance *i;
@@ -164,7 +164,7 @@ bool progress_has_converged(const struct catalog *c, const struct service *s,
                             const struct progress *p)
 {
     if (s->is_job)
-        return service_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
+        return target_spec(c, s)->job.kind != JOB_KIND_ONCE || service_has_succeeded(s);
     if (s->row.skipped)
         return !service_count_running(c, s);
     if (name_refs_is_migration(c, s) && service_count_running(c, s))

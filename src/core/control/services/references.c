@@ -79,7 +79,7 @@ const struct service *references_find_referrer(const struct catalog *c, struct b
 
     SERVICES_FOREACH(s, c)
     {
-        *ret_key = s->has_row ? find_field_using(service_spec(c, s), name) : NULL;
+        *ret_key = s->has_row ? find_field_using(target_spec(c, s), name) : NULL;
         if (*ret_key)
             return s;
     }
@@ -89,7 +89,7 @@ const struct service *references_find_referrer(const struct catalog *c, struct b
 const struct service_spec *references_display_spec(const struct catalog *c, const struct service *s,
                                                    struct arena *mem)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct service_spec *named = spec ? arena_alloc(mem, sizeof(*named)) : NULL;
 
     if (named) {
@@ -109,7 +109,7 @@ bool references_same_service(const struct catalog *c, struct bytes a, struct byt
 bool references_is_data_of(const struct catalog *c, struct bytes data_name, struct bytes service)
 {
     const struct service *named = catalog_find_current(c, service);
-    const struct service_spec *spec = named ? service_spec(c, named) : NULL;
+    const struct service_spec *spec = named ? target_spec(c, named) : NULL;
 
     if (spec && spec->stack.name.len) /* its data has a separate name */
         return bytes_equal(data_name, spec->dir_name);
@@ -143,7 +143,7 @@ const struct service *references_data_owner(const struct catalog *c, struct byte
         return catalog_find(c, data_name);
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = s->has_row ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = s->has_row ? target_spec(c, s) : NULL;
 
         if (spec && bytes_equal(spec->dir_name, data_name) && !service_is_alias(c, s))
             return s;

@@ -25,7 +25,7 @@ static enum migration_copy check_data(const struct catalog *c, const struct turn
                                       const struct service *owner, int64_t ended_ms)
 {
     const struct volume *v =
-        owner && service_has_spec(owner) ? snapshot_volume_of(c, service_spec(c, owner)) : NULL;
+        owner && service_has_spec(owner) ? snapshot_volume_of(c, target_spec(c, owner)) : NULL;
     struct ulid standby;
 
     if (!v)
@@ -49,7 +49,7 @@ static enum migration_copy check_data(const struct catalog *c, const struct turn
 enum migration_copy migration_copies_check(const struct catalog *c, const struct turn *t,
                                            const struct service *migration)
 {
-    const struct service_spec *spec = service_spec(c, migration);
+    const struct service_spec *spec = target_spec(c, migration);
     int64_t ended_ms = spec && c->with_copies_n ? completed_ms(migration) : 0;
 
     if (!ended_ms)

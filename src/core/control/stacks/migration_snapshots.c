@@ -12,7 +12,7 @@ static const struct volume *volume_at(const struct catalog *c, const struct serv
         return snapshot_volume_of(c, migration);
     const struct service *s = catalog_find(c, migration->depends_on[index].service);
 
-    return s && service_has_spec(s) ? snapshot_volume_of(c, service_spec(c, s)) : NULL;
+    return s && service_has_spec(s) ? snapshot_volume_of(c, target_spec(c, s)) : NULL;
 }
 
 bool migration_snapshots_cover(const struct catalog *c, const struct service_spec *migration,
@@ -34,7 +34,7 @@ static const struct release_row *find_release(const struct catalog *c, const str
     if (!migration->row.migrates_for || migration->row.forced || !service_has_spec(migration))
         return NULL;
     const struct release_row *r =
-        release_read_newest(state, service_spec(c, migration)->stack.name, mem);
+        release_read_newest(state, target_spec(c, migration)->stack.name, mem);
 
     if (!r || r->order < migration->row.migrates_for)
         return r;
@@ -60,7 +60,7 @@ static const struct volume_snapshot *find_snapshot(const struct state *state,
 static bool is_about_to_start(const struct catalog *c, const struct service *migration)
 {
     return !service_count_running(c, migration) && !start_order_has_completed(c, migration) &&
-           !start_order_find_unmet(c, service_spec(c, migration));
+           !start_order_find_unmet(c, target_spec(c, migration));
 }
 
 struct ulid migration_snapshots_find_due(const struct catalog *c, const struct state *state,
@@ -74,7 +74,7 @@ struct ulid migration_snapshots_find_due(const struct catalog *c, const struct s
         const struct service *s = catalog_find(c, ref->name);
 
         if (!s || !service_is_active(c, s) || !is_about_to_start(c, s) ||
-            !migration_snapshots_cover(c, service_spec(c, s), v))
+            !migration_snapshots_cover(c, target_spec(c, s), v))
             continue;
         const struct release_row *r = find_release(c, state, s, &mem);
 
@@ -111,7 +111,7 @@ struct awaited_snapshot migration_snapshots_find_awaited(const struct catalog *c
 {
     const struct release_row *r =
         name_refs_is_migration(c, migration) ? find_release(c, state, migration, mem) : NULL;
-    const struct service_spec *spec = r ? service_spec(c, migration) : NULL;
+    const struct service_spec *spec = r ? target_spec(c, migration) : NULL;
 
     for (uint32_t k = 0; spec && k <= spec->depends_on_n; k++) {
         const struct volume *v = volume_at(c, spec, k);

@@ -197,7 +197,7 @@ bool release_was_stopped_as_stray(const struct state *state, struct bytes stack,
 
 bool release_is_stray(const struct catalog *c, const struct state *state, const struct service *s)
 {
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
     struct arena mem = {0};
     bool stray = spec && !spec->container.attached && is_stray(state, spec->stack.name, s, &mem);
 

@@ -67,7 +67,7 @@ static struct version_history load_history(const struct catalog *c, const struct
         v->rank = v->bad ? bad_n++ : good_n++;
     }
     if (h.service && service_has_spec(h.service) && h.count > 1)
-        h.releases = releases_read_protected(state, service_spec(c, h.service)->stack.name, mem);
+        h.releases = releases_read_protected(state, target_spec(c, h.service)->stack.name, mem);
     return h;
 }
 
@@ -147,7 +147,7 @@ void stack_contents_walk_service(const struct catalog *c, const struct turn *t,
 static bool is_in_stack(const struct catalog *c, const struct ulid *service, struct bytes stack)
 {
     const struct service *s = catalog_get(c, service);
-    const struct service_spec *spec = s ? service_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
 
     return spec && bytes_equal(spec->stack.name, stack);
 }

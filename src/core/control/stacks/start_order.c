@@ -59,7 +59,7 @@ bool start_order_keeps_pool(const struct catalog *c, const struct volume_group *
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
 
-        if (!service_is_active(c, s) || !start_order_awaits_migration(c, service_spec(c, s)))
+        if (!service_is_active(c, s) || !start_order_awaits_migration(c, target_spec(c, s)))
             continue;
         struct ulid version = start_order_find_last_run(c->state, s, s->row.spec);
         const struct service_spec *running = version_spec(c->state, &s->id, &version, mem);
@@ -123,8 +123,7 @@ static bool has_lost_to(const struct catalog *c, const struct service *s,
 
     if (s->has_verdict || !ulid_equal(&applied, &s->row.spec))
         return false;
-    const struct release_row *r =
-        release_read_newest(c->state, service_spec(c, s)->stack.name, mem);
+    const struct release_row *r = release_read_newest(c->state, target_spec(c, s)->stack.name, mem);
     const struct release_service *e = release_find_service(r, s->row.name);
 
     return r && r->order == migration->row.migrates_for && r->stage == RELEASE_STAGE_ROLLING &&
@@ -191,7 +190,7 @@ static bool is_satisfied(const struct catalog *c, const struct service_spec *spe
                (PLANTED(PLANT_START_BEFORE_MIGRATION) && state.started);
     bool is_up = d->condition == START_CONDITION_HEALTHY ? state.healthy : state.started;
 
-    return s->is_job || (is_up && !start_order_awaits_conversion(c, service_spec(c, s)));
+    return s->is_job || (is_up && !start_order_awaits_conversion(c, target_spec(c, s)));
 }
 
 const struct start_dependency *start_order_find_unmet(const struct catalog *c,
@@ -282,7 +281,7 @@ static bool awaits_revert(const struct state *state, const struct service *s, st
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct ulid previous;
 
     if (!spec || s->is_job || s->has_verdict || !spec->depends_on_n ||
@@ -303,7 +302,7 @@ const struct service_spec *start_order_choose_spec(const struct catalog *c, cons
     const struct service_spec *previous =
         ulid_equal(&version, &s->row.spec) ? NULL : version_spec(c->state, &s->id, &version, mem);
 
-    return previous ? previous : service_spec(c, s);
+    return previous ? previous : target_spec(c, s);
 }
 
 int64_t start_order_takeover_ms(const struct catalog *c, const struct service *s)
@@ -368,7 +367,7 @@ bool start_order_is_migrating(const struct catalog *c, struct bytes stack)
     for (const struct name_ref *ref = name_refs_first_any_migration(c); ref && stack.len;
          ref = name_refs_next_any(ref)) {
         if (start_order_running_migration(c, catalog_find(c, ref->name), /* slot= */ NULL) &&
-            bytes_equal(service_spec(c, ref->service)->stack.name, stack))
+            bytes_equal(target_spec(c, ref->service)->stack.name, stack))
             return true;
     }
     return false;

@@ -28,7 +28,7 @@ bool start_order_awaits_migration(const struct catalog *c, const struct service_
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s);
 
-/* Its specification, or NULL. Borrowed as from service_spec(), or in `mem`. */
+/* Its specification, or NULL. Borrowed as from target_spec(), or in `mem`. */
 const struct service_spec *start_order_choose_spec(const struct catalog *c, const struct service *s,
                                                    struct arena *mem);
 

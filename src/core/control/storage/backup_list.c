@@ -48,7 +48,7 @@ static enum backup_state state_of(struct listing *l, const struct service *s,
                                   const struct backup_scope *scope,
                                   const struct backup_status_row *status)
 {
-    const struct backup_spec *backup = service_spec(&l->c->catalog, s)->backup;
+    const struct backup_spec *backup = target_spec(&l->c->catalog, s)->backup;
 
     if (!node_is_alive(&l->c->catalog, &scope->node))
         return BACKUP_STATE_UNAVAILABLE;
@@ -70,7 +70,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_scope *scope,
                                const struct backup_status_row *status)
 {
-    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    const struct service_spec *spec = target_spec(&l->c->catalog, s);
     const struct mount_spec *path = slot_data_find_host_path(spec);
     struct bytes fault = find_pool_fault(l, scope);
     const char *text = NULL;
@@ -139,7 +139,7 @@ static bool has_lost_directory(const struct catalog *c, const struct service *s,
 static bool is_settling(const struct catalog *c, const struct service *s,
                         const struct backup_scope *scope)
 {
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
 
     for (uint32_t k = 0; k < scope->parts_n; k++) {
         const struct volume *v = volumes_get(&c->volumes, &scope->parts[k].id);
@@ -154,7 +154,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
                                           const struct backup_scope *scope,
                                           const struct backup_status_row *status)
 {
-    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    const struct service_spec *spec = target_spec(&l->c->catalog, s);
     struct bytes *parts = arena_array(&l->mem, scope->parts_n, sizeof(*parts));
     int64_t now_ms = l->t->wall_us / KITH_MS;
 
@@ -192,7 +192,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
 static struct backup_info describe_without_data(struct listing *l, const struct service *s,
                                                 const struct slot *slot)
 {
-    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    const struct service_spec *spec = target_spec(&l->c->catalog, s);
 
     return (struct backup_info){
         .service = s->row.name,
@@ -206,7 +206,7 @@ static struct backup_info describe_without_data(struct listing *l, const struct 
 static void add_held_without_host(struct listing *l, const struct service *s,
                                   const struct backup_scope *scopes, uint32_t n)
 {
-    const struct service_spec *spec = service_spec(&l->c->catalog, s);
+    const struct service_spec *spec = target_spec(&l->c->catalog, s);
     uint32_t count = s->has_count ? s->count.count : s->spec_count.count;
 
     if (!spec || !backup_has_directory(spec) || s->is_job || service_is_per_host(s))

@@ -858,7 +858,7 @@ static void reconcile_service(struct slot_ctx v, const struct service *s)
         return;
     v.service = s;
     v.mem = &mem;
-    v.spec = service_spec(&v.c->catalog, s);
+    v.spec = target_spec(&v.c->catalog, s);
     for (uint32_t k = 0, n = backup_list_scopes(&scopes, &v.c->catalog, s, &mem); k < n; k++) {
         if (!ulid_equal(&scopes[k].node, &v.c->self))
             continue;

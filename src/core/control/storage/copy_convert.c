@@ -354,7 +354,7 @@ void copy_convert_reconcile(struct volume_ctx *w)
         return;
     SERVICES_FOREACH(s, c)
     {
-        v = s->has_copies ? volumes_find_pinning(c, service_spec(c, s)) : NULL;
+        v = s->has_copies ? volumes_find_pinning(c, target_spec(c, s)) : NULL;
         if (v && !volume_is_pooled(v) && ulid_equal(&v->home, &w->context->self))
             convert_if_needed(w, v->name);
     }

@@ -155,7 +155,7 @@ static bool could_take_over(const struct context *c, const struct image_usage *i
                             const struct member *m)
 {
     const struct service_spec *spec =
-        image->service ? service_spec(&c->catalog, image->service) : NULL;
+        image->service ? target_spec(&c->catalog, image->service) : NULL;
 
     return m && spec && tags_allow_service(m, spec) && !drains_has(&c->drains, &m->id);
 }

@@ -43,7 +43,7 @@ static void add_services(struct buf *all, const struct context *c, struct arena 
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
-            service_exists(&c->catalog, s) ? service_spec(&c->catalog, s) : NULL;
+            service_exists(&c->catalog, s) ? target_spec(&c->catalog, s) : NULL;
 
         if (spec && spec->container.image.len)
             add_fact(all,

@@ -33,7 +33,7 @@ static bool may_run_group(const struct replica_ctx *ctx, const struct member *m)
     const struct context *c = ctx->w->context;
 
     for (uint32_t k = 0; k < ctx->group.services_n; k++) {
-        if (!tags_allow_service(m, service_spec(&c->catalog, ctx->group.services[k])))
+        if (!tags_allow_service(m, target_spec(&c->catalog, ctx->group.services[k])))
             return false;
     }
     return !drains_has(&c->drains, &m->id);
@@ -282,7 +282,7 @@ static void verify_replica(const struct replica_ctx *ctx)
 /* A preflight check gets the image from the other cluster, or else from its registry. */
 static void fetch_image(struct volume_ctx *w, const struct service *s)
 {
-    const struct service_spec *spec = service_spec(&w->context->catalog, s);
+    const struct service_spec *spec = target_spec(&w->context->catalog, s);
 
     if (!spec || !spec->container.image.len)
         return;

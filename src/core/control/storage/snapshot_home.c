@@ -128,7 +128,7 @@ static bool is_update(struct set_ctx *ctx, const struct service *s)
         return false;
     const struct service_spec *previous = version_spec(state, &s->id, &last, &ctx->editor.mem);
 
-    return !previous || !spec_same_process(previous, service_spec(&ctx->w->context->catalog, s));
+    return !previous || !spec_same_process(previous, target_spec(&ctx->w->context->catalog, s));
 }
 
 static struct volume_snapshot *add_service_snapshot(struct set_ctx *ctx, const struct service *s,
@@ -216,7 +216,7 @@ static bool is_rollback_late(struct set_ctx *ctx, const struct service *s,
 static void begin_rollback(struct set_ctx *ctx, const struct service *s, const struct ulid *source)
 {
     const struct catalog *c = &ctx->w->context->catalog;
-    const struct volume *v = snapshot_volume_of(c, service_spec(c, s));
+    const struct volume *v = snapshot_volume_of(c, target_spec(c, s));
     const char *why = recent_failure(ctx, s);
 
     if (!why && is_rollback_late(ctx, s, source))
@@ -461,7 +461,7 @@ static void prune_snapshots(struct set_ctx *ctx)
 
     for (uint32_t k = 0; k < ctx->group.services_n && !last_good; k++) {
         struct bytes stack =
-            service_spec(&ctx->w->context->catalog, ctx->group.services[k])->stack.name;
+            target_spec(&ctx->w->context->catalog, ctx->group.services[k])->stack.name;
 
         if (stack.len)
             last_good = migration_snapshots_find_last_good(ctx->w->turn->state, stack,

@@ -66,7 +66,7 @@ void storage_load_volumes(struct context *c, struct turn *t)
     *all = next;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (s->has_row && (spec_uses_volumes(all, service_spec(&c->catalog, s)) ||
+        if (s->has_row && (spec_uses_volumes(all, target_spec(&c->catalog, s)) ||
                            slot_data_find_pinning_volume(&c->catalog, s)))
             catalog_mark_dirty(&c->catalog, s);
     }

@@ -77,7 +77,7 @@ const struct service *volume_ctx_find_service(struct volume_ctx *w, const struct
     struct volume_group group = volumes_group(c, v->name, &w->draft.mem);
 
     for (uint32_t k = 0; k < group.services_n; k++) {
-        if (spec_mounts_volume(service_spec(c, group.services[k]), v->name))
+        if (spec_mounts_volume(target_spec(c, group.services[k]), v->name))
             return group.services[k];
     }
     return NULL;

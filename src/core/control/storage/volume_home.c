@@ -77,7 +77,7 @@ static void claim_volumes(struct volume_ctx *w, const struct service_spec *spec)
     if (!find_home(w, &group, &home))
         return;
     for (uint32_t k = 0; k < group.services_n; k++)
-        add_missing_volumes(w, service_spec(c, group.services[k]), &home);
+        add_missing_volumes(w, target_spec(c, group.services[k]), &home);
     add_missing_volumes(w, spec, &home);
     volume_draft_close(&w->draft);
 }
@@ -112,7 +112,7 @@ static void prepare_instances(struct volume_ctx *w)
         if (!s || !service_is_active(c, s) || (!is_pending && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
-            prepare_next_version(w, service_spec(c, s));
+            prepare_next_version(w, target_spec(c, s));
         if (is_pending && !replicas_awaits_data(c, s))
             prepare_storage(w, i->spec);
     }

@@ -109,11 +109,11 @@ static void add_mounting_services(const struct catalog *c, struct volume_info *i
     info->services = names;
     for (uint32_t k = 0; k < services_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
         if (info->state != VOLUME_STATE_REMOVING &&
-            (spec_mounts_volume(service_spec(c, services[k]), info->name) ||
+            (spec_mounts_volume(target_spec(c, services[k]), info->name) ||
              spec_mounts_volume(start_order_choose_spec(c, services[k], mem), info->name)))
             names[info->services_n++] = services[k]->row.name;
         info->limit_bytes =
-            volume_limit_lower(info->limit_bytes, service_spec(c, services[k]), info->name);
+            volume_limit_lower(info->limit_bytes, target_spec(c, services[k]), info->name);
     }
 }
 
@@ -139,7 +139,7 @@ static uint32_t count_wanted_copies(const struct catalog *c, const struct volume
     for (uint32_t k = 0; c->with_copies_n && v->state != VOLUME_STATE_REMOVING && k < services_n;
          k++) {
         const struct service_spec *spec =
-            services[k]->has_copies ? service_spec(c, services[k]) : NULL;
+            services[k]->has_copies ? target_spec(c, services[k]) : NULL;
 
         if (spec && spec->copies && spec->copies->count > max && spec_mounts_volume(spec, v->name))
             max = spec->copies->count;
@@ -157,7 +157,7 @@ static const struct service **list_mounting_services(const struct catalog *c, ui
     SERVICES_FOREACH(s, c)
     {
         if (c->volumes.count && service_exists(c, s) &&
-            (spec_uses_volumes(&c->volumes, service_spec(c, s)) ||
+            (spec_uses_volumes(&c->volumes, target_spec(c, s)) ||
              spec_uses_volumes(&c->volumes, start_order_choose_spec(c, s, mem))))
             services[(*ret_n)++] = s;
     }

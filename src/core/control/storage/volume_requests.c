@@ -341,7 +341,7 @@ static const struct service *find_running_user(const struct volume_ctx *w,
         const struct service *s = group->services[k];
 
         VOLUME_USES_FOREACH (m, w->draft.base,
-                             service_count_running(c, s) ? service_spec(c, s) : NULL) {
+                             service_count_running(c, s) ? target_spec(c, s) : NULL) {
             const struct volume *used = volumes_find(w->draft.base, m->volume);
 
             if (used && is_lost(w, used))
@@ -472,7 +472,7 @@ static const struct service *find_user(struct volume_ctx *w, const struct volume
     for (uint32_t k = 0; k < group.services_n; k++) {
         const struct service *s = group.services[k];
 
-        if (spec_mounts_volume(service_spec(c, s), v->name) &&
+        if (spec_mounts_volume(target_spec(c, s), v->name) &&
             (v->pool.realm.len || !replicas_find_partner(c, s, &partner)))
             return s;
     }

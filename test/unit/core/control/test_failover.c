@@ -194,7 +194,7 @@ static void test_new_spec_survives_a_concurrent_removal(void **state)
     for (unsigned k = 0; k < 3; k++) {
         assert_int_equal(world_healthy(w, k, "redis"), 1); /* found by its name */
         const struct service_spec *spec =
-            service_spec(&w->nodes[k].control->context.catalog, world_service(w, k, "redis"));
+            target_spec(&w->nodes[k].control->context.catalog, world_service(w, k, "redis"));
 
         assert_int_equal(spec->stop.grace_ms, 777);
     }

@@ -23,7 +23,7 @@ struct object_scan {
 
 static struct bytes find_service_rule(const struct object_scan *scan, const struct service *s)
 {
-    return egress_find_service_rule(s->row.name, service_spec(scan->catalog, s), scan->to,
+    return egress_find_service_rule(s->row.name, target_spec(scan->catalog, s), scan->to,
                                     &scan->rules);
 }
 
@@ -134,7 +134,7 @@ static const char *why_not_shared(const struct object_scan *scan, const struct v
 static const char *why_not_copied(const struct object_scan *scan, const struct service *s)
 {
     const struct catalog *c = scan->catalog;
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     const struct mount_spec *host_path = slot_data_find_host_path(spec);
     bool has_directory =
         spec->data == DATA_KIND_PERSISTENT && backup_has_directory(spec) && !s->is_job;
@@ -163,7 +163,7 @@ static void add_problems(struct source_list *list, const struct object_scan *sca
 
     if (why)
         add_problem(list, scan, s->row.name, why);
-    VOLUME_USES_FOREACH (m, &c->volumes, service_spec(c, s)) {
+    VOLUME_USES_FOREACH (m, &c->volumes, target_spec(c, s)) {
         const struct volume *v = volumes_find(&c->volumes, m->volume);
 
         if (v && !is_shared_volume(scan, v))
@@ -184,7 +184,7 @@ static void list_passwords(struct replica_manifest *manifest, const struct conte
         if (!s->has_backup || !is_shared_service(scan, s))
             continue;
         struct bytes secret =
-            arena_bytes(scan->mem, service_spec(scan->catalog, s)->backup->password);
+            arena_bytes(scan->mem, target_spec(scan->catalog, s)->backup->password);
         uint32_t k = 0;
 
         while (k < manifest->passwords_n && !bytes_equal(items[k].secret, secret))
@@ -260,7 +260,7 @@ static void visit_withheld(const struct object_scan *scan, const struct service 
 
     if (rule.len)
         visit(arg, s->row.name, rule);
-    VOLUME_USES_FOREACH (m, &c->volumes, s->replicated ? service_spec(c, s) : NULL) {
+    VOLUME_USES_FOREACH (m, &c->volumes, s->replicated ? target_spec(c, s) : NULL) {
         const struct volume *v = volumes_find(&c->volumes, m->volume);
 
         if (v && (rule = find_volume_rule(scan, v)).len)

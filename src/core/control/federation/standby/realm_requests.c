@@ -196,7 +196,7 @@ static const char *describe_start(const struct context *c, const struct realm_ro
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
-            s->has_row && realm_has_service(r, s->row.name) ? service_spec(&c->catalog, s) : NULL;
+            s->has_row && realm_has_service(r, s->row.name) ? target_spec(&c->catalog, s) : NULL;
 
         if (!spec || (!spec_has_volumes(spec) && spec->data != DATA_KIND_PERSISTENT))
             continue;

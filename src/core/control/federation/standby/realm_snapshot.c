@@ -199,11 +199,11 @@ static void scan_realm(struct realm_scan *scan, const struct realm_row *realm)
     {
         if (s->has_row && realm_has_service(realm, s->row.name) && !service_is_alias(catalog, s) &&
             admit_item(scan, "service", s->row.name,
-                       egress_find_service_rule(s->row.name, service_spec(catalog, s), scan->bridge,
+                       egress_find_service_rule(s->row.name, target_spec(catalog, s), scan->bridge,
                                                 &scan->rules)))
             add_service(scan->snapshot, scan->turn, s);
         if (s->replicated && service_has_spec(s) && realm_has_service(realm, s->row.name))
-            scan_data(scan, realm, service_spec(catalog, s), &mem);
+            scan_data(scan, realm, target_spec(catalog, s), &mem);
     }
     if (realm->interval_ms && !realm->remote_outdated)
         scan_removed_services(scan, realm, &mem);

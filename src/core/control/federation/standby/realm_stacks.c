@@ -111,7 +111,7 @@ static bool is_stack_withheld(struct row_walk *w, const struct catalog *c, struc
         return false;
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = s->replicated ? service_spec(c, s) : NULL;
+        const struct service_spec *spec = s->replicated ? target_spec(c, s) : NULL;
 
         if (spec && bytes_equal(spec->stack.name, stack) &&
             egress_find_service_rule(s->row.name, spec, w->to, w->rules).len)
@@ -144,7 +144,7 @@ static void walk_certificates(struct row_walk *w, const struct catalog *c)
         const struct site_certificate *cert = &all.items[k];
 
         if (!has_certificate(w->realm, cert) || cert->row.imported ||
-            egress_find_service_rule(cert->service->row.name, service_spec(c, cert->service), w->to,
+            egress_find_service_rule(cert->service->row.name, target_spec(c, cert->service), w->to,
                                      w->rules)
                 .len)
             continue;

@@ -814,8 +814,8 @@ static void a_forged_data_name_is_dropped(void **state)
     for (spec.count = 0; spec.count < 2;
          spec.count++) { /* when it is created, and when it is changed */
         assert_true(apply(w, "a", spec));
-        assert_int_equal(service_spec(c, world_service(w, 0, "a-web"))->dir_name.len, 0);
-        assert_true(service_spec(c, world_service(w, 0, "a-web"))->network.confined);
+        assert_int_equal(target_spec(c, world_service(w, 0, "a-web"))->dir_name.len, 0);
+        assert_true(target_spec(c, world_service(w, 0, "a-web"))->network.confined);
     }
 }
 
@@ -858,7 +858,7 @@ static void a_rollback_does_not_end_isolation(void **state)
     assert_true(apply(w, "a", world_mode("a-web", 0, "own")));
     assert_true(!submit(w, "a", back, back) && world_refused(w, "was not isolated"));
     assert_true(ask(w, 0, "a", WIRE_CHANGE, &back));
-    const struct service_spec *spec = service_spec(c, world_service(w, 0, "a-web"));
+    const struct service_spec *spec = target_spec(c, world_service(w, 0, "a-web"));
 
     assert_true(spec->dedicated_uid && spec->network.confined);
 }
@@ -1092,7 +1092,7 @@ static void a_floating_address_follows_the_ingress_if_the_caller_may_run_it(void
         w, NULL, (struct put_ingress){.hosts = hosts, .hosts_n = 2, .http_port = 8080}));
     give(w, role("settings", "run cluster"));
     assert_true(put_ingress_warns(w, "settings", (struct put_ingress){.http_port = 8081}));
-    spec = *service_spec(c, catalog_find(c, spec.name));
+    spec = *target_spec(c, catalog_find(c, spec.name));
     assert_true(bytes_equal_str(spec.argv[3], "8080"));
     assert_true(bytes_equal_str(spec.argv[5], "/hook"));
     assert_int_equal(spec.require_n, 0);

@@ -78,7 +78,7 @@ static uint32_t ports(struct world *w)
 {
     const struct catalog *c = &w->nodes[0].control->context.catalog;
 
-    return service_spec(c, catalog_find(c, bytes_str(BUS_SERVICE)))->ports_n;
+    return target_spec(c, catalog_find(c, bytes_str(BUS_SERVICE)))->ports_n;
 }
 
 /* MQTT and WebSocket are closed until a host asks for them, and again when none does any more. */

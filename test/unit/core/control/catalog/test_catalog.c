@@ -139,9 +139,9 @@ static void test_a_step_decodes_each_specification_once(void **state)
         world_apply(w, 0, &spec, 1);
     }
     for (unsigned k = 0; k < COUNT; k++)
-        first[k] = service_spec(c, catalog_find_current(c, bytes_str(names[k])));
+        first[k] = target_spec(c, catalog_find_current(c, bytes_str(names[k])));
     for (unsigned k = 0; k < COUNT; k++) {
-        assert_ptr_equal(service_spec(c, catalog_find_current(c, bytes_str(names[k]))), first[k]);
+        assert_ptr_equal(target_spec(c, catalog_find_current(c, bytes_str(names[k]))), first[k]);
         assert_true(bytes_equal_str(first[k]->name, names[k]));
     }
     world_free(w);

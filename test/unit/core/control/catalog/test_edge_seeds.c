@@ -54,7 +54,7 @@ static void look_at_service(const struct story *s, const struct catalog *c, unsi
                             struct picture *ret)
 {
     const struct service *from = catalog_find(c, bytes_str(names[number]));
-    const struct service_spec *spec = from ? service_spec(c, from) : NULL;
+    const struct service_spec *spec = from ? target_spec(c, from) : NULL;
 
     for (uint32_t k = 0; k < edges_count(spec); k++) {
         struct edge_view e = edges_at(c, from, spec, k);

@@ -47,7 +47,7 @@ static struct service_spec stored(struct world *w, unsigned node, const char *na
     struct service_spec copy;
 
     wire_copy(&w->kept, &service_spec_struct, &copy,
-              service_spec(&w->nodes[node].control->context.catalog, world_service(w, node, name)));
+              target_spec(&w->nodes[node].control->context.catalog, world_service(w, node, name)));
     return copy;
 }
 

@@ -19,7 +19,7 @@ static void describe(struct world *w, struct buf *out)
         if (s && s->row.desired != DESIRED_REMOVED)
             buf_printf(out, BYTES_FMT " %u %u %s " BYTES_FMT "\n", BYTES_ARG(s->row.name),
                        s->count.count, s->spec_count.count, desired_name(s->row.desired),
-                       BYTES_ARG(service_spec(&c->catalog, s)->env[0].value));
+                       BYTES_ARG(target_spec(&c->catalog, s)->env[0].value));
     }
     buf_printf(out, "drained %d\n", drains_has(&c->drains, &w->nodes[1].id));
 }

@@ -54,7 +54,7 @@ static struct lookup_mesh told(void)
 {
     struct catalog *c = &world->nodes[1].control->context.catalog;
     const struct service *s = catalog_find(c, bytes_str("api"));
-    const struct service_spec *spec = service_spec(c, s);
+    const struct service_spec *spec = target_spec(c, s);
     struct lookup_mesh ret = {.spec = spec->mesh};
 
     mesh_canaries_fill(&ret, world->nodes[1].state, s, spec, &mem);

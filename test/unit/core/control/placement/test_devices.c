@@ -104,7 +104,7 @@ static void excluding_a_host_keeps_the_devices_of_the_others(void **state)
     ranking_select_service(&tally, c, s);
     ranking_exclude_host(&tally, &w->nodes[0].id);
     assert_int_equal(tally.count, 1);
-    ranking_reserve(&tally, &w->nodes[1].id, service_spec(c, s));
+    ranking_reserve(&tally, &w->nodes[1].id, target_spec(c, s));
     assert_false(tally.hosts[0].lacks_devices);
     world_free(w);
 }

@@ -328,7 +328,7 @@ static bool is_better_host(const struct catalog *c, const struct service *s,
                            const struct slot *slot, const struct ranked_host *a,
                            const struct ranked_host *b)
 {
-    int order = ranking_compare_hosts(service_spec(c, s), a, b);
+    int order = ranking_compare_hosts(target_spec(c, s), a, b);
 
     return order ? order < 0 : ranking_tie_breaker(s, slot, a) > ranking_tie_breaker(s, slot, b);
 }

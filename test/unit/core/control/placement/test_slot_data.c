@@ -318,7 +318,7 @@ static enum data_kind restart_daemon(struct world *w, unsigned host)
 
     world_restart(w, host);
     world_pass(w, 30 * KITH_SEC);
-    return service_spec(&w->nodes[other].control->context.catalog, world_service(w, other, "db"))
+    return target_spec(&w->nodes[other].control->context.catalog, world_service(w, other, "db"))
         ->data;
 }
 

@@ -204,7 +204,7 @@ static struct service_spec with_fallback(const char *mode, const char *text)
 static bool falls_back(struct world *w, const char *text)
 {
     const struct service_spec *spec =
-        service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
+        target_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "api"));
 
     return bytes_equal_str(spec->mesh.fallback_response.text, text);
 }

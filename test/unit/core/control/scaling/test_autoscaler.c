@@ -275,7 +275,7 @@ static void why_reports_the_inputs_of_the_decision(void **state)
 
 static const struct resources *size_of(struct world *w)
 {
-    return &service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "web"))
+    return &target_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "web"))
                 ->resources;
 }
 

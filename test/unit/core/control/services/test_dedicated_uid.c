@@ -6,7 +6,7 @@
 
 static uint32_t id_of(struct world *w, const char *service)
 {
-    return service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, service))
+    return target_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, service))
         ->dedicated_uid;
 }
 

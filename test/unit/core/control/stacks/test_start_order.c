@@ -142,8 +142,8 @@ static void only_a_new_singleton_stops_first(void **state)
     assert_true(world_done(w));
     const struct catalog *c = &w->nodes[0].control->context.catalog;
 
-    assert_int_equal(service_spec(c, world_service(w, 0, "shop-old"))->order, UPDATE_ORDER_DEFAULT);
-    assert_int_equal(service_spec(c, world_service(w, 0, "shop-new"))->order,
+    assert_int_equal(target_spec(c, world_service(w, 0, "shop-old"))->order, UPDATE_ORDER_DEFAULT);
+    assert_int_equal(target_spec(c, world_service(w, 0, "shop-new"))->order,
                      UPDATE_ORDER_STOP_FIRST);
     world_free(w);
 }
@@ -164,7 +164,7 @@ static void an_old_service_stays_as_it_is_without_ipv6(void **state)
     const struct service *s = world_service(w, 0, "shop-old");
     struct ulid version = s->row.spec;
 
-    assert_false(spec_uses_ipv6(service_spec(&w->nodes[0].control->context.catalog, s)));
+    assert_false(spec_uses_ipv6(target_spec(&w->nodes[0].control->context.catalog, s)));
     port.address = bytes_str("0.0.0.0");
     spec.network.no_ipv6 = true;
     world_apply(w, 0, &spec, 1);

@@ -31,7 +31,7 @@ static void apply(struct world *w, const char *image)
 
 static const struct service_spec *current_spec(struct world *w)
 {
-    return service_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "db"));
+    return target_spec(&w->nodes[0].control->context.catalog, world_service(w, 0, "db"));
 }
 
 static bool runs_image(struct world *w, const char *image)
