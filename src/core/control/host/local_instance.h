@@ -87,12 +87,11 @@ struct disk_usage_poll {    /* zeroed: not measured yet */
 };
 
 /* For a container whose writable layer may be filling the disk (eviction.h). */
-struct eviction {        /* zeroed: never evicted */
-    bool is_due;         /* its layer is removed as soon as it has exited */
-    uint32_t count;      /* evictions in a row */
-    kith_time last_us;   /* the latest one */
-    uint64_t bytes;      /* the size of its layer at that time */
-    kith_time review_us; /* it has exited on a full disk, and waits until then to be measured */
+struct eviction {      /* zeroed: never evicted */
+    bool is_due;       /* its layer is removed as soon as it has exited */
+    uint32_t count;    /* evictions in a row */
+    kith_time last_us; /* the latest one */
+    uint64_t bytes;    /* the size of its layer at that time */
 };
 
 /* The kind of the last lease request (lease.h). */

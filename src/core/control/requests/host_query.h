@@ -21,6 +21,7 @@ struct host_query {
     char stack[GET_LOGS_STACK_MAX + 1];     /* see logs_match_stack() */
     struct ulid node;                       /* the host forwarded to; zero for a local read */
     struct ulid volume, generation; /* the incident that a success closes (catalog/incidents.h) */
+    struct ulid retained;           /* the data that it restores */
     uint64_t route;                 /* return route to the requester */
     uint64_t correlation;
     bool forwarded;       /* the requester is another host, acting for its client */

@@ -402,7 +402,7 @@ void retained_requests_manage(struct inventory_tasks *tasks, struct host_queries
     } else if (host_query_route_host(queries, c, t, in, &query, &a.item.node, WIRE_MANAGE_DATA)) {
         attach_incident(&query, &a, &c->catalog);
         if (a.request.action == DATA_ACTION_RESTORE)
-            query.instance = a.request.retained; /* what the query targets, for finish_restore() */
+            query.retained = a.request.retained;
         if (is_busy(&a, tasks, c))
             host_query_fail(t, &query, FAIL_CODE_BUSY,
                             "its host is saving, restoring or opening data: try again");
@@ -453,7 +453,7 @@ static void finish_restore(const struct context *c, struct turn *t, const struct
     const struct volume *v = volumes_get(&catalog->volumes, &c->data_lock.volumes[0]);
     struct buf text = {0}, warning = {0}, out = {0};
     struct arena mem = {0};
-    const struct retained_item *source = find_item(catalog, &query->instance, &mem);
+    const struct retained_item *source = find_item(catalog, &query->retained, &mem);
     struct volume_group group =
         v && source ? volumes_group(catalog, v->name, &mem) : (struct volume_group){0};
 
@@ -510,7 +510,7 @@ bool retained_requests_on_result(struct host_queries *queries, const struct cont
         host_query_fail(t, &query, FAIL_CODE_REJECTED, BYTES_FMT, BYTES_ARG(e->why));
     else if (is_export)
         host_query_reply(t, &query, WIRE_ARCHIVE_PART, e->result);
-    else if (!ulid_is_zero(&query.instance))
+    else if (!ulid_is_zero(&query.retained))
         finish_restore(c, t, &query);
     else
         reply_done(t, &query, "done");
