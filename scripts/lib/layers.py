@@ -41,7 +41,8 @@ PART_OF = {
 PARTS = {
     "core/gossip": ["common", "detector", "membership", "overlay", "broadcast", "topics", "load"],
     "core/control": ["catalog", "services", "common", "audit", "secrets", "stacks", "endpoints", "placement", "network", "flags", "alerts",
-                "host", "kv", "https", "telemetry", "storage", "federation", "commands", "scaling", "healing", "bus", "requests", "access"],
+                "host", "kv", "https", "telemetry", "storage", "federation", "commands", "scaling", "healing", "bus", "operations",
+                "requests", "access"],
 }
 
 # No socket, file, clock, sleep, thread, environment or randomness of its own: the machine.

@@ -30,7 +30,7 @@ LIBRARIES = {
 FORBIDDEN = {"core/peer": {"lib/os", "daemon/store", "formats/spec", "formats/view", "api/query"}}
 
 # All parts of a folder together: for those that speak of several.
-TOGETHER = {"core/control/control_internal.h": {"commands", "requests", "access"}}
+TOGETHER = {"core/control/control_internal.h": {"commands", "operations", "requests", "access"}}
 
 ISO_C = {"assert", "ctype", "errno", "inttypes", "limits", "stdalign", "stdarg", "stdbool", "stddef", "stdint",
          "stdio", "stdlib", "stdnoreturn", "string"}

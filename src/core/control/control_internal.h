@@ -58,6 +58,7 @@ struct control {
     struct executor executor;
     struct release_watch release_watch;
     struct auto_update auto_update;
+    struct operation_runner *operations;
     struct host_queries pending_reads;
     struct control_metrics metrics;
     struct mesh_trust mesh_trust;

@@ -370,6 +370,7 @@ kith_control_sources = files(
     'requests/data_exposure.c',
     'requests/variable_requests.c',
     'requests/what_if_requests.c',
+    'requests/operation_requests.c',
     'requests/port_report.c',
     'requests/host_query.c',
     'requests/registry.c',

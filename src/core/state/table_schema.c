@@ -9,6 +9,7 @@
 #include "core/wire/gen/graph.h"
 #include "core/wire/gen/holder.h"
 #include "core/wire/gen/image.h"
+#include "core/wire/gen/operation.h"
 #include "core/wire/gen/release.h"
 #include "core/wire/gen/rotation.h"
 #include "core/wire/gen/secret.h"
@@ -155,6 +156,9 @@ static const struct table_schema schemas[TABLE_COUNT] = {
           CONFLICTS_DROPPED, LIFETIME_HOST, FEEDS_NOTHING),
     TABLE(BACKUP, /* by key */ NULL, RULE_STAMP, 21, 33,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING),
+    /* A restore that was open at the time of a backup must not run again. */
+    TABLE(OPERATION, &operation_row_struct, RULE_MAJOR, 16, 17,
+          CONFLICTS_DROPPED, LIFETIME_RUNTIME, FEEDS_NOTHING),
     TABLE(ALERT, /* by key */ NULL, RULE_STAMP, 1, STATE_KEY_MAX,
           CONFLICTS_DROPPED, LIFETIME_DURABLE, FEEDS_NOTHING),
 };
