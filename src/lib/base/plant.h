@@ -34,6 +34,7 @@ enum kith_plant {
     PLANT_ROLLBACK_DROPS_BACKUP,   /* an automatic rollback removes a backup */
     PLANT_RELEASE_COLLECTED,       /* the versions of a protected release go with their service */
     PLANT_NO_RELEASE_DEADLINE,     /* a release that makes no progress never ends */
+    PLANT_TARGET_SERVES,           /* routes and ports follow a version that awaits its migration */
 };
 
 #ifdef KITH_PLANT

@@ -4,6 +4,7 @@
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/service_names.h"
 #include "core/control/catalog/spec_cache.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/catalog/versions.h"
 #include "core/state/content.h"
 #include "core/state/state.h"
@@ -111,6 +112,18 @@ void catalog_trim_cache(struct catalog *c)
 const struct service_spec *target_spec(const struct catalog *c, const struct service *s)
 {
     return s->contents[1] ? spec_cache_get(c->spec_cache, s->contents[1]) : NULL;
+}
+
+const struct service_spec *startable_spec(const struct catalog *c, const struct service *s)
+{
+    return s->transition ? spec_cache_get(c->spec_cache, s->transition->startable.content)
+                         : target_spec(c, s);
+}
+
+const struct service_spec *serving_spec(const struct catalog *c, const struct service *s)
+{
+    return s->transition ? spec_cache_get(c->spec_cache, s->transition->serving.content)
+                         : target_spec(c, s);
 }
 
 /* ---- services that changed ---- */

@@ -33,6 +33,7 @@
  * applications.
  */
 struct lost_hosts;
+struct transition;
 
 /* A service's use of a name: as its own name, as a dependency, or in an affinity rule (affinity.h). */
 struct name_ref {
@@ -49,7 +50,7 @@ struct service_count {
 /* There may be tens of thousands of services, so specifications are decoded on demand by target_spec(). */
 struct service {
     struct ulid id; /* must be first: the id index points here */
-    /* Borrows from `contents`; row.spec is the version in effect (versions.h). */
+    /* Borrows from `contents`; row.spec is the target version (versions.h). */
     struct service_row row;
     struct service_count count;      /* from its count row, or else spec_count */
     struct service_count spec_count; /* from its specification */
@@ -64,7 +65,7 @@ struct service {
     bool has_row : 1;      /* has a service row; otherwise only other rows refer to it */
     bool undecodable : 1;  /* its row is from a newer release, so the service is left untouched */
     bool has_count : 1;    /* has a count row */
-    bool has_verdict : 1;  /* the version in effect has been marked good or bad (version_check.h) */
+    bool has_verdict : 1;  /* the target version has been marked good or bad (version_check.h) */
     bool is_job : 1;       /* is a job (job_runs.h) */
     bool autoscaled : 1;   /* has `scale:` */
     bool has_backup : 1;   /* has `backup:` */
@@ -72,18 +73,21 @@ struct service {
     bool replicated : 1;   /* is in a realm that copies data to another cluster */
     bool uses_network : 1; /* has or had a private network; control/network clears the flag */
     bool dirty : 1;        /* changed since the scheduler last examined it */
+    bool unsettled : 1;    /* another version than the target may serve (transition.h) */
+    bool advance_due : 1;  /* is in `advance_queue` */
     /* caches whether this peer is its coordinator (scheduler.h); 0 if unknown */
     uint8_t coordinator_cache;
     uint8_t migration_refs_n;
     uint64_t lookup_round; /* 1 + the lookup_changes.h round in which it was queued; 0 if never */
-    struct content *contents[2]; /* references to its service row and spec row, or NULL */
+    struct content *contents[2];   /* references to its service row and spec row, or NULL */
+    struct transition *transition; /* NULL if the target version serves */
     struct placement_tree placements;
     struct sorted_list instances; /* sorted by slot; see INSTANCES_FOREACH */
     struct slots_due *due_slots;  /* NULL unless this peer coordinates it */
     kith_time healthy_changed_us; /* when the set of healthy instances last changed, as seen here */
 };
 
-_Static_assert(sizeof(struct service) <= 208, "there are tens of thousands");
+_Static_assert(sizeof(struct service) <= 216, "there are tens of thousands");
 
 static inline int name_ref_compare(const struct name_ref *a, const struct name_ref *b)
 {
@@ -120,6 +124,7 @@ struct catalog {
         with_copies_n;
     bool uses_networks;                /* some service may have the `uses_network` flag */
     struct sorted_list dirty_services; /* the scheduler's work queue, sorted by id */
+    struct sorted_list advance_queue;  /* the work queue of serving_advance(), sorted by id */
     struct sorted_list names;   /* contents of the name rows, sorted by name; see NAMES_FOREACH */
     struct sorted_list renamed; /* the names of services that were renamed */
     struct name_ref_tree name_refs, affinity_refs, migration_refs;
@@ -221,9 +226,19 @@ static inline bool service_has_spec(const struct service *s)
     return s->contents[1] != NULL;
 }
 
-/* Returns the specification, or NULL if it has not arrived. Valid until catalog_trim_cache(), or until a row of the
- * service changes. */
+/*
+ * The specifications of a service. They differ only during an update (transition.h):
+ *
+ *   target      what the service is to reach: for commands, plans and the progress of a rollout
+ *   startable   what an instance that starts now runs: for placement and storage
+ *   serving     what visitors, other services and backups get
+ *
+ * All are NULL until the target has arrived. They are valid until catalog_trim_cache(), or until a row or the
+ * transition of the service changes.
+ */
 const struct service_spec *target_spec(const struct catalog *c, const struct service *s);
+const struct service_spec *startable_spec(const struct catalog *c, const struct service *s);
+const struct service_spec *serving_spec(const struct catalog *c, const struct service *s);
 /* May free the decoded specifications. Call at the start of each step's decisions. */
 void catalog_trim_cache(struct catalog *c);
 
