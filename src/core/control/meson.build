@@ -371,6 +371,7 @@ kith_control_sources = files(
     'requests/variable_requests.c',
     'requests/what_if_requests.c',
     'requests/operation_requests.c',
+    'requests/plan_requests.c',
     'requests/port_report.c',
     'requests/host_query.c',
     'requests/registry.c',

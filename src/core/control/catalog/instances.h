@@ -52,7 +52,9 @@ struct instance {
     struct service *service; /* the owner */
     /* Offsets in the row's value; spec_offset is 0 if the row has no spec id. */
     uint16_t spec_offset, slot_offset;
-    uint8_t slot_len, ports_n;
+    uint8_t slot_len : 7;
+    bool has_crashes : 1; /* instance_row.crashes is not 0 */
+    uint8_t ports_n;
     uint8_t state; /* an enum instance_state */
     /*
      * Copied from the row.

@@ -5,8 +5,9 @@
  * rows, so another host can take over at any time.
  *
  *   live     its migrations have completed and reached the standbys, and the services that it changes have converged
- *   failed   one of its versions is marked bad, also after it was live; or a migration or new service cannot run; or
- *            nothing has made progress for RELEASE_PROGRESS_DEADLINE
+ *   failed   one of its versions is marked bad or keeps crashing, also shortly after it was live; or a service that it
+ *            waits for has failed or stays blocked (placement/assessment.h); or nothing has made progress for
+ *            RELEASE_PROGRESS_DEADLINE
  *
  * A migration has no deadline, and is not interrupted when another service fails. The smaller side of a partition never
  * fails a release. After a partition, rows that an older release has left are set to the newest release. A command
@@ -18,13 +19,19 @@
 #define RELEASE_PROGRESS_DEADLINE (15 * KITH_MIN)
 
 struct control;
+struct release_stall;
 
 struct release_watch {          /* zero-initialize before use */
     uint64_t placement_version; /* of the catalog at the last pass */
     kith_time not_before_us, deadline_us;
     bool has_open;
+    kith_time
+        monitor_at_us; /* the earliest next pass for releases that are newly live; 0: none is */
+    struct release_stall *stalls; /* of the rolling releases that this host coordinates */
+    uint32_t stalls_n;
 };
 
+void release_watch_deinit(struct release_watch *w);
 /* Returns the next deadline. */
 kith_time release_watch_reconcile(struct control *c, struct turn *t);
 /* Stores the outcome of `r`, if this host can see it. Changes no service. */

@@ -125,6 +125,17 @@ struct preflight_state { /* zeroed: none was probed */
     bool passed;
     bool strict; /* any failure blocks the update, not only one caused by this host */
     kith_time retry_us;
+    bool failed; /* the last probe has, for the reason in local_instance.refusal */
+};
+
+/* An instance's crashes in a row (crash_streak.h). */
+struct crash_streak {    /* zeroed: none */
+    struct ulid version; /* the streak ends with this version, or this restart stamp */
+    uint64_t restart_stamp;
+    uint32_t count;
+    kith_time started_us; /* of the current process; 0: there is none */
+    kith_time longest_us; /* the longest uptime between two of the crashes */
+    bool recovered;       /* the current process has outlived that */
 };
 
 struct local_instance {
@@ -242,7 +253,10 @@ struct local_instance {
     struct step_down step_down;
     struct route_wait routing;
     struct listen_wait listening;
+    bool has_listened; /* before it was stopped for an update (listen_wait.h) */
     struct preflight_state preflight;
+    struct crash_streak crashes;
+    struct buf refusal, last_exit; /* as in instance_row */
     struct lease lease;
     /* an unreachable dependency (healing/reachability.h); zero: none */
     struct ulid unreachable_dep;

@@ -4,6 +4,8 @@
  * During an update, a new instance is not ready before it accepts a connection on its main port behind the ingress, and
  * on each port that the update newly routes to. The health check may well test a different port, so a mistyped port
  * would otherwise replace every working instance. Such a version is rolled back like one that never becomes healthy.
+ *
+ * A service that a release adds waits for its main port behind the ingress in the same way.
  */
 #include "core/wire/event.h"
 #include "lib/base/time.h"
@@ -16,6 +18,8 @@ struct route_wait {    /* zeroed: not waiting */
     kith_time next_us; /* the next attempt to connect */
     uint32_t port;     /* index in the instance's ports */
     bool reported;     /* the instance's row names the port */
+    bool has_listener; /* the port was open on some address before the last attempt */
+    bool on_loopback;  /* and that attempt has failed nevertheless */
 };
 
 static inline bool route_wait_is_active(const struct route_wait *w)

@@ -1,0 +1,493 @@
+/* The plan of `kith deploy`. */
+#include "core/control/catalog/copy_status.h"
+#include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/replicas.h"
+#include "core/control/catalog/snapshot_rows.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/commands/deploy.h"
+#include "core/control/commands/overcommit.h"
+#include "core/control/commands/resize.h"
+#include "core/control/commands/spec_ownership.h"
+#include "core/control/common/reply.h"
+#include "core/control/network/attachment.h"
+#include "core/control/network/spec_isolation.h"
+#include "core/control/placement/slot_data.h"
+#include "core/control/requests/stack_requests.h"
+#include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/start_order.h"
+#include "core/wire/ingress_names.h"
+#include "core/wire/mount_traits.h"
+#include "core/wire/route_lookup.h"
+#include "core/wire/text.h"
+
+#include <string.h>
+
+#define PLAN_VOLUME_NAME_MAX 128 /* leaves room for other words in an item of plan_step.changes */
+
+struct changes {
+    struct bytes items[PLAN_STEP_CHANGES_MAX_ITEMS];
+    uint32_t count;
+};
+
+static void add_change(struct changes *changes, const char *what)
+{
+    if (changes->count < PLAN_STEP_CHANGES_MAX_ITEMS)
+        changes->items[changes->count++] = bytes_str(what);
+    else
+        changes->items[changes->count - 1] = bytes_str("and more");
+}
+
+/* A file has two keys for this field. */
+static void compare_copies(struct changes *changes, const struct service_spec *current,
+                           const struct service_spec *next)
+{
+    struct copies_spec a = current->copies ? *current->copies : (struct copies_spec){0};
+    struct copies_spec b = next->copies ? *next->copies : (struct copies_spec){0};
+    bool snapshots_differ = a.snapshots != b.snapshots;
+
+    a.snapshots = b.snapshots;
+    if (!snapshots_differ || ((a.count || b.count) && !wire_equal(&copies_spec_struct, &a, &b)))
+        add_change(changes, "copies");
+    if (snapshots_differ)
+        add_change(changes, "snapshots");
+}
+
+/* The file has routes under `ingress`. A single plain route is reported as in release 0.3.0. */
+static void compare_mesh(struct changes *changes, const struct service_spec *current,
+                         const struct service_spec *next)
+{
+    struct mesh_spec a = current->mesh, b = next->mesh;
+    bool has_routes = a.routes_n || b.routes_n;
+
+    ingress_routes_clear(&a);
+    ingress_routes_clear(&b);
+    add_change(changes, has_routes && wire_equal(&mesh_spec_struct, &a, &b) ? "ingress" : "mesh");
+}
+
+static void compare_fields(struct changes *changes, const struct wire_struct *type,
+                           const void *current, const void *next)
+{
+    for (uint32_t k = 0; k < type->fields_n; k++) {
+        const struct wire_field *f = &type->fields[k];
+
+        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, current, next))
+            continue;
+        if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
+            compare_fields(changes, f->sub, wire_field_at(f, current), wire_field_at(f, next));
+        else if (f->sub == &mesh_spec_struct)
+            compare_mesh(changes, current, next);
+        else if (f->sub == &copies_spec_struct)
+            compare_copies(changes, current, next);
+        else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
+            add_change(changes, f->name);
+    }
+}
+
+static void compare_variables(struct changes *changes, const struct bundle *current,
+                              const struct bundle *next, struct arena *mem)
+{
+    for (uint32_t a = 0, b = 0; a < current->env_n || b < next->env_n;) {
+        int order = a == current->env_n ? 1
+                    : b == next->env_n  ? -1
+                                        : bytes_compare(current->env[a].name, next->env[b].name);
+        struct bytes name = order < 0 ? current->env[a].name : next->env[b].name;
+
+        if (order || !bytes_equal(current->env[a].value, next->env[b].value))
+            add_change(changes, arena_printf(mem, "%s$" BYTES_FMT,
+                                             order < 0 ? "-"
+                                             : order   ? "+"
+                                                       : "",
+                                             BYTES_ARG(name)));
+        a += order <= 0;
+        b += order >= 0;
+    }
+}
+
+/* A seed is the initial content of a volume. A new seed changes the volume's files, not the mount. Reports that
+ * change, and resets the seed in `next` so that compare_fields() ignores it. */
+static void compare_seeds(struct changes *changes, const struct container_spec *current,
+                          struct container_spec *next, struct arena *mem)
+{
+    if (!next->mounts_n || next->mounts_n != current->mounts_n)
+        return;
+    struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
+    struct bytes last_reported = {0};
+
+    for (uint32_t k = 0; k < next->mounts_n; k++) {
+        struct mount_spec *m = &mounts[k];
+
+        *m = next->mounts[k];
+        if (!m->seed.len || !bytes_equal(m->volume, current->mounts[k].volume) ||
+            bytes_equal(m->seed, current->mounts[k].seed))
+            continue;
+        m->seed = current->mounts[k].seed;
+        if (!bytes_equal(last_reported, m->volume))
+            add_change(changes,
+                       arena_printf(mem, "files in " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+        last_reported = m->volume;
+    }
+    next->mounts = mounts;
+}
+
+/* Returns the index of the first such name, or the number of names. */
+static uint32_t find_ingress_name(const struct mesh_spec *mesh, struct bytes host)
+{
+    uint32_t k = 0, count = ingress_names_count(mesh);
+
+    while (k < count && !ingress_name_equal(ingress_names_get(mesh, k).host, host))
+        k++;
+    return k;
+}
+
+/* Dropping an ingress name takes a site offline, which the generic change "mesh" would not reveal. */
+static void add_dropped_names(struct changes *changes, const struct mesh_spec *current,
+                              const struct mesh_spec *next, struct arena *mem)
+{
+    for (uint32_t k = 0; k < ingress_names_count(current); k++) {
+        struct bytes host = ingress_names_get(current, k).host;
+
+        if (find_ingress_name(current, host) == k &&
+            find_ingress_name(next, host) == ingress_names_count(next))
+            add_change(changes,
+                       arena_printf(mem, "stops serving " BYTES_FMT,
+                                    BYTES_ARG(wire_text_clip(host, PLAN_VOLUME_NAME_MAX))));
+    }
+}
+
+/* Whether `spec` still has the data of `m`, at any target. */
+static bool keeps_data(const struct service_spec *spec, const struct mount_spec *m)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *other = &spec->container.mounts[k];
+
+        if (other->kind == m->kind &&
+            (m->kind == MOUNT_KIND_HOST ? mount_path_is_within(other->host, m->host)
+                                        : bytes_equal(other->volume, m->volume)))
+            return true;
+    }
+    return false;
+}
+
+static void add_abandoned_mount(struct changes *changes, const struct mount_spec *m,
+                                struct arena *mem)
+{
+    if (m->kind == MOUNT_KIND_VOLUME)
+        add_change(changes,
+                   arena_printf(mem, "stops using the volume " BYTES_FMT,
+                                BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
+    else if (mount_is_host_data(m) && !m->read_only)
+        add_change(changes, arena_printf(mem, "stops using the host path " BYTES_FMT,
+                                         BYTES_ARG(wire_text_clip(m->host, PLAN_VOLUME_NAME_MAX))));
+    else if (m->kind == MOUNT_KIND_SLOT || mount_is_writable_file(m))
+        add_change(changes,
+                   arena_printf(mem, "leaves its " BYTES_FMT " on its host",
+                                BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+}
+
+static bool has_mount_over(const struct service_spec *spec, struct bytes path)
+{
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (mount_path_is_within(spec->container.mounts[k].target, path))
+            return true;
+    }
+    return false;
+}
+
+/* A mount with another source starts empty, which the generic change "mounts" would not reveal. The client names
+ * shipped files, because only their hosts know whether they were modified. */
+static void add_abandoned_data(struct changes *changes, const struct service_spec *current,
+                               const struct service_spec *next, struct arena *mem)
+{
+    for (uint32_t k = 0; k < current->container.mounts_n; k++) {
+        const struct mount_spec *m = &current->container.mounts[k];
+
+        if (m->kind != MOUNT_KIND_CONTENT && !keeps_data(next, m))
+            add_abandoned_mount(changes, m, mem);
+        else if (m->kind == MOUNT_KIND_VOLUME && !m->read_only && !has_mount_over(next, m->target))
+            add_change(changes,
+                       arena_printf(mem, BYTES_FMT " is no longer on a volume",
+                                    BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+    }
+}
+
+static void merge_copies(struct copies_spec *all, const struct service_spec *spec)
+{
+    if (spec->copies && spec->copies->count > all->count)
+        all->count = spec->copies->count;
+    if (spec->copies && spec->copies->snapshots > all->snapshots)
+        all->snapshots = spec->copies->snapshots;
+}
+
+/* The generic changes do not tell an edit from a removal, which a misspelt `x-kith` is enough for. Copies and snapshots
+ * remain while any user of the volumes has them. */
+static void add_lost_protection(struct changes *changes, const struct catalog *c,
+                                const struct apply *request, const struct service_spec *current,
+                                const struct service_spec *next, struct arena *mem)
+{
+    if (current->backup && !next->backup)
+        add_change(changes, "stops its backups");
+    if (!current->copies)
+        return;
+    const struct volume *v = snapshot_volume_of(c, current);
+    struct volume_group group = v ? volumes_group(c, v->name, mem) : (struct volume_group){0};
+    const struct snapshot_location *snapshots;
+    struct copies_spec left = {0};
+    struct realm realm;
+
+    merge_copies(&left, next);
+    for (uint32_t k = 0; k < group.services_n; k++) {
+        const struct service_spec *requested =
+            spec_ownership_find_spec(request, group.services[k]->row.name);
+
+        merge_copies(&left, requested ? requested : target_spec(c, group.services[k]));
+    }
+    if (current->copies->count && !left.count)
+        add_change(changes, "removes its standby copies");
+    if (current->copies->snapshots && !left.snapshots)
+        add_change(changes, "stops taking snapshots");
+    if (v && !left.count && !left.snapshots && !replicas_find_group_realm(c, &group, &realm, mem) &&
+        snapshots_of_volume(&snapshots, c->state, &v->id, mem))
+        add_change(changes, "its snapshots can no longer be restored");
+}
+
+/* Returns the first pooled volume of the table that `next` is tied to. The others join its copy set. */
+static const struct volume *find_join_target(const struct catalog *c, const struct apply *request,
+                                             const struct service_spec *next)
+{
+    const struct volume *target = NULL;
+
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service_spec *other = &request->specs[k];
+
+        if (other != next && !specs_keep_data_together(next, other))
+            continue;
+        VOLUME_USES_FOREACH (m, &c->volumes, other) {
+            const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+            v = v && volume_is_pooled(v) ? copy_set_first(&c->volumes, &v->pool.set) : NULL;
+            if (v && (!target || v < target))
+                target = v;
+        }
+    }
+    return target;
+}
+
+static void add_joining_volumes(struct changes *changes, const struct catalog *c,
+                                const struct apply *request, const struct service_spec *next,
+                                struct arena *mem)
+{
+    const struct volume *target = next->copies ? find_join_target(c, request, next) : NULL;
+    const struct snapshot_location *snapshots;
+
+    if (!target)
+        return;
+    VOLUME_USES_FOREACH (m, &c->volumes, next) {
+        const struct volume *v = volumes_find(&c->volumes, m->volume);
+
+        if (!v || !volume_is_pooled(v) || copy_set_has(target, v))
+            continue;
+        struct bytes name = wire_text_clip(v->name, PLAN_VOLUME_NAME_MAX / 2);
+
+        add_change(changes,
+                   arena_printf(mem, "restarts to tie " BYTES_FMT " to " BYTES_FMT, BYTES_ARG(name),
+                                BYTES_ARG(wire_text_clip(target->name, PLAN_VOLUME_NAME_MAX / 2))));
+        if (snapshots_of_volume(&snapshots, c->state, &v->id, mem))
+            add_change(changes,
+                       arena_printf(mem, "the snapshots of " BYTES_FMT " can no longer be restored",
+                                    BYTES_ARG(name)));
+    }
+}
+
+/* A copy set is never split. */
+static bool stays_tied(const struct catalog *c, const struct service_spec *current,
+                       const struct service_spec *next)
+{
+    if (!current->copies || !current->copies->together || !next->copies || next->copies->together)
+        return false;
+    const struct volume *v = snapshot_volume_of(c, current);
+
+    for (uint32_t k = 0; v && k < c->volumes.count; k++) {
+        if (copy_set_has(v, &c->volumes.items[k]) &&
+            !spec_mounts_volume(current, c->volumes.items[k].name))
+            return true;
+    }
+    return false;
+}
+
+static bool is_used_outside(const struct catalog *c, struct bytes stack, struct bytes network,
+                            struct arena *mem)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(target_spec(c, s)))
+            continue;
+        struct network_attachment other = attachment_of(target_spec(c, s), mem);
+
+        if (!bytes_equal(other.stack, stack) &&
+            attachment_is_on(&other, stack,
+                             &(struct network_use){.name = network, .external = true}))
+            return true;
+    }
+    return false;
+}
+
+/* Docker refuses an unknown external network. Here its first user creates it, which would hide a misspelt name. */
+static void add_unused_networks(struct changes *changes, const struct catalog *c,
+                                const struct service_spec *spec, struct arena *mem)
+{
+    for (uint32_t k = 0; k < spec->network.networks_n; k++) {
+        const struct network_use *use = &spec->network.networks[k];
+
+        if (use->external && !is_used_outside(c, spec->stack.name, use->name, mem))
+            add_change(changes, arena_printf(mem, "no other stack is on the network " BYTES_FMT,
+                                             BYTES_ARG(use->name)));
+    }
+}
+
+static struct plan_step plan_service(const struct context *c, const struct turn *t,
+                                     const struct apply *request, uint32_t index,
+                                     const char *overcommit, struct arena *mem)
+{
+    const struct service_spec *spec = &request->specs[index];
+    const struct bundle *bundle = &request->deployment->bundles[index];
+    const struct service *s = catalog_find_current(&c->catalog, spec->name);
+    struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
+    struct changes *changes = arena_alloc(mem, sizeof(*changes));
+    struct bundle previous;
+
+    if (!s) {
+        add_joining_volumes(changes, &c->catalog, request, spec, mem);
+        add_unused_networks(changes, &c->catalog, spec, mem);
+        step.changes = changes->items;
+        step.changes_n = changes->count;
+        return step;
+    }
+    const struct service_spec *current = target_spec(&c->catalog, s);
+    struct service_spec next = resize_inherit(current, spec);
+
+    compare_seeds(changes, &current->container, &next.container, mem);
+    compare_fields(changes, &service_spec_struct, current, &next);
+    if (current->count == next.count && s->has_count && s->count.count != next.count &&
+        !next.scale.max)
+        add_change(changes, "count");
+    if (bundles_open(&previous, c, t->state, current, mem)) {
+        add_change(changes, "environment");
+    } else {
+        compare_fields(changes, &bundle_struct, &previous, bundle);
+        compare_variables(changes, &previous, bundle, mem);
+        bundles_wipe(&previous);
+    }
+    if (changes->count)
+        add_unused_networks(changes, &c->catalog, spec, mem);
+    if (overcommit)
+        add_change(changes, overcommit);
+    const char *exposed = route_lookup_exposed(&current->mesh, &spec->mesh, mem);
+
+    if (exposed)
+        add_change(changes, arena_printf(mem, "drops protection of %s", exposed));
+    add_lost_protection(changes, &c->catalog, request, current, spec, mem);
+    add_joining_volumes(changes, &c->catalog, request, spec, mem);
+    if (stays_tied(&c->catalog, current, spec))
+        add_change(changes,
+                   "its volumes stay tied until a deploy without `copies` and `snapshots`");
+    add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
+    add_abandoned_data(changes, current, spec, mem);
+    step.changes = changes->items;
+    step.changes_n = changes->count;
+    step.action = changes->count             ? PLAN_ACTION_UPDATE
+                  : deploy_should_restart(s) ? PLAN_ACTION_START
+                                             : PLAN_ACTION_UNCHANGED;
+    return step;
+}
+
+static bool is_taken_over(const struct apply *request, const struct mount_spec *m)
+{
+    if (m->kind != MOUNT_KIND_VOLUME && m->kind != MOUNT_KIND_HOST)
+        return false;
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        if (keeps_data(&request->specs[k], m))
+            return true;
+    }
+    return false;
+}
+
+/* Names the data that no service of the file takes over, as after a rename. */
+static struct plan_step plan_orphan(const struct apply *request, const struct service_spec *spec,
+                                    struct arena *mem)
+{
+    struct changes *changes = arena_alloc(mem, sizeof(*changes));
+
+    if (!request->deployment->remove_orphans)
+        return (struct plan_step){.service = spec->stack.service, .action = PLAN_ACTION_ORPHAN};
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        const struct mount_spec *m = &spec->container.mounts[k];
+
+        if (!is_taken_over(request, m))
+            add_abandoned_mount(changes, m, mem);
+    }
+    return (struct plan_step){.service = spec->stack.service,
+                              .action = PLAN_ACTION_REMOVE,
+                              .changes = changes->items,
+                              .changes_n = changes->count};
+}
+
+static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
+                      const struct deploy *d, struct arena *mem)
+{
+    struct plan_step *steps =
+        arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
+    const char **overcommits = overcommit_predict(&c->catalog, &d->request, mem);
+    struct deploy_plan plan = {.steps = steps};
+    struct buf out = {0};
+
+    for (uint32_t k = 0; k < d->request.specs_n; k++)
+        steps[plan.steps_n++] = plan_service(c, t, &d->request, k, overcommits[k], mem);
+    for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
+        steps[plan.steps_n++] = plan_orphan(
+            &d->request,
+            target_spec(&c->catalog, catalog_find_current(&c->catalog, d->orphans.items[k])), mem);
+    deploy_plan_encode(&out, &plan);
+    reply_send(t, in, WIRE_DEPLOY_PLAN, &out);
+    buf_deinit(&out);
+}
+
+void stack_requests_plan(const struct context *c, struct turn *t, const struct incoming *in)
+{
+    struct validate_error why = {0};
+    struct arena mem = {0};
+    struct get_plan request;
+    struct wire_error err;
+    struct deploy d;
+
+    if (get_plan_decode(&request, in->payload, &mem, &err)) {
+        reply_malformed(t, in, &err);
+        arena_deinit(&mem);
+        return;
+    }
+    struct apply apply = {
+        .specs = spec_isolation_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
+        .specs_n = request.specs_n,
+        .deployment = &request.deployment};
+    struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
+
+    for (uint32_t k = 0; k < apply.specs_n; k++) {
+        const struct service *s = catalog_find_current(&c->catalog, apply.specs[k].name);
+
+        ids[k] = s ? s->id : turn_ulid(t);
+    }
+    apply.specs = spec_ownership_record(
+        &(struct spec_ownership){
+            .catalog = &c->catalog, .turn = t, .who = in->permissions, .mem = &mem},
+        apply.specs, apply.specs_n);
+    if (deploy_prepare(&d, c, t, in->permissions, &apply, ids, &mem, &why))
+        send_plan(c, t, in, &d, &mem);
+    else
+        turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
+                  why.service.len ? ": " : "", buf_cstr(&why.text));
+    deploy_deinit(&d);
+    buf_deinit(&why.text);
+    arena_deinit(&mem);
+}
