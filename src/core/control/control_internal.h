@@ -34,6 +34,7 @@
 #include "core/control/requests/log_list.h"
 #include "core/control/requests/logs.h"
 #include "core/control/requests/mesh_report.h"
+#include "core/control/requests/path_survey.h"
 #include "core/control/requests/service_listings.h"
 #include "core/control/requests/state_backup.h"
 #include "core/control/requests/why_output.h"
@@ -72,6 +73,7 @@ struct control {
     /* `kith why` requests that wait for the output of failed checks. */
     struct why_requests why_requests;
     struct log_searches log_lists;
+    struct path_surveys path_surveys;
     struct service_listings service_listings;
     struct state_backups backup_requests;
     struct alerts alerts;
