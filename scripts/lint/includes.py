@@ -59,6 +59,8 @@ def wrong_own(folder, target, root):
         return None
     if target and target.startswith(layers.ADD_ONS) and not (folder + "/").startswith(("cmd/", *layers.ADD_ONS)):
         return f"src/{other} is an add-on, which only src/cmd and other add-ons include"
+    if folder.startswith("workload/") and other.split("/")[0] == "daemon":
+        return "src/workload runs outside the daemon: move what both need to src/workload/runtime"
     if other in FORBIDDEN.get(folder, ()):
         return f"src/{folder} is pure and may not see src/{other}"
     if layers.LAYERS[other] >= layers.LAYERS[folder]:

@@ -123,6 +123,13 @@ def include_of_the_store_by_the_machine(root):
 
 
 @case
+def include_of_the_daemon_by_a_workload(root):
+    plant(root, "src/daemon/pollset.h", "")
+    plant(root, "src/workload/storage/a.c", '#include "daemon/pollset.h"\n')
+    only(includes.check(root), "src/workload/storage/a.c:1", "outside the daemon")
+
+
+@case
 def include_of_a_missing_module(root):
     plant(root, "src/lib/graph/a.c", '#include "lib/base/nothing.h"\n')
     only(includes.check(root), "no src/lib/base/nothing.h")

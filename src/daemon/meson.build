@@ -3,7 +3,6 @@ kith_daemon_sources = files(
     'actor_message.c',
     'audit_actor.c',
     'counts.c',
-    'lineage.c',
     'log_throttle.c',
     'loop.c',
     'systemd.c',

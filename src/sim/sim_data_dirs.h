@@ -1,7 +1,7 @@
 #ifndef KITH_SIM_DATA_DIRS_H
 #define KITH_SIM_DATA_DIRS_H
 /*
- * The data directories of virtual hosts, by the rules of daemon/lineage.h. A slot is one position of a service. A
+ * The data directories of virtual hosts, by the rules of lineage.h. A slot is one position of a service. A
  * lineage is one history of a slot's data, and all its copies have the same id. A retained directory was set aside
  * because another lineage took its slot.
  *

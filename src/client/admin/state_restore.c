@@ -165,7 +165,7 @@ static bool admits_host(struct installation *in, const struct row *row, struct a
            ret->kind == PRINCIPAL_KIND_NODE && !ret->revoked;
 }
 
-/* Whether the stamp of a directory (daemon/lineage.h) names this lineage. */
+/* Whether the stamp of a directory (workload/runtime/lineage.h) names this lineage. */
 static bool has_stamp(struct installation *in, struct bytes service, struct bytes slot,
                       const struct ulid *lineage)
 {

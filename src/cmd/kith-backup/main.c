@@ -6,9 +6,9 @@
  */
 #include "core/pki/keys.h"
 #include "core/wire/text.h"
-#include "daemon/transfer/program.h"
 #include "lib/base/version.h"
 #include "lib/os/file.h"
+#include "workload/runtime/program_fd.h"
 #include "workload/storage/backup_task.h"
 
 #include <errno.h>

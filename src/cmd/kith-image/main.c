@@ -17,7 +17,6 @@
  * exit status is 1 if the image is missing or invalid, and 2 if another host might succeed.
  */
 #include "core/wire/oom_scores.h"
-#include "daemon/transfer/program.h"
 #include "lib/base/version.h"
 #include "workload/image/image_accept.h"
 #include "workload/image/image_artifact.h"
@@ -29,6 +28,7 @@
 #include "workload/image/image_tool.h"
 #include "workload/runtime/images.h"
 #include "workload/runtime/oom_score.h"
+#include "workload/runtime/program_fd.h"
 
 #include <fcntl.h>
 #include <signal.h>

@@ -18,7 +18,6 @@
 #include "core/pki/keys.h"
 #include "core/pki/token.h"
 #include "daemon/actor_message.h"
-#include "daemon/lineage.h"
 #include "daemon/loop.h"
 #include "daemon/mesh/ingress_certs.h"
 #include "daemon/pid1.h"
@@ -38,6 +37,7 @@
 #include "lib/os/clock.h"
 #include "lib/os/log.h"
 #include "lib/os/outbound_proxy.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include <arpa/inet.h>
 #include <errno.h>

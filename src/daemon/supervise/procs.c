@@ -2,7 +2,6 @@
 
 #include "core/wire/mount_traits.h"
 #include "daemon/actor_message.h"
-#include "daemon/lineage.h"
 #include "daemon/logs/log_retention.h"
 #include "daemon/pollset.h"
 #include "daemon/supervise/discards.h"
@@ -20,6 +19,7 @@
 #include "lib/os/tcp.h"
 #include "workload/runtime/confine.h"
 #include "workload/runtime/container.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/procenv.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/runsecrets.h"

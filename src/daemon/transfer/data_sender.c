@@ -1,10 +1,10 @@
 #include "daemon/transfer/data_sender.h"
 
-#include "daemon/lineage.h"
 #include "daemon/transfer/manifest.h"
 #include "daemon/transfer/program.h"
 #include "lib/base/mem.h"
 #include "workload/runtime/beneath.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/procenv.h"
 
 #include <ctype.h>

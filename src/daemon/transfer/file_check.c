@@ -1,7 +1,7 @@
 #include "daemon/transfer/file_check.h"
 
-#include "daemon/lineage.h"
 #include "lib/os/log.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/writable_files.h"
 
 void file_check_run(struct buf *out, const char *dir, const char *data,

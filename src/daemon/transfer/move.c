@@ -1,7 +1,6 @@
 #include "daemon/transfer/move.h"
 
 #include "core/wire/frame.h"
-#include "daemon/lineage.h"
 #include "daemon/transfer/data_sender.h"
 #include "daemon/transfer/file_check.h"
 #include "daemon/transfer/manifest.h"
@@ -14,6 +13,7 @@
 #include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
 #include "lib/os/log.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 
 #include <bsd/sys/queue.h>

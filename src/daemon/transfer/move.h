@@ -5,7 +5,7 @@
  * (data_sender.h is the other side).
  *
  * The data is staged in DATA/data/SERVICE/.SLOT.incoming, so that no service starts with a partial copy. After the last
- * pass it is synced and renamed to SLOT. An existing directory of that name is retained (daemon/lineage.h). A broken
+ * pass it is synced and renamed to SLOT. An existing directory of that name is retained (lineage.h). A broken
  * stream is reopened until MOVE_TIMEOUT_US have passed without a byte. rsync then compares the files and resumes. A
  * restarted daemon likewise resumes from the staged data.
  *

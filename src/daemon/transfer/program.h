@@ -12,10 +12,10 @@
 #include "daemon/pollset.h"
 #include "lib/base/buf.h"
 #include "lib/os/procfs.h"
+#include "workload/runtime/program_fd.h"
 
 #define PROGRAM_ARGS_MAX   32
 #define PROGRAM_STDERR_MAX 1024
-#define PROGRAM_FD         3 /* the number of `extra_fd` in the child */
 
 struct program;
 

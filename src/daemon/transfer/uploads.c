@@ -1,11 +1,11 @@
 #include "daemon/transfer/uploads.h"
 
-#include "daemon/lineage.h"
 #include "daemon/transfer/staging_dir.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/rundir.h"
 #include "workload/runtime/storage_layout.h"
 

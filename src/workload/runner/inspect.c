@@ -1,10 +1,11 @@
 #include "workload/runner/inspect.h"
 
 #include "core/wire/mount_traits.h"
-#include "daemon/transfer/program.h"
 #include "lib/base/fnv.h"
+#include "lib/os/procfs.h"
 #include "workload/runner/probe.h"
 #include "workload/runner/volume.h"
+#include "workload/runtime/program_fd.h"
 #include "workload/runtime/writable_files.h"
 
 #include <fcntl.h>

@@ -1,7 +1,6 @@
 #include "workload/runner/probe.h"
 
 #include "core/wire/image_reference.h"
-#include "daemon/transfer/program.h"
 #include "workload/runner/cdi.h"
 #include "workload/runner/child.h"
 #include "workload/runner/devices.h"
@@ -9,6 +8,7 @@
 #include "workload/runner/network.h"
 #include "workload/runtime/host_paths.h"
 #include "workload/runtime/procenv.h"
+#include "workload/runtime/program_fd.h"
 #include "workload/runtime/rundir.h"
 
 #include <stdio.h>

@@ -1,6 +1,6 @@
 #include "workload/runner/rsh.h"
-#include "daemon/transfer/program.h"
 #include "lib/base/buf.h"
+#include "workload/runtime/program_fd.h"
 #include <errno.h>
 #include <stdio.h>
 #include <string.h>

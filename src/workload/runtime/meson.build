@@ -12,6 +12,7 @@ kith_runtime_sources = files(
     'host_firewall.c',
     'host_paths.c',
     'images.c',
+    'lineage.c',
     'netdev.c',
     'veth_ipv6.c',
     'netlink.c',

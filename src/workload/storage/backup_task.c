@@ -1,8 +1,8 @@
 #include "workload/storage/backup_task.h"
 
-#include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "workload/runtime/data_disk.h"
+#include "workload/runtime/lineage.h"
 #include "workload/storage/backup_snapshot.h"
 #include "workload/storage/pool_clone.h"
 #include "workload/storage/pool_snapshots.h"

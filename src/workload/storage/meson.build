@@ -1,5 +1,5 @@
 # Layer 8: backups, restores and standby copies, for kith-backup.
-kith_storage_deps = [kith_daemon_dep, kith_view_dep, jansson, sodium]
+kith_storage_deps = [kith_pki_dep, kith_runtime_dep, kith_state_dep, kith_view_dep, jansson, sodium]
 kith_storage = static_library(
     'kith_storage',
     files(

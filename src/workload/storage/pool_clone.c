@@ -2,7 +2,7 @@
  * request from kithd. A lineage is the id that data keeps when it moves between hosts. */
 #include "workload/storage/pool_clone.h"
 
-#include "daemon/lineage.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/subprocess.h"

@@ -1,7 +1,7 @@
 #include "workload/storage/pool_convert.h"
 
-#include "daemon/lineage.h"
 #include "lib/os/file.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/local_copy.h"
 

@@ -1,8 +1,8 @@
 #include "workload/storage/pool_set.h"
 
 #include "core/wire/text.h"
-#include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_changes.h"
 #include "workload/storage/pool_older.h"

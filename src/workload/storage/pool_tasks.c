@@ -1,10 +1,10 @@
 #include "workload/storage/pool_tasks.h"
 
 #include "core/wire/fault_text.h"
-#include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/file.h"
 #include "workload/runtime/data_disk.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_changes.h"
 #include "workload/storage/pool_convert.h"

@@ -1,9 +1,9 @@
 #include "workload/storage/retained_scan.h"
 
 #include "core/state/hash.h"
-#include "daemon/lineage.h"
 #include "lib/base/volume_names.h"
 #include "lib/os/file.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_older.h"
 #include "workload/storage/pool_set.h"

@@ -3,7 +3,7 @@
 /*
  * Finds the retained data below DATA/data:
  *
- *     SERVICE/SLOT.old-ID, _volumes/ID.old-ID      set aside by daemon/lineage.h
+ *     SERVICE/SLOT.old-ID, _volumes/ID.old-ID      set aside by workload/runtime/lineage.h
  *     SERVICE/SLOT, _volumes/ID                    if the order lists it as superseded
  *     _pool/SET/live-GENERATION/ID                 from before a failover
  *     _pool/SET/older-SNAPSHOT/ID                  an older snapshot on a standby

@@ -1,9 +1,9 @@
 #include "workload/storage/retained_tasks.h"
 
-#include "daemon/lineage.h"
 #include "lib/os/clock.h"
 #include "lib/os/disk_usage.h"
 #include "workload/runtime/data_disk.h"
+#include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_set.h"
 #include "workload/storage/retained_scan.h"

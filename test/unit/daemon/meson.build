@@ -1,7 +1,6 @@
 unit_modules = [
     'network/tunnel',
     'net/listen_addresses',
-    'lineage',
     'log_throttle',
     'systemd',
     'pollset',

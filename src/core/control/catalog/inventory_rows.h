@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_INVENTORY_ROWS_H
 #define KITH_CONTROL_INVENTORY_ROWS_H
 /*
- * A host's inventory lists the data that it should have but does not accept (faults, see daemon/lineage.h), and the
+ * A host's inventory lists the data that it should have but does not accept (faults, see lineage.h), and the
  * data that it keeps although no service uses them (retained data). It is the host's row for the zero id in table
  * stored, which earlier releases pass on and ignore. A host with neither has no such row.
  */

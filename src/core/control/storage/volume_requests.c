@@ -317,7 +317,7 @@ static struct bytes retired_name(const struct volume *v, struct arena *mem)
 {
     struct ulid_text id = ulid_text(&v->id);
 
-    if (volume_is_directory(v->name)) /* same naming as daemon/lineage.h */
+    if (volume_is_directory(v->name)) /* same naming as workload/runtime/lineage.h */
         return bytes_str(arena_printf(mem, BYTES_FMT ".old-%s", BYTES_ARG(v->name), id.s));
     return bytes_str(arena_printf(mem, "%.*s.old-%s", v->name.len < 160 ? (int)v->name.len : 160,
                                   (const char *)v->name.data, id.s + strlen(id.s) - 8));

@@ -5,6 +5,7 @@ unit_modules = [
     'container',
     'host_firewall',
     'images',
+    'lineage',
     'numa',
     'outlog',
     'procenv',

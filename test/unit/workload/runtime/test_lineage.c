@@ -1,6 +1,6 @@
-#include "daemon/lineage.h"
+#include "workload/runtime/lineage.h"
 
-#include "rig.h"
+#include "../../daemon/rig.h"
 
 #include <glob.h>
 #include <stdio.h>

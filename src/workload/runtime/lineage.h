@@ -1,5 +1,5 @@
-#ifndef KITH_SHELL_LINEAGE_H
-#define KITH_SHELL_LINEAGE_H
+#ifndef KITH_RUNTIME_LINEAGE_H
+#define KITH_RUNTIME_LINEAGE_H
 /*
  * Identifies the data in DATA/data/SERVICE/SLOT, the directory of a slot (one replica position of a service) or of a
  * named volume. A lineage is the id that a data set gets when it starts empty, and keeps when it moves between hosts

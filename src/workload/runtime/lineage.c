@@ -1,4 +1,4 @@
-#include "daemon/lineage.h"
+#include "workload/runtime/lineage.h"
 
 #include "core/wire/fault_text.h"
 #include "lib/base/volume_names.h"

@@ -1,0 +1,7 @@
+#ifndef KITH_RUNTIME_PROGRAM_FD_H
+#define KITH_RUNTIME_PROGRAM_FD_H
+
+/* The descriptor through which kithd gives a helper program its request, and takes the result. */
+#define PROGRAM_FD 3
+
+#endif
