@@ -21,7 +21,6 @@ kith_admin = static_library(
         'log_feed.c',
         'log_printer.c',
         'log_sources.c',
-        'omitted_data.c',
         'recovery.c',
         'restore_homes.c',
         'retained_data.c',

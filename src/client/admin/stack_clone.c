@@ -1,7 +1,7 @@
 #include "client/admin/stack_clone.h"
 
-#include "client/admin/omitted_data.h"
 #include "client/admin/volume_changes.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/spec_items.h"
 
 #include <string.h>
@@ -144,8 +144,12 @@ int stack_clone(struct connection *conn, const char *stack, const char *from, bo
             stack);
     int status = plan_clones(&c, specs, count);
 
-    for (uint32_t i = 0; status == KITH_DONE && i < count; i++)
-        omitted_data_warn_of_clone(&specs[i], from);
+    for (uint32_t i = 0; status == KITH_DONE && i < count; i++) {
+        SERVICE_DATA_FOREACH (item, &specs[i],
+                              service_data_kinds(DATA_OPERATION_CLONE, DATA_OMITTED))
+            kith_progress("warning: " BYTES_FMT ": %s", BYTES_ARG(specs[i].stack.service),
+                          service_data_explain(&item, DATA_OPERATION_CLONE, &c.mem));
+    }
     for (uint32_t i = 0; status == KITH_DONE && i < c.count; i++) {
         kith_progress(BYTES_FMT " starts as a copy of " BYTES_FMT,
                       BYTES_ARG(c.items[i].request.name), BYTES_ARG(c.items[i].source->name));

@@ -1,11 +1,11 @@
 /* `kith backups` and `kith restore`. */
 #include "client/admin/backup_password.h"
-#include "client/admin/omitted_data.h"
 #include "client/admin/recovery.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/drill.h"
 #include "cmd/kith/verbs.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/requests/backup_requests.h"
 #include "core/wire/frame.h"
 #include "formats/spec/units.h"
@@ -19,6 +19,16 @@
 static struct bytes bytes_or_empty(const char *text)
 {
     return bytes_str(text ? text : "");
+}
+
+static void warn_of_omitted_data(const struct service_spec *spec)
+{
+    struct arena mem = {0};
+
+    SERVICE_DATA_FOREACH (item, spec, service_data_kinds(DATA_OPERATION_BACKUP, DATA_OMITTED))
+        kith_progress("warning: " BYTES_FMT ": %s", BYTES_ARG(spec->name),
+                      service_data_explain(&item, DATA_OPERATION_BACKUP, &mem));
+    arena_deinit(&mem);
 }
 
 static const void *request_checked(struct kith *k, enum wire_kind kind, const void *request,
@@ -166,7 +176,7 @@ static int cmd_backups_run(struct kith *k)
         WIRE_SERVICES, CONN_TIMEOUT_MS);
 
     if (found && found->services_n && found->services->spec)
-        omitted_data_warn_of_backup(found->services->spec);
+        warn_of_omitted_data(found->services->spec);
     return KITH_DONE;
 }
 

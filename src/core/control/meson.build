@@ -64,6 +64,7 @@ kith_control_sources = files(
     'catalog/name_refs.c',
     'services/mesh_addresses.c',
     'services/name_rules.c',
+    'catalog/service_data.c',
     'catalog/service_names.c',
     'services/dedicated_uid.c',
     'catalog/patterns.c',

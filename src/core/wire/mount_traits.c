@@ -46,6 +46,24 @@ bool mount_writes_to_host(const struct mount_spec *m)
     return m->kind == MOUNT_KIND_HOST && !m->read_only && !is_time_zone(m->host);
 }
 
+bool mount_implies_state(const struct mount_spec *m)
+{
+    return m->kind == MOUNT_KIND_SLOT || mount_writes_to_host(m);
+}
+
+bool mount_has_slot_data(const struct container_spec *container)
+{
+    for (uint32_t k = 0; k < container->volumes_n; k++) {
+        if (!container->volumes[k].host.len)
+            return true;
+    }
+    for (uint32_t k = 0; k < container->mounts_n; k++) {
+        if (container->mounts[k].kind == MOUNT_KIND_SLOT)
+            return true;
+    }
+    return false;
+}
+
 bool mount_is_writable_file(const struct mount_spec *m)
 {
     return m->kind == MOUNT_KIND_CONTENT && !m->read_only &&

@@ -1,5 +1,5 @@
 # Layer 6: Compose projects, and their translation into services. Sees libyaml and jansson.
-compose_deps = [kith_network_dep, kith_spec_dep, jansson, libyaml]
+compose_deps = [kith_control_dep, kith_network_dep, kith_spec_dep, jansson, libyaml]
 kith_compose = static_library(
     'kith_compose',
     files(

@@ -1,5 +1,6 @@
 #include "formats/compose/translation.h"
 
+#include "core/control/catalog/service_data.h"
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
 #include "formats/compose/bind_sources.h"
@@ -408,6 +409,16 @@ static void note_volumes_without_standby(struct translation *t, const struct tre
     }
 }
 
+static void note_omitted_data(struct translation *t, const struct service_spec *spec)
+{
+    for (enum data_operation op = 0; op < DATA_OPERATIONS; op++) {
+        if (!service_data_is_configured(spec, op))
+            continue;
+        SERVICE_DATA_FOREACH (item, spec, service_data_kinds(op, DATA_OMITTED))
+            translation_note(t, "%s", service_data_explain(&item, op, t->mem));
+    }
+}
+
 static void check_options(struct translation *t)
 {
     static const struct compose_at no_position;
@@ -459,6 +470,10 @@ bool compose_translate(struct translated *ret, struct compose_context *c,
         translate_service(&t, services, service->key);
     }
     note_volumes_without_standby(&t, services);
+    TREE_EACH (service, services) {
+        t.service = service;
+        note_omitted_data(&t, &ret->specs[service_i]);
+    }
     t.service = NULL;
     check_key_support(&t, &compose_file_key, project->model, "", no_effect);
     translate_check_defaults(&t);

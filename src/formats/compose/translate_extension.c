@@ -2,7 +2,7 @@
  * file. */
 #include "formats/compose/translation.h"
 
-#include "core/wire/mount_traits.h"
+#include "core/control/catalog/service_data.h"
 #include "formats/spec/keys/service_keys.h"
 #include "formats/spec/service_check.h"
 #include "lib/base/volume_names.h"
@@ -156,23 +156,16 @@ void translate_extension(struct translation *t)
 
 /* ---- the defaults of a stack ---- */
 
-struct data_mounts {
-    bool named, anonymous, host_path;
-};
+/* The service's own `x-kith` has not been translated yet, so its anonymous volumes may still look like caches. */
+#define ANONYMOUS_VOLUMES (DATA_DIRECTORIES | DATA_SET(CACHE))
 
-static struct data_mounts find_data_mounts(const struct translation *t)
+static bool has_data_to_protect(const struct translation *t)
 {
-    struct data_mounts found = {0};
-
-    for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
-        const struct mount_spec *m = &t->spec->container.mounts[i];
-
-        found.named |= m->kind == MOUNT_KIND_VOLUME && !m->read_only &&
-                       !strstr(arena_str(t->mem, m->volume), VOLUME_TMPFS_SUFFIX);
-        found.anonymous |= m->kind == MOUNT_KIND_SLOT;
-        found.host_path |= mount_writes_to_host(m);
+    SERVICE_DATA_FOREACH (item, t->spec, DATA_WRITABLE_VOLUMES | ANONYMOUS_VOLUMES) {
+        if (!strstr(arena_str(t->mem, item.source), VOLUME_TMPFS_SUFFIX))
+            return true;
     }
-    return found;
+    return false;
 }
 
 static bool runs_to_completion(const struct translation *t)
@@ -188,14 +181,16 @@ static bool runs_to_completion(const struct translation *t)
 }
 
 /* Returns why the daemon would refuse copies for the service, or NULL. */
-static const char *find_obstacle_to_copies(const struct translation *t, struct data_mounts mounts)
+static const char *find_obstacle_to_copies(const struct translation *t)
 {
     bool has_replicas =
         t->spec->count > 1 || t->spec->every_host || tree_find(t->service, "x-kith.scale");
 
-    if (mounts.host_path)
+    if (service_data_has(t->spec, DATA_HOST_PATHS))
         return "it writes to a path of the host";
-    return mounts.anonymous && has_replicas ? "each of its replicas has data of its own" : NULL;
+    return service_data_has(t->spec, ANONYMOUS_VOLUMES) && has_replicas
+               ? "each of its replicas has data of its own"
+               : NULL;
 }
 
 static void inherit_key(struct translation *t, const struct tree *setting)
@@ -236,10 +231,9 @@ void translate_inherit_defaults(struct translation *t)
     inherit_together(t);
     if ((!backup && !data) || (own && own->kind != TREE_MAP) || tree_is(own, "data", "cache"))
         return;
-    struct data_mounts mounts = find_data_mounts(t);
-    const char *obstacle = find_obstacle_to_copies(t, mounts);
+    const char *obstacle = find_obstacle_to_copies(t);
 
-    if (!mounts.named && !mounts.anonymous)
+    if (!has_data_to_protect(t))
         return;
     if (runs_to_completion(t)) {
         translation_note(t, "the top-level x-kith does not apply to jobs and migrations");

@@ -519,13 +519,12 @@ static void mount_image_volumes(struct mount_builder *m)
 }
 
 /* A persistent service stays so, because version 0.3.0 has counted the time zone as data. */
-static bool keeps_data_on_host(const struct translation *t, const struct mount_spec *mount)
+static bool stays_persistent(const struct translation *t, const struct mount_spec *mount)
 {
     bool is_writable = mount->kind == MOUNT_KIND_HOST && !mount->read_only;
     const struct service_spec *deployed = is_writable ? deployed_service(t) : NULL;
 
-    return mount->kind == MOUNT_KIND_SLOT || mount_writes_to_host(mount) ||
-           (deployed && deployed->data == DATA_KIND_PERSISTENT);
+    return deployed && deployed->data == DATA_KIND_PERSISTENT;
 }
 
 static void classify_persistence(struct translation *t)
@@ -540,7 +539,7 @@ static void classify_persistence(struct translation *t)
     for (uint32_t i = 0; i < t->spec->container.mounts_n; i++) {
         const struct mount_spec *mount = &t->spec->container.mounts[i];
 
-        if (cache || !keeps_data_on_host(t, mount))
+        if (cache || (!mount_implies_state(mount) && !stays_persistent(t, mount)))
             continue;
         t->spec->data = DATA_KIND_PERSISTENT;
         translation_note_item(t, mount->target,

@@ -1,6 +1,5 @@
 /* `kith deploy`: load and translate the project, build and resolve its images, print the plan, apply it, and wait.
  * `kith redeploy` does the same with the stored source. */
-#include "client/admin/omitted_data.h"
 #include "client/admin/recovery.h"
 #include "client/admin/stack_clone.h"
 #include "client/admin/volume_changes.h"
@@ -289,8 +288,6 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
     status = kith_print(k);
     TREE_EACH (note, d->services.notes)
         kith_progress("note: %s", note->key);
-    for (uint32_t i = 0; i < d->services.count; i++)
-        omitted_data_warn_of_backup(&d->services.specs[i]);
     report_steps(
         plan, overcommits_host, "warning",
         "the new reservation does not fit on a replica's host; lower it, or use `kith move`");

@@ -1,7 +1,7 @@
 #include "core/control/catalog/backup_rows.h"
 
 #include "core/control/catalog/restore_drill.h"
-#include "core/control/catalog/spec_items.h"
+#include "core/control/catalog/service_data.h"
 #include "core/state/cluster_time.h"
 #include "core/state/hash.h"
 
@@ -11,38 +11,19 @@
 #define RETRY_DOUBLINGS 6u             /* caps the backoff at about an hour */
 #define SKEW_MS         60000
 
-bool backup_has_directory(const struct service_spec *spec)
-{
-    const struct container_spec *container = &spec->container;
-    bool mounted = false;
-
-    if (!container->image.len)
-        return spec->data == DATA_KIND_PERSISTENT || spec_uses_variable(spec, "data");
-    for (uint32_t k = 0; k < container->volumes_n; k++)
-        mounted = mounted || !container->volumes[k].host.len;
-    for (uint32_t k = 0; k < container->mounts_n; k++)
-        mounted = mounted || container->mounts[k].kind == MOUNT_KIND_SLOT;
-    return mounted && spec->data == DATA_KIND_PERSISTENT;
-}
-
 uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX])
 {
-    struct arena mem = {0};
-    struct spec_items list = spec ? spec_items_list(spec, &mem) : (struct spec_items){0};
+    unsigned kinds = DATA_VOLUMES & service_data_kinds(DATA_OPERATION_BACKUP, DATA_INCLUDED);
     uint32_t n = 0;
 
-    for (uint32_t j = 0; j < list.count && n < BACKUP_PARTS_MAX; j++) {
-        const struct spec_item *item = &list.items[j];
+    SERVICE_DATA_FOREACH (item, spec, kinds) {
         uint32_t k = 0;
 
-        if (item->kind != SPEC_ITEM_VOLUME || item->mount->read_only)
-            continue;
-        while (k < n && !bytes_equal(ret[k], item->id))
+        while (k < n && !bytes_equal(ret[k], item.source))
             k++;
-        if (k == n)
-            ret[n++] = item->id;
+        if (k == n && n < BACKUP_PARTS_MAX)
+            ret[n++] = item.source;
     }
-    arena_deinit(&mem);
     return n;
 }
 

@@ -22,9 +22,6 @@
 /* Added to two backup intervals before a backup counts as overdue. */
 #define BACKUP_GRACE_MS (5 * 60 * 1000)
 
-/* Returns whether the service's slots have persistent data directories. */
-bool backup_has_directory(const struct service_spec *spec);
-
 /* Lists the distinct writable named volumes, at most BACKUP_PARTS_MAX. Returns their number. */
 uint32_t backup_list_volumes(const struct service_spec *spec, struct bytes ret[BACKUP_PARTS_MAX]);
 

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/state/table_schema.h"
 
@@ -283,14 +284,19 @@ uint32_t replicas_list_parents(struct ulid ret[REPLICA_PARENTS_MAX], const struc
 /* ---- services ---- */
 
 /* Only one directory of a service can be a volume. A cache is not worth copying. */
+bool replicas_can_pool_directory(const struct service *s, const struct service_spec *spec)
+{
+    return spec_pools_directory(spec) ||
+           (spec && !s->is_job && !s->count.every_host && s->count.count <= 1 &&
+            spec->scale.max <= 1 && !spec->data_wait_ms &&
+            service_data_has(spec, DATA_DIRECTORIES));
+}
+
 bool replicas_pools_directory(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec = target_spec(c, s);
 
-    return spec_pools_directory(spec) ||
-           (spec && s->replicated && !s->is_job && !s->count.every_host && s->count.count <= 1 &&
-            spec->scale.max <= 1 && spec->data == DATA_KIND_PERSISTENT && !spec->data_wait_ms &&
-            backup_has_directory(spec));
+    return s->replicated ? replicas_can_pool_directory(s, spec) : spec_pools_directory(spec);
 }
 
 bool replicas_find_realm(const struct catalog *c, const struct service *s, struct realm *ret,

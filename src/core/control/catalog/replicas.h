@@ -93,6 +93,8 @@ uint32_t replicas_list_parents(struct ulid ret[REPLICA_PARENTS_MAX], const struc
 
 /* Like spec_pools_directory(), but also true if the service's realm copies its data directory. */
 bool replicas_pools_directory(const struct catalog *c, const struct service *s);
+/* Whether that would be so if a realm copied its data. */
+bool replicas_can_pool_directory(const struct service *s, const struct service_spec *spec);
 /* Finds the realm that copies the data of the service, which may be NULL. */
 bool replicas_find_realm(const struct catalog *c, const struct service *s, struct realm *ret,
                          struct arena *mem);

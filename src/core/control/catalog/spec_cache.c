@@ -1,6 +1,7 @@
 #include "core/control/catalog/spec_cache.h"
 
 #include "core/control/catalog/spec_fields.h"
+#include "core/wire/mount_traits.h"
 #include "lib/base/mem.h"
 #include "lib/base/variables.h"
 
@@ -116,23 +117,9 @@ static bool lacks_variable(void *arg, const struct spec_value *value)
     return true;
 }
 
-/* Whether a container has a volume in the data directory of its slot. */
-static bool mounts_slot_data(const struct container_spec *container)
-{
-    for (uint32_t k = 0; k < container->volumes_n; k++) {
-        if (!container->volumes[k].host.len)
-            return true;
-    }
-    for (uint32_t k = 0; k < container->mounts_n; k++) {
-        if (container->mounts[k].kind == MOUNT_KIND_SLOT)
-            return true;
-    }
-    return false;
-}
-
 bool spec_uses_with_arg(const struct service_spec *spec, const char *variable, struct bytes arg)
 {
-    if (bytes_equal_str(bytes_str(variable), "data") && mounts_slot_data(&spec->container))
+    if (bytes_equal_str(bytes_str(variable), "data") && mount_has_slot_data(&spec->container))
         return true;
     return !spec_walk_names(spec, SPEC_NAMES(VARIABLES), lacks_variable,
                             &(struct variable_query){variable, arg});

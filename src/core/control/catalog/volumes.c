@@ -3,8 +3,10 @@
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/wire/gen/batch.h"
+#include "core/wire/mount_traits.h"
 
 #include <string.h>
 
@@ -136,7 +138,7 @@ const struct mount_spec *volumes_next_use(const struct volumes *all,
 
 bool spec_pools_directory(const struct service_spec *spec)
 {
-    return spec && spec->copies && backup_has_directory(spec);
+    return spec && spec->copies && service_data_has_directory(spec);
 }
 
 struct bytes volume_directory_name(struct bytes dir, struct arena *mem)
@@ -332,9 +334,8 @@ bool mounts_write_same_data(const struct mount_spec *a, const struct mount_spec 
 {
     if (a->read_only || b->read_only || a->kind != b->kind)
         return false;
-    return a->kind == MOUNT_KIND_VOLUME
-               ? bytes_equal(a->volume, b->volume)
-               : a->kind == MOUNT_KIND_HOST && bytes_equal(a->host, b->host);
+    return a->kind == MOUNT_KIND_VOLUME ? bytes_equal(a->volume, b->volume)
+                                        : mount_writes_to_host(a) && bytes_equal(a->host, b->host);
 }
 
 bool containers_write_same_data(const struct container_spec *a, const struct container_spec *b)

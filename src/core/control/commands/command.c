@@ -1,6 +1,7 @@
 #include "core/control/commands/command.h"
 
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
@@ -198,6 +199,17 @@ static void warn_of_overcommit(struct cmd_txn *cmd, const struct apply *request,
     }
 }
 
+/* The plan of a stack has these among its notes. */
+static void warn_of_omitted_data(struct cmd_txn *cmd, const struct apply *request)
+{
+    for (uint32_t k = 0; !request->deployment && k < request->specs_n; k++) {
+        for (enum data_operation op = 0; op < DATA_OPERATIONS; op++) {
+            if (service_data_is_configured(&request->specs[k], op))
+                service_data_warn(&cmd->text, &request->specs[k], op, /* more_kinds= */ 0);
+        }
+    }
+}
+
 static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
 {
     struct validate_error why = {0};
@@ -216,6 +228,7 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         apply_all(cmd, &d.request);
         deploy_finish(cmd, &d, &release);
         release_draft_commit(&release);
+        warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
         warn_of_old_host(cmd, request);
         warn_of_overcommit(cmd, &d.request, overcommits);

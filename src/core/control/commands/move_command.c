@@ -2,6 +2,7 @@
 
 #include "core/control/alerts/alert_rows.h"
 #include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/control_internal.h"
 #include "core/control/host/slot_handover.h"
@@ -94,6 +95,15 @@ static bool resolve_movable_slot(struct cmd_txn *cmd, const struct change *reque
     m->data = slot_data_locate(&cmd->control->context.catalog, m->placement);
     m->has_data = slot_data_has_directory(&cmd->control->context.catalog, m->service, m->placement);
     return true;
+}
+
+static void warn_of_omitted_data(struct cmd_txn *cmd, const struct slot_move *m)
+{
+    const struct catalog *c = &cmd->control->context.catalog;
+    const struct service_spec *spec = target_spec(c, m->service);
+    bool moves_files = m->has_data || slot_data_may_pin(c, spec);
+
+    service_data_warn(&cmd->text, spec, DATA_OPERATION_MOVE, moves_files ? 0 : DATA_SET(FILE));
 }
 
 static void print_destination(struct cmd_txn *cmd, const struct slot_move *m, const struct ulid *to)
@@ -201,12 +211,8 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
     print_destination(cmd, m, &row.move_to);
     if (m->has_data && !ulid_equal(&row.move_to, &row.node))
         buf_str(&cmd->text, " with its data");
-    const struct mount_spec *path =
-        slot_data_find_host_path(target_spec(&c->context.catalog, m->service));
-
-    if (path && !ulid_equal(&row.move_to, &row.node))
-        buf_printf(&cmd->text, "; warning: the files in " BYTES_FMT " do not move",
-                   BYTES_ARG(path->host));
+    if (!ulid_equal(&row.move_to, &row.node))
+        warn_of_omitted_data(cmd, m);
     write_placement(cmd, m, &row);
 }
 
@@ -238,6 +244,8 @@ static void move_job(struct cmd_txn *cmd, struct slot_move *m)
                BYTES_ARG(m->service->row.name),
                ulid_equal(&to, &m->data.node) ? "stays on" : "moves between two runs to",
                BYTES_ARG(node_name(&c->context.catalog, &to)));
+    if (!ulid_equal(&to, &m->data.node))
+        warn_of_omitted_data(cmd, m);
     cmd_txn_accept(cmd);
 }
 
@@ -340,13 +348,13 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
             ulid_equal(&data.node, node) && members_feature_level(c->members) < FEATURE_STORAGE)
             buf_printf(&cmd->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
-        const struct mount_spec *path =
-            service_is_placed_on(s, node) ? slot_data_find_host_path(target_spec(c, s)) : NULL;
+        struct bytes path = service_data_find_pinning_path(
+            service_is_placed_on(s, node) ? target_spec(c, s) : NULL);
 
-        if (path)
+        if (path.len)
             buf_printf(&cmd->text,
                        "; warning: " BYTES_FMT " stays, because it writes to " BYTES_FMT,
-                       BYTES_ARG(s->row.name), BYTES_ARG(path->host));
+                       BYTES_ARG(s->row.name), BYTES_ARG(path));
         else if (!node_is_alive(c, node) && has_data_on(c, s, node))
             buf_printf(&cmd->text,
                        "; warning: the host is down, and has the data of " BYTES_FMT

@@ -1,5 +1,6 @@
 #include "core/control/commands/release_revert.h"
 
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command_history.h"
@@ -23,12 +24,6 @@ bool release_spec_awaits_migration(const struct service_spec *spec)
     return false;
 }
 
-bool release_spec_writes_data(const struct service_spec *spec)
-{
-    return spec->data == DATA_KIND_PERSISTENT ||
-           containers_write_same_data(&spec->container, &spec->container);
-}
-
 bool release_orphan_may_overlap(const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
@@ -37,7 +32,7 @@ bool release_orphan_may_overlap(const struct service_spec *spec)
     }
     return (spec->network.publish_n || spec->mesh.kind != MESH_KIND_NONE) &&
            spec->network.mode == NETWORK_MODE_PRIVATE && spec->order != UPDATE_ORDER_STOP_FIRST &&
-           !release_spec_writes_data(spec);
+           !service_data_outlives_version(spec);
 }
 
 static bool have_same_image(const struct container_spec *a, const struct container_spec *b)
@@ -66,7 +61,7 @@ static bool shares_image_with_site(const struct state *state, const struct relea
         const struct service_spec *other = version_spec(state, &e->id, &e->version, &mem);
 
         shares = other && have_same_image(&other->container, &spec->container) &&
-                 !release_spec_writes_data(other) && !is_awaited(spec, other) &&
+                 !service_data_outlives_version(other) && !is_awaited(spec, other) &&
                  (other->network.publish_n || other->mesh.kind != MESH_KIND_NONE);
     }
     arena_deinit(&mem);
@@ -82,7 +77,7 @@ bool release_is_downgrade(const struct state *state, const struct release_row *r
         return false;
     if (e && e->on_rollback != ON_ROLLBACK_DEFAULT)
         return e->on_rollback == ON_ROLLBACK_KEEP;
-    return release_spec_writes_data(current) && !(e && e->built) &&
+    return service_data_outlives_version(current) && !(e && e->built) &&
            !release_spec_awaits_migration(current) && !shares_image_with_site(state, r, current);
 }
 

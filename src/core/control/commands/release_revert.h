@@ -27,7 +27,6 @@ void release_stop_migration(struct cmd_txn *cmd, const struct service *s, uint64
 /* The same, unless it runs or has completed. */
 void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64_t order);
 
-bool release_spec_writes_data(const struct service_spec *spec);
 bool release_spec_awaits_migration(const struct service_spec *spec);
 /* Whether an orphan has visitors, and can serve them beside its successor until that is healthy. */
 bool release_orphan_may_overlap(const struct service_spec *spec);

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
@@ -242,7 +243,7 @@ static void note_unrestored_data(const struct planner *p)
         const struct release_service *e = &p->target->services[k];
         const struct service_spec *spec = version_spec(p->turn->state, &e->id, &e->version, p->mem);
 
-        if (!spec || e->role == RELEASE_ROLE_REMOVED || !release_spec_writes_data(spec))
+        if (!spec || e->role == RELEASE_ROLE_REMOVED || !service_data_outlives_version(spec))
             continue;
         const struct volume *v = snapshot_volume_of(&p->context->catalog, spec);
 

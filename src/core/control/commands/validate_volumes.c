@@ -2,8 +2,8 @@
 
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/placement/slot_data.h"
-#include "core/wire/mount_traits.h"
 #include "lib/base/copy_limits.h"
 #include "lib/base/volume_names.h"
 
@@ -74,30 +74,17 @@ static bool validate_backup(const struct service_spec *spec, struct buf *why)
         buf_printf(why, "backup.every is at least %u ms", BACKUP_EVERY_MIN_MS);
     else if (volumes_n > BACKUP_VOLUMES_MAX)
         buf_printf(why, "a backup covers at most %u volumes", BACKUP_VOLUMES_MAX);
-    else if (!volumes_n && !backup_has_directory(spec))
+    else if (!volumes_n && !service_data_has_directory(spec))
         buf_str(why, "it has nothing to back up: a backup covers writable named volumes and the "
                      "data directory of `data: state`, but no paths of the host");
     return !why->len;
 }
 
-/* Returns the mount point of the first writable host path, or an empty string. */
-static struct bytes find_host_mount(const struct container_spec *container)
-{
-    for (uint32_t k = 0; k < container->volumes_n; k++) {
-        if (!container->volumes[k].read_only && container->volumes[k].host.len)
-            return container->volumes[k].target;
-    }
-    for (uint32_t k = 0; k < container->mounts_n; k++) {
-        if (mount_writes_to_host(&container->mounts[k]))
-            return container->mounts[k].target;
-    }
-    return (struct bytes){0};
-}
-
 static bool validate_standbys(const struct service_spec *spec, struct buf *why)
 {
     const struct copies_spec *copies = spec->copies;
-    struct bytes host_mount = find_host_mount(&spec->container);
+    unsigned refused = service_data_kinds(DATA_OPERATION_STANDBY_COPY, DATA_REFUSED);
+    struct data_item path = {0};
 
     if (copies->interval_ms < COPIES_EVERY_MIN_MS || copies->interval_ms > COPIES_EVERY_MAX_MS ||
         copies->max_loss_ms < copies->interval_ms + COPIES_FAILOVER_MS)
@@ -107,12 +94,12 @@ static bool validate_standbys(const struct service_spec *spec, struct buf *why)
         buf_printf(why, "data.lease is at least %u s", COPIES_LEASE_MIN_MS / 1000);
     else if (copies->failover_wait_ms && copies->failover_wait_ms < COPIES_WAIT_MIN_MS)
         buf_printf(why, "data.failover_wait is at least %u s", COPIES_WAIT_MIN_MS / 1000);
-    else if (host_mount.len)
+    else if (service_data_next(spec, refused & DATA_UNMANAGED, &path))
         buf_printf(
             why,
             "data.copies does not cover paths of the host, and a failover would lose " BYTES_FMT
             ": mount a volume or a tmpfs there, or make the mount read-only",
-            BYTES_ARG(host_mount));
+            BYTES_ARG(path.target));
     else if (spec->partition == PARTITION_OWNER)
         buf_str(why, "`partition: owner` keeps it on its host, so it could not fail over: remove "
                      "that key, and use `failover: manual` under `data`");

@@ -2,6 +2,7 @@
 
 #include "core/control/alerts/alert_text.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/host/eviction_setting.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/slot_data.h"
@@ -15,21 +16,8 @@
 
 bool eviction_has_data(const struct context *c, const struct local_instance *i)
 {
-    const struct container_spec *container = &i->spec->container;
-
-    for (uint32_t k = 0; k < container->mounts_n; k++) {
-        enum mount_kind kind = container->mounts[k].kind;
-
-        if (!container->mounts[k].read_only && kind != MOUNT_KIND_TMPFS &&
-            kind != MOUNT_KIND_CONTENT && kind != MOUNT_KIND_SECRET)
-            return true;
-    }
-    for (uint32_t k = 0; k < container->volumes_n; k++) {
-        if (!container->volumes[k].read_only)
-            return true;
-    }
-    return slot_data_is_tracked(i->spec) ||
-           slot_data_is_pinned(&c->catalog, local_own_placement(c, i));
+    return service_data_outlives_version(i->spec) ||
+           slot_data_follows_slot(&c->catalog, i->spec, local_own_placement(c, i));
 }
 
 bool eviction_is_allowed(const struct context *c, const struct local_instance *i)

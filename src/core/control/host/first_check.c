@@ -81,7 +81,7 @@ static bool has_new_volume(const struct container_spec *next, const struct conta
 }
 
 /* Tells a database from an application with a volume, which is built by the project or awaits a migration. */
-static bool is_data_service(const struct service_spec *spec)
+static bool may_be_database(const struct service_spec *spec)
 {
     for (uint32_t k = 0; k < spec->depends_on_n; k++) {
         if (spec->depends_on[k].condition == START_CONDITION_COMPLETED)
@@ -103,7 +103,7 @@ bool first_check_may_be_early(const struct context *c, const struct turn *t,
     const struct service_spec *healthy = version_spec(t->state, &i->service, &version, &mem);
     bool early =
         healthy && !has_new_volume(&i->spec->container, &healthy->container) &&
-        (!is_data_service(i->spec) || has_same_image(&i->spec->container, &healthy->container));
+        (!may_be_database(i->spec) || has_same_image(&i->spec->container, &healthy->container));
 
     arena_deinit(&mem);
     return early;

@@ -1,6 +1,7 @@
 #include "core/control/host/slot_handover.h"
 
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/placement/scheduler.h"
@@ -97,7 +98,7 @@ void slot_handover_plan_move(struct scheduler *scheduler, struct context *c, str
     /* Only a drain is left as a reason to move. It skips slots that have moved back, keep state in a host path, have
      * no process, or already have a live target. */
     if (!drains_has(&c->drains, &c->self) || p->row.moved_back ||
-        slot_data_find_host_path(i->spec) || !instance_state_has_process(i->state) ||
+        service_data_find_pinning_path(i->spec).len || !instance_state_has_process(i->state) ||
         (is_moving_away(c, p) && node_is_alive(&c->catalog, &p->row.move_to)))
         return;
     if (t->now_us < i->target_search_us + SLOT_HANDOVER_RETRY) {
@@ -147,7 +148,8 @@ static void plan_job_move(struct scheduler *scheduler, struct context *c, struct
     if (pinning_volume)
         to = pinning_volume->home;
     else if (!drains_has(&c->drains, &c->self) || spec->data != DATA_KIND_PERSISTENT ||
-             slot_data_find_host_path(spec) || node_is_alive(&c->catalog, &p->row.move_to) ||
+             service_data_find_pinning_path(spec).len ||
+             node_is_alive(&c->catalog, &p->row.move_to) ||
              !scheduler_pick_target(scheduler, c, t, s, &p->slot, /* wanted= */ NULL, &to))
         return;
     if (!ulid_equal(&to, ulid_is_zero(&p->row.move_to) ? &c->self : &p->row.move_to))

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_holds.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/placement/slot_data.h"
 
 static struct backup_scope make_scope(const struct slot *slot, struct backup_part *parts,
@@ -77,7 +78,7 @@ uint32_t backup_list_scopes(const struct backup_scope **ret, const struct catalo
 {
     const struct service_spec *spec = target_spec(c, s);
     const struct slot first = slot_ordinal(0);
-    bool directories = spec && backup_has_directory(spec);
+    bool directories = spec && service_data_has_directory(spec);
     struct placement *p;
     uint32_t capacity = 1, n = 0;
 

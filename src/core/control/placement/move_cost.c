@@ -1,20 +1,15 @@
 #include "core/control/placement/move_cost.h"
 
+#include "core/control/catalog/service_data.h"
 #include "core/control/placement/slot_data.h"
 
-static bool writes_to_host(const struct container_spec *container)
+static bool uses_host_storage(const struct service_spec *spec)
 {
-    for (uint32_t k = 0; k < container->mounts_n; k++) {
-        const struct mount_spec *m = &container->mounts[k];
-
-        if (m->kind == MOUNT_KIND_DEVICE || (m->kind == MOUNT_KIND_HOST && !m->read_only))
+    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+        if (spec->container.mounts[k].kind == MOUNT_KIND_DEVICE)
             return true;
     }
-    for (uint32_t k = 0; k < container->volumes_n; k++) {
-        if (!container->volumes[k].read_only)
-            return true;
-    }
-    return false;
+    return service_data_has(spec, service_data_kinds(DATA_OPERATION_MOVE, DATA_OMITTED));
 }
 
 static const char *why_immovable(const struct service_spec *spec)
@@ -23,7 +18,7 @@ static const char *why_immovable(const struct service_spec *spec)
         return "it is a job";
     if (spec->every_host)
         return "it runs on every host";
-    if (spec->resources.devices || writes_to_host(&spec->container))
+    if (spec->resources.devices || uses_host_storage(spec))
         return "it uses a device or a writable path of its host";
     for (uint32_t k = 0; k < spec->network.publish_n; k++) {
         if (spec->network.publish[k].local)

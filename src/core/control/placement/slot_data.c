@@ -55,22 +55,6 @@ bool slot_data_is_persistent(const struct catalog *c, const struct service *s,
     return is_persistent || slot_data_is_pinned(c, p);
 }
 
-bool spec_is_stateful(const struct service_spec *spec)
-{
-    return slot_data_is_tracked(spec) || spec_has_volumes(spec);
-}
-
-const struct mount_spec *slot_data_find_host_path(const struct service_spec *spec)
-{
-    for (uint32_t k = 0; spec && spec->data == DATA_KIND_PERSISTENT && k < spec->container.mounts_n;
-         k++) {
-        if (spec->container.mounts[k].kind == MOUNT_KIND_HOST &&
-            !spec->container.mounts[k].read_only)
-            return &spec->container.mounts[k];
-    }
-    return NULL;
-}
-
 struct data_location slot_data_locate_placed(const struct catalog *c, const struct placement *p)
 {
     const struct instance *i = p ? catalog_placed_instance(c, p) : NULL;

@@ -24,6 +24,7 @@
  * a shipped file (host/file_watch.h). That slot is then pinned: it waits and moves as with `data: state`.
  */
 #include "core/control/catalog/lost_hosts.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 
 #define SLOT_DATA_HANDOVER_EPOCHS 10000u /* epochs that a placement skips when its data has moved */
@@ -51,13 +52,6 @@ bool slot_data_has_directory(const struct catalog *c, const struct service *s,
 /* Whether the slot waits for the host of its directory: it has `data: state`, or is pinned. */
 bool slot_data_is_persistent(const struct catalog *c, const struct service *s,
                              const struct placement *p);
-
-/* Whether instances cannot simply start on another host, because they have tracked data or mount a named volume. */
-bool spec_is_stateful(const struct service_spec *spec);
-
-/* Returns a writable host path that a `data: state` service mounts, or NULL. Kith cannot move such state, so a drain
- * skips the service. */
-const struct mount_spec *slot_data_find_host_path(const struct service_spec *spec);
 
 /* Locates the data of the placement's slot. Returns zeros if `p` is NULL. */
 struct data_location slot_data_locate(const struct catalog *c, const struct placement *p);

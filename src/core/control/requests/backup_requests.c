@@ -4,6 +4,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_drill.h"
 #include "core/control/catalog/restore_holds.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tied_volumes.h"
 #include "core/control/common/reply.h"
@@ -126,7 +127,7 @@ static bool fail_no_data(struct request_ctx *req, const struct service *s, struc
                       BYTES_FMT " has no slot " BYTES_FMT " with data: `kith backups " BYTES_FMT
                                 "` lists them",
                       BYTES_ARG(s->row.name), BYTES_ARG(slot), BYTES_ARG(s->row.name));
-    if (!backup_has_directory(spec) && !backup_list_volumes(spec, names))
+    if (!service_data_has_directory(spec) && !backup_list_volumes(spec, names))
         return REFUSE(req, REJECTED, BYTES_FMT " has no data directory and no writable volume",
                       BYTES_ARG(s->row.name));
     if (replicas_awaits_data(&req->c->catalog, s))

@@ -5,6 +5,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_holds.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
@@ -71,7 +72,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_status_row *status)
 {
     const struct service_spec *spec = target_spec(&l->c->catalog, s);
-    const struct mount_spec *path = slot_data_find_host_path(spec);
+    struct data_item omitted = {0};
     struct bytes fault = find_pool_fault(l, scope);
     const char *text = NULL;
 
@@ -87,9 +88,9 @@ static struct bytes message_of(struct listing *l, const struct service *s,
     if (status->saved_ms && backup_is_new_repository(s, spec->backup, status))
         text =
             "the last backup is at the former target, or under the former name, which --from reads";
-    else if (path)
-        text = arena_printf(&l->mem, "the host path " BYTES_FMT " is not backed up",
-                            BYTES_ARG(path->host));
+    else if (service_data_next(spec, service_data_kinds(DATA_OPERATION_BACKUP, DATA_OMITTED),
+                               &omitted))
+        text = service_data_explain(&omitted, DATA_OPERATION_BACKUP, &l->mem);
     else if (!status->saved_ms && status->activity == BACKUP_ACTIVITY_IDLE)
         text = "the first backup waits for a healthy instance, and for that of the first slot";
     return wire_text_sanitize(&l->mem, bytes_str(text ? text : ""), BACKUP_INFO_MESSAGE_MAX);
@@ -209,7 +210,7 @@ static void add_held_without_host(struct listing *l, const struct service *s,
     const struct service_spec *spec = target_spec(&l->c->catalog, s);
     uint32_t count = s->has_count ? s->count.count : s->spec_count.count;
 
-    if (!spec || !backup_has_directory(spec) || s->is_job || service_is_per_host(s))
+    if (!spec || !service_data_has_directory(spec) || s->is_job || service_is_per_host(s))
         return;
     for (uint32_t number = 0, k = 0; number < count; number++) {
         struct slot slot = slot_ordinal(number);

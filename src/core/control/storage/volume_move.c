@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/inventory_rows.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/slot_handover.h"
@@ -155,12 +156,12 @@ static bool is_pinned_by_host_path(struct volume_ctx *w, const struct volume *v,
     struct volume_group group = group_of(w, v);
 
     for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
-        const struct mount_spec *path =
-            slot_data_find_host_path(target_spec(&w->context->catalog, group.services[k]));
+        struct bytes path =
+            service_data_find_pinning_path(target_spec(&w->context->catalog, group.services[k]));
 
-        if (path)
+        if (path.len)
             buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
-                       BYTES_ARG(group.services[k]->row.name), BYTES_ARG(path->host));
+                       BYTES_ARG(group.services[k]->row.name), BYTES_ARG(path));
     }
     return why->len > 0;
 }

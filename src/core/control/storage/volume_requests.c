@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
 #include "core/control/catalog/versions.h"
@@ -11,6 +12,7 @@
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/volume_clone.h"
 #include "core/control/storage/volume_move.h"
+#include "core/wire/text.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 
@@ -143,13 +145,26 @@ static enum result confirm_home(struct volume_ctx *w, struct volume_request *r,
     return RESULT_PENDING;
 }
 
+static enum result confirm_move(struct volume_ctx *w, struct volume_request *r,
+                                const struct volume *v)
+{
+    const struct catalog *c = &w->context->catalog;
+    struct volume_group group = volumes_group(c, v->name, &w->draft.mem);
+
+    buf_printf(&r->response, BYTES_FMT " moves to " BYTES_FMT, BYTES_ARG(v->name),
+               BYTES_ARG(host_name(w, volume_destination(v))));
+    for (uint32_t k = 0; k < group.services_n; k++)
+        service_data_warn(&r->response, target_spec(c, group.services[k]), DATA_OPERATION_MOVE,
+                          /* more_kinds= */ 0);
+    return RESULT_DONE;
+}
+
 static enum result handle_move(struct volume_ctx *w, struct volume_request *r,
                                const struct volume *v, const struct ulid *host)
 {
     if (ulid_equal(&v->move, &r->change.id) ||
         (volume_is_moving(v) && ulid_equal(volume_destination(v), host)))
-        return set_response(r, RESULT_DONE, BYTES_FMT " moves to " BYTES_FMT, BYTES_ARG(v->name),
-                            BYTES_ARG(host_name(w, volume_destination(v))));
+        return confirm_move(w, r, v);
     if (ulid_equal(&v->home, host) && !volume_is_moving(v))
         return confirm_home(w, r, v);
     if (ulid_equal(&v->home, host)) {
@@ -609,7 +624,8 @@ static bool advance_request(struct volume_ctx *w, struct volume_request *r)
         r->was_drafted = true;
         volume_draft_close(&w->draft);
     } else if (result == RESULT_DONE) {
-        waiter_respond_done(&r->client, w->turn, buf_bytes(&r->response));
+        waiter_respond_done(&r->client, w->turn,
+                            wire_text_clip(buf_bytes(&r->response), DONE_TEXT_MAX));
     } else {
         waiter_fail(&r->client, w->turn,
                     result == RESULT_REJECTED    ? FAIL_CODE_REJECTED

@@ -188,17 +188,11 @@ void container_read_port(struct schema_context *c, const struct schema_key *key,
 
 bool container_has_data(const struct container_spec *container)
 {
-    for (uint32_t i = 0; i < container->volumes_n; i++) {
-        if (!container->volumes[i].host.len)
-            return true;
-    }
     for (uint32_t i = 0; i < container->mounts_n; i++) {
-        const struct mount_spec *m = &container->mounts[i];
-
-        if (m->kind == MOUNT_KIND_SLOT || mount_writes_to_host(m))
+        if (mount_implies_state(&container->mounts[i]))
             return true;
     }
-    return false;
+    return mount_has_slot_data(container);
 }
 
 /* ${data} is a host path, which is meaningless inside a container. */

@@ -4,6 +4,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/federation/egress_policy.h"
 #include "core/control/federation/residency.h"
 #include "core/control/placement/slot_data.h"
@@ -135,14 +136,13 @@ static const char *why_not_copied(const struct object_scan *scan, const struct s
 {
     const struct catalog *c = scan->catalog;
     const struct service_spec *spec = target_spec(c, s);
-    const struct mount_spec *host_path = slot_data_find_host_path(spec);
-    bool has_directory =
-        spec->data == DATA_KIND_PERSISTENT && backup_has_directory(spec) && !s->is_job;
+    struct bytes host_path = service_data_find_pinning_path(spec);
+    bool has_directory = service_data_has(spec, DATA_DIRECTORIES) && !s->is_job;
     struct placement *p;
 
-    if (host_path)
+    if (host_path.len)
         return arena_printf(scan->mem, "it writes to the host's " BYTES_FMT ": use a named volume",
-                            BYTES_ARG(host_path->host));
+                            BYTES_ARG(host_path));
     if (has_directory && !replicas_pools_directory(c, s))
         return "each of its instances has its own data: use one instance, a named volume, or `data: cache`";
     if (has_directory && service_first_placement(s) && !volumes_directory_of(&c->volumes, spec))

@@ -4,6 +4,7 @@
 #include "core/control/catalog/leases.h"
 #include "core/control/catalog/patterns.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
@@ -191,25 +192,29 @@ static const char *describe_start(const struct context *c, const struct realm_ro
             ? "changed the realm; it fails over automatically once both other clusters have responded"
             : "changed the realm";
     const struct service *s;
+    unsigned copied = service_data_kinds(DATA_OPERATION_STANDBY_CLUSTER, DATA_INCLUDED);
     bool restarts = false, has_data = false;
+    struct buf warnings = {0};
 
     SERVICES_FOREACH(s, &c->catalog)
     {
         const struct service_spec *spec =
             s->has_row && realm_has_service(r, s->row.name) ? target_spec(&c->catalog, s) : NULL;
 
-        if (!spec || (!spec_has_volumes(spec) && spec->data != DATA_KIND_PERSISTENT))
-            continue;
-        has_data = true;
-        restarts |= !s->has_copies;
+        if (spec && r->interval_ms)
+            service_data_warn(&warnings, spec, DATA_OPERATION_STANDBY_CLUSTER,
+                              replicas_can_pool_directory(s, spec) ? 0 : DATA_SET(DIRECTORY));
+        has_data |= spec_has_volumes(spec) || service_data_outlives_version(spec);
+        restarts |= !s->has_copies && service_data_has(spec, copied);
     }
     if (has_data && !r->interval_ms)
-        return arena_printf(mem, "%s; warning: volumes and data directories are not copied", text);
-    return restarts
-               ? arena_printf(mem,
-                              "%s; services with data restart once, when those move into the pool",
-                              text)
-               : text;
+        text = arena_printf(mem, "%s; warning: volumes and data directories are not copied", text);
+    else if (restarts)
+        text = arena_printf(
+            mem, "%s; services with data restart once, when those move into the pool", text);
+    text = arena_printf(mem, "%s%s", text, buf_cstr(&warnings));
+    buf_deinit(&warnings);
+    return text;
 }
 
 void realm_put(struct context *c, struct turn *t, const struct incoming *in)

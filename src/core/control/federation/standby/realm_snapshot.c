@@ -3,6 +3,7 @@
 #include "core/auth/access_text.h"
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/patterns.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/spec_items.h"
 #include "core/control/common/context.h"
@@ -147,7 +148,7 @@ static void scan_data(const struct realm_scan *scan, const struct realm_row *rea
 
     for (const struct spec_item *item = list.items; item < list.items + list.count; item++) {
         bool is_data = item->kind == SPEC_ITEM_VOLUME ||
-                       (item->kind == SPEC_ITEM_SLOT_DATA && backup_has_directory(spec));
+                       (item->kind == SPEC_ITEM_SLOT_DATA && service_data_has_directory(spec));
 
         scan->snapshot->has_unsupported |=
             realm->remote_outdated && (is_data || item->kind == SPEC_ITEM_FILES);

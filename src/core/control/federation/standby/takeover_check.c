@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/backup_rows.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/network/port_claims.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/stacks/release_rows.h"
@@ -199,7 +200,7 @@ static void check_item(struct check *k, const struct service_spec *spec,
     else if (!is_copied && (item->kind == SPEC_ITEM_VOLUME
                                 ? !volumes_find(&c->volumes, item->id)
                                 : item->kind == SPEC_ITEM_SLOT_DATA && spec->stack.name.len &&
-                                      backup_has_directory(spec)))
+                                      service_data_has_directory(spec)))
         add_obstacle(k, FATAL, BYTES_FMT " would start with an empty volume: " ENABLE_HINT,
                      BYTES_ARG(spec->name));
 }
