@@ -68,9 +68,10 @@ bool version_check_reject(struct context *c, struct turn *t, const struct servic
                           const char *why);
 /* The specification's `rollback`, or the default if that is unset or off. */
 kith_time version_check_timeout_us(const struct service_spec *spec);
-/* Whether a host was lost or has returned, or a dependency was down, since the target version was applied. */
+/* Whether a host was lost or has returned, or a dependency was down, since that time of the wall clock. */
 bool version_check_had_outage(const struct scheduler *scheduler, const struct catalog *c,
-                              const struct turn *t, const struct service *s);
+                              const struct turn *t, const struct service_spec *spec,
+                              kith_time since_wall_us);
 /* Rolls back new versions that this host's mesh reports as bad. Called once a second. */
 void version_check_on_mesh_status(const struct scheduler *scheduler, struct context *c,
                                   struct turn *t, const struct mesh_status *status);
