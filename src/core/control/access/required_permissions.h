@@ -74,7 +74,7 @@ void needs_add_volume(struct needs *n, struct bytes name, struct bytes own_stack
 void needs_add_prefix_stacks(struct needs *n, struct bytes stack, struct bytes name,
                              char separator);
 
-/* needs_release.c: the limits of the role deploy:STACK. They add nothing for other callers. */
+/* needs_release.c: the limits of a release. Only needs_add_protection() concerns other roles than deploy:STACK. */
 bool needs_is_release_request(uint16_t kind);
 /* `what` completes "SERVICE needs that for". */
 void needs_add_beyond_release(struct needs *n, struct bytes stack, struct bytes service,

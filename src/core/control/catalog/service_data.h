@@ -47,6 +47,11 @@ struct data_item {
     uint32_t cursor;
 };
 
+static inline bool service_data_is_among(const struct data_item *item, unsigned kinds)
+{
+    return kinds >> item->kind & 1;
+}
+
 /* Advances `item`, which starts zeroed, to the next item of one of the kinds. Returns false at the end. */
 bool service_data_next(const struct service_spec *spec, unsigned kinds, struct data_item *item);
 
