@@ -270,7 +270,7 @@ struct instance *instance_new(const struct row *row, struct ulid *ret_service)
             i->content = c;
             i->spec_offset = spec_at < row->value.len ? (uint16_t)spec_at : 0;
             i->slot_offset = (uint16_t)slot_at;
-            i->slot_len = slot.len & 0x7f;
+            i->slot_len = slot.len == SLOT_NODE_LEN ? SLOT_NODE_LEN : SLOT_ORDINAL_LEN;
             i->has_crashes = value.crashes > 0;
             i->ports_n = (uint8_t)value.ports_n;
             i->state = (uint8_t)value.state;
