@@ -2,15 +2,15 @@
  * API routes for Compose files. A worker thread (api/http/worker.h) parses the file and resolves its images.
  *
  * A deploy has the same steps as `kith deploy`: get_stacks for the digests in use, get_variables, loading in the
- * worker, get_pushed, resolving in the worker, get_plan, and apply. A redeploy begins with get_source.
+ * worker, get_pushed, resolving in the worker, place_by_paths, get_plan, and apply. A redeploy begins with get_source.
  */
 #include "api/http/http_auth.h"
 #include "api/http/worker.h"
 #include "api/v1/compose_request.h"
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
+#include "core/control/placement/path_placement.h"
 #include "core/wire/gen/push.h"
-#include "core/wire/mount_traits.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
 #include "formats/compose/model_json.h"
@@ -37,6 +37,7 @@ struct compose_job {
     struct translated services;
     struct get_pushed lookup;
     struct image_metadata *pushed; /* NULL until the response to `lookup` arrives */
+    struct path_hosts placement;
     struct get_plan plan;
     struct apply apply;
     json_t *response;
@@ -291,26 +292,6 @@ static void add_note(json_t *notes, const char *line, struct arena *mem)
     json_array_append_new(notes, json_stringn((const char *)text.data, text.len));
 }
 
-/* Only `kith deploy` asks the hosts which of them has a path (client/deploy/path_placement.h). */
-static void warn_of_host_paths(json_t *notes, struct compose_job *job,
-                               const struct service_spec *spec)
-{
-    if (spec->require_n || spec->every_host || spec->distinct_hosts ||
-        deployed_mounts_find(&job->request.options.mounts, spec->name))
-        return;
-    for (uint32_t i = 0; i < spec->container.mounts_n; i++) {
-        const struct mount_spec *m = &spec->container.mounts[i];
-
-        if (mount_is_host_data(m))
-            add_note(notes,
-                     arena_printf(&job->mem,
-                                  "warning: " BYTES_FMT " may start on a host that lacks " BYTES_FMT
-                                  ": add the constraint `node.hostname == HOST`",
-                                  BYTES_ARG(spec->stack.service), BYTES_ARG(m->host)),
-                     &job->mem);
-    }
-}
-
 static json_t *collect_notes(struct compose_job *job)
 {
     char *rest = arena_str(&job->mem, buf_bytes(&job->c.warnings));
@@ -321,8 +302,8 @@ static json_t *collect_notes(struct compose_job *job)
         add_note(notes, line, &job->mem);
     TREE_EACH (note, job->services.notes)
         add_note(notes, note->key, &job->mem);
-    for (uint32_t i = 0; i < job->services.count; i++)
-        warn_of_host_paths(notes, job, &job->services.specs[i]);
+    for (uint32_t i = 0; i < job->placement.notes_n; i++)
+        add_note(notes, arena_str(&job->mem, job->placement.notes[i]), &job->mem);
     return notes;
 }
 
@@ -355,6 +336,22 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
         native_respond(x, 200, json_incref(job->response));
     else
         native_request(x, WIRE_APPLY, &job->apply, on_applied);
+}
+
+static void on_placement(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    struct wire_error err;
+
+    if (kind != WIRE_PATH_HOSTS ||
+        path_hosts_decode(&job->placement, arena_bytes(&job->mem, payload), &job->mem, &err)) {
+        response_error(x, 500, "internal", "cannot parse the daemon's response");
+    } else if (job->placement.refusal.len) {
+        response_error(x, 409, "rejected", BYTES_FMT, BYTES_ARG(job->placement.refusal));
+    } else {
+        compose_pin_services(&job->services, &job->placement, &job->mem);
+        native_request(x, WIRE_GET_PLAN, &job->plan, on_plan);
+    }
 }
 
 /* Rejects other parameters, so that an option such as dry_run is not silently ignored in the query. */
@@ -412,6 +409,11 @@ static void advance_deploy(struct exchange *x, enum compose_request_kind kind)
 
     if (job && !job->pushed)
         native_request(x, WIRE_GET_PUSHED, &job->lookup, on_pushed);
+    else if (job && path_placement_is_needed(job->plan.specs, job->plan.specs_n))
+        native_request(
+            x, WIRE_PLACE_BY_PATHS,
+            &(struct place_by_paths){.specs = job->plan.specs, .specs_n = job->plan.specs_n},
+            on_placement);
     else if (job)
         native_request(x, WIRE_GET_PLAN, &job->plan, on_plan);
 }

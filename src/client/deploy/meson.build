@@ -21,7 +21,6 @@ kith_deploy = static_library(
         'local_project.c',
         'mount_survey.c',
         'one_off.c',
-        'path_placement.c',
         'preview.c',
         'progress_bar.c',
         'project_client.c',

@@ -1,6 +1,6 @@
 #include "client/deploy/mount_survey.h"
 
-#include "client/deploy/path_placement.h"
+#include "core/control/placement/path_placement.h"
 #include "core/wire/mount_traits.h"
 #include "formats/compose/deployment.h"
 
@@ -17,17 +17,14 @@ struct survey {
 
 static bool needs_survey(const struct translated *services)
 {
-    for (uint32_t i = 0; i < services->count; i++) {
-        if (path_placement_applies(&services->specs[i]))
-            return true;
-    }
-    return services->local != NULL;
+    return services->local || path_placement_is_needed(services->specs, services->count);
 }
 
-static bool has_old_hosts(struct connection *conn)
+/* Returns NULL if some hosts cannot inspect mounts. */
+static const struct mount_report *query_support(struct connection *conn)
 {
-    return !connection_query(conn, WIRE_INSPECT_MOUNTS, &(struct inspect_mounts){0},
-                             WIRE_MOUNT_REPORT, INSPECT_TIMEOUT_MS);
+    return connection_query(conn, WIRE_INSPECT_MOUNTS, &(struct inspect_mounts){0},
+                            WIRE_MOUNT_REPORT, INSPECT_TIMEOUT_MS);
 }
 
 int mount_survey_read_deployed(struct connection *conn, const struct stack_info *stack,
@@ -55,7 +52,7 @@ int mount_survey_read_deployed(struct connection *conn, const struct stack_info 
             wire_copy(mem, &service_spec_struct, &ret->specs[ret->specs_n++],
                       found->services->spec);
     }
-    ret->has_old_hosts = needs_survey(services) && has_old_hosts(conn);
+    ret->has_old_hosts = needs_survey(services) && !query_support(conn);
     return KITH_DONE;
 }
 
@@ -76,9 +73,6 @@ static const struct mount_report **inspect_hosts(struct survey *s, const struct 
 
         if (!report) {
             s->unreachable[h] = true;
-            kith_progress("warning: cannot check whether " BYTES_FMT
-                          " has data for the bind mounts",
-                          BYTES_ARG(host->name));
             continue;
         }
         struct mount_report *copy = arena_alloc(s->mem, sizeof(*copy));
@@ -101,7 +95,7 @@ static int check_file(const struct survey *s, const struct service_spec *spec, s
     const struct service_spec *deployed = deployed_mounts_find(s->deployed, spec->name);
     /* After `kith down`, a replica returns to its modified file. */
     bool in_use = ships_file(deployed ? mount_find(deployed, file->target) : next, file) &&
-                  path_placement_may_run_on(s->deployed, spec->name, host);
+                  path_placement_may_run_on(s->deployed->stack, spec->name, host);
     const char *local = next ? upload_unsynced_file(s->uploads, next) : NULL;
 
     if (in_use && ships_file(next, file)) {
@@ -147,12 +141,46 @@ static bool has_files(const struct survey *s, const struct service_spec *spec)
            mount_has_writable_file(deployed_mounts_find(s->deployed, spec->name));
 }
 
+/* A daemon of version 0.4 leaves the choice to its client. */
+static const struct path_hosts *choose_hosts_locally(struct survey *s,
+                                                     const struct translated *services)
+{
+    struct path_user *users = arena_array(s->mem, services->count, sizeof(*users));
+    struct path_hosts *choice = arena_alloc(s->mem, sizeof(*choice));
+
+    for (uint32_t i = 0; i < services->count; i++) {
+        users[i].spec = &services->specs[i];
+        if (path_placement_needs_reports(users[i].spec, &s->hosts))
+            users[i].reports = inspect_hosts(s, users[i].spec);
+    }
+    *choice = path_placement_run(users, services->count, &s->hosts, s->deployed->stack, s->mem);
+    return choice;
+}
+
+static int place_services(struct survey *s, struct translated *services)
+{
+    struct place_by_paths request = {.specs = services->specs, .specs_n = services->count};
+    const struct mount_report *support = query_support(s->conn);
+    int status = KITH_DONE;
+    const struct path_hosts *choice =
+        support && !support->places_by_paths
+            ? choose_hosts_locally(s, services)
+            : connection_request_long(s->conn, WIRE_PLACE_BY_PATHS, &request, WIRE_PATH_HOSTS,
+                                      INSPECT_TIMEOUT_MS, &status);
+
+    if (!choice)
+        return status;
+    for (uint32_t i = 0; i < choice->notes_n; i++)
+        kith_progress(BYTES_FMT, BYTES_ARG(choice->notes[i]));
+    compose_pin_services(services, choice, s->mem);
+    return choice->refusal.len ? kith_failed(BYTES_FMT, BYTES_ARG(choice->refusal)) : KITH_DONE;
+}
+
 int mount_survey_run(struct connection *conn, const struct deployed_mounts *deployed,
                      const struct upload_set *uploads, struct translated *services,
                      struct arena *mem)
 {
     struct survey s = {.conn = conn, .deployed = deployed, .uploads = uploads, .mem = mem};
-    struct path_user *users = arena_array(mem, services->count, sizeof(*users));
     bool needed = false;
     int status = KITH_DONE;
 
@@ -171,13 +199,18 @@ int mount_survey_run(struct connection *conn, const struct deployed_mounts *depl
     wire_copy(mem, &member_list_struct, &s.hosts, hosts);
     s.unreachable = arena_array(mem, s.hosts.members_n, sizeof(*s.unreachable));
     for (uint32_t i = 0; i < services->count; i++) {
-        struct service_spec *spec = &services->specs[i];
+        const struct service_spec *spec = &services->specs[i];
 
         if (has_files(&s, spec) && !spec->disposable_files && check_files(&s, spec) != KITH_DONE)
             return KITH_FAILED;
-        users[i].spec = spec;
-        if (s.hosts.members_n > 1 && (path_placement_applies(spec) || spec->require_n))
-            users[i].reports = inspect_hosts(&s, spec);
     }
-    return path_placement_run(users, services->count, &s.hosts, deployed, mem);
+    if (path_placement_is_needed(services->specs, services->count))
+        return place_services(&s, services);
+    for (uint32_t h = 0; h < s.hosts.members_n; h++) {
+        if (s.unreachable[h])
+            kith_progress("warning: cannot check whether " BYTES_FMT
+                          " has data for the bind mounts",
+                          BYTES_ARG(s.hosts.members[h].name));
+    }
+    return KITH_DONE;
 }

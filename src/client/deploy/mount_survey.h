@@ -4,7 +4,8 @@
  * Before a deploy, finds the data that the cluster has for the mounts of a project.
  *
  * If a service has modified a shipped file (workload/runtime/writable_files.h), a local change of that file needs
- * --sync, unless the service has `x-kith: {data: cache}`. path_placement.h handles host paths.
+ * --sync, unless the service has `x-kith: {data: cache}`. The daemon places services by their host paths
+ * (core/control/requests/path_survey.h).
  *
  * Both functions return an exit status, and have reported any error on stderr.
  */

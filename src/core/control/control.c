@@ -83,6 +83,7 @@ void control_free(struct control *c)
     kv_forwards_deinit(&c->kv.forwards);
     check_requests_deinit(&c->check_waiters);
     why_output_deinit(&c->why_requests);
+    path_survey_deinit(&c->path_surveys);
     log_searches_deinit(&c->log_lists);
     service_listings_deinit(&c->service_listings);
     kv_server_deinit(&c->kv.server);
@@ -560,7 +561,7 @@ void control_on_data_moved(struct control *c, struct turn *t, const struct event
     inventory_on_result(&c->storage.inventory, &c->local_instances, &c->context, t, e);
     if (disk_watch_on_result(&c->storage.disk, t, e) || is_inventory ||
         backup_request_complete(&c->pending_reads, &c->context, t, e) ||
-        mount_requests_on_result(&c->pending_reads, t, e) ||
+        mount_requests_on_result(&c->pending_reads, t, e) || path_survey_on_result(c, t, e) ||
         file_watch_on_result(&c->local_instances, &c->context, t, e))
         return;
     slot_migration_on_pass_done(&c->inbound_moves, &c->local_instances, &c->context, t, e);

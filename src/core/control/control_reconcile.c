@@ -124,6 +124,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         add_deadline(ctx, https_reconcile(&c->https, &c->kv, ctx, t));
         add_deadline(ctx, host_query_reconcile(&c->pending_reads, ctx, t));
         add_deadline(ctx, why_output_reconcile(&c->why_requests, t));
+        add_deadline(ctx, path_survey_reconcile(c, t));
         add_deadline(ctx, service_listings_reconcile(&c->service_listings, ctx, t));
         add_deadline(ctx, log_list_reconcile(&c->log_lists, &c->pending_reads, ctx, t));
         add_deadline(ctx, sealing_reconcile(&c->secret_sealer, ctx, t));

@@ -183,6 +183,15 @@ static const struct rollback_policy *list_policies(const struct compose_project 
     return policies;
 }
 
+void compose_pin_services(struct translated *services, const struct path_hosts *choice,
+                          struct arena *mem)
+{
+    for (uint32_t i = 0; i < choice->hosts_n && i < services->count; i++) {
+        if (choice->hosts[i].len)
+            (void)compose_pin_to_host(&services->specs[i], choice->hosts[i], mem);
+    }
+}
+
 bool compose_request_fits(const struct get_plan *request)
 {
     struct buf encoded = {0};

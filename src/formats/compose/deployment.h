@@ -51,4 +51,8 @@ bool compose_build_request(struct get_plan *ret, struct compose_context *c,
 
 bool compose_request_fits(const struct get_plan *request);
 
+/* Adds the constraints that the response to place_by_paths asks for. */
+void compose_pin_services(struct translated *services, const struct path_hosts *choice,
+                          struct arena *mem);
+
 #endif

@@ -43,21 +43,6 @@ def steps(answer):
     return {step["service"]: step["action"] for step in answer["plan"]}
 
 
-def send_as_admin(cluster, method, path, body):
-    status, _, answer = call(cluster.peers[0], method, path, body, {"Authorization": "Bearer " + cluster.admin_token})
-    expect("the success of %s: %s" % (path, answer), status < 300, True)
-    return answer
-
-
-def a_host_path_gets_a_warning(cluster):
-    """The API chooses no host for it, and says so unless the file has a constraint."""
-    free = {"image": cluster.image, "network_mode": "host", "volumes": ["/srv/media:/media"]}
-    bound = {**free, "deploy": {"placement": {"constraints": ["node.hostname == " + cluster.peers[0].name]}}}
-    body = {"compose": json.dumps({"services": {"free": free, "bound": bound}}), "dry_run": True}
-    notes = send_as_admin(cluster, "PUT", "/stacks/media", body)["notes"]
-    expect("the services with a warning", [note.split()[1] for note in notes if "lacks /srv/media" in note], ["free"])
-
-
 def a_stack_is_deployed(cluster):
     """A token for the stack plans, deploys and updates it. The daemon's environment stays out, and the CLI agrees."""
     def inside():
@@ -157,8 +142,7 @@ def main():
         cluster.team = cluster.peers[0].ask("token", "create", "team", "--role", "team")["token"]
         cluster.admin_token = cluster.peers[0].ask("token", "create", "root", "--role", "admin")["token"]
         try:
-            return story(*on(cluster, a_host_path_gets_a_warning,
-                             a_stack_is_deployed, permissions_are_checked, local_files_are_refused, bad_requests_are_refused,
+            return story(*on(cluster, a_stack_is_deployed, permissions_are_checked, local_files_are_refused, bad_requests_are_refused,
                              a_slow_registry_blocks_nothing))
         finally:
             cluster.registry.stop()

@@ -17,6 +17,7 @@ bool needs_is_release_request(uint16_t kind)
     case WIRE_GET_SOURCE:
     case WIRE_GET_VARIABLES:
     case WIRE_INSPECT_MOUNTS:
+    case WIRE_PLACE_BY_PATHS:
     case WIRE_PUSH_IMAGE:
     case WIRE_PUT_BLOB:
     case WIRE_PUT_LAYER:

@@ -570,6 +570,13 @@ static void inspect_mounts(struct needs *n, const void *request)
         needs_add_apply(n, &(struct apply){.specs = r->spec, .specs_n = 1});
 }
 
+static void place_by_paths(struct needs *n, const void *request)
+{
+    const struct place_by_paths *r = request;
+
+    needs_add_apply(n, &(struct apply){.specs = r->specs, .specs_n = r->specs_n});
+}
+
 static void put_blob(struct needs *n, const void *request)
 {
     const struct put_blob *r = request;

@@ -42,12 +42,14 @@ static struct bytes find_directory(const struct context *c, const struct turn *t
     return stack_data_name(spec->name, &stack.id, mem);
 }
 
-static void start_inspection(struct turn *t, uint64_t number, struct bytes directory,
-                             const struct container_spec *container)
+void mount_requests_start(const struct context *c, struct turn *t, uint64_t id,
+                          const struct service_spec *spec)
 {
+    uint64_t number = id | INSPECTS_MOUNTS | (is_eligible(c, spec) ? IS_ELIGIBLE : 0);
+    struct bytes directory = find_directory(c, t, spec, &t->out->mem);
     struct buf encoded = {0};
 
-    run_intent_encode(&encoded, &(struct run_intent){.container = *container});
+    run_intent_encode(&encoded, &(struct run_intent){.container = spec->container});
     effects_add(t->out, &(struct effect){.kind = EFFECT_MOVE_DATA,
                                          .move_data = {.number = number,
                                                        .pass = DATA_PASS_INSPECT,
@@ -72,31 +74,43 @@ void mount_requests_inspect(struct host_queries *queries, struct context *c, str
         host_query_fail(t, &query, FAIL_CODE_REJECTED,
                         "some hosts run a version that cannot inspect mounts: upgrade them first");
     else if (!request.spec)
-        send_report(t, &query, &(struct mount_report){0});
+        send_report(t, &query, &(struct mount_report){.places_by_paths = true});
     else if (host_query_route_host(queries, c, t, in, &query, &request.node, WIRE_INSPECT_MOUNTS) &&
              host_query_register(queries, c, t, &query))
-        start_inspection(
-            t, query.id | INSPECTS_MOUNTS | (is_eligible(c, request.spec) ? IS_ELIGIBLE : 0),
-            find_directory(c, t, request.spec, &mem), &request.spec->container);
+        mount_requests_start(c, t, query.id, request.spec);
     arena_deinit(&mem);
+}
+
+uint64_t mount_requests_result_id(const struct event_data_moved *e)
+{
+    return (e->number & INSPECTS_MOUNTS) ? e->number & ~(INSPECTS_MOUNTS | IS_ELIGIBLE) : 0;
+}
+
+const struct mount_report *mount_requests_read_result(const struct event_data_moved *e,
+                                                      struct arena *mem)
+{
+    struct mount_report *report = arena_alloc(mem, sizeof(*report));
+    struct wire_error err;
+
+    if (e->why.len || mount_report_decode(report, arena_bytes(mem, e->result), mem, &err) != 0)
+        return NULL;
+    report->eligible = (e->number & IS_ELIGIBLE) != 0;
+    return report;
 }
 
 bool mount_requests_on_result(struct host_queries *queries, struct turn *t,
                               const struct event_data_moved *e)
 {
     struct host_query query;
-    struct mount_report report;
-    struct wire_error err;
 
-    if (!(e->number & INSPECTS_MOUNTS) ||
-        !host_query_take(queries, e->number & ~(INSPECTS_MOUNTS | IS_ELIGIBLE), &query))
+    if (!host_query_take(queries, mount_requests_result_id(e), &query))
         return false;
-    if (e->why.len || mount_report_decode(&report, e->result, &t->out->mem, &err) != 0) {
+    const struct mount_report *report = mount_requests_read_result(e, &t->out->mem);
+
+    if (report)
+        send_report(t, &query, report);
+    else
         host_query_fail(t, &query, FAIL_CODE_REJECTED, "cannot inspect the mounts: " BYTES_FMT,
                         BYTES_ARG(e->why));
-        return true;
-    }
-    report.eligible = (e->number & IS_ELIGIBLE) != 0;
-    send_report(t, &query, &report);
     return true;
 }

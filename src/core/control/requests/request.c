@@ -141,7 +141,7 @@ static void receive_forwarded(struct control *c, struct turn *t, const struct in
 {
     if (!kv_forward_on_response(&c->kv, t, in) &&
         !check_now_on_response(&c->check_waiters, t, in) &&
-        !why_output_on_response(&c->why_requests, t, in) &&
+        !why_output_on_response(&c->why_requests, t, in) && !path_survey_on_response(c, t, in) &&
         !log_list_on_response(&c->log_lists, &c->context, in))
         host_query_relay_response(&c->pending_reads, t, in);
 }

@@ -75,6 +75,7 @@ unit_modules = [
     'placement/colocation',
     'placement/devices',
     'placement/preempt',
+    'placement/path_placement',
     'placement/explained',
     'placement/device_packing',
     'placement/slot_data',

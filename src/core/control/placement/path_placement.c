@@ -1,7 +1,10 @@
-#include "client/deploy/path_placement.h"
+#include "core/control/placement/path_placement.h"
 
-#include "client/connection/connection.h"
 #include "core/wire/mount_traits.h"
+#include "core/wire/text.h"
+#include "lib/base/name_syntax.h"
+
+#include <stdarg.h>
 
 /* What a host has of one path. Each weight exceeds any sum of the lower ones. */
 #define WEIGHT_EMPTY    UINT64_C(1)
@@ -13,13 +16,37 @@
 
 struct planner {
     const struct member_list *hosts;
-    const struct deployed_mounts *deployed;
+    const struct stack_info *deployed;
     /* The services that must share a host with the first one, because of paths or volumes. */
     const struct path_user **group;
     uint32_t group_n;
     bool shares_path;
+    const struct path_user *users;
+    struct path_hosts *result;
+    struct bytes *chosen, *notes; /* the lists of `result` */
     struct arena *mem;
 };
+
+__attribute__((format(printf, 2, 3))) static void add_note(const struct planner *p,
+                                                           const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    p->notes[p->result->notes_n++] = wire_text_format(p->mem, PATH_HOSTS_NOTES_MAX, format, args);
+    va_end(args);
+}
+
+__attribute__((format(printf, 2, 3))) static bool refuse_stack(const struct planner *p,
+                                                               const char *format, ...)
+{
+    va_list args;
+
+    va_start(args, format);
+    p->result->refusal = wire_text_format(p->mem, PATH_HOSTS_REFUSAL_MAX, format, args);
+    va_end(args);
+    return false;
+}
 
 bool path_placement_applies(const struct service_spec *spec)
 {
@@ -30,17 +57,31 @@ bool path_placement_applies(const struct service_spec *spec)
     return false;
 }
 
-static const struct stack_service *find_deployed(const struct deployed_mounts *deployed,
+bool path_placement_is_needed(const struct service_spec *specs, uint32_t count)
+{
+    for (uint32_t k = 0; k < count; k++) {
+        if (path_placement_applies(&specs[k]))
+            return true;
+    }
+    return false;
+}
+
+bool path_placement_needs_reports(const struct service_spec *spec, const struct member_list *hosts)
+{
+    return hosts->members_n > 1 && (path_placement_applies(spec) || spec->require_n);
+}
+
+static const struct stack_service *find_deployed(const struct stack_info *deployed,
                                                  struct bytes service)
 {
-    for (uint32_t i = 0; deployed->stack && i < deployed->stack->services_n; i++) {
-        if (bytes_equal(deployed->stack->services[i].service, service))
-            return &deployed->stack->services[i];
+    for (uint32_t i = 0; deployed && i < deployed->services_n; i++) {
+        if (bytes_equal(deployed->services[i].service, service))
+            return &deployed->services[i];
     }
     return NULL;
 }
 
-bool path_placement_may_run_on(const struct deployed_mounts *deployed, struct bytes service,
+bool path_placement_may_run_on(const struct stack_info *deployed, struct bytes service,
                                struct bytes host)
 {
     const struct stack_service *s = find_deployed(deployed, service);
@@ -190,32 +231,45 @@ static struct choice choose_host(const struct planner *p)
     return c;
 }
 
-static int place_service(const struct planner *p, const struct choice *c, struct service_spec *spec,
-                         const char *paths)
+static bool can_be_pinned(const struct service_spec *spec)
 {
+    for (uint32_t k = 0; k < spec->require_n; k++) {
+        if (bytes_equal_str(spec->require[k].key, HOST_NAME_TAG))
+            return false;
+    }
+    return spec->require_n < SERVICE_SPEC_REQUIRE_MAX_ITEMS;
+}
+
+static bool place_service(const struct planner *p, const struct choice *c,
+                          const struct path_user *user, const char *paths)
+{
+    const struct service_spec *spec = user->spec;
     const char *name = arena_str(p->mem, spec->stack.service);
 
     if (!c->best) {
         if (p->shares_path)
-            kith_progress(
+            add_note(
+                p,
                 "warning: %s shares %s with other services, but not their host, so they see different files",
                 name, paths);
-        return KITH_DONE;
+        return true;
     }
     if (c->excluded && c->weight < WEIGHT_READABLE)
-        kith_progress("warning: %s does not run on " BYTES_FMT ", which has the files of %s", name,
-                      BYTES_ARG(c->excluded->name), paths);
+        add_note(p, "warning: %s does not run on " BYTES_FMT ", which has the files of %s", name,
+                 BYTES_ARG(c->excluded->name), paths);
     if (find_deployed(p->deployed, spec->name))
-        return KITH_DONE;
+        return true;
     if (c->rival)
-        return kith_failed("%s mounts %s, and both " BYTES_FMT " and " BYTES_FMT
-                           " have data there: " CHOOSE_A_HOST,
-                           name, paths, BYTES_ARG(c->best->name), BYTES_ARG(c->rival->name));
-    if ((p->shares_path || (c->matters && c->weight)) &&
-        compose_pin_to_host(spec, c->best->name, p->mem))
-        kith_progress("note: %s: runs on " BYTES_FMT ", %s %s", name, BYTES_ARG(c->best->name),
-                      c->weight ? "which has" : "with the services that share", paths);
-    return KITH_DONE;
+        return refuse_stack(p,
+                            "%s mounts %s, and both " BYTES_FMT " and " BYTES_FMT
+                            " have data there: " CHOOSE_A_HOST,
+                            name, paths, BYTES_ARG(c->best->name), BYTES_ARG(c->rival->name));
+    if ((p->shares_path || (c->matters && c->weight)) && can_be_pinned(spec)) {
+        p->chosen[user - p->users] = c->best->name;
+        add_note(p, "note: %s: runs on " BYTES_FMT ", %s %s", name, BYTES_ARG(c->best->name),
+                 c->weight ? "which has" : "with the services that share", paths);
+    }
+    return true;
 }
 
 /* Returns a host that was not inspected, although the group could run there; NULL if there is none. A constraint means
@@ -240,7 +294,7 @@ static const struct member_info *find_unchecked_host(const struct planner *p)
 }
 
 /* A service that started empty would stay on its host, and its writes could not be merged with the real data. */
-static int check_empty_start(const struct planner *p)
+static bool check_empty_start(const struct planner *p)
 {
     const struct member_info *host = find_unchecked_host(p);
 
@@ -251,7 +305,8 @@ static int check_empty_start(const struct planner *p)
             continue;
         for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
             if (!spec->container.mounts[k].read_only && is_local_path(p, p->group[i], k))
-                return kith_failed(
+                return refuse_stack(
+                    p,
                     BYTES_FMT
                     " would start with an empty " BYTES_FMT ", but " BYTES_FMT
                     " does not respond and may have its data: wait for it, or " CHOOSE_A_HOST,
@@ -259,33 +314,64 @@ static int check_empty_start(const struct planner *p)
                     BYTES_ARG(host->name));
         }
     }
-    return KITH_DONE;
+    return true;
 }
 
-static int place_group(const struct planner *p)
+static bool place_group(const struct planner *p)
 {
     struct choice choice = choose_host(p);
 
-    if (choice.weight < WEIGHT_WRITABLE && check_empty_start(p) != KITH_DONE)
-        return KITH_FAILED;
+    if (choice.weight < WEIGHT_WRITABLE && !check_empty_start(p))
+        return false;
     for (uint32_t i = 0; i < p->group_n; i++) {
         const char *paths = list_local_paths(p, p->group[i]);
 
-        if (paths && place_service(p, &choice, p->group[i]->spec, paths) != KITH_DONE)
-            return KITH_FAILED;
+        if (paths && !place_service(p, &choice, p->group[i], paths))
+            return false;
     }
-    return KITH_DONE;
+    return true;
 }
 
-int path_placement_run(const struct path_user *users, uint32_t count,
-                       const struct member_list *hosts, const struct deployed_mounts *deployed,
-                       struct arena *mem)
+static void warn_of_unchecked_hosts(const struct planner *p, uint32_t users_n)
+{
+    struct buf names = {0};
+
+    for (uint32_t h = 0; h < p->hosts->members_n; h++) {
+        bool unchecked = false;
+
+        for (uint32_t k = 0; k < users_n; k++)
+            unchecked |= p->users[k].reports && !p->users[k].reports[h];
+        if (unchecked)
+            buf_printf(&names, "%s" BYTES_FMT, names.len ? " or " : "",
+                       BYTES_ARG(p->hosts->members[h].name));
+    }
+    if (names.len)
+        add_note(p, "warning: cannot check whether %s has data for the bind mounts",
+                 buf_cstr(&names));
+    buf_deinit(&names);
+}
+
+struct path_hosts path_placement_run(const struct path_user *users, uint32_t count,
+                                     const struct member_list *hosts,
+                                     const struct stack_info *deployed, struct arena *mem)
 {
     const struct path_user **group = arena_array(mem, count, sizeof(const struct path_user *));
     bool *grouped = arena_array(mem, count, sizeof(*grouped));
+    struct bytes *chosen = arena_array(mem, count, sizeof(*chosen));
+    struct bytes *notes = arena_array(mem, 2 * count + 1, sizeof(*notes));
+    struct path_hosts result = {.hosts = chosen, .hosts_n = count, .notes = notes};
+    const struct planner without_group = {.hosts = hosts,
+                                          .deployed = deployed,
+                                          .group = group,
+                                          .users = users,
+                                          .result = &result,
+                                          .chosen = chosen,
+                                          .notes = notes,
+                                          .mem = mem};
 
+    warn_of_unchecked_hosts(&without_group, count);
     for (uint32_t first = 0; first < count; first++) {
-        struct planner p = {.hosts = hosts, .deployed = deployed, .group = group, .mem = mem};
+        struct planner p = without_group;
 
         if (grouped[first] || !list_local_paths(&p, &users[first]))
             continue;
@@ -299,8 +385,8 @@ int path_placement_run(const struct path_user *users, uint32_t count,
                 }
             }
         }
-        if (place_group(&p) != KITH_DONE)
-            return KITH_FAILED;
+        if (!place_group(&p))
+            break;
     }
-    return KITH_DONE;
+    return result;
 }

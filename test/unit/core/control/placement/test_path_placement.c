@@ -1,5 +1,6 @@
-#include "client/deploy/path_placement.h"
+#include "core/control/placement/path_placement.h"
 
+#include "lib/base/name_syntax.h"
 #include "test.h"
 
 #define HOSTS 3
@@ -13,19 +14,21 @@ struct example {
 
 static struct path_user make_user(const char *name, struct example e, struct arena *mem)
 {
-    struct path_user user = {arena_alloc(mem, sizeof(*user.spec)),
-                             arena_array(mem, HOSTS, sizeof(const struct mount_report *))};
+    struct service_spec *spec = arena_alloc(mem, sizeof(*spec));
+    struct pair *constraint = arena_alloc(mem, sizeof(*constraint));
+    struct path_user user = {spec, arena_array(mem, HOSTS, sizeof(const struct mount_report *))};
     struct mount_spec *mount = arena_alloc(mem, sizeof(*mount));
 
     *mount = (struct mount_spec){
         .kind = MOUNT_KIND_HOST, .host = bytes_str(e.path), .read_only = e.read_only};
-    *user.spec = (struct service_spec){.name = bytes_str(name),
-                                       .stack.service = bytes_str(name),
-                                       .container = {.mounts = mount, .mounts_n = 1}};
+    *spec = (struct service_spec){.name = bytes_str(name),
+                                  .stack.service = bytes_str(name),
+                                  .container = {.mounts = mount, .mounts_n = 1}};
     if (!e.cache)
-        user.spec->data = DATA_KIND_PERSISTENT;
-    if (e.constrained)
-        assert_true(compose_pin_to_host(user.spec, bytes_str("2"), mem));
+        spec->data = DATA_KIND_PERSISTENT;
+    *constraint = (struct pair){bytes_str(HOST_NAME_TAG), bytes_str("2")};
+    spec->require = constraint;
+    spec->require_n = e.constrained;
     for (uint32_t h = 0; h < HOSTS; h++) {
         struct mount_report *report = arena_alloc(mem, sizeof(*report));
         struct host_path_info *path = arena_alloc(mem, sizeof(*path));
@@ -51,15 +54,16 @@ static void assert_hosts(struct example a, struct example b, const char *host_of
     struct stack_service running = {.service = bytes_str("a"), .hosts = &host, .hosts_n = 1};
     struct stack_info stack = {.services = &running, .services_n = host_of_a != NULL};
     char chosen[] = "--";
-    int status =
-        path_placement_run(users, 2, &(struct member_list){.members = members, .members_n = HOSTS},
-                           &(struct deployed_mounts){.stack = &stack}, &mem);
+    struct path_hosts result = path_placement_run(
+        users, 2, &(struct member_list){.members = members, .members_n = HOSTS}, &stack, &mem);
 
     for (int i = 0; i < 2; i++) {
-        if (users[i].spec->require_n)
+        if (result.hosts[i].len)
+            chosen[i] = (char)result.hosts[i].data[0];
+        else if (users[i].spec->require_n)
             chosen[i] = (char)users[i].spec->require->value.data[0];
     }
-    assert_string_equal(status ? "refused" : chosen, expected);
+    assert_string_equal(result.refusal.len ? "refused" : chosen, expected);
     arena_deinit(&mem);
 }
 
