@@ -508,6 +508,8 @@ components:
         wanted: {type: integer}
         well: {type: integer, description: 'Instances that are healthy or, without a health check, have run for min_up.'}
         changed: {type: integer, description: Healthy instances that have the current specification.}
+        phase: {$ref: '#/components/schemas/Phase'}
+        blocker: {$ref: '#/components/schemas/Blocker'}
         waits: {type: string, description: 'What the rollout waits for, while it is not settled.'}
         back: {type: string, description: Why the last applied version is not running. Empty if it is running.}
         versions:
@@ -1367,6 +1369,7 @@ components:
               service: {type: string}
               action: {type: string, enum: [unchanged, create, update, start, orphan, remove]}
               changes: {type: array, items: {type: string}, description: 'The names of the changed fields and variables, never their values.'}
+              overlaps: {type: boolean, description: 'Two versions of a third-party image will run at the same time, and the file sets no order.'}
             required: [service, action]
         notes: {type: array, items: {type: string}, description: 'Warnings, such as unset variables, and services that cannot fail over.'}
       required: [plan, notes]
@@ -1384,6 +1387,15 @@ components:
         commit: {type: string}
         description: {type: string}
         drift: {type: array, items: {type: string}, description: The services that differ from the live release.}
+        blocker: {$ref: '#/components/schemas/Blocker'}
+        changes:
+          type: array
+          items:
+            type: object
+            properties:
+              service: {type: string}
+              changes: {type: array, items: {type: string}, description: Settings and variables appear without their values.}
+        omitted_changes: {type: integer, description: The number of further changes that were too many to record.}
         failure: {type: [string, 'null']}
         services:
           type: array
@@ -1400,6 +1412,12 @@ components:
               digest: {type: string}
               replicas: {type: integer}
               drift: {type: string}
+    Phase:
+      type: string
+      description: 'How far a service has come: progressing, blocked, failed or complete.'
+    Blocker:
+      type: string
+      description: 'What keeps a service from its version, such as unschedulable or crash_loop; or none. Later versions may add values.'
     Variables:
       type: object
       properties:
@@ -1514,6 +1532,9 @@ components:
               volumes: {type: array, items: {type: string}}
               waits: {type: string}
               failure: {type: string}
+              phase: {$ref: '#/components/schemas/Phase'}
+              blocker: {$ref: '#/components/schemas/Blocker'}
+              problem: {type: string, description: 'What is wrong, for display after its name.'}
               blocked: {type: string, description: Why one of its replicas cannot be scheduled now.}
             required: [name, service, state, ready, wanted, settled]
       required: [name, id, services, volumes]

@@ -5,24 +5,19 @@
 
 #include <unistd.h>
 
-#define TIMEOUT_MS 600000 /* first pulls of large images take minutes */
+#define TIMEOUT_MS 600000 /* by default; it does not run while the cluster works on the release */
 #define REQUEST_MS 2000
 #define POLL_US    100000
-/* Leaves time for a dependency to come up, and for an update to be rolled back first (ROLLBACK_CRASH_EXITS). */
-#define CRASH_LOOP_EXITS 9
-/* Long enough for another host to be tried, and for a stopping instance to free its resources. */
+/* How long the command waits for a blocked service that no release waits for. */
 #define BLOCKED_US (10 * KITH_SEC)
-/* How long the outcome of a release may lag behind the failure of its service. */
-#define OUTCOME_US (3 * KITH_SEC)
 /* Longer than a reload of HAProxy may take (PROXY_LOAD_TIMEOUT). */
 #define ROUTES_US (30 * KITH_SEC)
 
 struct service_progress {
-    struct ulid instance; /* `initial_exits` is its exit count when first seen */
-    uint32_t initial_exits;
     uint32_t ready;
     kith_time polled_us;
-    kith_time blocked_us; /* the total time without a host since `ready` last rose */
+    kith_time blocked_us; /* the total since `ready` last rose */
+    bool is_given_up;
 };
 
 struct wait_state {
@@ -31,40 +26,50 @@ struct wait_state {
     struct service_progress *watched; /* one for each service */
     struct deploy_progress *progress;
     const struct release_info *release; /* of the last poll; NULL if the deploy has none */
-    kith_time failing_since_us;
     const struct stack_info *settled;
     kith_time routes_deadline_us; /* 0 until the services have settled */
 };
 
-static bool is_crash_looping(struct service_progress *w, const struct stack_service *s)
+/* Fills in what a host of release 0.4.0 or older does not report. */
+static struct stack_service complete_report(struct stack_service s, struct arena *mem)
 {
-    if (!ulid_equal(&w->instance, &s->instance)) {
-        w->instance = s->instance;
-        w->initial_exits = s->exits;
-    }
-    return s->exits >= w->initial_exits + CRASH_LOOP_EXITS;
+    if (s.phase != PROGRESS_PHASE_UNKNOWN)
+        return s;
+    s.phase = s.failure.len   ? PROGRESS_PHASE_FAILED
+              : s.blocked.len ? PROGRESS_PHASE_BLOCKED
+              : s.settled     ? PROGRESS_PHASE_COMPLETE
+                              : PROGRESS_PHASE_PROGRESSING;
+    s.problem = s.phase == PROGRESS_PHASE_BLOCKED
+                    ? bytes_str(arena_printf(mem, "cannot start: " BYTES_FMT, BYTES_ARG(s.blocked)))
+                    : s.failure;
+    return s;
 }
 
-/* Accumulates the blocked time, because a refused slot is placed again every few seconds. `removing` resets it,
- * since capacity may be about to be freed. */
-static bool is_blocked_too_long(struct service_progress *w, const struct stack_service *s,
-                                bool removing)
+/* Accumulates the blocked time, because a refused slot is placed again every few seconds. */
+static bool is_blocked_too_long(struct service_progress *w, const struct stack_service *s)
 {
+    bool is_blocked = s->phase == PROGRESS_PHASE_BLOCKED || s->phase == PROGRESS_PHASE_FAILED;
     kith_time now_us = clock_now_us();
 
-    if (s->ready > w->ready || removing)
+    if (s->ready > w->ready)
         w->blocked_us = 0;
-    else if (s->blocked.len && w->polled_us)
+    else if (is_blocked && w->polled_us)
         w->blocked_us += kith_time_min(now_us - w->polled_us, KITH_SEC);
     w->ready = s->ready > w->ready ? s->ready : w->ready;
     w->polled_us = now_us;
-    return s->blocked.len && w->blocked_us >= BLOCKED_US;
+    return is_blocked && w->blocked_us >= BLOCKED_US;
 }
 
-static bool is_removing(const struct stack_info *stack)
+static bool is_rolling(const struct release_info *r)
 {
-    for (uint32_t i = 0; i < stack->services_n; i++) {
-        if (bytes_equal_str(stack->services[i].state, "removing"))
+    return r && r->stage == RELEASE_STAGE_ROLLING;
+}
+
+/* Whether the release replaces something that has run before. */
+static bool is_update(const struct release_info *r)
+{
+    for (uint32_t i = 0; r && r->fallback && i < r->services_n; i++) {
+        if (r->services[i].changed || r->services[i].role == RELEASE_ROLE_REMOVED)
             return true;
     }
     return false;
@@ -169,38 +174,58 @@ static const struct stack_service *find_service(const struct stack_info *stack, 
     return NULL;
 }
 
-static bool is_outcome_due(struct wait_state *w)
+/* For a service that no rolling release covers. An update that is live must not be reported as a failure. */
+static int check_uncovered_service(const struct wait_state *w, struct service_progress *watched,
+                                   const struct stack_service *s)
 {
-    if (!w->failing_since_us)
-        w->failing_since_us = clock_now_us();
-    return w->release && w->release->stage == RELEASE_STAGE_ROLLING &&
-           clock_now_us() < w->failing_since_us + OUTCOME_US;
+    bool is_stuck = is_blocked_too_long(watched, s);
+
+    if (is_update(w->release))
+        watched->is_given_up = is_stuck;
+    else if (is_stuck || s->phase == PROGRESS_PHASE_FAILED)
+        return fail_with_output(w, "service_failed", s, "", s->problem);
+    return KITH_DONE;
 }
 
-/* Sets *ret_pending to a service that has not settled, or NULL. */
-static int check_services(struct wait_state *w, const struct stack_info *stack,
-                          const struct stack_service **ret_pending)
+static void warn_of_stuck_services(const struct wait_state *w, const struct stack_info *stack)
 {
-    bool removing = is_removing(stack);
-
-    *ret_pending = NULL;
     for (uint32_t i = 0; i < w->watch->count; i++) {
         const struct stack_service *s = find_service(stack, w->watch->services[i].name);
 
-        if (!s)
+        if (!s || !w->watched[i].is_given_up)
+            continue;
+        struct bytes problem = complete_report(*s, w->conn->mem).problem;
+
+        kith_progress("warning: " BYTES_FMT " " BYTES_FMT "; see `kith why " BYTES_FMT "`",
+                      BYTES_ARG(s->name), BYTES_ARG(problem), BYTES_ARG(s->service));
+    }
+}
+
+/* Sets *ret_pending to a service that is still awaited, or NULL. */
+static int check_services(struct wait_state *w, const struct stack_info *stack,
+                          const struct stack_service **ret_pending)
+{
+    *ret_pending = NULL;
+    for (uint32_t i = 0; i < w->watch->count; i++) {
+        const struct awaited_service *awaited = &w->watch->services[i];
+        const struct stack_service *s = find_service(stack, awaited->name);
+
+        if (!s && !is_rolling(w->release) && !is_update(w->release))
             return kith_failed(BYTES_FMT " was removed during the deploy",
-                               BYTES_ARG(w->watch->services[i].name));
-        if (s->failure.len && !is_outcome_due(w))
-            return fail_with_output(w, "service_failed", s, "", s->failure);
-        if (is_crash_looping(&w->watched[i], s) && !is_outcome_due(w))
-            return fail_with_output(w, "service_failed", s, "keeps exiting: ", s->waiting_for);
-        if (is_blocked_too_long(&w->watched[i], s, removing))
-            return fail_with_output(w, "service_failed",
-                                    &(struct stack_service){.service = s->service, .name = s->name},
-                                    "cannot start: ", s->blocked);
-        deploy_progress_update(w->progress, i, s, clock_now_us());
+                               BYTES_ARG(awaited->name));
+        struct stack_service report =
+            complete_report(s ? *s
+                              : (struct stack_service){.name = awaited->name,
+                                                       .state = bytes_str("removed"),
+                                                       .settled = true},
+                            w->conn->mem);
+
+        if (!is_rolling(w->release) && check_uncovered_service(w, &w->watched[i], &report))
+            return KITH_FAILED;
+        deploy_progress_update(w->progress, i, &report, clock_now_us());
         /* Prefer a service without dependencies, which is more likely the cause. */
-        if (!s->settled && (!*ret_pending || !w->watch->services[i].has_dependencies))
+        if (report.phase != PROGRESS_PHASE_COMPLETE && !w->watched[i].is_given_up &&
+            (!*ret_pending || !awaited->has_dependencies))
             *ret_pending = s;
     }
     deploy_progress_draw(w->progress);
@@ -286,6 +311,8 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
         }
         if (!all->stacks_n)
             return kith_failed("the stack was removed during the deploy, or you may not see it");
+        if (is_rolling(w->release) && !conn->options.has_timeout)
+            deadline_us = clock_now_us() + TIMEOUT_MS * KITH_MS;
         if ((w->release && check_release(w)) || check_services(w, all->stacks, &pending))
             return KITH_FAILED;
         if (!pending && (!w->release || w->release->stage == RELEASE_STAGE_LIVE)) {
@@ -296,6 +323,7 @@ static int poll_until_settled(struct connection *conn, struct wait_state *w)
                     "note: the host " BYTES_FMT
                     " is unreachable, and keeps its earlier routes and passwords until it reconnects",
                     BYTES_ARG(all->stacks->unreachable_ingress));
+            warn_of_stuck_services(w, all->stacks);
             w->settled = all->stacks;
             return fail_if_reverted(conn, &w->watch->command);
         }

@@ -1,8 +1,11 @@
 #ifndef KITH_DEPLOY_DEPLOY_WAIT_H
 #define KITH_DEPLOY_DEPLOY_WAIT_H
 /*
- * Follows the deploy of a stack, and prints its progress on stderr. The deploy has failed when the host reports that,
- * when a service keeps exiting, or when no host accepts one for 10 s. The cluster may give its release more time.
+ * Follows the deploy of a stack, and prints its progress on stderr. The cluster decides the outcome of its release,
+ * so an update that is reported as failed does not go live, unless the wait has timed out.
+ *
+ * A release covers only the services that it changes. If another one has failed or stays blocked, a deploy that has
+ * updated nothing fails, and one that has gets a warning.
  */
 #include "client/connection/connection.h"
 #include "core/wire/gen/stack.h"

@@ -76,6 +76,7 @@ void control_free(struct control *c)
     slot_migration_deinit(&c->inbound_moves);
     storage_deinit(&c->storage);
     cmd_tracker_deinit(&c->cmd_tracker);
+    release_watch_deinit(&c->release_watch);
     registrations_deinit(&c->endpoints.registrations);
     check_ttl_deinit(&c->endpoints.check_ttl);
     checkrun_deinit(&c->endpoints.check_runner);

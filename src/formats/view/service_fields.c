@@ -257,6 +257,8 @@ static COLUMNS(version, version_info);
 static const struct column rollout_items[] = {
     {.name = "service", .field = "service"},
     {.name = "settled", .field = "settled"},
+    {.name = "phase", .field = "phase"},
+    {.name = "blocker", .field = "blocker"},
     {.name = "wanted", .field = "wanted"},
     {.name = "well", .field = "well"},
     {.name = "changed", .field = "changed"},

@@ -20,6 +20,14 @@ static json_t *short_digest(const void *item)
     return column_short_digest(((const struct stack_service *)item)->digest);
 }
 
+static json_t *name_blocker(const void *item)
+{
+    const struct stack_service *s = item;
+    const char *name = s->problem.len && !s->settled ? blocker_name(s->blocker) : NULL;
+
+    return name ? json_string(name) : json_null();
+}
+
 static const struct column stack_service_items[] = {
     {.name = "name", .title = "SERVICE", .field = "name"},
     {.name = "service", .title = "FULL NAME", .field = "service", .wide = true},
@@ -34,6 +42,10 @@ static const struct column stack_service_items[] = {
     {.name = "hosts", .title = "HOSTS", .field = "hosts"},
     {.name = "ports", .title = "PORTS", .field = "ports"},
     {.name = "volumes", .title = "VOLUMES", .field = "volumes", .wide = true},
+    {.name = "phase", .title = "PHASE", .field = "phase", .wide = true},
+    {.name = "blocker", .field = "blocker"},
+    {.title = "BLOCKER", .as = COLUMN_COMPUTED, .make = name_blocker, .optional = true},
+    {.name = "problem", .field = "problem"},
     {.name = "waits", .title = "WAITS FOR", .field = "waits", .wide = true},
     {.name = "failure", .title = "FAILURE", .field = "failure", .wide = true},
     {.name = "blocked", .field = "blocked"},
@@ -121,6 +133,7 @@ static const struct column plan_step_items[] = {
     {.name = "service", .title = "SERVICE", .field = "service"},
     {.name = "action", .title = "ACTION", .field = "action"},
     {.name = "changes", .title = "CHANGES", .field = "changes"},
+    {.name = "overlaps", .field = "overlaps"},
 };
 COLUMNS(plan_step, plan_step);
 
@@ -161,6 +174,32 @@ static json_t *describe_failure(const void *item)
                         r->failed_service.len ? " " : "", BYTES_ARG(r->failure));
 }
 
+static const struct column release_change_items[] = {
+    {.name = "service", .field = "service"},
+    {.name = "changes", .field = "changes"},
+};
+static COLUMNS(release_change, release_change);
+
+static json_t *list_changes(const void *item)
+{
+    const struct release_info *r = item;
+    struct buf text = {0};
+
+    for (uint32_t i = 0; i < r->changes_n; i++) {
+        const struct release_change *c = &r->changes[i];
+
+        buf_printf(&text, "%s" BYTES_FMT, i ? "; " : "", BYTES_ARG(c->service));
+        for (uint32_t k = 0; k < c->changes_n; k++)
+            buf_printf(&text, "%s " BYTES_FMT, k ? "," : ":", BYTES_ARG(c->changes[k]));
+    }
+    if (r->omitted_changes)
+        buf_printf(&text, "; and %u more", r->omitted_changes);
+    json_t *ret = text.len ? json_string(buf_cstr(&text)) : json_null();
+
+    buf_deinit(&text);
+    return ret;
+}
+
 static const struct column release_items[] = {
     {.name = "release", .title = "RELEASE", .field = "name"},
     {.name = "id", .title = "ID", .field = "id", .wide = true},
@@ -177,6 +216,10 @@ static const struct column release_items[] = {
      .as = COLUMN_COMPUTED,
      .make = describe_failure,
      .optional = true},
+    {.name = "blocker", .field = "blocker"},
+    {.title = "CHANGES", .as = COLUMN_COMPUTED, .make = list_changes, .optional = true},
+    {.name = "changes", .field = "changes", .as = COLUMN_ROWS, .rows = &release_change_columns},
+    {.name = "omitted_changes", .field = "omitted_changes"},
     {.name = "services", .field = "services", .as = COLUMN_ROWS, .rows = &release_service_columns},
 };
 COLUMNS(release, release_info);

@@ -192,7 +192,7 @@ def find_a_failure_and_roll_back(u):
     u.await_release(4, "failed")
     u.do("link", "Find out why")
     u.b.sees("<b>migrating to broken")
-    u.b.sees("Differences from release 3")
+    u.b.sees("$GREETING")
     u.do("link", "Releases")
     number, greeting = (3, "bonjour") if u.do == u.b.click else (1, "hello")
     u.do("button", "Roll back to #%d" % number)

@@ -294,7 +294,9 @@ volumes: {data: {}}
     cluster.peers[1].kill_host([db["pid"]])
     wait("its state", lambda: p.states() == {"db": "down", "web": "running"}, 60)
     p.set(VERSION=2)
-    has(p.kith("deploy", status=1), "its data is on h2, which is down")
+    has(p.kith("deploy", status=1), "its data is on h2, which is down", "returns to release 1")
+    wait("the update to be taken back", lambda: p.states()["web"] == "running", 60)
+    p.kith("deploy", "--detach")
     wait("the update to wait for db", lambda: p.states()["web"] == "updating", 60)
     has(p.kith("stacks"), " 1/2 ", " db (down) ")
     for name in ("db", db["id"]):

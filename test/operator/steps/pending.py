@@ -61,3 +61,25 @@ def slow_start(world: World) -> None:
                                     2 * WARM_UP_S, 3):
         world.violate("split-release", "slow-app", "the deploy has failed, and its version went live afterwards")
     world.kith("down", "slow")
+
+
+@step("pending", quiet=True)
+def late_crash(world: World) -> None:
+    """A server with data and without a health check is updated to a version that exits after a few seconds."""
+    require(not world.may_be_mixed)
+    settle(world, "late-crash")
+    serve = "python3 -m http.server 8000"
+    volumes: dict[str, Any] = {"rows": {}}
+    deploy_tenant(world, "late", serve, "rows:/rows", volumes=volumes)
+
+    def is_listening() -> bool:
+        return "open" in world.execute(["exec", "late-app", "--", "bash", "-c", "</dev/tcp/127.0.0.1/8000 && echo open"],
+                                       None, TIMEOUT_S)[1].split()
+
+    if not wait(is_listening, 60, 1):
+        world.violate("no-effect", "deploy", "late-app does not listen")
+    elif deploy_tenant(world, "late", "sleep 3; exit 62", "rows:/rows", volumes=volumes, may_fail=True).ok:
+        world.violate("no-effect", "deploy", "it succeeded, although late-app keeps crashing")
+    elif not wait(is_listening, 60, 1):
+        world.violate("split-release", "late-app", "the previous version has not returned")
+    world.kith("down", "late", "--volumes")

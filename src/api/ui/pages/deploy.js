@@ -12,7 +12,7 @@ import {variablesTab} from "./variables.js";
 import {h} from "./view.js";
 
 /**
- * @typedef {{plan: Array<{service: string, action: string, changes: string[]}>, notes: string[]}} Plan
+ * @typedef {{plan: Array<{service: string, action: string, changes: string[], overlaps: boolean}>, notes: string[]}} Plan
  * @typedef {{path: string, compose: string}} SourceFile
  * @typedef {{release: number, revision: string, drift: string, files: SourceFile[]}} Source
  * @typedef {{base: string, compose: string, problem: string, busy: boolean}} Draft `base` is the text that the edit began with
@@ -57,6 +57,8 @@ async function planAndDeploy(name, method, path, body, {above, warning, done}) {
         preview: () => [
             warning && said(warning, "problem"),
             plan.map((step) => h("span", null, h("strong", null, said(step.service)), " ", actionOf(step.action), step.changes.length > 0 && said(": " + step.changes.join(", ")))),
+            plan.filter((step) => step.overlaps).map((step) => said(
+                `The old and the new image of ${step.service} overlap. If they must not, use one replica and the update order stop-first.`, "quiet")),
             options.pull && "Each service whose tag has a newer image is updated too.",
             notes.map((text) => h("span", {class: "quiet"}, advised(text))),
         ],

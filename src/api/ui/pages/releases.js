@@ -14,12 +14,14 @@ import {list} from "./words.js";
 /**
  * @typedef {{name: string, service: string, role: string, changed: boolean, version: string, image: string, digest: string, replicas: number}} Part
  * @typedef {{release: string, id: string, state: string, created: string, ended: string | null, by: string, commit: string,
- *     description: string, drift: string[], failure: string, services: Part[]}} Release
+ *     description: string, drift: string[], failure: string, services: Part[],
+ *     changes: {service: string, changes: string[]}[], omitted_changes: number}} Release
  * @typedef {import("./stacks.js").Stack} Stack
  */
 
 const PROGRESS_MS = 1000;
 const OUTPUT_LINES = 40;
+const CHANGES_IN_LIST = 4;
 /** @type {Record<string, import("./parts.js").Tone>} */
 const TONES = {live: "good", replaced: "off", superseded: "off", cancelled: "off", failing: "bad", failed: "bad"};
 
@@ -57,6 +59,17 @@ function describeChange(from, to) {
 function differences(from, to) {
     const [before, after] = [from, to].map((r) => new Map(r?.services.filter((s) => s.role !== "removed").map((s) => [s.name, s])));
     return [...new Set([...after.keys(), ...before.keys()])].map((name) => ({name, text: describeChange(before.get(name), after.get(name))}));
+}
+
+/**
+ * A few changes of a few services. The page of the release has them all.
+ * @param {Release} r
+ */
+function briefChanges(r) {
+    const lines = r.changes.slice(0, CHANGES_IN_LIST).map((c) => `${c.service}: ${list(c.changes, CHANGES_IN_LIST)}`);
+    if (r.changes.length > lines.length)
+        lines.push(`and ${r.changes.length - lines.length} more`);
+    return lines.map((line) => h("div", {class: "quiet"}, said(line, "wraps")));
 }
 
 /** @param {Stack} stack @param {Release} target @param {Release} current */
@@ -140,7 +153,10 @@ function details(stack, r, all) {
     return [
         panel(`Release ${r.release}`, h("div", {class: "column"}, summary(r)), action(stack, r, all)),
         to?.failure && outputOf(to),
-        to && (from || !earlier) && sheet(earlier ? `Differences from release ${earlier.release}` : "Services", differences(from, to),
+        sheet("Changes", r.changes, {Service: (c) => said(c.service), Change: (c) => said(c.changes.join(", "), "wraps")}),
+        r.omitted_changes > 0 && h("p", {class: "quiet"}, `Further changes that were too many to record: ${r.omitted_changes}`),
+        // Version 0.4.0 has recorded no changes.
+        !r.changes.length && to && (from || !earlier) && sheet(earlier ? `Differences from release ${earlier.release}` : "Services", differences(from, to),
             {Service: (d) => said(d.name), Change: (d) => said(d.text, "wraps")}),
     ];
 }
@@ -158,7 +174,7 @@ export function releasesTab(stack, [number]) {
     return sheet("Releases", all, {
         Release: (/** @type {Release} */ r) => link(releasePath(stack, r), `Release ${r.release}`),
         State: releaseState,
-        Change: (r) => [said(r.description, "wraps"), h("div", {class: "quiet"}, said(r.failure))],
+        Change: (r) => [said(r.description, "wraps"), briefChanges(r), h("div", {class: "quiet"}, said(r.failure))],
         Created: (r) => [when(r.created), " by ", said(r.by)],
         Action: (r) => action(stack, r, all),
     }) || empty("It has no releases, because it was not deployed from a Compose file.");

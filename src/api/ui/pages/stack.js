@@ -47,7 +47,7 @@ function servicesTab(stack) {
         return sheet("Retained volumes", stack.volumes, {Volume: (name) => said(name)}) || empty("It has no services.");
     return [newestRelease(stack), sheet("Services", stack.services, {
         Service: (/** @type {import("./stacks.js").Member} */ s) => link("services/" + encodeURIComponent(s.service), said(s.name), {class: "name"}),
-        State: (s) => [memberState(s.state), h("div", {class: "quiet"}, said(s.failure || s.blocked || s.waits))],
+        State: (s) => [memberState(s.state), h("div", {class: "quiet"}, said(s.problem || s.failure || s.waits))],
         Ready: (s) => `${s.ready} of ${s.wanted}`,
         Image: (s) => s.image ? [said(s.image, "wraps"), h("div", {class: "quiet", title: s.digest}, s.digest.slice(7, 19))] : "–",
         Hosts: (s) => lines(s.hosts, hostLink),

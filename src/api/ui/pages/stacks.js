@@ -8,7 +8,7 @@ import {count} from "./words.js";
 
 /**
  * @typedef {{name: string, service: string, image: string, digest: string, state: string, ready: number, wanted: number,
- *     hosts: string[], ports: string[], volumes: string[], failure: string, waits: string, blocked: string}} Member
+ *     hosts: string[], ports: string[], volumes: string[], failure: string, waits: string, problem: string}} Member
  * @typedef {{name: string, deployed: string, by: string, origin: string, release: number, release_withdrawn: boolean,
  *     services: Member[], volumes: string[]}} Stack
  * @typedef {{name: string, service: string, state: string, issuer: string, expires: string | null, message: string}} Certificate

@@ -241,11 +241,12 @@ static int prepare_deployment(struct kith *k, struct deploy_state *d)
 
 static bool overcommits_host(const struct plan_step *step)
 {
-    for (uint32_t i = 0; i < step->changes_n; i++) {
-        if (bytes_starts(step->changes[i], bytes_str("overcommits ")))
-            return true;
-    }
-    return false;
+    return step->overcommits;
+}
+
+static bool mixes_versions(const struct plan_step *step)
+{
+    return step->overlaps;
 }
 
 static bool is_orphan(const struct plan_step *step)
@@ -291,6 +292,9 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
     report_steps(
         plan, overcommits_host, "warning",
         "the new reservation does not fit on a replica's host; lower it, or use `kith move`");
+    report_steps(
+        plan, mixes_versions, "note",
+        "the old and the new image overlap; if they must not, use one replica and `deploy.update_config.order: stop-first`");
     report_steps(plan, is_orphan, "warning", "no longer in the file; remove with --remove-orphans");
     return status;
 }
@@ -355,7 +359,7 @@ static int sync_volume(void *conn, struct bytes volume, struct bytes digest)
     return volume_sync(conn, volume, digest);
 }
 
-/* Prints the warnings that end the host's response. The plan has already reported overcommitted hosts. */
+/* Prints the warnings that end the host's response. */
 static void print_warnings(const struct changed *accepted, struct arena *mem)
 {
     static const char separator[] = "; warning: ";
@@ -366,8 +370,7 @@ static void print_warnings(const struct changed *accepted, struct arena *mem)
         next = strstr(warning, separator);
         if (next)
             *next = '\0';
-        if (!strstr(warning, " overcommits "))
-            kith_progress("warning: %s", warning);
+        kith_progress("warning: %s", warning);
     }
 }
 

@@ -13,6 +13,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/network/path_report.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/data_risks.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/placement/service_health.h"
@@ -30,7 +31,7 @@
 
 #define FIXED_ONE 1000u /* the value 1; metric values are in thousandths */
 /* These four are the maximum numbers of derived metrics, for sizing the result array. */
-#define METRICS_PER_SERVICE   13u
+#define METRICS_PER_SERVICE   14u
 #define METRICS_PER_DAEMON    12u
 #define METRICS_PER_VOLUME    4u
 #define METRICS_PER_BUS       1u
@@ -140,6 +141,19 @@ static void collect_service(struct metric_batch *out, const struct catalog *c,
                    (uint64_t)FIXED_ONE * count_unplaced(c, s), METRIC_UNIT_COUNT);
 }
 
+static void collect_crash_loop(struct metric_batch *out, const struct catalog *c,
+                               const struct service *s)
+{
+    const struct instance *i = assessment_find_crashing(c, s, BLOCKER_CRASH_LOOP);
+
+    if (!i)
+        return;
+    add_metric(out,
+               arena_printf(out->mem, "service/" BYTES_FMT "/crash_loop", BYTES_ARG(s->row.name)),
+               FIXED_ONE, METRIC_UNIT_COUNT);
+    out->metrics[out->count - 1].why = bytes_str(assessment_describe_instance(c, i, out->mem));
+}
+
 static void collect_job(struct metric_batch *out, const struct catalog *c, const struct service *s)
 {
     add_metric(out, arena_printf(out->mem, "service/" BYTES_FMT "/failed", BYTES_ARG(s->row.name)),
@@ -236,6 +250,7 @@ static void collect_services(struct metric_batch *out, const struct catalog *c,
             collect_job(out, c, s);
         } else {
             collect_service(out, c, s);
+            collect_crash_loop(out, c, s);
             collect_pinned_slots(out, c, s);
             collect_canary(out, c, t->state, s);
             collect_certificates(out, c, t, s);

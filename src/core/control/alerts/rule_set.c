@@ -40,6 +40,12 @@ static const struct alert_rule defaults[] = {
      .summary = TEXT("service {subject} has fewer healthy instances than desired"),
      .advice = TEXT(
          "`kith why {subject}` shows what they wait for, and `kith logs {subject}` shows their output.")},
+    {.name = TEXT("crash-loop"),
+     .series = TEXT("service/*/crash_loop"),
+     .condition = TEXT("service/*/crash_loop > 0"),
+     .severity = ALERT_SEVERITY_CRITICAL,
+     .summary = TEXT("service {subject} keeps exiting"),
+     .advice = TEXT("`kith logs {subject}` shows its output.")},
     {.name = TEXT("requests-failing"),
      .series = TEXT("service/*/errors"),
      .condition = TEXT("service/*/errors > 90 % for 30s"),

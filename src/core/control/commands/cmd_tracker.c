@@ -7,6 +7,7 @@
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/move_command.h"
 #include "core/control/common/context.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/coordinator.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/progress.h"
@@ -52,7 +53,8 @@ static bool is_in_desired_state(const struct context *c, const struct ulid *id)
     if (s->stable_count < service_desired_count(&c->catalog, s))
         return false;
     progress_compute(&c->catalog, s, &p);
-    return progress_has_converged(&c->catalog, s, &p);
+    return progress_has_converged(&c->catalog, s, &p) &&
+           (s->is_job || !assessment_find_crashing(&c->catalog, s, BLOCKER_CRASH_LOOP));
 }
 
 /* A moved volume still counts for its previous host, to which it may return until its services are healthy on the
@@ -293,8 +295,8 @@ static struct bytes describe_problem(const struct instance_row *status, struct a
     return is_up ? (struct bytes){0} : status->reason;
 }
 
-static struct bytes find_service_blocker(const struct service *s, bool *ret_permanent,
-                                         struct arena *mem)
+static struct bytes find_service_blocker(const struct catalog *c, const struct service *s,
+                                         bool *ret_permanent, struct arena *mem)
 {
     const struct instance *i;
     struct bytes reason = {0};
@@ -305,9 +307,10 @@ static struct bytes find_service_blocker(const struct service *s, bool *ret_perm
             continue;
         const struct instance_row *status = instance_decode(i, mem);
         bool current = ulid_equal(&status->spec, &s->row.spec);
+        bool is_unstartable = assessment_of_instance(c, i) == BLOCKER_START_ERROR;
 
-        can_start = can_start || !current || !status->config_error;
-        if (current && (!reason.len || status->config_error))
+        can_start = can_start || !current || !is_unstartable;
+        if (current && (!reason.len || is_unstartable))
             reason = describe_problem(status, mem);
     }
     *ret_permanent = reason.len && !can_start;
@@ -329,7 +332,7 @@ struct bytes cmd_tracker_find_blocker(const struct context *c, const struct stat
         const struct service *s = catalog_get(&c->catalog, &command.services[k]);
         bool runs = s && s->has_row && !s->is_job && service_is_active(&c->catalog, s);
         struct bytes blocker =
-            runs ? find_service_blocker(s, ret_permanent, mem) : (struct bytes){0};
+            runs ? find_service_blocker(&c->catalog, s, ret_permanent, mem) : (struct bytes){0};
 
         ret = *ret_permanent || !ret.len ? blocker : ret;
     }

@@ -231,7 +231,9 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
         warn_of_omitted_data(cmd, request);
         warn_of_references(cmd, request);
         warn_of_old_host(cmd, request);
-        warn_of_overcommit(cmd, &d.request, overcommits);
+        if (!request->deployment ||
+            cmd->meta.rollback_target.len) /* a deploy has that in its plan */
+            warn_of_overcommit(cmd, &d.request, overcommits);
         cmd_txn_accept(cmd);
     } else {
         if (why.service.len)

@@ -13,6 +13,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/attachment.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/stacks/sources.h"
 #include "core/control/stacks/stack_variables.h"
@@ -686,10 +687,18 @@ bool deploy_write_stacks(struct cmd_txn *cmd, struct deploy *d, struct validate_
     return true;
 }
 
-bool deploy_should_restart(const struct service *s)
+/* The deploy may have removed the cause, so earlier crashes must neither delay the next start nor fail the release. */
+static bool keeps_crashing(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i = assessment_find_crashing(c, s, BLOCKER_CRASH_LOOP);
+
+    return i && ulid_equal(instance_spec(i), &s->row.spec);
+}
+
+bool deploy_should_restart(const struct catalog *c, const struct service *s)
 {
     const struct instance *i;
-    bool failed = false;
+    bool failed = keeps_crashing(c, s);
 
     INSTANCES_FOREACH (i, service_instances(s))
         failed |= i->state == INSTANCE_STATE_FAILED && ulid_equal(instance_spec(i), &s->row.spec);
@@ -783,7 +792,7 @@ void deploy_finish(struct cmd_txn *cmd, const struct deploy *d, struct release_d
     for (uint32_t k = 0; k < d->request.specs_n; k++) {
         const struct service *s = catalog_get(&cmd->control->context.catalog, &cmd->services[k]);
 
-        if (s && s->has_row && deploy_should_restart(s))
+        if (s && s->has_row && deploy_should_restart(&cmd->control->context.catalog, s))
             restart_service(cmd, s);
     }
     for (uint32_t k = 0; d->request.deployment->remove_orphans && k < d->orphans.count; k++) {

@@ -51,7 +51,7 @@ struct stack_names deploy_list_services(const struct context *c, const struct tu
                                         struct arena *mem);
 
 /* Whether a deploy starts this unchanged service again. */
-bool deploy_should_restart(const struct service *s);
+bool deploy_should_restart(const struct catalog *c, const struct service *s);
 
 /* Handles a remove_stack request. */
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in);

@@ -9,6 +9,7 @@
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/control_internal.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/release_changes.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/text.h"
 #include "lib/base/plant.h"
@@ -454,6 +455,7 @@ void release_draft_commit(struct release_draft *d)
     } else if (repeats_live_release(d)) {
         store_source(d, &d->predecessor->id);
     } else {
+        release_changes_record(row, &cmd->control->context, cmd->turn->state, &cmd->mem);
         store_source(d, &row->id);
         store_release(d, row);
         releases_prune(&cmd->control->context, cmd->turn, row->stack);

@@ -11,7 +11,9 @@
 #include "core/control/stacks/start_order.h"
 #include "lib/base/plant.h"
 
-#define VERDICT_PREFIX "release " /* tells a reverted version from one that has failed itself */
+#define VERDICT_PREFIX                                                                             \
+    "release " /* hosts of release 0.4.0 have only this in place of version_row.reverted */
+#define FEATURE_REVERTED_FLAG 6
 
 /* ---- what rolls back ---- */
 
@@ -177,7 +179,8 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
         return false;
     if (s->row.migrates_for)
         return true;
-    if (bytes_equal(r->failed_service, e->name) ||
+    /* A database that fails after it has been healthy has opened its data, like one that has not failed. */
+    if ((bytes_equal(r->failed_service, e->name) && !s->has_verdict) ||
         !(s->has_verdict || start_order_has_begun(c, s, &s->row.spec, /* self= */ NULL)))
         return false;
     return current->rollback_ms == UINT32_MAX || start_order_is_finished_task(c, s) ||
@@ -189,6 +192,7 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
     struct context *c = &cmd->control->context;
     struct version_row verdict = {
         .bad = true,
+        .reverted = true,
         .why =
             bytes_str(arena_printf(&cmd->mem, VERDICT_PREFIX "%u failed: " BYTES_FMT "%s" BYTES_FMT,
                                    r->number, BYTES_ARG(r->failed_service),
@@ -208,6 +212,12 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
     }
 }
 
+static bool is_reverted(const struct catalog *c, const struct version_row *verdict)
+{
+    return verdict->reverted || (members_feature_level(c->members) < FEATURE_REVERTED_FLAG &&
+                                 bytes_starts(verdict->why, bytes_str(VERDICT_PREFIX)));
+}
+
 void release_reinstate_version(struct cmd_txn *cmd, const struct ulid *service,
                                const struct ulid *version)
 {
@@ -215,7 +225,7 @@ void release_reinstate_version(struct cmd_txn *cmd, const struct ulid *service,
     struct version_row verdict;
 
     if (version_read_verdict(cmd->turn->state, service, version, &verdict, &cmd->mem) &&
-        verdict.bad && bytes_starts(verdict.why, bytes_str(VERDICT_PREFIX)))
+        verdict.bad && is_reverted(&cmd->control->context.catalog, &verdict))
         (void)context_delete(&cmd->control->context, cmd->turn, TABLE_ID_VERSION,
                              bytes_of(key, sizeof(key)), /* major= */ 0);
 }

@@ -445,7 +445,7 @@ static const char *check_effect(const struct planner *p)
         const struct service *s = catalog_find_current(c, spec->name);
         const struct release_service *e = release_find_service(p->target, spec->name);
 
-        if (!e || !s || !service_has_spec(s) || deploy_should_restart(s) ||
+        if (!e || !s || !service_has_spec(s) || deploy_should_restart(c, s) ||
             s->count.count != e->count || !new_version_specs_equal(target_spec(c, s), spec))
             return NULL;
         struct service_spec earlier = *version_spec(p->turn->state, &e->id, &e->version, p->mem);

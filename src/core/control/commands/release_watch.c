@@ -8,6 +8,7 @@
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/release_members.h"
 #include "core/control/commands/release_revert.h"
+#include "core/control/commands/release_stalls.h"
 #include "core/control/control_internal.h"
 #include "core/control/placement/coordinator.h"
 #include "core/control/services/check_timing.h"
@@ -19,14 +20,15 @@
 #include "core/control/stacks/start_order.h"
 #include "core/state/journal.h"
 #include "core/wire/text.h"
+#include "lib/base/mem.h"
 #include "lib/base/plant.h"
 
 #define PASS_INTERVAL (20 * KITH_MS)
 #define STANDBY_POLL  (250 * KITH_MS)
 /* A row that differs from the release this long after it, and after the last join, is no longer on its way. */
 #define REPLICATION_TIME (5 * KITH_SEC)
-/* About 50 s with the backoff of Compose services, which leaves time for a dependency to come up. */
-#define CRASH_LOOP_EXITS 9u
+/* The least time between two passes that only look for crashes in live releases. */
+#define MONITOR_INTERVAL (1 * KITH_SEC)
 
 struct pass {
     struct cmd_txn cmd;
@@ -34,15 +36,14 @@ struct pass {
     struct release_row *release;
     kith_time created_us; /* on this host's monotonic clock */
     kith_time deadline_us;
+    bool monitors; /* the release is live, and a crash loop could still fail it */
 };
 
 static struct pass begin_pass(struct control *c, struct turn *t, struct release_row *r)
 {
-    return (struct pass){{.control = c, .turn = t, .id = r->id},
-                         &c->context.catalog,
-                         r,
-                         t->now_us - (t->wall_us - hlc_wall_us(r->hlc)),
-                         KITH_NEVER};
+    return (struct pass){
+        {.control = c, .turn = t, .id = r->id},         &c->context.catalog, r,
+        t->now_us - (t->wall_us - hlc_wall_us(r->hlc)), KITH_NEVER,          /* monitors= */ false};
 }
 
 static bool is_due(struct pass *p, kith_time at_us)
@@ -205,6 +206,8 @@ static void end_release(struct pass *p, enum release_stage stage)
     struct turn *t = p->cmd.turn;
     struct release_row *r = p->release;
 
+    if (stage == RELEASE_STAGE_LIVE) /* the next pass begins to monitor it */
+        (void)is_due(p, t->now_us + MONITOR_INTERVAL);
     r->stage = stage;
     r->ended_ms = t->wall_us / KITH_MS;
     release_put(&p->cmd.control->context, t, r);
@@ -229,36 +232,66 @@ static void fail_release(struct pass *p, const struct release_service *e, const 
     end_release(p, RELEASE_STAGE_FAILING);
 }
 
-/* For the versions that version_check.h never marks bad. */
-static void check_instances(struct pass *p, const struct release_service *e,
-                            const struct service *s)
+static struct assessment assess_service(struct pass *p, const struct service *s)
 {
-    const struct instance *i;
-
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        const struct instance_row *row = instance_decode(i, &p->cmd.mem);
-        bool has_failed =
-            row->config_error || i->state == INSTANCE_STATE_FAILED || (i->done && !i->succeeded);
-        bool keeps_exiting = i->state == INSTANCE_STATE_PENDING &&
-                             row->exits >= e->previous_exits + CRASH_LOOP_EXITS;
-
-        if ((!has_failed && !keeps_exiting) || !ulid_equal(&row->spec, &e->version) ||
-            row->restart_stamp != s->row.restart_stamp || !instance_is_placed(p->catalog, i))
-            continue;
-        fail_release(p, e,
-                     arena_printf(&p->cmd.mem, "%s %s", has_failed ? "failed" : "keeps exiting",
-                                  version_check_describe_failure(p->catalog, i, &p->cmd.mem)),
-                     instance_id(i));
-        return;
-    }
+    return assessment_make(p->catalog, p->cmd.turn, s, &(struct ranking){.mem = &p->cmd.mem});
 }
 
-static bool has_converged(const struct catalog *c, const struct service *s)
+static void fail_for_blocker(struct pass *p, const struct release_service *e,
+                             const struct assessment *a)
 {
-    struct progress progress;
+    p->release->blocker = a->blocker;
+    fail_release(p, e, a->problem, &a->instance);
+}
 
-    progress_compute(c, s, &progress);
-    return progress_has_converged(c, s, &progress);
+static bool has_converged(struct pass *p, const struct service *s)
+{
+    struct assessment a =
+        assessment_of_target(p->catalog, p->cmd.turn, s, &(struct ranking){.mem = &p->cmd.mem});
+
+    return assessment_is_rolled_out(&a);
+}
+
+/* A program may pass its checks before each crash. The release is to blame if it has changed the process, the crashes
+ * come within the service's `rollback`, and nothing else explains them. */
+static void monitor_live_service(struct pass *p, const struct release_service *e,
+                                 const struct service *s)
+{
+    const struct turn *t = p->cmd.turn;
+    const struct service_spec *spec = target_spec(p->catalog, s);
+    kith_time live_us = p->release->ended_ms * KITH_MS;
+
+    if (!spec || is_due(p, t->now_us + (live_us - t->wall_us) + version_check_timeout_us(spec)))
+        return;
+    p->monitors = true;
+    if (!assessment_find_crashing(p->catalog, s, BLOCKER_CRASH_LOOP) || is_in_minority(p))
+        return;
+    const struct service_spec *previous =
+        version_spec(t->state, &e->id, &e->previous_version, &p->cmd.mem);
+
+    if ((previous && spec_same_process(previous, spec)) ||
+        version_check_had_outage(&p->cmd.control->scheduler, p->catalog, t, spec, live_us))
+        return;
+    struct assessment a = assess_service(p, s);
+
+    if (a.phase == PROGRESS_PHASE_FAILED)
+        fail_for_blocker(p, e, &a);
+}
+
+/* An update that has no verdict yet is left to its automatic rollback, or else to fail_if_stalled(). */
+static void fail_if_service_failed(struct pass *p, const struct release_service *e,
+                                   const struct service *s)
+{
+    struct assessment a = assess_service(p, s);
+
+    if (a.phase != PROGRESS_PHASE_FAILED)
+        return;
+    if (a.blocker == BLOCKER_ROLLED_BACK ||
+        (p->release->stage == RELEASE_STAGE_ROLLING && !is_in_minority(p) &&
+         (s->is_job || ulid_is_zero(&e->previous_version) ||
+          !assessment_awaits_verdict(p->cmd.turn->state, s) ||
+          target_spec(p->catalog, s)->rollback_ms == UINT32_MAX)))
+        fail_for_blocker(p, e, &a);
 }
 
 /* Whether the release still waits for this service. */
@@ -270,13 +303,12 @@ static bool is_pending(struct pass *p, const struct release_service *e)
         return s && s->row.desired != DESIRED_REMOVED &&
                (ulid_equal(&s->id, &e->id) || is_release(p, &s->row.command));
     if (e->role == RELEASE_ROLE_SKIPPED)
-        return s && service_exists(p->catalog, s) && !has_converged(p->catalog, s);
+        return s && service_exists(p->catalog, s) && !has_converged(p, s);
     if (!decides_outcome(e))
         return false;
     enum row_status status = service_row_status(p, e);
 
-    return s && status == ROW_AS_RELEASED ? !has_converged(p->catalog, s)
-                                          : status != ROW_OVERRIDDEN;
+    return s && status == ROW_AS_RELEASED ? !has_converged(p, s) : status != ROW_OVERRIDDEN;
 }
 
 /* Whether a user has stopped or replaced the version before it was healthy. */
@@ -300,7 +332,6 @@ static void check_service(struct pass *p, const struct release_service *e)
     bool is_rolling = p->release->stage == RELEASE_STAGE_ROLLING;
     bool is_removed = !s || s->row.desired == DESIRED_REMOVED;
     enum row_status status = service_row_status(p, e);
-    struct version_row verdict;
 
     if (status == ROW_OVERRIDDEN && is_rolling &&
         (is_migration || is_removed || was_abandoned(p, e, s)))
@@ -319,20 +350,16 @@ static void check_service(struct pass *p, const struct release_service *e)
                                   ". Deploy again, or turn the snapshots off",
                                   BYTES_ARG(snapshot.volume->name), BYTES_ARG(snapshot.error)),
                      /* instance= */ NULL);
-    else if (!ulid_equal(&s->row.spec, &e->version) &&
-             version_read_verdict(p->cmd.turn->state, &s->id, &e->version, &verdict, &p->cmd.mem))
-        fail_release(p, e,
-                     arena_printf(&p->cmd.mem, "rolled back: " BYTES_FMT, BYTES_ARG(verdict.why)),
-                     &verdict.instance);
+    else if (!ulid_equal(&s->row.spec, &e->version))
+        fail_if_service_failed(p, e, s);
     else if (is_migration &&
              migration_copies_check(p->catalog, p->cmd.turn, s) == MIGRATION_COPY_LOST)
         fail_release(p, e, "had completed, but a failover has lost its changes: deploy again",
                      /* instance= */ NULL);
-    else if (is_rolling && !is_in_minority(p) && !has_converged(p->catalog, s) &&
-             (is_migration || s->is_job || (s->has_verdict && !p->release->fallback) ||
-              ulid_is_zero(&e->previous_version) ||
-              target_spec(p->catalog, s)->rollback_ms == UINT32_MAX))
-        check_instances(p, e, s);
+    else if (is_rolling)
+        fail_if_service_failed(p, e, s);
+    else
+        monitor_live_service(p, e, s);
 }
 
 /* Whether a migration other than the failed one runs, or with `or_lost`, may be running on a lost host. */
@@ -433,6 +460,61 @@ void release_watch_decide(struct control *c, struct turn *t, struct release_row 
     cmd_txn_deinit(&p.cmd);
 }
 
+/* ---- blocked services ---- */
+
+static bool has_running_orphan(const struct pass *p)
+{
+    for (uint32_t k = 0; k < p->release->services_n; k++) {
+        const struct release_service *e = &p->release->services[k];
+        const struct service *s = catalog_get(p->catalog, &e->id);
+
+        if (s && e->role == RELEASE_ROLE_REMOVED && service_count_running(p->catalog, s))
+            return true;
+    }
+    return false;
+}
+
+static kith_time choose_timeout_us(const struct pass *p, const struct assessment *a)
+{
+    if (a->root_blocker == BLOCKER_UNSCHEDULABLE && has_running_orphan(p))
+        return KITH_NEVER; /* its capacity is about to be free */
+    /* A first deploy reverts nothing, so an early verdict does a slow service no harm. */
+    kith_time timeout_us = a->phase == PROGRESS_PHASE_BLOCKED && !p->release->fallback_order
+                               ? ASSESSMENT_TIMEOUT
+                               : a->timeout_us;
+
+    /* If the dependency is in the release too, the failure should be its own. */
+    if (a->blocker == BLOCKER_DEPENDENCY && timeout_us != KITH_NEVER)
+        timeout_us += 2 * RELEASE_STALLS_POLL;
+    return timeout_us;
+}
+
+/* A running migration may lock tables or take capacity, and a restore keeps services from starting. */
+static void fail_if_stalled(struct pass *p)
+{
+    const struct release_row *r = p->release;
+    const struct turn *t = p->cmd.turn;
+
+    if (is_migrating(p, /* or_lost= */ true) || is_in_minority(p) ||
+        PLANTED(PLANT_NO_RELEASE_DEADLINE) || restore_holds_last_held_us(t, r->stack) >= t->now_us)
+        return;
+    for (uint32_t k = 0; k < r->services_n && r->stage == RELEASE_STAGE_ROLLING; k++) {
+        const struct release_service *e = &r->services[k];
+        const struct service *s = catalog_find_current(p->catalog, e->name);
+
+        if (!s || !decides_outcome(e) || service_row_status(p, e) != ROW_AS_RELEASED)
+            continue;
+        struct assessment a = assess_service(p, s);
+
+        a.timeout_us = choose_timeout_us(p, &a);
+        if (release_stalls_measure(&p->cmd.control->release_watch, &r->id, &s->id, &a, t->now_us) >=
+            a.timeout_us)
+            fail_for_blocker(p, e, &a);
+        else if (a.timeout_us != KITH_NEVER)
+            (void)is_due(p, t->now_us + RELEASE_STALLS_POLL);
+    }
+}
+
 /* ---- the pass ---- */
 
 static bool have_migrations_completed(struct pass *p)
@@ -512,6 +594,10 @@ static kith_time advance_release(struct control *c, struct turn *t, struct relea
     struct pass p = begin_pass(c, t, r);
 
     decide_outcome(&p);
+    if (p.monitors)
+        c->release_watch.monitor_at_us = t->now_us + MONITOR_INTERVAL;
+    if (r->stage == RELEASE_STAGE_ROLLING)
+        fail_if_stalled(&p);
     if (r->stage == RELEASE_STAGE_ROLLING)
         advance_services(&p);
     else if (r->stage == RELEASE_STAGE_FAILED)
@@ -536,18 +622,45 @@ static bool is_standby(const struct state *state, const struct release_row *r, s
     return false;
 }
 
+static bool has_crash_loop(const struct catalog *c)
+{
+    const struct service *s;
+
+    SERVICES_FOREACH(s, c)
+    {
+        if (assessment_find_crashing(c, s, BLOCKER_CRASH_LOOP))
+            return true;
+    }
+    return false;
+}
+
+/* It needs no timer, because a crash loop keeps changing rows. */
+static bool is_monitoring_due(struct release_watch *w, const struct catalog *c, kith_time now_us)
+{
+    if (!w->monitor_at_us || now_us < w->monitor_at_us)
+        return false;
+    w->monitor_at_us = now_us + MONITOR_INTERVAL;
+    return has_crash_loop(c);
+}
+
+void release_watch_deinit(struct release_watch *w)
+{
+    mem_free(w->stalls);
+}
+
 kith_time release_watch_reconcile(struct control *c, struct turn *t)
 {
     struct release_watch *w = &c->release_watch;
     const struct catalog *catalog = &c->context.catalog;
 
-    /* Instances matter only to an open release. */
+    /* Instances matter only to a release that is open or newly live. */
     if (!w->has_open && w->placement_version == catalog->placement_version &&
-        t->now_us < w->deadline_us)
+        t->now_us < w->deadline_us && !is_monitoring_due(w, catalog, t->now_us))
         return w->deadline_us;
     if (t->now_us < w->not_before_us)
         return w->not_before_us;
-    *w = (struct release_watch){catalog->placement_version, .deadline_us = KITH_NEVER};
+    *w = (struct release_watch){catalog->placement_version, .deadline_us = KITH_NEVER,
+                                .stalls = w->stalls, .stalls_n = w->stalls_n};
     if (c->context.halting || !state_first(t->state, TABLE_ID_RELEASE, (struct bytes){0}))
         return KITH_NEVER;
     struct arena mem = {0};
@@ -568,6 +681,7 @@ kith_time release_watch_reconcile(struct control *c, struct turn *t)
         w->deadline_us = kith_time_min(w->deadline_us, advance_release(c, t, r));
         w->has_open |= release_is_open(r);
     }
+    release_stalls_prune(w, t->now_us);
     w->not_before_us = t->now_us + PASS_INTERVAL;
     arena_deinit(&mem);
     return w->deadline_us;

@@ -4,6 +4,7 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/host/app_token.h"
+#include "core/control/host/crash_streak.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/launch.h"
 #include "core/control/host/lifecycle.h"
@@ -49,6 +50,7 @@ static void adopt_running(struct local_instances *locals, struct context *c, str
     local_instance_set_waits(i, row->waiting_for, row->waiting_for_n);
     if (i->state != INSTANCE_STATE_RUNNING)
         route_wait_begin(t, i);
+    crash_streak_on_started(i, t->now_us);
     health_probes_resume(i, t->now_us);
     if (!i->started_ok)
         listen_wait_resume(i);

@@ -1,10 +1,10 @@
 #include "core/control/host/exit_policy.h"
 
 #include "core/control/catalog/name_refs.h"
+#include "core/control/host/crash_streak.h"
 #include "core/control/host/health_probes.h"
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/local_instance.h"
-#include "core/control/placement/version_check.h"
 
 #define SIGNAL_TERM 15
 
@@ -20,8 +20,9 @@ void exit_policy_print_status(struct buf *out, const struct local_instance *i)
         buf_printf(out, "exited with status %lld", (long long)exit_status);
     if (i->out_of_memory)
         buf_str(out, ": it needed more memory than resources.limits allow");
+    /* Everyone who may see a service reads its reasons, so they name no neighbour (requests/why_memory.h). */
     if (i->host_oom)
-        buf_str(out, ": " EXIT_REASON_HOST_OOM);
+        buf_str(out, ": its host ran out of memory");
 }
 
 static void mark_done(struct local_instances *locals, struct context *c, struct turn *t,
@@ -41,6 +42,7 @@ void exit_policy_restart(struct local_instances *locals, struct context *c, stru
     i->phase = PHASE_IDLE;
     i->pid = 0;
     i->exits++;
+    crash_streak_on_exit(i, how, t->now_us);
     if (!restart_on_exit(&i->exit_history, i->spec ? &i->spec->restart : &default_policy,
                          i->started_ok, t->now_us, &wait_us)) {
         local_instance_set_reason(i, "%s; failed: no restarts left", how);
@@ -55,7 +57,7 @@ void exit_policy_restart(struct local_instances *locals, struct context *c, stru
     i->retry_us = t->now_us + wait_us;
     bool in_seconds = wait_us >= KITH_SEC && wait_us % KITH_SEC == 0;
 
-    local_instance_set_reason(i, "%s" VERSION_CHECK_RESTART_TEXT "%lld %s", how,
+    local_instance_set_reason(i, "%s; starts again in %lld %s", how,
                               (long long)(wait_us / (in_seconds ? KITH_SEC : KITH_MS)),
                               in_seconds ? "s" : "ms");
     local_instance_publish(c, t, i);

@@ -12,8 +12,6 @@
 
 /* The abort_reason of a job run whose lease was lost. */
 #define EXIT_REASON_LEASE_LOST "lost its lease"
-/* Everyone who may see a service reads its reasons, so they name no neighbour (requests/why_memory.h). */
-#define EXIT_REASON_HOST_OOM "its host ran out of memory"
 
 struct local_instance;
 struct local_instances;

@@ -191,6 +191,8 @@ void health_probes_pause(struct local_instance *i, bool paused, kith_time now_us
 static void report_failing(struct context *c, struct turn *t, struct local_instance *i,
                            struct bytes why)
 {
+    if (i->routing.on_loopback) /* that is the more useful reason */
+        return;
     local_instance_set_reason(i, "not %s yet: " BYTES_FMT, i->in_startup ? "started up" : "healthy",
                               BYTES_ARG(why));
     uint64_t hash = hash64(buf_bytes(&i->reason));

@@ -1,6 +1,7 @@
 #include "core/control/host/host.h"
 
 #include "core/control/host/admission.h"
+#include "core/control/host/crash_streak.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/dep_order.h"
 #include "core/control/host/disk_limit.h"
@@ -595,6 +596,7 @@ static bool process_instance(struct scheduler *scheduler, struct local_instances
         return false;
     data_dirs_tick(locals, c, t, i, &at_us);
     at_us = kith_time_min(at_us, exit_policy_tick(c, t, i));
+    at_us = kith_time_min(at_us, crash_streak_tick(c, t, i));
     at_us = kith_time_min(at_us, disk_limit_tick(t, i));
     lifecycle_tick(c, t, i);
     i->deadline_us = kith_time_min(at_us, lifecycle_deadline(i));

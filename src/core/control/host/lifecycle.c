@@ -4,6 +4,7 @@
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/host/admission.h"
 #include "core/control/host/app_token.h"
+#include "core/control/host/crash_streak.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/data_faults.h"
 #include "core/control/host/eviction.h"
@@ -273,6 +274,7 @@ void lifecycle_on_started(struct local_instances *locals, struct context *c, str
     i->phase = PHASE_UP;
     i->pid = e->pid;
     i->started_ms = e->started_ms;
+    crash_streak_on_started(i, t->now_us);
     route_wait_begin(t, i);
     health_probes_begin(i, t->now_us);
     listen_wait_begin(locals, i);

@@ -10,6 +10,7 @@
 /* The numbers that identify this module's check results. health_probes.c and request_drain.c use lower numbers. */
 #define CHECK_OWN_SOCKETS         (UINT64_C(2) << 56)
 #define CHECK_PREDECESSOR_SOCKETS (UINT64_C(3) << 56)
+#define CHECK_BEFORE_UPDATE       (CHECK_PREDECESSOR_SOCKETS + 1)
 
 #define TIMEOUT_MS 1000
 /* An instance that opens no port is ready after this time, as it would be without the wait. */
@@ -61,6 +62,8 @@ void listen_wait_begin(const struct local_instances *locals, struct local_instan
         i->listening =
             (struct listen_wait){.next_us = i->health.began_us + LISTEN_WAIT_POLL, .gates = true};
         i->state = INSTANCE_STATE_STARTING;
+    } else if (i->has_listened) {
+        i->listening = (struct listen_wait){.next_us = i->min_up_at_us, .in_place = true};
     }
 }
 
@@ -106,6 +109,12 @@ static void poll_sockets(const struct context *c, struct turn *t, const struct l
                                                    .requests = sockets}});
 }
 
+void listen_wait_prepare_update(const struct context *c, struct turn *t, struct local_instance *i)
+{
+    if (has_known_sockets(i))
+        poll_sockets(c, t, i, i, CHECK_BEFORE_UPDATE);
+}
+
 void listen_wait_tick(const struct context *c, struct turn *t, struct local_instance *i)
 {
     if (!listen_wait_is_active(&i->listening) || t->now_us < i->listening.next_us)
@@ -119,6 +128,7 @@ static void end_wait(struct context *c, struct turn *t, struct local_instance *i
     bool was_held_back = i->listening.gates || i->listening.reported;
 
     i->listening = (struct listen_wait){0};
+    i->has_listened = false;
     if (precedes_check(i)) {
         health_expedite(&i->health, t->now_us);
     } else if (was_held_back) {
@@ -131,9 +141,11 @@ void listen_wait_on_check_result(const struct local_instances *locals, struct co
                                  struct turn *t, struct local_instance *i,
                                  const struct event_checked *e)
 {
+    if (e->number == CHECK_BEFORE_UPDATE)
+        i->has_listened = e->ok;
     if (i->phase != PHASE_UP || !listen_wait_is_active(&i->listening))
         return;
-    if (e->number == CHECK_OWN_SOCKETS && i->listening.gates) {
+    if (e->number == CHECK_OWN_SOCKETS && (i->listening.gates || i->listening.in_place)) {
         if (e->ok || t->now_us >= i->health.began_us + GATE_MAX_US)
             end_wait(c, t, i);
     } else if (e->number == CHECK_OWN_SOCKETS) {

@@ -3,6 +3,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/host/app_token.h"
 
+#include "core/control/host/crash_streak.h"
 #include "core/control/host/net_attach.h"
 #include "core/control/host/rebind.h"
 #include "core/control/placement/slot_data.h"
@@ -44,6 +45,8 @@ void local_instance_free(struct local_instances *l, struct local_instance *i)
     arena_deinit(&i->launch_mem);
     arena_deinit(&i->waits_mem);
     buf_deinit(&i->reason);
+    buf_deinit(&i->refusal);
+    buf_deinit(&i->last_exit);
     check_log_deinit(&i->check_log);
     uptime_deinit(&i->uptime);
     mem_free(i->previous_addr);
@@ -132,6 +135,11 @@ void local_instance_load(struct local_instance *i, const struct instance *row,
     i->ended_ms = r->ended_ms;
     i->restarts = r->restarts;
     i->exits = r->exits;
+    i->host_oom = r->host_oom;
+    i->crashes = (struct crash_streak){
+        .version = r->spec, .restart_stamp = r->restart_stamp, .count = r->crashes};
+    buf_reset(&i->last_exit);
+    buf_append(&i->last_exit, r->last_exit.data, r->last_exit.len);
     i->metrics.restarts = r->restarts;
     i->data_lineage = r->lineage;
     i->devices = r->devices;
@@ -208,6 +216,8 @@ static void encode_row(struct buf *out, const struct context *c, const struct lo
         .started_ms = i->started_ms,
         .restarts = i->restarts,
         .exits = i->exits,
+        .crashes = crash_streak_count(i),
+        .host_oom = i->host_oom && !instance_state_has_process(i->state),
         .epoch = i->epoch,
         .values_hash = i->values_hash,
         .secrets_version = i->secrets_version,
@@ -235,6 +245,14 @@ static void encode_row(struct buf *out, const struct context *c, const struct lo
         .network = i->network,
     };
 
+    if (row.crashes)
+        row.last_exit = buf_bytes(&i->last_exit);
+    if (i->preflight.failed && !ulid_equal(&i->preflight.version, &i->spec_id)) {
+        row.refused_version = i->preflight.version;
+        row.refusal = buf_bytes(&i->refusal);
+    }
+    if (i->routing.reported)
+        row.blocker = i->routing.on_loopback ? BLOCKER_LOOPBACK_ONLY : BLOCKER_NOT_LISTENING;
     instance_row_encode(out, &row);
 }
 

@@ -5,6 +5,7 @@
 #include "core/control/secrets/sealing.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/network/ruleset.h"
+#include "core/wire/text.h"
 
 /* Whether the service's sockets need a firewall mark. A host without cgroup2 or BPF refuses such a service. */
 static bool needs_firewall_mark(const struct context *c, const struct service_spec *spec)
@@ -69,11 +70,25 @@ bool preflight_allows(struct context *c, struct turn *t, struct local_instance *
         return true;
     if (!ulid_equal(&p->version, &s->row.spec))
         *p = (struct preflight_state){.version = s->row.spec, .strict = needs_strict_check(next)};
-    if (!p->passed && !p->probe_id && t->now_us >= p->retry_us)
+    if (!p->passed && !p->probe_id && t->now_us >= p->retry_us) {
+        if (next->stack.name.len && next->check.kind == CHECK_KIND_NONE)
+            listen_wait_prepare_update(c, t, i);
         p->probe_id = preflight_start(c, t, next);
+    }
     if (!p->passed && !p->probe_id)
         *at_us = kith_time_min(*at_us, p->retry_us);
     return p->passed;
+}
+
+static void record_refusal(struct turn *t, struct local_instance *i, struct bytes why)
+{
+    why = wire_text_sanitize(&t->out->mem, why, INSTANCE_ROW_REFUSAL_MAX);
+    buf_reset(&i->refusal);
+    buf_append(&i->refusal, why.data, why.len);
+    /* Hosts of release 0.4.0 recognize a refusal by these words. */
+    local_instance_set_reason(
+        i, "keeps running, because the new version could not start (%s): " BYTES_FMT,
+        ulid_text(&i->preflight.version).s, BYTES_ARG(why));
 }
 
 void preflight_on_result(struct local_instances *locals, struct context *c, struct turn *t,
@@ -90,10 +105,11 @@ void preflight_on_result(struct local_instances *locals, struct context *c, stru
          * rolled back. */
         i->preflight.passed = !e->why.len || (!i->preflight.strict && !e->host_fault);
         i->preflight.retry_us = t->now_us + PREFLIGHT_RETRY;
-        if (!i->preflight.passed) {
-            local_instance_set_reason(i, PREFLIGHT_FAILED_FORMAT BYTES_FMT,
-                                      ulid_text(&i->preflight.version).s, BYTES_ARG(e->why));
-            local_instance_publish(c, t, i);
-        }
+        if (i->preflight.passed && !i->preflight.failed)
+            continue;
+        i->preflight.failed = !i->preflight.passed;
+        if (i->preflight.failed)
+            record_refusal(t, i, e->why);
+        local_instance_publish(c, t, i);
     }
 }

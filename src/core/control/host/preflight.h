@@ -8,8 +8,6 @@
 #include "core/control/host/local_instance.h"
 
 #define PREFLIGHT_RETRY (10 * KITH_SEC)
-/* The prefix of the old instance's reason. The id shows readers whether it concerns the current version. */
-#define PREFLIGHT_FAILED_FORMAT "keeps running, because the new version could not start (%s): "
 
 struct context;
 

@@ -340,6 +340,16 @@ static bool may_start_first(const struct context *c, const struct service *s,
            !needs_single_writer(next, shares_volumes);
 }
 
+bool rolling_update_mixes_versions(const struct service_spec *current,
+                                   const struct service_spec *next)
+{
+    return next->count > 1 ||
+           (has_no_port_conflict(current, next->order) && has_no_port_conflict(next, next->order) &&
+            !needs_single_writer(current, /* has_replicas= */ false) &&
+            !needs_single_writer(next, /* has_replicas= */ false) && !slot_data_is_tracked(next) &&
+            !next->distinct_hosts && next->partition == PARTITION_AVAILABLE);
+}
+
 /* Whether two instances of the slot can briefly run side by side. */
 static bool may_overlap(const struct context *c, const struct service *s,
                         const struct local_instance *i)

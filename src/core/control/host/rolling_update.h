@@ -62,6 +62,9 @@ bool rolling_fallback_version(const struct context *c, const struct turn *t,
 /* Whether there is a new specification or a restart request since the instance's last start. */
 bool rolling_update_is_pending(const struct context *c, const struct turn *t,
                                const struct service *s, const struct local_instance *i);
+/* For a plan: whether an update in the default order is expected to run both versions at the same time. */
+bool rolling_update_mixes_versions(const struct service_spec *current,
+                                   const struct service_spec *next);
 /* Whether the instance is up to date, and needs no replacement. */
 bool rolling_is_current(struct context *c, struct turn *t, struct local_instance *i);
 /* For an instance that is about to restart: returns a reason to cancel the restart, or NULL. */

@@ -1,15 +1,15 @@
 #include "core/control/placement/version_check.h"
 
 #include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/context.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/slot_eval.h"
 #include "core/control/services/check_timing.h"
 #include "core/control/services/progress.h"
 #include "core/wire/text.h"
 #include "lib/base/mem.h"
-
-#include <string.h>
 
 /* While partitioned, or while a member lacks the version table. */
 #define RECHECK_INTERVAL (10 * KITH_SEC)
@@ -79,24 +79,11 @@ bool version_check_put_verdict(struct context *c, struct turn *t, const struct s
     return !error;
 }
 
-const char *version_check_describe_failure(const struct catalog *c, const struct instance *i,
-                                           struct arena *mem)
-{
-    char *why =
-        arena_printf(mem, "on " BYTES_FMT ": " BYTES_FMT, BYTES_ARG(node_name(c, instance_node(i))),
-                     BYTES_ARG(instance_decode(i, mem)->reason));
-    char *restart = strstr(why, VERSION_CHECK_RESTART_TEXT);
-
-    if (restart)
-        *restart = '\0';
-    return why;
-}
-
 static void roll_back_version(struct context *c, struct turn *t, const struct service *s,
                               const struct instance *i)
 {
     struct arena mem = {0};
-    const char *why = version_check_describe_failure(&c->catalog, i, &mem);
+    const char *why = assessment_describe_instance(&c->catalog, i, &mem);
 
     (void)version_check_put_verdict(c, t, s,
                                     (struct version_row){.bad = true,
@@ -117,56 +104,32 @@ static bool is_good(const struct service *s, const struct progress *p)
                (before < p->desired_count ? before : p->desired_count);
 }
 
-/* The program or user does not exist, or the instance has exited and will not restart. Waiting cannot help. */
-static bool is_permanent_failure(const struct instance *i)
-{
-    struct arena mem = {0};
-    bool ret = instance_decode(i, &mem)->config_error || i->done;
-
-    arena_deinit(&mem);
-    return ret;
-}
-
 /* In a stack the old instance may already be stopped, so a crash loop does not wait for the full rollback timeout. */
-static bool is_crash_looping(const struct service_spec *spec, struct rollback_timer *timer,
-                             const struct instance *i)
+static bool is_hopeless(const struct catalog *c, const struct service_spec *spec,
+                        const struct instance *i)
 {
-    struct arena mem = {0};
-    uint32_t exits = instance_decode(i, &mem)->exits;
+    enum blocker blocker = assessment_of_instance(c, i);
 
-    arena_deinit(&mem);
-    if (!ulid_equal(&timer->instance, instance_id(i)) || exits < timer->initial_exits) {
-        timer->instance = *instance_id(i);
-        timer->initial_exits = exits;
-    }
-    return spec->stack.name.len && exits - timer->initial_exits >= ROLLBACK_CRASH_EXITS;
+    return i->done || blocker == BLOCKER_START_ERROR ||
+           (spec->stack.name.len && (blocker == BLOCKER_CRASH_LOOP || blocker == BLOCKER_EXITED));
 }
 
-static kith_time rollback_timeout_us(const struct service_spec *spec)
+kith_time version_check_timeout_us(const struct service_spec *spec)
 {
-    return spec->rollback_ms ? spec->rollback_ms * KITH_MS : ROLLBACK_DEFAULT_TIMEOUT;
+    return spec->rollback_ms && spec->rollback_ms != UINT32_MAX ? spec->rollback_ms * KITH_MS
+                                                                : ROLLBACK_DEFAULT_TIMEOUT;
 }
 
-static kith_time rollback_deadline_us(const struct service_spec *spec, struct rollback_timer *timer,
+static kith_time rollback_deadline_us(const struct catalog *c, const struct service_spec *spec,
+                                      const struct rollback_timer *timer,
                                       const struct instance *candidate)
 {
     if (spec->rollback_ms == UINT32_MAX)
         return KITH_NEVER;
-    if (!timer->max_healthy &&
-        (is_permanent_failure(candidate) || is_crash_looping(spec, timer, candidate)))
+    if (!timer->max_healthy && is_hopeless(c, spec, candidate))
         return timer->since_us;
     return timer->since_us + check_timing_delay_us(spec, /* uptime_us= */ 0) +
-           rollback_timeout_us(spec);
-}
-
-/* Whether the version needs a verdict: it has none, it has a predecessor, and the applying host recorded the healthy
- * count. A migration is left to its release, because its previous version must not run again. */
-static bool needs_verdict(const struct turn *t, const struct service *s)
-{
-    struct ulid before;
-
-    return s->row.healthy_baseline && !s->has_verdict && !s->row.migrates_for &&
-           version_find_previous(t->state, &s->id, &s->row.spec, &before);
+           version_check_timeout_us(spec);
 }
 
 /* Whether the process and checks equal those of a good version, or of the first one. A rollback would then fix
@@ -207,11 +170,11 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
     struct rollback_timers *timers = &scheduler->rollback_timers;
     struct rollback_timer *timer = NULL;
     struct progress p = {0};
-    bool undecided = spec && needs_verdict(t, s);
+    bool undecided = spec && assessment_awaits_verdict(t->state, s);
 
     if (undecided)
         progress_compute(&c->catalog, s, &p);
-    bool good = is_good(s, &p) || (undecided && is_known_good(t, s));
+    bool good = is_good(s, &p) || (undecided && !service_is_held(s) && is_known_good(t, s));
     bool in_minority = !good && p.unhealthy_new && is_in_minority(scheduler, c, t, s);
 
     if (in_minority) /* the timer restarts after the partition */
@@ -225,7 +188,8 @@ void version_check_reconcile(struct scheduler *scheduler, struct context *c, str
         timer->max_healthy = p.updated_count;
         timer->since_us = t->now_us;
     }
-    kith_time deadline_us = timer ? rollback_deadline_us(spec, timer, p.unhealthy_new) : 0;
+    kith_time deadline_us =
+        timer ? rollback_deadline_us(&c->catalog, spec, timer, p.unhealthy_new) : 0;
 
     if (timer && t->now_us < deadline_us)
         *at_us = kith_time_min(*at_us, deadline_us);
@@ -242,7 +206,7 @@ bool version_check_reject(struct context *c, struct turn *t, const struct servic
 {
     const struct service_spec *spec = target_spec(&c->catalog, s);
 
-    if (!spec || spec->rollback_ms == UINT32_MAX || !needs_verdict(t, s))
+    if (!spec || spec->rollback_ms == UINT32_MAX || !assessment_awaits_verdict(t->state, s))
         return false;
     (void)version_check_put_verdict(c, t, s,
                                     (struct version_row){.bad = true, .why = bytes_str(why)});
@@ -261,7 +225,8 @@ static bool is_in_rollback_window(const struct turn *t, const struct service *s,
     struct ulid before;
 
     return spec->rollback_ms != UINT32_MAX &&
-           t->wall_us < version_applied_us(t->state, &s->id, &first) + rollback_timeout_us(spec) &&
+           t->wall_us <
+               version_applied_us(t->state, &s->id, &first) + version_check_timeout_us(spec) &&
            version_find_previous(t->state, &s->id, &first, &before);
 }
 
@@ -281,12 +246,13 @@ static bool was_down(const struct catalog *c, struct bytes name, int64_t since_m
     return !stayed_up;
 }
 
-static bool had_unrelated_outage(const struct lost_hosts *lost, const struct catalog *c,
-                                 const struct turn *t, const struct service *s,
-                                 const struct service_spec *spec)
+bool version_check_had_outage(const struct scheduler *scheduler, const struct catalog *c,
+                              const struct turn *t, const struct service_spec *spec,
+                              kith_time since_wall_us)
 {
-    kith_time since_us = applied_at(t, s, &s->row.spec);
-    int64_t since_ms = version_applied_us(t->state, &s->id, &s->row.spec) / KITH_MS;
+    const struct lost_hosts *lost = &scheduler->lost_hosts;
+    kith_time since_us = t->now_us - (t->wall_us - since_wall_us);
+    int64_t since_ms = since_wall_us / KITH_MS;
     bool disturbed = lost_hosts_count_since(lost, since_us) ||
                      (lost->last_return_us && lost->last_return_us > since_us);
 
@@ -306,7 +272,8 @@ static void handle_bad_version(const struct scheduler *scheduler, struct context
 
     if (!spec || !ulid_equal(&s->row.spec, &info->bad_version) ||
         !is_in_rollback_window(t, s, spec) ||
-        had_unrelated_outage(&scheduler->lost_hosts, &c->catalog, t, s, spec))
+        version_check_had_outage(scheduler, &c->catalog, t, spec,
+                                 version_applied_us(t->state, &s->id, &s->row.spec)))
         return;
     const char *why = arena_printf(
         &mem,

@@ -6,6 +6,7 @@
 #include "core/control/common/reply.h"
 #include "core/control/control_internal.h"
 #include "core/control/healing/heal_requests.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/placement/colocation.h"
 #include "core/control/placement/descheduler.h"
 #include "core/control/placement/host_fit.h"
@@ -18,7 +19,6 @@
 #include "core/control/requests/ingress_requests.h"
 #include "core/control/requests/jobs.h"
 #include "core/control/requests/mesh_report.h"
-#include "core/control/requests/rollout.h"
 #include "core/control/requests/text_reply.h"
 #include "core/control/requests/why_conflicts.h"
 #include "core/control/requests/why_memory.h"
@@ -529,7 +529,8 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
     struct arena mem = {0};
     struct ranking ranking = {.mem = &mem};
     struct bytes problem = explain_problem(scheduler, c, s, &ranking);
-    struct bytes rollback = rollout_rollback_reason(t->state, s, &mem);
+    struct bytes rollback = assessment_rollback_reason(t->state, s, &mem);
+    struct assessment progress = assessment_of_target(&c->catalog, t, s, &ranking);
     struct placement *p;
     struct ulid coordinator;
     uint32_t withdrawn = 0;
@@ -539,6 +540,9 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
         text_reply_add(l,
                        "the last applied version was rolled back: " BYTES_FMT " (`kith rollout`)",
                        BYTES_ARG(rollback));
+    if (*progress.problem)
+        text_reply_add(l, "%s (%s): %s", progress_phase_name(progress.phase),
+                       blocker_name(progress.blocker), progress.cause);
     if (problem.len)
         text_reply_add(l, "%s" BYTES_FMT,
                        s->is_job ? "" : "not at its desired count: ", BYTES_ARG(problem));

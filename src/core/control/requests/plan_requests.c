@@ -6,15 +6,19 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/overcommit.h"
+#include "core/control/commands/release_revert.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
+#include "core/control/host/rolling_update.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/spec_isolation.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/requests/stack_requests.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/spec_changes.h"
 #include "core/control/stacks/start_order.h"
+#include "core/wire/image_reference.h"
 #include "core/wire/ingress_names.h"
 #include "core/wire/mount_traits.h"
 #include "core/wire/route_lookup.h"
@@ -35,99 +39,6 @@ static void add_change(struct changes *changes, const char *what)
         changes->items[changes->count++] = bytes_str(what);
     else
         changes->items[changes->count - 1] = bytes_str("and more");
-}
-
-/* A file has two keys for this field. */
-static void compare_copies(struct changes *changes, const struct service_spec *current,
-                           const struct service_spec *next)
-{
-    struct copies_spec a = current->copies ? *current->copies : (struct copies_spec){0};
-    struct copies_spec b = next->copies ? *next->copies : (struct copies_spec){0};
-    bool snapshots_differ = a.snapshots != b.snapshots;
-
-    a.snapshots = b.snapshots;
-    if (!snapshots_differ || ((a.count || b.count) && !wire_equal(&copies_spec_struct, &a, &b)))
-        add_change(changes, "copies");
-    if (snapshots_differ)
-        add_change(changes, "snapshots");
-}
-
-/* The file has routes under `ingress`. A single plain route is reported as in release 0.3.0. */
-static void compare_mesh(struct changes *changes, const struct service_spec *current,
-                         const struct service_spec *next)
-{
-    struct mesh_spec a = current->mesh, b = next->mesh;
-    bool has_routes = a.routes_n || b.routes_n;
-
-    ingress_routes_clear(&a);
-    ingress_routes_clear(&b);
-    add_change(changes, has_routes && wire_equal(&mesh_spec_struct, &a, &b) ? "ingress" : "mesh");
-}
-
-static void compare_fields(struct changes *changes, const struct wire_struct *type,
-                           const void *current, const void *next)
-{
-    for (uint32_t k = 0; k < type->fields_n; k++) {
-        const struct wire_field *f = &type->fields[k];
-
-        if (f->sub == &sealed_bundle_struct || wire_field_equal(f, current, next))
-            continue;
-        if (f->sub == &container_spec_struct || f->sub == &network_spec_struct)
-            compare_fields(changes, f->sub, wire_field_at(f, current), wire_field_at(f, next));
-        else if (f->sub == &mesh_spec_struct)
-            compare_mesh(changes, current, next);
-        else if (f->sub == &copies_spec_struct)
-            compare_copies(changes, current, next);
-        else if (type != &bundle_struct || strcmp(f->name, "env") != 0)
-            add_change(changes, f->name);
-    }
-}
-
-static void compare_variables(struct changes *changes, const struct bundle *current,
-                              const struct bundle *next, struct arena *mem)
-{
-    for (uint32_t a = 0, b = 0; a < current->env_n || b < next->env_n;) {
-        int order = a == current->env_n ? 1
-                    : b == next->env_n  ? -1
-                                        : bytes_compare(current->env[a].name, next->env[b].name);
-        struct bytes name = order < 0 ? current->env[a].name : next->env[b].name;
-
-        if (order || !bytes_equal(current->env[a].value, next->env[b].value))
-            add_change(changes, arena_printf(mem, "%s$" BYTES_FMT,
-                                             order < 0 ? "-"
-                                             : order   ? "+"
-                                                       : "",
-                                             BYTES_ARG(name)));
-        a += order <= 0;
-        b += order >= 0;
-    }
-}
-
-/* A seed is the initial content of a volume. A new seed changes the volume's files, not the mount. Reports that
- * change, and resets the seed in `next` so that compare_fields() ignores it. */
-static void compare_seeds(struct changes *changes, const struct container_spec *current,
-                          struct container_spec *next, struct arena *mem)
-{
-    if (!next->mounts_n || next->mounts_n != current->mounts_n)
-        return;
-    struct mount_spec *mounts = arena_array(mem, next->mounts_n, sizeof(*mounts));
-    struct bytes last_reported = {0};
-
-    for (uint32_t k = 0; k < next->mounts_n; k++) {
-        struct mount_spec *m = &mounts[k];
-
-        *m = next->mounts[k];
-        if (!m->seed.len || !bytes_equal(m->volume, current->mounts[k].volume) ||
-            bytes_equal(m->seed, current->mounts[k].seed))
-            continue;
-        m->seed = current->mounts[k].seed;
-        if (!bytes_equal(last_reported, m->volume))
-            add_change(changes,
-                       arena_printf(mem, "files in " BYTES_FMT,
-                                    BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
-        last_reported = m->volume;
-    }
-    next->mounts = mounts;
 }
 
 /* Returns the index of the first such name, or the number of names. */
@@ -347,16 +258,52 @@ static void add_unused_networks(struct changes *changes, const struct catalog *c
     }
 }
 
-static struct plan_step plan_service(const struct context *c, const struct turn *t,
-                                     const struct apply *request, uint32_t index,
-                                     const char *overcommit, struct arena *mem)
+static void add_differences(struct changes *changes, const struct context *c,
+                            const struct service *s, const struct service_spec *spec,
+                            const struct bundle *bundle, struct arena *mem)
+{
+    const struct service_spec *current = target_spec(&c->catalog, s);
+    struct service_spec next = resize_inherit(current, spec);
+    struct spec_changes found = {.mem = mem};
+    struct bundle previous;
+
+    spec_changes_compare(&found, current, &next);
+    if (current->count == next.count && s->has_count && s->count.count != next.count &&
+        !next.scale.max)
+        spec_changes_add(&found, "count");
+    if (bundles_open(&previous, c, c->catalog.state, current, mem)) {
+        spec_changes_add(&found, "environment");
+    } else {
+        spec_changes_compare_bundles(&found, &previous, bundle);
+        bundles_wipe(&previous);
+    }
+    for (uint32_t k = 0; k < found.count; k++)
+        add_change(changes, arena_str(mem, found.items[k]));
+}
+
+/* Docker Compose stops the old container first, and third-party programs such as Keycloak rely on that when they
+ * upgrade their database. A service that awaits a migration, or whose image is the project's own, expects the overlap. */
+static bool may_overlap_unasked(const struct catalog *c, const struct service *s,
+                                const struct apply *request, uint32_t index)
+{
+    const struct service_spec *current = target_spec(c, s), *next = &request->specs[index];
+    bool is_built =
+        index < request->deployment->policies_n && request->deployment->policies[index].built;
+
+    return next->order == UPDATE_ORDER_DEFAULT && !is_built && !s->is_job && !s->row.migrates_for &&
+           !image_reference_is_pushed(next->container.image) &&
+           !release_spec_awaits_migration(next) &&
+           !bytes_equal(current->container.digest, next->container.digest) &&
+           service_count_running(c, s) && rolling_update_mixes_versions(current, next);
+}
+
+static struct plan_step plan_service(const struct context *c, const struct apply *request,
+                                     uint32_t index, const char *overcommit, struct arena *mem)
 {
     const struct service_spec *spec = &request->specs[index];
-    const struct bundle *bundle = &request->deployment->bundles[index];
     const struct service *s = catalog_find_current(&c->catalog, spec->name);
     struct plan_step step = {.service = spec->stack.service, .action = PLAN_ACTION_CREATE};
     struct changes *changes = arena_alloc(mem, sizeof(*changes));
-    struct bundle previous;
 
     if (!s) {
         add_joining_volumes(changes, &c->catalog, request, spec, mem);
@@ -366,20 +313,10 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
         return step;
     }
     const struct service_spec *current = target_spec(&c->catalog, s);
-    struct service_spec next = resize_inherit(current, spec);
 
-    compare_seeds(changes, &current->container, &next.container, mem);
-    compare_fields(changes, &service_spec_struct, current, &next);
-    if (current->count == next.count && s->has_count && s->count.count != next.count &&
-        !next.scale.max)
-        add_change(changes, "count");
-    if (bundles_open(&previous, c, t->state, current, mem)) {
-        add_change(changes, "environment");
-    } else {
-        compare_fields(changes, &bundle_struct, &previous, bundle);
-        compare_variables(changes, &previous, bundle, mem);
-        bundles_wipe(&previous);
-    }
+    add_differences(changes, c, s, spec, &request->deployment->bundles[index], mem);
+    step.overlaps = may_overlap_unasked(&c->catalog, s, request, index);
+    step.overcommits = overcommit != NULL;
     if (changes->count)
         add_unused_networks(changes, &c->catalog, spec, mem);
     if (overcommit)
@@ -397,9 +334,9 @@ static struct plan_step plan_service(const struct context *c, const struct turn 
     add_abandoned_data(changes, current, spec, mem);
     step.changes = changes->items;
     step.changes_n = changes->count;
-    step.action = changes->count             ? PLAN_ACTION_UPDATE
-                  : deploy_should_restart(s) ? PLAN_ACTION_START
-                                             : PLAN_ACTION_UNCHANGED;
+    step.action = changes->count                          ? PLAN_ACTION_UPDATE
+                  : deploy_should_restart(&c->catalog, s) ? PLAN_ACTION_START
+                                                          : PLAN_ACTION_UNCHANGED;
     return step;
 }
 
@@ -444,7 +381,7 @@ static void send_plan(const struct context *c, struct turn *t, const struct inco
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
-        steps[plan.steps_n++] = plan_service(c, t, &d->request, k, overcommits[k], mem);
+        steps[plan.steps_n++] = plan_service(c, &d->request, k, overcommits[k], mem);
     for (uint32_t k = 0; k < d->orphans.count && plan.steps_n < DEPLOY_PLAN_STEPS_MAX_ITEMS; k++)
         steps[plan.steps_n++] = plan_orphan(
             &d->request,

@@ -119,6 +119,10 @@ static struct release_info describe_release(const struct listing *l, const struc
                                 .failed_service = r->failed_service,
                                 .failed_instance = r->failed_instance,
                                 .failure = r->failure,
+                                .blocker = r->blocker,
+                                .changes = r->changes,
+                                .changes_n = r->changes_n,
+                                .omitted_changes = r->omitted_changes,
                                 .services_n = with_services ? r->services_n : 0};
 
     if (release_is_open(r) && r != l->all.items)

@@ -3,6 +3,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/dep_order.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/requests/explain.h"
 #include "core/control/services/progress.h"
 #include "core/control/stacks/start_order.h"
@@ -88,9 +89,9 @@ static bool print_migration(struct buf *out, const struct catalog *c, const stru
     return true;
 }
 
-void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
-                               const struct context *c, const struct turn *t,
-                               const struct service *s, const struct progress *p)
+static void print_instances(struct buf *out, const struct scheduler *scheduler,
+                            const struct context *c, const struct turn *t, const struct service *s,
+                            const struct progress *p)
 {
     if (print_migration(out, &c->catalog, s))
         return;
@@ -128,6 +129,21 @@ void rollout_print_wait_reason(struct buf *out, const struct scheduler *schedule
         print_needs(out, c, t, s);
     if (p->unhealthy_new && members_feature_level(c->catalog.members) < FEATURE_VERSIONS)
         buf_str(out, "; automatic rollback is off while a host runs an earlier release");
+}
+
+void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
+                               const struct context *c, const struct turn *t,
+                               const struct service *s, const struct assessment *a)
+{
+    if (a->blocker == BLOCKER_CONVERSION)
+        buf_str(out, "it restarts once its volumes are converted: see `kith volumes`");
+    else if (a->blocker == BLOCKER_FIRST_COPY)
+        buf_str(out, "its first standby copy is being made: see `kith volumes`");
+    else if (progress_has_converged(&c->catalog, s, &a->counts) ||
+             (a->blocker == BLOCKER_REFUSED && !a->counts.unhealthy))
+        buf_printf(out, "it %s", a->problem);
+    else
+        print_instances(out, scheduler, c, t, s, &a->counts);
 }
 
 /* ---- versions ---- */
@@ -192,23 +208,10 @@ static void list_versions(const struct state *state, const struct service *s, st
     ret->versions = items;
 }
 
-struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
-                                     struct arena *mem)
-{
-    struct ulid applied = service_applied_version(s);
-    struct version_row verdict;
-
-    if (ulid_equal(&applied, &s->row.spec) ||
-        !version_read_verdict(state, &s->id, &applied, &verdict, mem))
-        return (struct bytes){0};
-    return verdict.why.len ? arena_bytes(mem, verdict.why) : bytes_str("it did not become healthy");
-}
-
 void handle_get_rollout(struct scheduler *scheduler, struct context *c, struct turn *t,
                         const struct incoming *in)
 {
     struct get_rollout request;
-    struct progress p;
     struct arena mem = {0};
     struct buf out = {0}, wait_reason = {0};
     struct wire_error err;
@@ -225,18 +228,20 @@ void handle_get_rollout(struct scheduler *scheduler, struct context *c, struct t
         arena_deinit(&mem);
         return;
     }
-    progress_compute(&c->catalog, s, &p);
+    struct assessment a = assessment_of_target(&c->catalog, t, s, &(struct ranking){.mem = &mem});
     struct rollout response = {.service = s->row.name,
-                               .settled = progress_has_converged(&c->catalog, s, &p),
-                               .desired = p.desired_count,
-                               .healthy = p.healthy_count,
-                               .updated = p.updated_count,
+                               .settled = assessment_is_rolled_out(&a),
+                               .phase = a.phase,
+                               .blocker = a.blocker,
+                               .desired = a.counts.desired_count,
+                               .healthy = a.counts.healthy_count,
+                               .updated = a.counts.updated_count,
                                .supports_version = true,
                                .supports_with_data = true,
-                               .rollback_reason = rollout_rollback_reason(t->state, s, &mem)};
+                               .rollback_reason = assessment_rollback_reason(t->state, s, &mem)};
 
     if (!response.settled)
-        rollout_print_wait_reason(&wait_reason, scheduler, c, t, s, &p);
+        rollout_print_wait_reason(&wait_reason, scheduler, c, t, s, &a);
     response.waiting_for = wire_text_clip(buf_bytes(&wait_reason), ROLLOUT_WAITING_FOR_MAX);
     list_versions(t->state, s, &response, &mem);
     rollout_encode(&out, &response);

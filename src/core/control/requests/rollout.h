@@ -11,15 +11,11 @@ struct scheduler;
 void handle_get_rollout(struct scheduler *scheduler, struct context *c, struct turn *t,
                         const struct incoming *in);
 
-/* Returns why the last applied version was rolled back; empty if it was not. The text is in `mem`, or static. */
-struct bytes rollout_rollback_reason(const struct state *state, const struct service *s,
-                                     struct arena *mem);
-
-struct progress;
+struct assessment;
 
 /* Appends the reason why the service has not settled. */
 void rollout_print_wait_reason(struct buf *out, const struct scheduler *scheduler,
                                const struct context *c, const struct turn *t,
-                               const struct service *s, const struct progress *p);
+                               const struct service *s, const struct assessment *a);
 
 #endif

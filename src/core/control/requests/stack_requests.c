@@ -1,33 +1,15 @@
 #include "core/control/requests/stack_requests.h"
 
-#include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/name_refs.h"
-#include "core/control/catalog/replicas.h"
-#include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/auto_update.h"
-#include "core/control/commands/deploy.h"
-#include "core/control/commands/overcommit.h"
-#include "core/control/commands/resize.h"
-#include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/endpoints/loaded_routes.h"
-#include "core/control/host/preflight.h"
-#include "core/control/network/attachment.h"
-#include "core/control/network/spec_isolation.h"
-#include "core/control/placement/host_fit.h"
-#include "core/control/placement/host_select.h"
-#include "core/control/placement/slot_data.h"
+#include "core/control/placement/assessment.h"
 #include "core/control/requests/rollout.h"
-#include "core/control/services/progress.h"
 #include "core/control/stacks/release_rows.h"
-#include "core/control/stacks/start_order.h"
-#include "core/wire/ingress_names.h"
-#include "core/wire/mount_traits.h"
-#include "core/wire/route_lookup.h"
+#include "core/control/stacks/stack_rows.h"
 #include "core/wire/text.h"
-
-#include <string.h>
 
 struct stack_listing {
     const struct scheduler *scheduler;
@@ -40,149 +22,52 @@ struct stack_listing {
 
 /* ---- the state of a service ---- */
 
-/* Whether this instance will not become healthy without a change. */
-static bool has_failed(const struct instance *i, const struct instance_row *reported)
+/* Clients of release 0.4.0 have `failure` and `blocked` in place of the phase. */
+static void report_problem(struct stack_service *info, const struct stack_listing *l,
+                           const struct assessment *a)
 {
-    return reported->config_error || i->state == INSTANCE_STATE_FAILED ||
-           i->state == INSTANCE_STATE_UNHEALTHY || (i->done && !i->succeeded);
+    info->phase = a->phase;
+    info->blocker = a->blocker;
+    info->problem = wire_text_sanitize(l->mem, bytes_str(a->problem), STACK_SERVICE_PROBLEM_MAX);
+    info->instance = a->instance;
+    info->exits = a->exits;
+    if (a->phase == PROGRESS_PHASE_FAILED || a->blocker == BLOCKER_UNHEALTHY)
+        info->failure = info->problem;
+    else if (l->detailed && (a->blocker == BLOCKER_UNSCHEDULABLE || a->blocker == BLOCKER_REFUSED ||
+                             a->blocker == BLOCKER_DATA_HOST_DOWN))
+        info->blocked = wire_text_sanitize(l->mem, bytes_str(a->cause), STACK_SERVICE_BLOCKED_MAX);
 }
 
-/* Sets ret->failure and the instance concerned. */
-static void find_failure(const struct stack_listing *l, const struct service *s,
-                         struct stack_service *ret)
+static const char *describe_rollout(const struct catalog *c, const struct service *s,
+                                    const struct assessment *a, bool has_failure)
 {
-    struct bytes rollback = rollout_rollback_reason(l->t->state, s, l->mem);
-    struct ulid applied = service_applied_version(s);
-    struct version_row verdict;
-    const struct instance *i;
+    const struct progress *p = &a->counts;
 
-    if (rollback.len)
-        ret->failure =
-            bytes_str(arena_printf(l->mem, "rolled back: " BYTES_FMT, BYTES_ARG(rollback)));
-    if (rollback.len && version_read_verdict(l->t->state, &s->id, &applied, &verdict, l->mem))
-        ret->instance = verdict.instance;
-    /* Among the instances of the applied version and the latest restart, pick the first that has failed, or else the
-     * instance with the most exits. A settled service without a rollback needs no search. */
-    INSTANCES_FOREACH (i, service_instances(ret->settled && !rollback.len ? NULL : s)) {
-        const struct instance_row *reported = instance_decode(i, l->mem);
-
-        if (!ulid_equal(&reported->spec, &applied) ||
-            reported->restart_stamp != s->row.restart_stamp || i->succeeded ||
-            (!rollback.len && !instance_is_placed(&l->c->catalog, i)))
-            continue;
-        if (ulid_is_zero(&ret->instance) || reported->exits > ret->exits ||
-            has_failed(i, reported)) {
-            ret->instance = *instance_id(i);
-            ret->exits = reported->exits;
-        }
-        if (!has_failed(i, reported))
-            continue;
-        if (!rollback.len)
-            ret->failure = bytes_str(
-                arena_printf(l->mem, "%s on " BYTES_FMT ": " BYTES_FMT,
-                             i->state == INSTANCE_STATE_UNHEALTHY ? "unhealthy" : "failed",
-                             BYTES_ARG(node_name(&l->c->catalog, instance_node(i))),
-                             BYTES_ARG(reported->reason)));
-        return;
-    }
-}
-
-/* Returns why the instance's host refuses to start the current version; empty if it does not. */
-static struct bytes find_refusal(const struct stack_listing *l, const struct service *s,
-                                 const struct instance *i)
-{
-    struct bytes reason = instance_decode(i, l->mem)->reason;
-    struct bytes prefix =
-        bytes_str(arena_printf(l->mem, PREFLIGHT_FAILED_FORMAT, ulid_text(&s->row.spec).s));
-
-    if (bytes_starts(reason, prefix))
-        return bytes_of(reason.data + prefix.len, reason.len - prefix.len);
-    return i->state == INSTANCE_STATE_REFUSED ? reason : (struct bytes){0};
-}
-
-/* Returns a host that has data of the service and is down, or NULL. */
-static const struct ulid *find_down_data_host(const struct catalog *c, const struct service *s)
-{
-    bool stateful = spec_is_stateful(target_spec(c, s));
-    struct placement *p;
-
-    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
-    {
-        const struct ulid *node = &p->row.node;
-
-        if (service_wants_slot(c, s, &p->slot) && !ulid_is_zero(node) && !node_is_alive(c, node) &&
-            !node_is_restarting(c, node) && (stateful || slot_data_is_pinned(c, p)))
-            return node;
-    }
-    return NULL;
-}
-
-/* Prints why the service cannot progress: its data is on a host that is down and cannot fail over,
- * a host refused a slot, or no host
- * fits. The coordinator keeps trying. */
-static void print_blocker(struct buf *out, const struct stack_listing *l, const struct service *s)
-{
-    const struct catalog *c = &l->c->catalog;
-    const struct ulid *down = find_down_data_host(c, s);
-    uint32_t placed = 0;
-    struct placement *p;
-
-    if (down) {
-        const struct volume *v = snapshot_volume_of(c, target_spec(c, s));
-        struct ulid standby;
-
-        if (!v || copy_status_why_no_failover(c, l->t, v, &standby, l->mem))
-            buf_printf(out, "its data is on " BYTES_FMT ", which is down",
-                       BYTES_ARG(node_name(c, down)));
-        return;
-    }
-    TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
-    {
-        if (!service_wants_slot(c, s, &p->slot) || ulid_is_zero(&p->row.node))
-            continue;
-        const struct instance *i = catalog_placed_instance(c, p);
-        struct bytes refusal = i ? find_refusal(l, s, i) : (struct bytes){0};
-
-        if (refusal.len) {
-            buf_printf(out, "refused by " BYTES_FMT ": " BYTES_FMT,
-                       BYTES_ARG(node_name(c, &p->row.node)), BYTES_ARG(refusal));
-            return;
-        }
-        placed += !(i && i->being_replaced);
-    }
-    if (placed < service_desired_count(c, s) &&
-        (spec_is_one_per_host(target_spec(c, s)) || !host_fit_exists(c, s, l->ranking)))
-        host_fit_explain(out, c, s, l->ranking);
-}
-
-static struct bytes find_blocker(const struct stack_listing *l, const struct service *s)
-{
-    struct buf text = {0};
-
-    if (!s->is_job && service_is_active(&l->c->catalog, s))
-        print_blocker(&text, l, s);
-    struct bytes ret = wire_text_sanitize(l->mem, buf_bytes(&text), STACK_SERVICE_BLOCKED_MAX);
-
-    buf_deinit(&text);
-    return ret;
+    if (a->blocker == BLOCKER_CRASH_LOOP && p->desired_count == 1 && !p->next_to_update)
+        return "failed"; /* also between two crashes */
+    if (has_failure)
+        return p->healthy_count ? "degraded" : "failed";
+    if (!s->is_job && assessment_find_down_data_host(c, s))
+        return p->healthy_count ? "degraded" : "down";
+    if (p->updated_count && name_refs_is_migration(c, s))
+        return "running";
+    return p->healthy_count > p->updated_count ? "updating" : "starting";
 }
 
 static const char *describe_state(const struct catalog *c, const struct service *s,
-                                  const struct service_spec *spec, const struct progress *p,
-                                  const struct stack_service *info)
+                                  const struct service_spec *spec, const struct assessment *a,
+                                  bool has_failure)
 {
+    const struct progress *p = &a->counts;
+
     if (s->row.skipped)
         return "skipped";
     if (s->row.desired != DESIRED_RUNNING)
         return s->row.desired == DESIRED_STOPPED ? "stopped" : "removing";
-    if (!info->settled && info->failure.len)
-        return p->healthy_count ? "degraded" : "failed";
-    if (!info->settled && !s->is_job && find_down_data_host(c, s))
-        return p->healthy_count ? "degraded" : "down";
-    if (!info->settled && p->updated_count && name_refs_is_migration(c, s))
-        return "running";
-    if (!info->settled)
-        return p->healthy_count > p->updated_count ? "updating" : "starting";
+    if (a->blocker == BLOCKER_CONVERSION)
+        return "updating";
+    if (!assessment_is_rolled_out(a))
+        return describe_rollout(c, s, a, has_failure);
     if (s->is_job)
         return "scheduled";
     if (!p->desired_count)
@@ -286,47 +171,30 @@ static void find_running_image(const struct stack_listing *l, const struct servi
     }
 }
 
-static bool awaits_first_copy(const struct stack_listing *l, const struct service_spec *spec)
-{
-    const struct volume *v =
-        spec->copies && spec->copies->count ? snapshot_volume_of(&l->c->catalog, spec) : NULL;
-
-    return v && copy_status_awaits_first(&l->c->catalog, l->t, v, l->mem);
-}
-
 static struct stack_service describe_service(const struct stack_listing *l, const struct service *s,
                                              const struct service_spec *spec)
 {
-    struct buf waits = {0};
-    struct progress p;
-
-    progress_compute(&l->c->catalog, s, &p);
+    const struct catalog *c = &l->c->catalog;
+    struct ulid applied = service_applied_version(s);
+    struct assessment a = assessment_of_target(c, l->t, s, l->ranking);
+    struct assessment of_applied =
+        ulid_equal(&applied, &s->row.spec) ? a : assessment_make(c, l->t, s, l->ranking);
     struct stack_service info = {.service = s->row.name,
                                  .name = spec->stack.service,
                                  .image = spec->container.image,
                                  .digest = spec->container.digest,
-                                 .desired = p.desired_count,
-                                 .ready = p.healthy_count,
-                                 .settled = progress_has_converged(&l->c->catalog, s, &p)};
+                                 .desired = a.counts.desired_count,
+                                 .ready = a.counts.healthy_count,
+                                 .settled = a.phase == PROGRESS_PHASE_COMPLETE ||
+                                            (!l->detailed && a.blocker == BLOCKER_FIRST_COPY)};
+    struct buf waits = {0};
 
-    if (l->detailed && !info.settled) {
-        rollout_print_wait_reason(&waits, l->scheduler, l->c, l->t, s, &p);
-        info.blocked = find_blocker(l, s);
-    }
-    if (info.settled && service_count_running(&l->c->catalog, s) &&
-        start_order_awaits_conversion(&l->c->catalog, spec)) {
-        info.settled = false;
-        p.updated_count = 0;
-        buf_str(&waits, "it restarts once its volumes are converted: see `kith volumes`");
-    }
+    if (l->detailed && !info.settled)
+        rollout_print_wait_reason(&waits, l->scheduler, l->c, l->t, s, &a);
     info.waiting_for = wire_text_sanitize(l->mem, buf_bytes(&waits), STACK_SERVICE_WAITING_FOR_MAX);
     buf_deinit(&waits);
-    find_failure(l, s, &info);
-    info.state = bytes_str(describe_state(&l->c->catalog, s, spec, &p, &info));
-    if (l->detailed && info.settled && info.ready && awaits_first_copy(l, spec)) {
-        info.settled = false;
-        info.waiting_for = bytes_str("its first standby copy is being made: see `kith volumes`");
-    }
+    report_problem(&info, l, &of_applied);
+    info.state = bytes_str(describe_state(c, s, spec, &a, info.failure.len > 0));
     find_running_image(l, s, &info);
     list_hosts(l, s, &info);
     list_resources(l, s, spec, &info);

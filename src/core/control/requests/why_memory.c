@@ -1,9 +1,6 @@
 #include "core/control/requests/why_memory.h"
 
 #include "core/control/alerts/alert_rows.h"
-#include "core/control/host/exit_policy.h"
-
-#include <string.h>
 
 static bool has_victim_on(const struct service *s, const struct instance *only,
                           const struct ulid *node, struct arena *mem)
@@ -12,7 +9,7 @@ static bool has_victim_on(const struct service *s, const struct instance *only,
 
     INSTANCES_FOREACH (i, service_instances(s)) {
         if ((!only || i == only) && ulid_equal(instance_node(i), node) &&
-            strstr(arena_str(mem, instance_decode(i, mem)->reason), EXIT_REASON_HOST_OOM))
+            instance_decode(i, mem)->host_oom)
             return true;
     }
     return false;

@@ -84,6 +84,13 @@ static const char *check_limits(struct volume_ctx *w, const struct conversion_pl
     return NULL;
 }
 
+static void note_failure(struct volume_ctx *w, const struct volume *v, bool leaving_pool,
+                         const char *why)
+{
+    volume_ctx_set_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
+                        why);
+}
+
 static void fail_conversion(struct volume_ctx *w, const struct volume *v, bool leaving_pool,
                             const char *why)
 {
@@ -92,8 +99,7 @@ static void fail_conversion(struct volume_ctx *w, const struct volume *v, bool l
     next->state = VOLUME_STATE_READY;
     next->next_set = next->next_generation = (struct ulid){0};
     next->conversion_failed = true;
-    volume_ctx_set_note(w, v, leaving_pool ? "cannot leave the pool: %s" : "no standby copies: %s",
-                        why);
+    note_failure(w, v, leaving_pool, why);
 }
 
 static void begin_conversion(struct volume_ctx *w, const struct conversion_plan *p)
@@ -108,8 +114,9 @@ static void begin_conversion(struct volume_ctx *w, const struct conversion_plan 
     for (uint32_t k = 0; k < p->volumes_n; k++) {
         const struct volume *v = p->volumes[k];
 
-        if (needs_conversion(p, v) && limit_error &&
-            !(v->conversion_failed && bytes_starts(v->note, bytes_str("no standby copies"))))
+        if (needs_conversion(p, v) && limit_error && v->conversion_failed)
+            note_failure(w, v, /* leaving_pool= */ false, limit_error);
+        else if (needs_conversion(p, v) && limit_error)
             fail_conversion(w, v, /* leaving_pool= */ false, limit_error);
         if (!needs_conversion(p, v) || limit_error)
             continue;

@@ -28,13 +28,13 @@ static const struct stack_info *follow(struct staged *s, int *shown)
         &s->conn, &(struct deploy_watch){bytes_str("shop"), {{0}}, &web, 1, count_output, shown});
 }
 
-static void exits_before_the_deploy_do_not_count(void **state)
+static void the_client_does_not_judge_exits(void **state)
 {
     int shown = 0;
 
     respond(*state, (struct stack_service){.exits = 50});
-    respond(*state, (struct stack_service){.exits = 58});
-    respond(*state, (struct stack_service){.exits = 58, .settled = true});
+    respond(*state, (struct stack_service){.exits = 99, .phase = PROGRESS_PHASE_PROGRESSING});
+    respond(*state, (struct stack_service){.exits = 99, .settled = true});
     const struct stack_info *stack = follow(*state, &shown);
 
     assert_non_null(stack);
@@ -47,7 +47,17 @@ static void a_crash_loop_fails_and_shows_the_output(void **state)
     int shown = 0;
 
     respond(*state, (struct stack_service){.exits = 50});
-    respond(*state, (struct stack_service){.exits = 59});
+    respond(*state,
+            (struct stack_service){.phase = PROGRESS_PHASE_FAILED, .blocker = BLOCKER_CRASH_LOOP});
+    assert_null(follow(*state, &shown));
+    assert_int_equal(shown, 1);
+}
+
+static void the_failure_of_an_older_host_counts(void **state)
+{
+    int shown = 0;
+
+    respond(*state, (struct stack_service){.settled = true, .failure = bytes_str("rolled back")});
     assert_null(follow(*state, &shown));
     assert_int_equal(shown, 1);
 }
@@ -55,7 +65,8 @@ static void a_crash_loop_fails_and_shows_the_output(void **state)
 int main(void)
 {
     const struct CMUnitTest tests[] = {
-        STAGED_TEST(exits_before_the_deploy_do_not_count),
+        STAGED_TEST(the_client_does_not_judge_exits),
+        STAGED_TEST(the_failure_of_an_older_host_counts),
         STAGED_TEST(a_crash_loop_fails_and_shows_the_output),
     };
 

@@ -102,6 +102,7 @@ unit_modules = [
     'secrets/sealing',
     'stacks/migrations',
     'stacks/release_seeds',
+    'stacks/release_verdicts',
     'stacks/releases',
     'stacks/stack_contents',
     'stacks/start_order',
