@@ -121,6 +121,27 @@ components:
         reason: {type: string, enum: [superseded, failover, restore, standby]}
         time: {type: string, format: date-time}
         path: {type: string, description: Below DATA/data on the host.}
+    Operation:
+      type: object
+      properties:
+        id: {type: string}
+        kind: {type: string, enum: [restore, recovery, drill, clone, rehearsal]}
+        stack: {type: string}
+        service: {type: string}
+        state: {type: string, enum: [running, cleaning, failed, succeeded]}
+        started: {type: string, format: date-time}
+        updated: {type: string, format: date-time}
+        author: {type: string}
+        host: {type: string, description: The host that coordinates it.}
+        waiting_for: {type: string}
+        error: {type: string}
+        problem: {type: string, description: Set while it needs attention.}
+        remedy: {type: string}
+        log:
+          type: array
+          description: Its newest 64 lines. Empty in a list of operations.
+          items: {type: object, properties: {level: {type: string, enum: [progress, result, error]}, text: {type: string}}}
+        log_dropped: {type: integer, description: The number of earlier lines.}
     VolumeSnapshot:
       type: object
       properties:

@@ -10,6 +10,7 @@
 #include "api/v1/native.h"
 #include "api/v1/native_request.h"
 #include "core/control/placement/path_placement.h"
+#include "core/wire/gen/operation.h"
 #include "core/wire/gen/push.h"
 #include "core/wire/text.h"
 #include "formats/compose/deployment.h"
@@ -334,6 +335,9 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
                                 .deployment = &job->plan.deployment};
     if (job->request.dry_run)
         native_respond(x, 200, json_incref(job->response));
+    else if (job->request.restore)
+        native_request(x, WIRE_DEPLOY_RESTORED, &(struct deploy_restored){.apply = job->apply},
+                       on_applied);
     else
         native_request(x, WIRE_APPLY, &job->apply, on_applied);
 }

@@ -60,13 +60,15 @@ static const char *read_option(struct compose_request *r, const char *key, json_
         return read_list(&r->options.ignore, value, mem);
     if (strcmp(key, "publish") == 0)
         return read_list(&r->options.publish, value, mem);
+    if (strcmp(key, "restore") == 0)
+        return read_switch(&r->restore, value);
     if (strcmp(key, "pull") == 0)
         return read_switch(&r->pull, value);
     if (strcmp(key, "remove_orphans") == 0)
         return read_switch(&r->remove_orphans, value);
     if (strcmp(key, "dry_run") == 0)
         return read_switch(&r->dry_run, value);
-    return "omitted: the keys are compose, variables, profiles, ignore, publish, pull, "
+    return "omitted: the keys are compose, variables, profiles, ignore, publish, restore, pull, "
            "remove_orphans and dry_run";
 }
 

@@ -22,6 +22,7 @@ kith_api_v1_sources = files(
     'native_request.c',
     'native_routes.c',
     'list_filter.c',
+    'operations.c',
     'pinning.c',
     'status.c',
     'targets.c',

@@ -78,6 +78,10 @@ void native_create_snapshot(struct exchange *x);
 void native_restore_snapshot(struct exchange *x);
 void native_remove_snapshot(struct exchange *x);
 
+/* Operations. */
+void native_show_operation(struct exchange *x);
+void native_cancel_operation(struct exchange *x);
+
 /* Batches, references and the registry. */
 void native_batch(struct exchange *x); /* body: a file as for `kith batch` */
 void native_cancel_batch(struct exchange *x);

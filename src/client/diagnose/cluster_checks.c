@@ -1,5 +1,6 @@
 #include "client/diagnose/cluster_checks.h"
 
+#include "core/control/operations/operation.h"
 #include "core/wire/gen/alert.h"
 #include "core/wire/gen/backup.h"
 #include "core/wire/gen/bridge.h"
@@ -276,6 +277,27 @@ static void check_backups(struct findings *f, const void *response, int64_t now_
         findings_add(f, FINDING_OK, "backups", NULL, "%u up to date", current);
 }
 
+static void check_operations(struct findings *f, const void *response, int64_t now_ms)
+{
+    (void)now_ms;
+    const struct operation_list *all = response;
+
+    for (uint32_t i = 0; i < all->operations_n; i++) {
+        const struct operation_info *op = &all->operations[i];
+
+        if (op->problem.len)
+            findings_add(f,
+                         op->state == OPERATION_STATE_SUCCEEDED ? FINDING_WARNING : FINDING_FAILED,
+                         "operations", FINDINGS_ADVICE(f, BYTES_FMT, BYTES_ARG(op->remedy)),
+                         BYTES_FMT, BYTES_ARG(op->problem));
+        else if (operation_is_open(op->state))
+            findings_add(f, FINDING_WARNING, "operations",
+                         FINDINGS_ADVICE(f, "See `kith operations %s`.", ulid_text(&op->id).s),
+                         "%s is under way",
+                         operation_describe(op->kind, op->stack, op->service, &f->mem));
+    }
+}
+
 static void check_ingress(struct findings *f, const void *response, int64_t now_ms)
 {
     (void)now_ms;
@@ -433,6 +455,7 @@ static const struct get_members members_request = {.all = true};
 static const struct get_services services_request = {.failing_registered = true};
 static const struct get_volumes volumes_request;
 static const struct get_backups backups_request;
+static const struct get_operations operations_request;
 static const struct get_ingress ingress_request;
 static const struct get_certificates certificates_request;
 static const struct get_telemetry telemetry_request;
@@ -446,6 +469,8 @@ const struct cluster_check cluster_checks[] = {
     {"services", WIRE_GET_SERVICES, WIRE_SERVICES, &services_request, check_services, NULL},
     {"volumes", WIRE_GET_VOLUMES, WIRE_VOLUME_LIST, &volumes_request, check_volumes, NULL},
     {"backups", WIRE_GET_BACKUPS, WIRE_BACKUP_LIST, &backups_request, check_backups, NULL},
+    {"operations", WIRE_GET_OPERATIONS, WIRE_OPERATION_LIST, &operations_request, check_operations,
+     "operations.open"},
     {"ingress", WIRE_GET_INGRESS, WIRE_INGRESS_INFO, &ingress_request, check_ingress, NULL},
     {"certificates", WIRE_GET_CERTIFICATES, WIRE_CERTIFICATE_LIST, &certificates_request,
      check_certificates, NULL},

@@ -1,9 +1,8 @@
-/* `kith backups` and `kith restore`. */
+/* `kith backups`, `kith restore` and `kith operations`. */
 #include "client/admin/backup_password.h"
 #include "client/admin/recovery.h"
 #include "client/connection/wait.h"
 #include "cmd/kith/cli_request.h"
-#include "cmd/kith/data/drill.h"
 #include "cmd/kith/verbs.h"
 #include "core/control/catalog/service_data.h"
 #include "core/control/requests/backup_requests.h"
@@ -191,17 +190,64 @@ static bool read_time(const char *text, int64_t *ret_ms)
     return *ret_ms > 0;
 }
 
+static struct operation_client make_operation_client(struct kith *k)
+{
+    return (struct operation_client){.conn = &k->conn,
+                                     .detach = args_has(&k->args, FLAG_DETACH),
+                                     .print = print_result,
+                                     .user = k};
+}
+
+static volatile sig_atomic_t interrupted;
+
+static void on_signal(int number)
+{
+    (void)number;
+    interrupted = 1;
+}
+
+static int run_drill(struct kith *k, struct restore_backup source)
+{
+    struct operation_client c = make_operation_client(k);
+
+    c.interrupted = &interrupted;
+    signal(SIGINT, on_signal);
+    signal(SIGTERM, on_signal);
+    signal(SIGHUP, on_signal);
+    signal(SIGPIPE, SIG_IGN);
+    return recovery_drill(&c, &(struct start_drill){.id = source.id,
+                                                    .service = source.service,
+                                                    .from = source.from,
+                                                    .snapshot = source.snapshot,
+                                                    .at_ms = source.at_ms,
+                                                    .timeout_ms = operation_client_timeout_ms(&c)});
+}
+
+/* A caller's short timeout must not make the cluster leave a stack half restored, so only --lost passes it on. */
+static int restore_in_operation(struct kith *k, struct restore_backup source)
+{
+    struct operation_client c = make_operation_client(k);
+    bool lost = args_has(&k->args, FLAG_LOST);
+    struct start_restore request = {.id = source.id,
+                                    .stack = parse_target(k).stack,
+                                    .service = source.service,
+                                    .slot = source.slot,
+                                    .from = source.from,
+                                    .snapshot = source.snapshot,
+                                    .at_ms = source.at_ms,
+                                    .lost = lost,
+                                    .timeout_ms = lost ? operation_client_timeout_ms(&c) : 0};
+
+    return recovery_restore(&c, &request);
+}
+
 static int restore_target(struct kith *k, struct restore_backup request)
 {
     struct backup_client b = make_client(k);
-    int status;
+    int status = request.service.len && !args_has(&k->args, FLAG_LOST)
+                     ? backup_client_restore(&b, request)
+                     : restore_in_operation(k, request);
 
-    if (args_has(&k->args, FLAG_LOST))
-        status = recovery_restore_lost(&b, parse_target(k), request);
-    else if (request.service.len)
-        status = backup_client_restore(&b, request);
-    else
-        status = recovery_restore_stack(&b, parse_target(k).stack, request);
     if (status == KITH_DONE && !b.detach)
         kith_progress("what was running starts again: `kith %s " BYTES_FMT
                       "` shows when it is healthy",
@@ -222,12 +268,12 @@ static int cmd_restore(struct kith *k)
 
     if (check_target(k))
         return KITH_USAGE;
-    if (!request.service.len && (args_given(a) & (F(SNAPSHOT) | F(FROM) | F(DRILL) | F(DETACH))))
-        return kith_usage(k, "--snapshot, --from, --drill and --detach need a service");
+    if (!request.service.len && (args_given(a) & (F(SNAPSHOT) | F(FROM) | F(DRILL))))
+        return kith_usage(k, "--snapshot, --from and --drill need a service");
     if (args_has(a, FLAG_ALL) != (!request.service.len && !args_has(a, FLAG_LOST)))
         return kith_usage(k, "give either a service, or -p STACK with --all or --lost");
-    if (args_has(a, FLAG_LOST) && (args_given(a) & (F(DRILL) | F(DETACH))))
-        return kith_usage(k, "--lost excludes --drill and --detach");
+    if (args_has(a, FLAG_LOST) && args_has(a, FLAG_DRILL))
+        return kith_usage(k, "--lost excludes --drill");
     /* An unset shell variable must not mean the newest backup. */
     if ((a->text[FLAG_SNAPSHOT] && !request.snapshot.len) ||
         (a->text[FLAG_FROM] && !request.from.len))
@@ -236,14 +282,49 @@ static int cmd_restore(struct kith *k)
         return kith_usage(
             k, "--at takes a time such as '2026-12-24 18:00' or 2026-12-24T17:00:00Z, or an "
                "age such as 2h");
-    if (args_has(a, FLAG_DRILL) &&
-        (a->number[FLAG_DRILL] || request.slot.len || args_has(a, FLAG_DETACH)))
+    if (args_has(a, FLAG_DRILL) && (a->number[FLAG_DRILL] || request.slot.len))
         return kith_usage(
-            k,
-            "--drill takes no time, slot or --detach; --snapshot chooses another replica's backup");
+            k, "--drill takes no time or slot; --snapshot chooses another replica's backup");
     if (args_has(a, FLAG_DRILL))
-        return drill_run(k, request);
+        return run_drill(k, request);
     return restore_target(k, request);
+}
+
+/* ---- operations ---- */
+
+static int parse_operation_id(struct kith *k, struct ulid *ret)
+{
+    return ulid_parse(ret, bytes_str(kith_word(k, 0))) || ulid_is_zero(ret)
+               ? kith_usage(k, "'%s' is not the ID of an operation", kith_word(k, 0))
+               : KITH_DONE;
+}
+
+static int cmd_operations(struct kith *k)
+{
+    struct get_operations request = {0};
+
+    if (!kith_word(k, 0))
+        return cli_request_show(k, WIRE_GET_OPERATIONS, &request, WIRE_OPERATION_LIST, VIEW_LIST);
+    int status = parse_operation_id(k, &request.id);
+    const struct operation_list *found =
+        status ? NULL : cli_request(k, WIRE_GET_OPERATIONS, &request, WIRE_OPERATION_LIST, &status);
+
+    if (!found)
+        return status;
+    if (!found->operations_n)
+        return kith_failed_with("not_found", "there is no operation %s", kith_word(k, 0));
+    for (uint32_t i = 0; !diagnostics_is_json() && i < found->operations->log_n; i++)
+        kith_progress(BYTES_FMT, BYTES_ARG(found->operations->log[i].text));
+    (void)view_response(&k->out, WIRE_OPERATION_LIST, found, kith_style(k, VIEW_ONE));
+    return kith_print(k);
+}
+
+static int cmd_operations_cancel(struct kith *k)
+{
+    struct cancel_operation request;
+    int status = parse_operation_id(k, &request.id);
+
+    return status ? status : request_and_show(k, WIRE_CANCEL_OPERATION, &request, WIRE_DONE);
 }
 
 /* ---- the password ---- */
@@ -318,12 +399,21 @@ static const struct verb verbs[] = {
      "By default it takes the newest backup. The service runs while that is downloaded and verified. Then\n"
      "everything that uses the data stops, the data are replaced, and it starts again. The previous data\n"
      "stay on the host. With -p and --all, it restores every service of the stack that has backups.\n"
-     "With --lost it restores only the data whose host is down or has lost them, and those that an\n"
-     "interrupted restore has left waiting. Nothing starts on them before that.\n"
+     "With --lost it restores only the data whose host is down or has lost them, and those that a\n"
+     "failed restore has left waiting. Nothing starts on them before that.\n"
      "With --drill the service is left alone. The backup is restored into an isolated scratch container,\n"
      "which is removed afterwards. The exit status is 0 only if that passes the service's health check,\n"
-     "within 5m or --timeout.\n",
+     "within 5m or --timeout. Ctrl-C cancels a drill. A restore continues without this command, and\n"
+     "`kith operations` shows one with --all, --lost or --drill.\n",
      "kith restore -p staging db --from production-db --at '2026-12-24 18:00'", cmd_restore},
+    {"operations cancel", "ID", 1, 1, 0, "cancel a restore, a drill, a clone or a rehearsal",
+     "Its temporary services, volumes and snapshots are removed. A slot whose restore has begun completes\n"
+     "it, and restored data stay. If the operation has ended, `kith status` stops reporting it.\n",
+     "kith operations cancel 01JGF3V9Q8ZK4T7M2XW5B6N0RC", cmd_operations_cancel},
+    {"operations", "[ID]", 0, 1, 0, "list restores, drills, clones and rehearsals",
+     "The cluster finishes these without the command that has started them. With an ID, it also prints\n"
+     "the log of that operation.\n",
+     "kith operations", cmd_operations},
 };
 
 const struct verb_table verbs_of_backups = {verbs, sizeof(verbs) / sizeof(*verbs)};

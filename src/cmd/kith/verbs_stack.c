@@ -127,13 +127,15 @@ static int kith_compose_keys(struct kith *k)
 static const struct verb verbs[] = {
     {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(DEPLOY_ONLY) | F(ENV) | F(BY) |
-         F(SIZE) | F(PULL) | F(BUILDER) | F(DETACH) | F(RESTORE) | F(EMPTY) | F(ACK) | F(WAIT),
+         F(SIZE) | F(PULL) | F(BUILDER) | F(DETACH) | F(FORCE) | F(RESTORE) | F(EMPTY) | F(ACK) |
+         F(WAIT),
      "deploy a Compose project as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one\n"
      "fails, it prints the reason and the last log lines, and exits with 1. The default of --timeout is\n"
      "10m. It needs skopeo to resolve images. As in Docker Compose, --wait overrides --detach. Services\n"
      "with `build` are built with the local docker, podman or buildah, and pushed to the hosts.\n"
      "With names, it deploys only those services and their dependencies. A release that fails is reverted.\n"
+     "With --clone-from, --force lets the clone write to the same host paths as its source.\n"
      "With `--builder host`, the project is sent over ssh, and a host builds and deploys it. With that or\n"
      "--archive, --env sets variables of the project, and --size limits its files, by default to 2GiB.\n",
      "kith deploy -f compose.prod.yaml -p shop", kith_deploy},

@@ -31,6 +31,7 @@
 #include "core/control/network/path_report.h"
 #include "core/control/network/silent_hosts.h"
 #include "core/control/network/traffic_meter.h"
+#include "core/control/operations/operation_runner.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/requests/audit_requests.h"
@@ -54,6 +55,7 @@ struct control *control_new(const struct members *members)
     c->context.mesh_addrs = mesh_addresses_new();
     c->context.network = &c->network;
     c->traffic_meter = traffic_meter_new();
+    c->operations = operation_runner_new();
     c->context.audit = audit_new(members);
     c->context.disk_pressure = disk_pressure_new();
     c->context.memory_pressure = memory_pressure_new();
@@ -74,6 +76,7 @@ void control_free(struct control *c)
     traffic_moves_drop_plan(&c->rebalancer.traffic);
     traffic_meter_free(c->traffic_meter);
     slot_migration_deinit(&c->inbound_moves);
+    operation_runner_free(c->operations);
     storage_deinit(&c->storage);
     cmd_tracker_deinit(&c->cmd_tracker);
     release_watch_deinit(&c->release_watch);
@@ -336,6 +339,7 @@ void control_on_row(struct control *c, struct turn *t, const struct row *row,
         c->context.mesh_check_due = c->context.dirty = true;
     sealing_on_row(&c->secret_sealer, &c->context, t, row);
     storage_on_row(&c->storage, &c->context, t, row);
+    operation_runner_on_row(c, t, row);
     auto_update_on_row(&c->auto_update, &c->context, row);
     if (row->table == TABLE_ID_SERVICE || row->table == TABLE_ID_SPEC)
         c->endpoints.failover.items_valid = false;

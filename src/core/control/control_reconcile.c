@@ -37,6 +37,7 @@
 #include "core/control/kv/lease_expiry.h"
 #include "core/control/kv/orphan_sessions.h"
 #include "core/control/network/traffic_meter.h"
+#include "core/control/operations/operation_runner.h"
 
 static void reconcile_kv(struct control *c, struct turn *t)
 {
@@ -143,6 +144,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         maintenance_reconcile(&c->endpoints, ctx, t);
         add_deadline(ctx, release_watch_reconcile(c, t));
         add_deadline(ctx, auto_update_reconcile(c, t));
+        add_deadline(ctx, operation_runner_reconcile(c, t));
         cmd_tracker_reconcile(&c->cmd_tracker, ctx, t);
         add_deadline(ctx, executor_reconcile(c, t));
         overdue = false;
@@ -157,6 +159,7 @@ bool control_reconcile(struct control *c, struct turn *t)
     bool did_work = run_reconcilers(c, t);
 
     audit_recorder_finish(&c->authorizer.recorder, c->context.audit, t);
+    operation_runner_collect(c, t);
     return audit_reconcile(c->context.audit, t) || did_work;
 }
 

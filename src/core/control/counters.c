@@ -1,5 +1,6 @@
 #include "core/control/audit/audit.h"
 #include "core/control/control_internal.h"
+#include "core/control/operations/operation_runner.h"
 #include "core/control/placement/data_risks.h"
 
 /* The most entries that control_add_counters() (control.h) adds. Checked by the static assertion below. */
@@ -83,6 +84,10 @@ void control_add_counters(const struct control *c, const struct turn *t, struct 
         add_counter(ret, counters, "https.first_expiry_seconds",
                     c->https.totals.first_expiry_ms / 1000);
     }
+    uint32_t open;
+
+    if (operation_runner_count_open(c->context.catalog.state, &open))
+        add_counter(ret, counters, "operations.open", open);
     if (c->auto_update.deadline_us != KITH_NEVER)
         add_counter(ret, counters, "updates.resolving", c->auto_update.task_id != 0);
     if (c->telemetry.enabled)

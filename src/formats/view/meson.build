@@ -18,6 +18,7 @@ kith_view = static_library(
         'job_fields.c',
         'metric_families.c',
         'network_fields.c',
+        'operation_fields.c',
         'reply_fields.c',
         'rfc3339.c',
         'roff.c',

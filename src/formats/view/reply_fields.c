@@ -16,6 +16,7 @@
 #include "formats/view/graph_fields.h"
 #include "formats/view/job_fields.h"
 #include "formats/view/network_fields.h"
+#include "formats/view/operation_fields.h"
 #include "formats/view/service_fields.h"
 #include "formats/view/stack_fields.h"
 #include "formats/view/storage_fields.h"
@@ -435,6 +436,7 @@ const struct reply_fields reply_fields_all[] = {
     {.kind = WIRE_VOLUME_SNAPSHOT_LIST,
      .list_field = "snapshots",
      .columns = &volume_snapshot_columns},
+    {.kind = WIRE_OPERATION_LIST, .list_field = "operations", .columns = &operation_columns},
     {.kind = WIRE_BACKUP_LIST, .list_field = "backups", .columns = &backup_columns},
     {.kind = WIRE_SNAPSHOT_LIST, .list_field = "snapshots", .columns = &snapshot_columns},
     {.kind = WIRE_DATA_LIST, .list_field = "data", .columns = &data_columns},

@@ -1,9 +1,7 @@
-/* `kith backup`, which saves the cluster state, and `kith restore --drill`. */
-#include "client/admin/drill_runner.h"
+/* `kith backup`, which saves the cluster state. */
 #include "client/admin/state_download.h"
 #include "client/remote/ssh.h"
 #include "cmd/kith/cli_request.h"
-#include "cmd/kith/data/drill.h"
 
 #include <errno.h>
 #include <stdlib.h>
@@ -50,43 +48,5 @@ int kith_backup(struct kith *k)
     if (k->conn.tunnel)
         kith_progress("note: the path is on the host %s. --download writes to this machine instead",
                       k->conn.ssh_host->host);
-    return status;
-}
-
-static volatile sig_atomic_t interrupted;
-
-static void on_signal(int number)
-{
-    (void)number;
-    interrupted = 1;
-}
-
-static void handle_signals(void (*handler)(int))
-{
-    signal(SIGINT, handler);
-    signal(SIGTERM, handler);
-    signal(SIGHUP, handler);
-}
-
-int drill_run(struct kith *k, struct restore_backup request)
-{
-    struct drill_runner d = {.conn = &k->conn, .restore = request, .interrupted = &interrupted};
-    const char *summary;
-    int status = drill_runner_prepare(&d);
-
-    if (status == KITH_DONE) {
-        handle_signals(on_signal);
-        signal(SIGPIPE, SIG_IGN);
-        status = drill_runner_run(&d, &summary);
-        handle_signals(SIG_IGN);
-        if (status == KITH_DONE) {
-            (void)view_response(&k->out, WIRE_DONE, &(struct done){.text = bytes_str(summary)},
-                                kith_style(k, VIEW_LIST));
-            status = kith_print(k);
-        }
-        if (drill_runner_clean_up(&d) != KITH_DONE)
-            status = KITH_FAILED;
-    }
-    arena_deinit(&d.mem);
     return status;
 }

@@ -374,59 +374,16 @@ static void print_warnings(const struct changed *accepted, struct arena *mem)
     }
 }
 
-/* A --restore that stays in a script must not replace the data at each deploy. */
-static int check_restorable(struct kith *k, const struct deploy_state *d)
+static int clone_volumes(struct kith *k, const struct deploy_state *d)
 {
-    struct bytes stack = bytes_str(d->project.name);
-    bool has_backups = false;
-    int status;
-    const struct stack_list *found =
-        cli_request(k, WIRE_GET_STACKS, &(struct get_stacks){stack}, WIRE_STACK_LIST, &status);
-    const struct volume_list *all =
-        found
-            ? cli_request(k, WIRE_GET_VOLUMES, &(struct get_volumes){0}, WIRE_VOLUME_LIST, &status)
-            : NULL;
+    struct start_clone request = {.id = connection_new_id(),
+                                  .stack = bytes_str(d->project.name),
+                                  .from = bytes_str(k->args.text[FLAG_CLONE_FROM]),
+                                  .specs = d->services.specs,
+                                  .specs_n = d->services.count,
+                                  .force = args_has(&k->args, FLAG_FORCE)};
 
-    if (!all)
-        return status;
-    if (found->stacks_n && found->stacks->services_n)
-        return kith_failed(
-            "--restore is for a first deploy, and the stack %s exists: deploy without it, or see `kith restore --help`",
-            d->project.name);
-    for (uint32_t i = 0; i < d->services.count; i++) {
-        const struct service_spec *spec = &d->services.specs[i];
-
-        has_backups |= spec->backup != NULL;
-        for (uint32_t n = 0; spec->backup && n < all->volumes_n; n++) {
-            if (all->volumes[n].state != VOLUME_STATE_REMOVING &&
-                spec_mounts_volume(spec, all->volumes[n].name))
-                return kith_failed("--restore would replace the data in the volume " BYTES_FMT
-                                   ": deploy without it, or see `kith restore --help`",
-                                   BYTES_ARG(all->volumes[n].name));
-        }
-    }
-    return has_backups ? KITH_DONE : kith_failed("--restore needs a service with `backup`");
-}
-
-static int print_restored(void *user, struct bytes result)
-{
-    (void)user;
-    kith_progress(BYTES_FMT, BYTES_ARG(result));
-    return KITH_DONE;
-}
-
-static int restore_stack(struct kith *k, const char *stack)
-{
-    struct backup_client b = {.conn = &k->conn, .print = print_restored};
-    int status = recovery_restore_lost(&b, (struct backup_selection){.stack = bytes_str(stack)},
-                                       (struct restore_backup){0});
-
-    if (status == KITH_DONE)
-        kith_progress(
-            "if these backups are from a cluster that is gone, continue them by `kith backups adopt -p %s`",
-            stack);
-    arena_deinit(&b.mem);
-    return status;
+    return stack_clone(&k->conn, &request, args_has(&k->args, FLAG_DRY_RUN));
 }
 
 static int commit_deployment(struct kith *k, struct deploy_state *d)
@@ -445,21 +402,20 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         status = upload_finish(&k->uploads, &k->conn);
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
-    if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
-        status = recovery_hold_new_stack(&k->conn, d->request.deployment.stack);
     /* from here on, the deploy continues without this process */
     d->images.work.interrupt_message = NULL;
     if (status)
         return status;
-    const struct changed *accepted = cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status);
+    const struct changed *accepted =
+        args_has(&k->args, FLAG_RESTORE)
+            ? recovery_deploy(&k->conn, &request, &status)
+            : cli_request(k, WIRE_APPLY, &request, WIRE_CHANGED, &status);
 
-    if (!accepted && args_has(&k->args, FLAG_RESTORE))
-        recovery_abandon_new_stack(&k->conn, d->request.deployment.stack);
     if (!accepted)
         return status;
     print_warnings(accepted, &d->mem);
     kith_progress("deploying the stack %s (command %s)", d->project.name, ulid_text(&request.id).s);
-    if (args_has(&k->args, FLAG_RESTORE) && restore_stack(k, d->project.name))
+    if (args_has(&k->args, FLAG_RESTORE) && recovery_await_deploy(&k->conn, &request))
         return KITH_FAILED;
     if (args_has(&k->args, FLAG_DETACH) && !args_has(&k->args, FLAG_WAIT))
         return KITH_DONE;
@@ -492,11 +448,10 @@ static int run_deploy(struct kith *k, struct deploy_state *d)
     if (status == KITH_DONE)
         status = show_plan(k, d);
     if (status == KITH_DONE && args_has(&k->args, FLAG_CLONE_FROM))
-        status =
-            stack_clone(&k->conn, d->project.name, k->args.text[FLAG_CLONE_FROM],
-                        args_has(&k->args, FLAG_DRY_RUN), d->services.specs, d->services.count);
+        status = clone_volumes(k, d);
     else if (status == KITH_DONE && args_has(&k->args, FLAG_RESTORE))
-        status = check_restorable(k, d);
+        status = recovery_check_deploy(&k->conn, bytes_str(d->project.name), d->services.specs,
+                                       d->services.count);
     else if (status == KITH_DONE && !d->replay && !args_has(&k->args, FLAG_EMPTY))
         status = handle_docker_volumes(k, d);
     if (status == KITH_DONE && !args_has(&k->args, FLAG_DRY_RUN))

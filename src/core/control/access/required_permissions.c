@@ -10,10 +10,13 @@
 #include "core/control/commands/release_rollback.h"
 #include "core/control/commands/validate.h"
 #include "core/control/control_internal.h"
+#include "core/control/operations/clone_operation.h"
+#include "core/control/operations/operation_rows.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/requests/retained_requests.h"
 #include "core/control/services/bus.h"
 #include "core/control/services/bus_series.h"
+#include "core/control/stacks/stack_rows.h"
 #include "core/wire/frame.h"
 #include "core/wire/gen/batch.h"
 #include "core/wire/gen/bridge.h"
@@ -559,6 +562,91 @@ static void restore_backup(struct needs *n, const void *request)
 
     require_for_backup_source(n, ACCESS_PERMISSION_RUN, r->service, r->from);
     require_for_backup_volumes(n, r->service);
+}
+
+/* A recovery replaces the tied volumes together. */
+static void require_for_tied_volumes(struct needs *n, const struct service *s)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service_spec *spec = serving_spec(c, s);
+    const struct mount_spec *m = spec ? volumes_next_mount(spec, NULL) : NULL;
+    struct volume_group group = m ? volumes_group(c, m->volume, &n->mem) : (struct volume_group){0};
+
+    for (uint32_t k = 0; k < group.names_n; k++) {
+        if (volumes_find(&c->volumes, group.names[k]))
+            needs_add_volume(n, arena_bytes(&n->mem, group.names[k]), (struct bytes){0});
+    }
+}
+
+/* An operation's own requests are not checked, so its start needs the permissions of them all. */
+static void start_restore(struct needs *n, const void *request)
+{
+    const struct start_restore *r = request;
+    struct bytes service = r->service;
+    struct stack_names names = {&service, 1};
+
+    if (!service.len) {
+        needs_add(n, r->lost ? ACCESS_PERMISSION_RUN : ACCESS_PERMISSION_SEE,
+                  authority_object(OBJECT_KIND_STACK, r->stack));
+        names = stack_list_owned(n->turn->state, STACK_SERVICE, r->stack, &n->mem);
+    }
+    for (uint32_t k = 0; k < names.count; k++) {
+        const struct service *s = catalog_find(&n->control->context.catalog, names.items[k]);
+
+        if (!service.len && !(s && s->has_backup))
+            continue;
+        restore_backup(n, &(struct restore_backup){.service = names.items[k], .from = r->from});
+        if (s && r->lost)
+            require_for_tied_volumes(n, s);
+    }
+}
+
+/* The handlers of this request and the next check their `apply` too. */
+static void start_drill(struct needs *n, const void *request)
+{
+    const struct start_drill *r = request;
+
+    require_for_backup_source(n, ACCESS_PERMISSION_RUN, r->service, r->from);
+}
+
+static void deploy_restored(struct needs *n, const void *request)
+{
+    const struct deployment *d = ((const struct deploy_restored *)request)->apply.deployment;
+
+    NEED(RUN, STACK, d ? d->stack : (struct bytes){0});
+}
+
+static void start_clone(struct needs *n, const void *request)
+{
+    const struct start_clone *r = request;
+    const struct volumes *all = &n->control->context.catalog.volumes;
+
+    NEED(RUN, STACK, r->stack);
+    NEED(RUN, STACK, r->from);
+    for (uint32_t k = 0; k < all->count; k++) {
+        const struct volume *v = &all->items[k];
+        struct bytes name = bytes_equal(v->stack, r->from)
+                                ? clone_operation_name_clone(r, v->name, &n->mem)
+                                : (struct bytes){0};
+
+        if (!name.len)
+            continue;
+        needs_add_volume(n, name, r->stack);
+        require_for_copy_set(n, v);
+    }
+}
+
+static void cancel_operation(struct needs *n, const void *request)
+{
+    const struct cancel_operation *r = request;
+    const struct operation_row *row = operation_rows_find(n->turn->state, &r->id, &n->mem);
+
+    if (!row)
+        NEED_ALL(SEE, CLUSTER);
+    else if (row->service.len)
+        needs_add_owner(n, OBJECT_KIND_SERVICE, row->service);
+    else
+        needs_add_owner(n, OBJECT_KIND_STACK, row->stack);
 }
 
 /* A client that may deploy a service could read its mounts anyway. */

@@ -2,7 +2,7 @@
 #define KITH_CONTROL_RESTORE_HOLDS_H
 /*
  * A hold keeps the instances of a stack or a slot from starting on empty data. They are placed and get their storage,
- * so a restore can fill it. The client sets the hold before it creates that storage, and releases it after the restore.
+ * so a restore can fill it. A recovery sets the hold before it creates that storage, and releases it after the restore.
  *
  * A hold never expires, stops nothing and restores nothing, so one that is left behind cannot damage data.
  */

@@ -1,7 +1,7 @@
 #ifndef KITH_CONTROL_CLONED_VOLUMES_H
 #define KITH_CONTROL_CLONED_VOLUMES_H
 /*
- * Creates and removes the volumes that an operation lists in row.clone. Each function is called until it returns true.
+ * Creates and removes the volumes that an operation lists in row.clone. Each step is called until it returns true.
  * They remove only what this operation has created, which they recognize by its id.
  */
 #include "core/control/operations/operation.h"
@@ -12,5 +12,8 @@ bool cloned_volumes_create(struct operation *op);
 bool cloned_volumes_remove_snapshots(struct operation *op);
 /* It waits while a service mounts one. */
 bool cloned_volumes_remove(struct operation *op);
+
+/* Whether the operation has created the volume with this id for that entry of its plan. */
+bool cloned_volumes_has_id(const struct operation_row *row, uint32_t index, const struct ulid *id);
 
 #endif

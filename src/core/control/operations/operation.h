@@ -24,7 +24,7 @@ struct operation_reply {
 
 struct operation {
     struct operation_row row;
-    int64_t now_ms;    /* the cluster's wall clock */
+    int64_t now_ms;    /* the cluster's wall clock; in a client, a monotonic one */
     struct arena *mem; /* for responses and edits of the row; lives until the row is stored */
     struct operation_reply (*send)(struct operation *op, enum wire_kind kind, const void *request);
     void *user;              /* for `send` */
@@ -59,8 +59,10 @@ struct ulid operation_derive_id(const struct operation_row *row, const char *pur
 /* Sets row.step, which may be the current one, and restarts the timeout. */
 void operation_enter_step(struct operation *op, uint32_t step);
 bool operation_has_timed_out(const struct operation *op);
+/* Call while work that has no time limit is in progress. */
+void operation_extend_timeout(struct operation *op);
 
-/* Says what this call waits for. The row is replicated when the text changes, so it must not count seconds. */
+/* Says what this step waits for. The row is replicated when the text changes, so it must not count seconds. */
 void operation_wait(struct operation *op, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
 /* Adds a line that the client prints. */
@@ -70,5 +72,19 @@ void operation_log(struct operation *op, enum operation_level level, const char 
 void operation_succeed(struct operation *op);
 void operation_fail(struct operation *op, const char *format, ...)
     __attribute__((format(printf, 2, 3)));
+
+/* A phrase such as "the restore of shop", in `mem`. */
+static inline const char *operation_describe(enum operation_kind kind, struct bytes stack,
+                                             struct bytes service, struct arena *mem)
+{
+    const char *name = operation_kind_name(kind);
+
+    return arena_printf(mem, "the %s %s " BYTES_FMT, name ? name : "operation",
+                        kind == OPERATION_KIND_CLONE ? "for" : "of",
+                        BYTES_ARG(service.len ? service : stack));
+}
+
+/* The fields that need no cluster state. Borrows from `row`. */
+struct operation_info operation_summarize(const struct operation_row *row);
 
 #endif

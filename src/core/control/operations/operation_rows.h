@@ -21,6 +21,14 @@ struct operation_rows operation_rows_list(const struct state *state, bool open_o
 const struct operation_row *operation_rows_find_cancel(const struct state *state,
                                                        const struct ulid *id, struct arena *mem);
 
+/* Whether they have the same kind and subject. */
+static inline bool operation_rows_are_alike(const struct operation_row *a,
+                                            const struct operation_row *b)
+{
+    return a->kind == b->kind && bytes_equal(a->stack, b->stack) &&
+           bytes_equal(a->service, b->service);
+}
+
 /* These return 0 or an error of state_put(). */
 int operation_rows_put(struct turn *t, const struct operation_row *row);
 int operation_rows_cancel(struct turn *t, const struct ulid *id, struct bytes author);

@@ -28,10 +28,12 @@ struct operation operation_runner_draft(struct control *c, struct turn *t,
  * on the same data, or this host cannot write. */
 bool operation_runner_start(struct operation *op, const struct incoming *in);
 
-void operation_runner_on_row(struct control *c, const struct row *row);
+void operation_runner_on_row(struct control *c, const struct turn *t, const struct row *row);
 /* Returns the next deadline. */
 kith_time operation_runner_reconcile(struct control *c, struct turn *t);
 /* Takes the responses to the operations' requests out of the turn's effects. Call it after all other parts. */
 void operation_runner_collect(struct control *c, struct turn *t);
+/* For `kith info`. Returns false if no operation is stored. */
+bool operation_runner_count_open(const struct state *state, uint32_t *ret);
 
 #endif

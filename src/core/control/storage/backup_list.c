@@ -187,6 +187,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
         .password = spec->backup ? spec->backup->password : (struct bytes){0},
         .request = status->request,
         .outcome = status->outcome,
+        .interrupted = status->interrupted,
         .result = status->outcome == BACKUP_OUTCOME_PENDING ? (struct bytes){0} : status->result};
 }
 

@@ -572,6 +572,7 @@ static void cancel_if_requester_lost(struct slot_ctx *v)
     if (v->t->now_us - run->requester_seen_us > BACKUP_CLIENT_TIMEOUT) {
         backup_order_cancel(v->t, bytes_str(run->workspace));
         run->task_id = 0;
+        v->status.interrupted = true;
         fail_run(v, "it was cancelled because a host was unreachable; the data are unchanged");
     } else if (node_is_alive(&v->c->catalog, &run->requester)) {
         run->requester_seen_us = v->t->now_us;
@@ -662,6 +663,7 @@ static void resume_after_restart(struct slot_ctx *v)
         v->run->step = STEP_FETCHED;
         v->run->inputs_hash = 0;
     } else {
+        v->status.interrupted |= v->status.outcome == BACKUP_OUTCOME_PENDING;
         finish_run(v, BACKUP_OUTCOME_FAILED,
                    "kithd was restarted meanwhile; the data are unchanged");
     }
@@ -686,6 +688,7 @@ static void start_request(struct slot_ctx *v, const struct backup_request_row *r
     v->status.request = request->id;
     v->status.outcome = BACKUP_OUTCOME_PENDING;
     v->status.result = (struct bytes){0};
+    v->status.interrupted = false;
     if (request->action == BACKUP_ACTION_ACCEPT)
         accept_emptied_volumes(v);
     if (request->restore)
@@ -719,6 +722,7 @@ static void refuse_if_pool_failed(struct slot_ctx *v, const struct backup_reques
         if (!error.len)
             continue;
         v->status.request = request->id;
+        v->status.interrupted = false;
         v->status.outcome = BACKUP_OUTCOME_PENDING;
         finish_run(v, BACKUP_OUTCOME_FAILED,
                    arena_printf(v->mem,

@@ -52,6 +52,8 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
     const struct snapshot_info snapshot = {.slot = bytes_str("0")};
     const struct get_backups *get = request;
 
+    if (kind == WIRE_GET_OPERATIONS) /* so the procedure runs in the client */
+        return fake_daemon_refuse(FAIL_CODE_BAD_REQUEST, "unknown kind of request");
     if (kind == WIRE_GET_STACKS)
         return fake_daemon_reply(WIRE_STACK_LIST,
                                  &(struct stack_list){.stacks = &stack, .stacks_n = 1});
@@ -74,15 +76,10 @@ static int ignore_result(void *user, struct bytes result)
 
 static const char *restore_lost(int expected_status)
 {
-    struct backup_client b = {.conn = fake_daemon_start(respond), .print = ignore_result};
+    struct operation_client c = {.conn = fake_daemon_start(respond), .print = ignore_result};
+    struct start_restore request = {.stack = bytes_str("shop"), .lost = true, .timeout_ms = 1};
 
-    b.conn->options.has_timeout = true;
-    b.conn->options.timeout_ms = 1;
-    assert_int_equal(recovery_restore_lost(&b,
-                                           (struct backup_selection){.stack = bytes_str("shop")},
-                                           (struct restore_backup){0}),
-                     expected_status);
-    arena_deinit(&b.mem);
+    assert_int_equal(recovery_restore(&c, &request), expected_status);
     return fake_daemon_stop();
 }
 

@@ -1,0 +1,33 @@
+#include "formats/view/operation_fields.h"
+
+#include "core/wire/gen/operation.h"
+
+static json_t *make_message(const void *item)
+{
+    const struct operation_info *info = item;
+    struct bytes text = info->waiting_for.len ? info->waiting_for
+                        : info->error.len     ? info->error
+                                              : info->problem;
+
+    return json_sprintf(BYTES_FMT, BYTES_ARG(text));
+}
+
+static const struct column operation_items[] = {
+    {.name = "id", .title = "ID", .field = "id"},
+    {.name = "kind", .title = "KIND", .field = "kind"},
+    {.name = "stack", .title = "STACK", .field = "stack"},
+    {.name = "service", .title = "SERVICE", .field = "service", .optional = true},
+    {.name = "state", .title = "STATE", .field = "state"},
+    {.name = "started", .title = "STARTED", .field = "started_ms", .as = COLUMN_TIME},
+    {.name = "updated", .title = "UPDATED", .field = "updated_ms", .as = COLUMN_TIME, .wide = true},
+    {.name = "author", .title = "AUTHOR", .field = "author", .wide = true},
+    {.name = "host", .title = "HOST", .field = "host", .wide = true},
+    {.title = "MESSAGE", .as = COLUMN_COMPUTED, .make = make_message},
+    {.name = "waiting_for", .field = "waiting_for"},
+    {.name = "error", .field = "error"},
+    {.name = "problem", .field = "problem"},
+    {.name = "remedy", .field = "remedy"},
+    {.name = "log", .field = "log"},
+    {.name = "log_dropped", .field = "log_dropped"},
+};
+COLUMNS(operation, operation_info);
