@@ -73,6 +73,7 @@ TEST_UPGRADES = {
     "cluster/data/long_host_paths.py": "0.4.0",
     "cluster/data/long_mixed_failover.py": "0.4.0",
     "cluster/data/long_mixed_versions.py": "0.3.0",
+    "cluster/data/long_operations.py": "0.4.0",
     "cluster/data/long_standby_idle.py": "0.4.0",
     "cluster/data/long_standby_limits.py": "0.3.0",
     "cluster/data/long_standby_mixed.py": "0.4.0",

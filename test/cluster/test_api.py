@@ -831,6 +831,11 @@ def the_rest_of_the_document_was_asked(cluster):
     expect("a hold, and its release",
            [call(peer, "POST", "/backups/holds", {"stack": "later", "release": release})[0] for release in (False, True)], [200] * 2)
     expect("no repository", call(peer, "POST", "/backups/secrets", {"repository": "backups"})[0], 409)
+    expect("operations without data", [call(peer, "POST", path, {})[0] for path in (
+        "/stacks/none/restore", "/services/web/restore", "/backups/web/drill", "/stacks/none/clone")], [409] * 4)
+    expect("no operations", get(peer, "/operations"), [])
+    expect("an unknown operation", [call(peer, method, "/operations/" + "1" * 26 + path)[0]
+                                    for method, path in (("GET", ""), ("POST", "/cancel"))], [404] * 2)
     expect("no images", get(peer, "/images"), [])
     expect("a prune", call(peer, "POST", "/images/prune")[0], 200)
     expect("no certificates", get(peer, "/certs"), [])

@@ -66,16 +66,18 @@ def good_and_bad_backups(cluster, backups):
 
 
 def interrupted_drills(cluster, _):
-    """The scratch service is isolated. Ctrl-C removes it, and so does the drill after a killed one."""
+    """The scratch service is isolated. The cluster finishes a killed drill, and Ctrl-C cancels one."""
     peer = cluster.peers[0]
-    for number in (signal.SIGKILL, signal.SIGINT):
+    cluster.run("backups", "run", "shop-db")
+    for number, state in ((signal.SIGKILL, "succeeded"), (signal.SIGINT, "failed")):
         with subprocess.Popen([cluster.program("kith"), "-a", peer.socket, "restore", "--drill", "shop-db"],
                               stderr=subprocess.PIPE, text=True, env={**os.environ, "KITH_DIR": cluster.operator}) as drill:
             spec = peer.kith("service", drill.stderr.readline().split()[-1], "--file")
             drill.send_signal(number)
         expect("what it shares", [word for word in ("shop_rows", "/written", "backup") if word in spec], [])
         expect_in("its network", "none", spec)
-    nothing_is_left(cluster)
+        wait("the drill to have " + state, lambda s=state: peer.ask("operations")[-1]["state"] == s, 120)
+        nothing_is_left(cluster)
 
 
 def main():

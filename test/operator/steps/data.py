@@ -2,7 +2,7 @@
 import re
 from dataclasses import replace
 
-from convergence import await_service
+from convergence import await_service, persists
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
 from project import STACK, STORES, Checkout
@@ -88,6 +88,45 @@ def restore_backup(world: World, store: str) -> None:
         backup(world, store)
     require(service in world.backed_up)
     replace_data(world, store, world.backed_up[service], "restore", "-p", STACK, service)
+
+
+def await_operations(world: World) -> str:
+    """Returns the last operation's error, or what is still under way."""
+    return persists(lambda: " ".join(
+        f"the {op['kind']} is {op['state']}: {op['error'] or op['waiting_for']}"
+        for op in (world.query("operations") or [])[-1:] if op["state"] != "succeeded"), 180)
+
+
+@step("data", needs=("backups on",), changes_stack=True, may_overlap=False, quiet=True)
+def restore_stack(world: World) -> None:
+    """The client is gone before the first service is restored, and the cluster restores them all."""
+    require(world.project.backups and world.project.protects("worker") and world.in_effect)
+    require(not world.recovering and not world.emptied and world.query("operations") is not None)
+    requested = now()
+    require(world.kith("backups run", "-p", STACK).ok)
+    totals = {store: ledger.total for store, ledger in world.ledgers.items()}
+    require(bool(wait(lambda: all(world.ledgers[store].total > total + 1 for store, total in totals.items()), 30)))
+    newest = {store: max(ledger.acknowledged) for store, ledger in world.ledgers.items()}
+    world.permit_loss(written_since=requested)
+    outcome = world.kith("restore", "-p", STACK, "--all", "--detach")
+    error = await_operations(world)
+    world.expect_effect("restore", outcome, within_s=60, missing=lambda: error or " ".join(
+        f"newer {store} are still there" for store, number in newest.items() if number in world.ledgers[store].acknowledged))
+
+
+@step("data", needs=("backups on",), may_overlap=False, quiet=True)
+def cancelled_drill(world: World) -> None:
+    require(world.project.backups and world.in_effect and not world.recovering and world.query("operations") is not None)
+    started = world.kith("restore", "-p", STACK, world.project.db, "--drill", "--detach")
+    require(started.ok)
+
+    def leftovers() -> str:
+        names = [row["name"] for noun in ("services", "volumes") for row in world.query(noun) or []]
+        names += [op["state"] for op in world.query("operations") or []]
+        return " ".join(name for name in names if re.search(r"-drill-|\.scratch\.|^running$|^cleaning$", name))
+
+    outcome = world.kith("operations cancel", re.findall(r"\b[0-9A-Z]{26}\b", started.output)[0])
+    world.expect_effect("operations-cancel", outcome, leftovers, 60)
 
 
 @step("data", tuple(STORES), needs=("backups on",))

@@ -22,7 +22,7 @@ struct backup_model {
     struct backup_settings settings;
     struct backup_host hosts[WORLD_NODES_MAX];
     uint64_t last_serial;
-    uint32_t snapshots;
+    uint32_t snapshots, restores;
 };
 
 static struct backup_model *model_of(struct world *w)
@@ -33,6 +33,11 @@ static struct backup_model *model_of(struct world *w)
 struct backup_settings *backup_model_settings(struct world *w)
 {
     return &model_of(w)->settings;
+}
+
+uint32_t backup_model_count_restores(struct world *w)
+{
+    return model_of(w)->restores;
 }
 
 /* Secrets are sealed to the admitted hosts. */
@@ -120,6 +125,7 @@ static void replace_parts(struct node *n, struct backup_host *host,
     if (ulid_equal(&host->replaced, &order->request))
         return;
     host->replaced = order->request;
+    model_of(n->world)->restores++;
     for (uint32_t k = 0; k < order->parts_n; k++) {
         if (pool_disks_is_written(n, &order->parts[k].id, /* paused= */ NULL, 0))
             world_say(n->world, "WRONG a backup is restored into a volume in use@%s", n->name);
@@ -168,9 +174,14 @@ static void finish_call(struct node *n, uint64_t serial)
         struct pending p = {.kind = PENDING_EVENT, .event.kind = EVENT_DATA_MOVED};
         struct backup_result result = {0};
         const char *why = run_order(n, &call->order, &result);
+        struct snapshot_info only = {.id = bytes_str("1"), .slot = bytes_str("0")};
         struct buf encoded = {0};
 
-        backup_result_encode(&encoded, &result);
+        if (call->order.task == BACKUP_TASK_LIST)
+            snapshot_list_encode(&encoded,
+                                 &(struct snapshot_list){&only, model_of(n->world)->snapshots > 0});
+        else
+            backup_result_encode(&encoded, &result);
         p.event.data_moved =
             (struct event_data_moved){.number = call->number,
                                       .why = bytes_str(why ? why : ""),

@@ -16,6 +16,8 @@ struct backup_settings { /* a test may change these at any time */
 /* Gives the specification backups, and the cluster their password. The first call needs all hosts up. */
 void backup_model_enable(struct world *w, struct service_spec *spec, kith_time every_us);
 struct backup_settings *backup_model_settings(struct world *w);
+/* How often data have been replaced. */
+uint32_t backup_model_count_restores(struct world *w);
 
 /* These return whether the host, which must be up, has accepted the request. */
 bool backup_model_request_backup(struct world *w, unsigned node, const char *service);

@@ -70,6 +70,7 @@ unit_modules = [
     'kv/sessions',
     'network/network_seeds',
     'network/paths',
+    'operations/operations',
     'placement/rebalancer',
     'placement/traffic_moves',
     'placement/colocation',

@@ -673,6 +673,9 @@ static void save(struct node *n, const struct snapshot_order *order)
     struct subvolume *live = find(disk, &order->generation, /* is_snapshot= */ false);
     bool creates = !ulid_is_zero(&order->create), restores = !ulid_is_zero(&order->source);
 
+    if (!ulid_is_zero(&order->clone) &&
+        !find(disk, &order->origin.snapshot, /* is_snapshot= */ true))
+        complain(n, "a clone lacks its snapshot");
     for (uint32_t k = 0; k < order->remove_n + creates; k++) {
         struct subvolume *s = find(disk, k < order->remove_n ? &order->remove[k] : &order->create,
                                    /* is_snapshot= */ true);
