@@ -402,6 +402,40 @@ paths:
       security:
       - token: []
       - consul: []
+  /backups/{service}/drill:
+    parameters:
+    - name: service
+      in: path
+      description: The full name of the service.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: drillBackup
+      tags: [services]
+      summary: Test a backup in a scratch container.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                from: {type: string, description: The service whose backups are read.}
+                snapshot: {type: string}
+                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970.'}
+                timeout_ms: {type: integer, description: 'The limit of each wait, but not of a download. Default: 5 minutes.'}
+      responses:
+        '202':
+          description: It has started. GET /operations/ID shows its progress.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Operation'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /backups/{service}/restore:
     parameters:
     - name: service
@@ -2480,6 +2514,69 @@ paths:
             X-Kith-Age-Ms: {$ref: '#/components/headers/X-Kith-Age-Ms'}
         '304': {description: Not modified.}
         default: {$ref: '#/components/responses/Error'}
+  /operations:
+    get:
+      operationId: operations
+      tags: [services]
+      summary: List restores, drills, clones and rehearsals.
+      parameters:
+      - name: stack
+        in: query
+        description: Only this stack.
+        schema: {type: string}
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema:
+                type: array
+                items: {$ref: '#/components/schemas/Operation'}
+        default: {$ref: '#/components/responses/Error'}
+  /operations/{operation}:
+    parameters:
+    - name: operation
+      in: path
+      description: The ID of the operation.
+      schema: {type: string}
+      required: true
+    get:
+      operationId: showOperation
+      tags: [services]
+      summary: Show an operation with its log.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '200':
+          description: Success.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Operation'}
+        default: {$ref: '#/components/responses/Error'}
+  /operations/{operation}/cancel:
+    parameters:
+    - name: operation
+      in: path
+      description: The ID of the operation.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: cancelOperation
+      tags: [services]
+      summary: Cancel an operation, or dismiss the problem of one that has ended.
+      parameters:
+      - {$ref: '#/components/parameters/timeout'}
+      responses:
+        '202':
+          description: Accepted. The change is on disk, and takes effect asynchronously.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Done'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /placement/advice:
     get:
       operationId: placementAdvice
@@ -3803,6 +3900,42 @@ paths:
       security:
       - token: []
       - consul: []
+  /services/{service}/restore:
+    parameters:
+    - name: service
+      in: path
+      description: The full name of the service.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: restoreService
+      tags: [services]
+      summary: Restore a service's data in an operation, also if they are lost.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                lost: {type: boolean, description: Restore only the data that are lost or wait for a restore.}
+                slot: {type: string, description: 'Default: all slots.'}
+                from: {type: string, description: The service whose backups are read.}
+                snapshot: {type: string}
+                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970.'}
+                timeout_ms: {type: integer, description: 'The limit of each wait, but not of a download. Default: 5 minutes.'}
+      responses:
+        '202':
+          description: It has started. GET /operations/ID shows its progress.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Operation'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /services/{service}/rollback:
     parameters:
     - name: service
@@ -4152,6 +4285,7 @@ paths:
                   items: {type: string}
                   maxItems: 32
                   description: Refused keys to omit from the deploy.
+                restore: {type: boolean, description: Start a new stack from its backups. The operation has the ID of the command.}
                 publish:
                   type: array
                   items: {type: string}
@@ -4244,6 +4378,37 @@ paths:
           content:
             application/json:
               schema: {$ref: '#/components/schemas/Accepted'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
+  /stacks/{stack}/clone:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: cloneStack
+      tags: [services]
+      summary: Create the volumes of a new stack as copies of another stack's. Deploy it once that has succeeded.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                from: {type: string, description: The stack whose volumes are copied.}
+      responses:
+        '202':
+          description: It has started. GET /operations/ID shows its progress.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Operation'}
         default: {$ref: '#/components/responses/Error'}
       security:
       - token: []
@@ -4342,6 +4507,39 @@ paths:
           headers:
             X-Kith-Index: {$ref: '#/components/headers/X-Kith-Index'}
         default: {$ref: '#/components/responses/Error'}
+  /stacks/{stack}/restore:
+    parameters:
+    - name: stack
+      in: path
+      description: The name of the stack.
+      schema: {type: string}
+      required: true
+    post:
+      operationId: restoreStack
+      tags: [services]
+      summary: Replace the data of a stack's services with their backups.
+      parameters:
+      - {$ref: '#/components/parameters/id'}
+      - {$ref: '#/components/parameters/timeout'}
+      requestBody:
+        content:
+          application/json:
+            schema:
+              type: object
+              properties:
+                lost: {type: boolean, description: Restore only the data that are lost or wait for a restore.}
+                at_ms: {type: integer, description: 'Use the newest backup up to this time, in milliseconds since 1970.'}
+                timeout_ms: {type: integer, description: 'The limit of each wait, but not of a download. Default: 5 minutes.'}
+      responses:
+        '202':
+          description: It has started. GET /operations/ID shows its progress.
+          content:
+            application/json:
+              schema: {$ref: '#/components/schemas/Operation'}
+        default: {$ref: '#/components/responses/Error'}
+      security:
+      - token: []
+      - consul: []
   /stacks/{stack}/rollback:
     parameters:
     - name: stack
@@ -5390,6 +5588,27 @@ components:
         reason: {type: string, enum: [superseded, failover, restore, standby]}
         time: {type: string, format: date-time}
         path: {type: string, description: Below DATA/data on the host.}
+    Operation:
+      type: object
+      properties:
+        id: {type: string}
+        kind: {type: string, enum: [restore, recovery, drill, clone, rehearsal]}
+        stack: {type: string}
+        service: {type: string}
+        state: {type: string, enum: [running, cleaning, failed, succeeded]}
+        started: {type: string, format: date-time}
+        updated: {type: string, format: date-time}
+        author: {type: string}
+        host: {type: string, description: The host that coordinates it.}
+        waiting_for: {type: string}
+        error: {type: string}
+        problem: {type: string, description: Set while it needs attention.}
+        remedy: {type: string}
+        log:
+          type: array
+          description: Its newest 64 lines. Empty in a list of operations.
+          items: {type: object, properties: {level: {type: string, enum: [progress, result, error]}, text: {type: string}}}
+        log_dropped: {type: integer, description: The number of earlier lines.}
     VolumeSnapshot:
       type: object
       properties:
