@@ -58,12 +58,15 @@ static void use_bind_volume(struct translation *t, struct mount_spec *mount,
     mount->volume = bytes_str(volume->name);
     mount->subpath = bytes_str(volume->subpath);
     mount->no_copy = true;
-    if (exists)
+    if (exists) {
         add_local_mount(t, mount, volume->root);
-    translation_note_item(
-        t, mount->volume,
-        exists ? "the volume is filled from its local path once, and again by each --sync"
-               : "the volume starts empty, because its local path does not exist");
+        translation_note_item(
+            t, mount->volume,
+            "the volume is filled from its local path once, and again by each --sync");
+    } else if (!tree_get(t->volumes, volume->name)) {
+        translation_note_item(t, mount->volume,
+                              "the volume starts empty, because its local path does not exist");
+    }
 }
 
 static void mount_local(struct translation *t, struct mount_spec *mount, const struct tree *source)

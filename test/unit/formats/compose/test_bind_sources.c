@@ -155,6 +155,26 @@ static void a_shared_tmpfs_is_a_volume(void **state)
     assert_int_equal(mount_at(0, "/o").kind, MOUNT_KIND_TMPFS);
 }
 
+static bool has_note(const char *text)
+{
+    const struct tree *note;
+
+    TREE_EACH (note, h.last.notes) {
+        if (strstr(note->key, text))
+            return true;
+    }
+    return false;
+}
+
+static void only_a_new_volume_starts_empty(void **state)
+{
+    (void)state;
+    deploy("services: {a: {image: a, volumes: [./absent:/data]}}");
+    assert_true(has_note("starts empty"));
+    deploy("services: {a: {image: a, volumes: [./absent:/data]}}");
+    assert_false(has_note("starts empty"));
+}
+
 static void the_time_zone_is_not_data(void **state)
 {
     (void)state;
@@ -184,6 +204,7 @@ int main(void)
         HISTORY_TEST(a_file_keeps_its_kind_of_mount),
         HISTORY_TEST(only_a_new_secret_gets_the_mode_of_its_file),
         HISTORY_TEST(a_shared_tmpfs_is_a_volume),
+        HISTORY_TEST(only_a_new_volume_starts_empty),
         HISTORY_TEST(the_time_zone_is_not_data),
         HISTORY_TEST(a_chosen_host_lasts_as_long_as_the_host_path),
     };
