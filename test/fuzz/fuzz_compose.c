@@ -4,6 +4,7 @@
 #include "formats/compose/flat.h"
 #include "formats/compose/model_json.h"
 #include "formats/compose/origin.h"
+#include "formats/compose/tar_scan.h"
 #include "formats/compose/translate.h"
 
 #include <assert.h>
@@ -50,6 +51,22 @@ static void use(struct compose_context *c, const struct compose_project *project
     buf_deinit(&out);
 }
 
+/* The result does not depend on where the input is split. Mutations would rarely produce the magic word. */
+static void scan_as_archive(struct bytes input, struct arena *mem)
+{
+    enum { MAGIC_AT = 257 };
+    uint8_t *data = (uint8_t *)arena_str(mem, input);
+    struct tar_scan whole = {0}, split = {0};
+    size_t first = input.len / 3;
+
+    for (size_t at = 0; at + TAR_BLOCK_BYTES <= input.len; at += TAR_BLOCK_BYTES)
+        memcpy(data + at + MAGIC_AT, "ustar", sizeof("ustar"));
+    tar_scan_feed(&whole, bytes_of(data, input.len));
+    tar_scan_feed(&split, bytes_of(data, first));
+    tar_scan_feed(&split, bytes_of(data + first, input.len - first));
+    assert(whole.skip_bytes == split.skip_bytes && whole.skip_bytes <= UINT64_C(1) << 56);
+}
+
 int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
 {
     const uint8_t *split = size ? memchr(data, '\f', size) : NULL;
@@ -71,6 +88,7 @@ int LLVMFuzzerTestOneInput(const uint8_t *data, size_t size)
     if (loaded)
         use(&c, &project);
     (void)dockerignore_excludes(dockerignore_parse(texts[1], &mem), "src/a/b.c");
+    scan_as_archive(bytes_of(data, size), &mem);
     compose_context_deinit(&c);
     arena_deinit(&mem);
     return 0;

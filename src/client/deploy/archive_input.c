@@ -1,5 +1,6 @@
 #include "client/deploy/archive_input.h"
 
+#include "formats/compose/tar_scan.h"
 #include "formats/view/diagnostics.h"
 #include "lib/os/disk_usage.h"
 #include "lib/os/file.h"
@@ -40,6 +41,7 @@ static int copy_to_tar(struct archive_input *in, uint64_t length, int tar)
     enum { END_BYTES = 1024 };
     uint8_t part[PART_BYTES];
     uint64_t left = length, zeros = 0;
+    struct tar_scan scan = {0};
 
     while (left) {
         ssize_t n = archive_input_read(in, part, left < sizeof(part) ? left : sizeof(part));
@@ -48,7 +50,8 @@ static int copy_to_tar(struct archive_input *in, uint64_t length, int tar)
             return kith_failed("cannot read the archive: %s", strerror(errno));
         if (n == 0)
             break;
-        if (check_size(in, (size_t)n))
+        tar_scan_feed(&scan, bytes_of(part, (size_t)n));
+        if (check_size(in, (size_t)n + scan.skip_bytes))
             return KITH_FAILED;
         in->used_bytes += (size_t)n;
         left -= (size_t)n;

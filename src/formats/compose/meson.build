@@ -27,6 +27,7 @@ kith_compose = static_library(
         'secret_use.c',
         'short_syntax.c',
         'standalone.c',
+        'tar_scan.c',
         'traefik.c',
         'traefik_middlewares.c',
         'traefik_options.c',

@@ -117,6 +117,7 @@ def bad_archives_are_refused(cluster):
              ("./pipe is not a file", archive(members=[member("pipe", tarfile.FIFOTYPE)])),
              ("exceed 8 MiB", archive({"large": b"x" * (9 << 20)})),
              ("exceed 8 MiB", subprocess.check_output(["tar", "-cSf-", "-C", cluster.folder, "sparse"])),
+             ("exceed 8 MiB", archive({"large": b"x" * (9 << 20)})[:-(8 << 20)]),
              ("not a complete", archive()[:1024]),
              ("me/data is outside the archive", archive({"compose.yaml": COMPOSE.replace("./data", "../data")})),
              ("uses ~", archive({"compose.yaml": COMPOSE.replace("./data", "~/data")})),

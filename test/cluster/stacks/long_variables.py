@@ -147,7 +147,8 @@ def bad_input_changes_nothing(cluster):
     """Errors give the line, and no part of a value. Escape sequences do not reach the terminal."""
     p = Project(cluster, "input", "services: {}")
     for text, reason in ((b"A=1\nB=pa$hunter2\n", "single quotes"), (b"A=1\nhunter2\n", "bad.env:2"), (b'A=1\nB="hunter2\n', "bad.env:2"),
-                         (b"# nothing\n", "no variables"), (b"A=1\rB=hunter2\r", "CR line"), (b"A=" + b"hunter2" * 5000, "32 KiB")):
+                         (b"# nothing\n", "no variables"), (b"A=1\rB=hunter2\r", "CR line"), (b"A=" + b"hunter2" * 5000, "32 KiB"),
+                         (b"".join(b"V%d=hunter2\n" % n for n in range(2000)), "at most 512 variables")):
         (p.path / "bad.env").write_bytes(text)
         said = p.kith("env", "import", "bad.env", status=1)
         expect(said, (reason in said, "hunter2" in said), (True, False))

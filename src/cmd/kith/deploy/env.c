@@ -3,6 +3,7 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
+#include "core/control/stacks/stack_variables.h"
 #include "core/wire/gen/source.h"
 #include "core/wire/text.h"
 #include "formats/compose/dotenv.h"
@@ -81,6 +82,9 @@ static int set_variables(struct kith *k, struct variable_value *values, uint32_t
 {
     struct env_target target;
 
+    if (count > VARIABLES_MAX)
+        return kith_failed("a stack has at most %u variables, and these are %u; " NOT_STORED,
+                           VARIABLES_MAX, count);
     for (uint32_t i = 0; i < count; i++) {
         if (!wire_text_ok(values[i].value) || values[i].value.len > VARIABLE_VALUE_VALUE_MAX)
             return kith_failed("value number %u is not UTF-8 text of less than 32 KiB; " NOT_STORED,
