@@ -1,6 +1,7 @@
 #include "client/admin/log_printer.h"
 
 #include "client/admin/log_sources.h"
+#include "client/connection/revocation.h"
 #include "formats/view/rfc3339.h"
 #include "formats/view/term_escape.h"
 #include "formats/view/view_logs.h"
@@ -237,7 +238,13 @@ static void follow_sources(struct printer *p)
            (all->has_services || (all->count && !all_failed(all)))) {
         bool rescan = clock_now_us() - scanned_us > RESCAN_INTERVAL, more = false;
         size_t known = all->count;
+        const char *revoked =
+            rescan && (!all->count || all_failed(all)) ? revocation_find(p->conn) : NULL;
 
+        if (revoked) {
+            p->status = kith_failed("cannot follow the output any more: %s", revoked);
+            return;
+        }
         if (rescan && all->has_services)
             log_sources_update(p->conn, all);
         scanned_us = rescan ? clock_now_us() : scanned_us;

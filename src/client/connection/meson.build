@@ -10,6 +10,7 @@ kith_connection = static_library(
         'port_forward.c',
         'pubsub.c',
         'request.c',
+        'revocation.c',
         'suggest.c',
         'wait.c',
     ),

@@ -257,6 +257,22 @@ def a_revoked_token_is_refused_everywhere(cluster):
     stream.close()
 
 
+def following_and_forwarding_end_with_their_token(cluster):
+    """`kith logs -f` and `kith forward` outlast other failures."""
+    peer, token = cluster.peers[0], token_of(cluster, "follower", "operator")
+    programs = [start_kith(cluster, peer.addr, token, *words) for words in (("logs", "-f", "bank"), ("forward", "bank", "0:80"))]
+    try:
+        host, port = [program.stdout.readline() for program in programs][1].split()[0].split(":")
+        peer.kith("token", "revoke", "follower", "--ack", "all")
+        socket.create_connection((host, int(port))).close()
+        wait("their end", lambda: [program.poll() for program in programs] == [1, 1], 60)
+    finally:
+        for program in programs:
+            program.kill()
+    for program in programs:
+        expect_in("the reason", "the token was revoked", program.communicate()[0])
+
+
 def a_program_ends_with_the_right_to_run_it(cluster):
     """By a revocation, asked at one host; by a change of the role, asked at the other. Nothing else would end it for 30 s."""
     put_role(cluster, "runner", [("run", "*")])
@@ -345,7 +361,7 @@ def main():
         return story(*on(cluster, each_cell_is_as_the_model_says, the_peers_own_token_and_keys_have_their_roles,
                          wrong_tokens_are_told_apart_at_each_door, all_programs_ask_with_the_token,
                          lists_are_filtered_and_say_so, a_revoked_token_is_refused_everywhere,
-                         a_program_ends_with_the_right_to_run_it,
+                         following_and_forwarding_end_with_their_token, a_program_ends_with_the_right_to_run_it,
                          an_instance_speaks_for_its_service, what_there_was_goes_on_until_a_role_says_otherwise,
                          too_many_requests_are_told_to_wait, people_log_in_and_out))
 
