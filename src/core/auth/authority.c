@@ -90,6 +90,13 @@ static bool takes_precedence(enum access_permission a, enum access_permission b)
     return b != ACCESS_PERMISSION_DENY && (a == ACCESS_PERMISSION_DENY || a > b);
 }
 
+static void keep_best_match(struct rule_match *best, struct rule_match m)
+{
+    if (m.score > best->score || (m.score && m.score == best->score &&
+                                  takes_precedence(m.rule.permission, best->rule.permission)))
+        *best = m;
+}
+
 static void find_best_rule(struct rule_match *best, const struct authority_role *role,
                            const struct access_rule *rules, uint32_t n,
                            const struct access_object *object, const struct access_object *stack)
@@ -98,9 +105,7 @@ static void find_best_rule(struct rule_match *best, const struct authority_role 
         size_t score = stack ? match_score_in_stack(&rules[i], object, stack)
                              : match_score(&rules[i].object, object);
 
-        if (score > best->score || (score && score == best->score &&
-                                    takes_precedence(rules[i].permission, best->rule.permission)))
-            *best = (struct rule_match){score, rules[i], role};
+        keep_best_match(best, (struct rule_match){score, rules[i], role});
     }
 }
 
@@ -127,15 +132,29 @@ static void combine_matches(struct rule_match *combined, const struct rule_match
         *combined = *match;
 }
 
+/* Returns nothing unless the object is one service of a stack. */
+static struct bytes find_stack_of(const struct authority_subject *who,
+                                  const struct access_object *object)
+{
+    return object->kind == OBJECT_KIND_SERVICE && !object->prefix && who->book
+               ? rolebook_stack_of(who->book, object->name)
+               : (struct bytes){0};
+}
+
+static void add_grant(struct rule_match *combined, const struct rule_match *match)
+{
+    if (match->rule.permission != ACCESS_PERMISSION_DENY)
+        combine_matches(combined, match);
+}
+
+/* As in Consul, an identity such as app:NAME is merged with the policies, so it can lift their wider `deny`. Each side
+ * also counts alone, or a narrow rule of one would lower what the other grants. */
 static struct rule_match evaluate_object(const struct authority_subject *who,
                                          const struct access_object *object)
 {
-    struct rule_match combined = {0}, policies = {0};
+    struct rule_match combined = {0}, policies = {0}, merged = {0};
     struct access_rule implied[IDENTITY_RULES];
-    struct access_object owner = {.kind = OBJECT_KIND_STACK};
-
-    if (object->kind == OBJECT_KIND_SERVICE && !object->prefix && who->book)
-        owner.name = rolebook_stack_of(who->book, object->name);
+    struct access_object owner = authority_object(OBJECT_KIND_STACK, find_stack_of(who, object));
     const struct access_object *stack = object->kind == OBJECT_KIND_STACK ? object
                                         : owner.name.len                  ? &owner
                                                                           : NULL;
@@ -145,15 +164,22 @@ static struct rule_match evaluate_object(const struct authority_subject *who,
         uint32_t implied_n = get_implied_rules(role, who->is_releasing, implied);
         struct rule_match own = {0};
         bool deploys = role->identity.kind == OBJECT_KIND_STACK;
-        struct rule_match *best =
-            (implied_n && !deploys) || (role->row && role->row->policy) ? &policies : &own;
+        bool is_identity = implied_n && !deploys, is_policy = role->row && role->row->policy;
 
-        find_best_rule(best, role, implied, implied_n, object, deploys ? stack : NULL);
+        find_best_rule(&own, role, implied, implied_n, object, deploys ? stack : NULL);
         if (role->row)
-            find_best_rule(best, role, role->row->rules, role->row->rules_n, object, stack);
-        combine_matches(&combined, &own);
+            find_best_rule(&own, role, role->row->rules, role->row->rules_n, object, stack);
+        if (is_identity || is_policy)
+            keep_best_match(&merged, own);
+        if (is_identity)
+            add_grant(&combined, &own);
+        else if (is_policy)
+            keep_best_match(&policies, own);
+        else
+            combine_matches(&combined, &own);
     }
-    combine_matches(&combined, &policies);
+    add_grant(&combined, &policies);
+    combine_matches(&combined, &merged);
     return combined;
 }
 
@@ -181,6 +207,8 @@ static void check_nested_rules(const struct authority_subject *who,
         if (!stacks &&
             (on->kind != object->kind || !has_name_prefix(on->kind, on->name, object->name)))
             continue;
+        if (rules[i].permission != ACCESS_PERMISSION_DENY && find_stack_of(who, on).len)
+            continue; /* such a rule has no effect, so it distinguishes nothing */
         struct rule_match nested = evaluate_object(who, on);
 
         if (!is_allowed(&nested, permission))

@@ -415,6 +415,7 @@ kith_control_sources = files(
     'secrets/sealing.c',
     'secrets/secret_requests.c',
     'secrets/secret_versions.c',
+    'stacks/approvals.c',
     'stacks/bundles.c',
     'stacks/migration_copies.c',
     'stacks/migration_lock.c',

@@ -107,6 +107,24 @@ def it_cannot_delete_or_replace_data(lab):
     expect("the volume's services", lab.volume("shop_rows")["services"], ["shop-db"])
 
 
+def a_developer_has_the_same_approval(lab):
+    """The role of a team sets variables and rolls back, alone or with deploy:shop, and cannot end the backups."""
+    role = pathlib.Path(lab.folder, "role.yaml")
+    role.write_text(json.dumps({"role": "team", "rules": [{"may": "see", "on": ["service:*", "node:*", "cluster"]},
+                                                          {"may": "run", "on": ["stack:shop"]}]}))
+    lab.run("role", "apply", str(role))
+    for name, roles in (("ada", "team"), ("bob", "team,deploy:shop")):
+        lab.run("token", "create", name, "--role", roles, "--out", os.path.join(lab.folder, name))
+        lab.token_text = pathlib.Path(lab.folder, name).read_text().strip()
+        services = copy.deepcopy(lab.services)
+        services["web"]["environment"] = {"AUTHOR": name, "GREETING": "${GREETING:-}"}
+        for words in (["deploy", *write_project(lab, services)], ["env", "set", "GREETING=" + name], ["release", "rollback"]):
+            status, said = as_ci(lab, *words, "-p", "shop")
+            expect(said, status, 0)
+        del services["db"]["x-kith"]["backup"]
+        expect_denied(lab, "changing its backups", "deploy", *write_project(lab, services))
+
+
 def the_workflow_passes_actionlint():
     """It is the one in the manual."""
     block = re.search(r"^    name: deploy\n(?:    .*\n)+", pathlib.Path(ROOT, "docs/guides/secure/ci-token.md").read_text(), re.M)[0]
@@ -118,7 +136,7 @@ def main():
     with CopyCluster(2) as lab:
         lab.start().wait_alive(60)
         return story(*on(lab, an_administrator_approves_by_deploying, a_clean_checkout_needs_no_env_file, it_cannot_weaken_or_widen,
-                         it_cannot_delete_or_replace_data),
+                         it_cannot_delete_or_replace_data, a_developer_has_the_same_approval),
                      the_workflow_passes_actionlint)
 
 

@@ -1,11 +1,14 @@
 /*
- * What the role deploy:STACK may not release (see required_permissions.h). The live versions are the approval: the role
- * keeps what an administrator has deployed (needs_spec.c), and may not take away what protects the data.
+ * The limits of a release (see required_permissions.h). The protection of a stack's data is approved as a whole
+ * (stacks/approvals.h), so changing or removing it needs the permission that adding it does. The role deploy:STACK has
+ * further limits, because it may not operate the stack.
  */
 #include "core/control/access/required_permissions.h"
 
+#include "core/control/catalog/service_data.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/control_internal.h"
+#include "core/control/stacks/approvals.h"
 
 bool needs_is_release_request(uint16_t kind)
 {
@@ -55,16 +58,31 @@ static bool has_same_constraints(const struct service_spec *a, const struct serv
     return same;
 }
 
-static bool has_data_mount(const struct container_spec *c, const struct mount_spec *wanted)
+static struct bytes subpath_of(const struct data_item *item)
 {
-    for (uint32_t k = 0; k < c->mounts_n; k++) {
-        const struct mount_spec *m = &c->mounts[k];
+    return item->mount ? item->mount->subpath : (struct bytes){0};
+}
 
-        if (m->kind == wanted->kind && !m->read_only && bytes_equal(m->volume, wanted->volume) &&
-            bytes_equal(m->target, wanted->target) && bytes_equal(m->subpath, wanted->subpath))
-            return true;
+static bool is_writable_volume(const struct data_item *item)
+{
+    return !item->mount || (!item->mount->read_only && item->mount->kind != MOUNT_KIND_CONTENT);
+}
+
+/* Whether `next` writes to each volume of these kinds, named or anonymous, where `current` does. */
+static bool keeps_mounts(const struct service_spec *current, const struct service_spec *next,
+                         unsigned kinds)
+{
+    SERVICE_DATA_FOREACH (item, current, kinds) {
+        bool is_kept = !is_writable_volume(&item);
+
+        SERVICE_DATA_FOREACH (other, next, kinds)
+            is_kept |= is_writable_volume(&other) && bytes_equal(other.source, item.source) &&
+                       bytes_equal(other.target, item.target) &&
+                       bytes_equal(subpath_of(&other), subpath_of(&item));
+        if (!is_kept)
+            return false;
     }
-    return false;
+    return true;
 }
 
 /* Returns what `next` does to the protection of the service's data, or NULL. */
@@ -82,13 +100,9 @@ static const char *find_weakening(const struct service_spec *current,
     if (current->data == DATA_KIND_PERSISTENT &&
         (next->data != current->data || next->data_wait_ms != current->data_wait_ms))
         return "giving up its data directory";
-    for (uint32_t k = 0; k < current->container.mounts_n; k++) {
-        const struct mount_spec *m = &current->container.mounts[k];
-
-        if ((m->kind == MOUNT_KIND_VOLUME || m->kind == MOUNT_KIND_SLOT) && !m->read_only &&
-            !has_data_mount(&next->container, m))
-            return "changing the mount of a protected volume";
-    }
+    if (!keeps_mounts(current, next, DATA_WRITABLE_VOLUMES) ||
+        !keeps_mounts(current, next, DATA_DIRECTORIES))
+        return "changing the mount of a protected volume";
     return NULL;
 }
 
@@ -100,6 +114,19 @@ static const struct service_spec *find_live_spec(const struct needs *n, struct b
     return s ? target_spec(c, s) : NULL;
 }
 
+static void require_for_weakening(struct needs *n, struct bytes stack,
+                                  const struct service_spec *next, const char *what)
+{
+    needs_add_beyond_release(n, stack, next->name, what);
+    if (!approvals_find(&n->control->context.catalog, next))
+        return;
+    n->cause = (struct need_cause){
+        .service = next->name,
+        .reason = arena_printf(&n->mem, "%s, which an administrator must deploy", what)};
+    NEED_ALL(RUN, NODE);
+    n->cause = (struct need_cause){0};
+}
+
 void needs_add_protection(struct needs *n, const struct apply *request)
 {
     for (uint32_t k = 0; k < request->specs_n; k++) {
@@ -108,7 +135,7 @@ void needs_add_protection(struct needs *n, const struct apply *request)
         const char *what = current ? find_weakening(current, next) : NULL;
 
         if (what)
-            needs_add_beyond_release(n, current->stack.name, next->name, what);
+            require_for_weakening(n, current->stack.name, next, what);
     }
     if (!request->deployment || !request->deployment->remove_orphans)
         return;

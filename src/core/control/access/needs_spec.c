@@ -15,6 +15,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/requests/find_instance.h"
 #include "core/control/services/dedicated_uid.h"
+#include "core/control/stacks/approvals.h"
 #include "core/control/stacks/stack_rows.h"
 #include "core/wire/container_rules.h"
 #include "core/wire/image_reference.h"
@@ -27,7 +28,7 @@
 #define BUS_KINDS  (KIND(PUBLISH) | KIND(SUBSCRIBE) | KIND(STREAM) | KIND(FUNCTION))
 /* These kinds depend on more than the field's value, and do their own comparison with the current version. */
 #define NETWORKING_KINDS (KIND(NETWORK) | KIND(INGRESS) | KIND(PORT))
-/* What a deploy token keeps, once an administrator has deployed it. */
+/* What a release may keep without the permission (stacks/approvals.h). */
 #define APPROVED_KINDS (~(KIND(INGRESS) | KIND(PORT)))
 
 struct spec_check {
@@ -300,9 +301,6 @@ static bool is_already_granted(const struct spec_check *check, struct spec_value
     const struct service_spec *current = check->service ? target_spec(c, check->service) : NULL;
     bool is_exact = check->exempt_kinds == APPROVED_KINDS && find_granted_struct(&value);
 
-    if (current && check->exempt_kinds == APPROVED_KINDS &&
-        check->service->row.desired == DESIRED_REMOVED)
-        return false;
     /* needs_add_networks() has compared the networks itself. */
     if (value.field->rule.needs == WIRE_NEEDS_NETWORK && !value.text)
         return false;
@@ -381,11 +379,11 @@ void needs_add_apply(struct needs *n, const struct apply *request)
     needs_add_protection(n, request);
     for (uint32_t i = 0; i < request->specs_n; i++) {
         const struct service_spec *spec = &request->specs[i];
-        bool is_deployer =
-            n->caller->is_releasing && authority_only_releases(n->caller, spec->stack.name);
+        bool is_approved =
+            n->caller->is_releasing && approvals_find(&n->control->context.catalog, spec);
 
         require_for_service(n, spec);
-        require_for_spec(n, request, spec, is_deployer ? APPROVED_KINDS : KIND(SEE));
+        require_for_spec(n, request, spec, is_approved ? APPROVED_KINDS : KIND(SEE));
     }
 }
 

@@ -3,17 +3,13 @@
 #include "core/auth/authority.h"
 #include "core/control/secrets/image_logins.h"
 #include "core/control/services/dedicated_uid.h"
+#include "core/control/stacks/approvals.h"
 
-/* A deploy token keeps the host's network as an administrator has deployed it. */
-static bool is_approved_unconfined(const struct catalog *c, const struct authority_subject *who,
-                                   struct bytes name)
+static bool is_approved_unconfined(const struct catalog *c, const struct service_spec *next)
 {
-    const struct service *s = catalog_find_current(c, name);
-    const struct service_spec *current =
-        s && s->row.desired != DESIRED_REMOVED ? target_spec(c, s) : NULL;
+    const struct service_spec *approved = approvals_find(c, next);
 
-    return current && current->network.mode == NETWORK_MODE_HOST && !current->network.confined &&
-           authority_only_releases(who, current->stack.name);
+    return approved && approved->network.mode == NETWORK_MODE_HOST && !approved->network.confined;
 }
 
 const struct service_spec *spec_isolation_apply(const struct catalog *c, struct turn *t,
@@ -31,7 +27,7 @@ const struct service_spec *spec_isolation_apply(const struct catalog *c, struct 
     for (uint32_t k = 0; k < n; k++) {
         copy[k] = specs[k];
         image_logins_assign(c, t, in, &copy[k], mem);
-        if (restricted && !is_approved_unconfined(c, in->permissions, specs[k].name))
+        if (restricted && !is_approved_unconfined(c, &specs[k]))
             copy[k].network.confined = specs[k].network.mode == NETWORK_MODE_HOST;
     }
     dedicated_uid_assign(c, t->rng, copy, n, restricted);

@@ -1,5 +1,6 @@
 unit_modules = [
     'failover',
+    'access/approvals',
     'access/authorize',
     'access/required_permissions',
     'alerts/alerts',
