@@ -114,7 +114,7 @@ static bool classify_position(const struct service_spec *spec, uint32_t k, struc
 bool service_data_next(const struct service_spec *spec, unsigned kinds, struct data_item *item)
 {
     while (spec && item->cursor <= spec->container.mounts_n + spec->container.volumes_n) {
-        if (classify_position(spec, item->cursor++, item) && (kinds >> item->kind & 1))
+        if (classify_position(spec, item->cursor++, item) && service_data_is_among(item, kinds))
             return true;
     }
     return false;
@@ -187,7 +187,7 @@ static const char *describe_item(const struct data_item *item, struct arena *mem
         [DATA_ITEM_FILE_SYSTEM] = "the file system",
     };
     struct bytes name =
-        (DATA_VOLUMES | DATA_UNMANAGED) >> item->kind & 1 ? item->source : item->target;
+        service_data_is_among(item, DATA_VOLUMES | DATA_UNMANAGED) ? item->source : item->target;
 
     return arena_printf(mem, "%s " BYTES_FMT, nouns[item->kind], BYTES_ARG(name));
 }
@@ -203,7 +203,7 @@ const char *service_data_explain(const struct data_item *item, enum data_operati
         [DATA_OPERATION_CLONE] = "is not cloned",
         [DATA_OPERATION_STANDBY_CLUSTER] = "is not copied to the standby cluster",
     };
-    bool may_be_unwritten = (DATA_SET(FILE) | DATA_UNMANAGED) >> item->kind & 1;
+    bool may_be_unwritten = service_data_is_among(item, DATA_SET(FILE) | DATA_UNMANAGED);
 
     return arena_printf(mem, "%s %s: use a named volume%s", describe_item(item, mem),
                         outcomes[operation], may_be_unwritten ? ", or mount it read-only" : "");

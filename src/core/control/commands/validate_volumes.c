@@ -106,6 +106,14 @@ static bool validate_standbys(const struct service_spec *spec, struct buf *why)
     return !why->len;
 }
 
+/* A host path gives a container `data: state`, with a directory that it does not mount. That would prevent a failover,
+ * but does not concern snapshots. */
+static bool has_uncovered_directory(const struct service_spec *spec)
+{
+    return slot_data_is_tracked(spec) && !spec_pools_directory(spec) &&
+           (spec->copies->count || !service_data_find_pinning_path(spec).len);
+}
+
 static bool validate_copies(const struct service_spec *spec, struct buf *why)
 {
     const char *key = spec->copies->count ? "data.copies" : "data.snapshots";
@@ -114,7 +122,7 @@ static bool validate_copies(const struct service_spec *spec, struct buf *why)
         buf_str(why, "data.copies or data.snapshots is at least 1");
     else if (spec->copies->count && !validate_standbys(spec, why))
         return false;
-    else if (spec->data_wait_ms || (slot_data_is_tracked(spec) && !spec_pools_directory(spec)))
+    else if (spec->data_wait_ms || has_uncovered_directory(spec))
         buf_printf(why, "%s needs a data directory that is kept for as long as its service", key);
     else if (!spec_has_volumes(spec) && !spec_pools_directory(spec))
         buf_printf(why, "%s needs a volume, and it mounts none", key);

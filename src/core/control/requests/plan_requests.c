@@ -2,6 +2,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_data.h"
 #include "core/control/catalog/snapshot_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
@@ -66,34 +67,43 @@ static void add_dropped_names(struct changes *changes, const struct mesh_spec *c
     }
 }
 
-/* Whether `spec` still has the data of `m`, at any target. */
-static bool keeps_data(const struct service_spec *spec, const struct mount_spec *m)
+/* Whether `spec` still has the data of the item, at any target, and even if it only reads them. */
+static bool keeps_data(const struct service_spec *spec, const struct data_item *item)
 {
-    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
+    const struct mount_spec *m = item->mount;
+
+    /* The client reports a replaced file, because only its hosts know whether it was modified. */
+    if (m && mount_is_writable_file(m))
+        return mount_find(spec, m->target) != NULL;
+    for (uint32_t k = 0; m && k < spec->container.mounts_n; k++) {
         const struct mount_spec *other = &spec->container.mounts[k];
 
-        if (other->kind == m->kind &&
-            (m->kind == MOUNT_KIND_HOST ? mount_path_is_within(other->host, m->host)
-                                        : bytes_equal(other->volume, m->volume)))
+        if (other->kind == m->kind && (m->host.len ? mount_path_is_within(other->host, m->host)
+                                                   : bytes_equal(other->volume, m->volume)))
+            return true;
+    }
+    SERVICE_DATA_FOREACH (other, m ? NULL : spec, DATA_ALL) {
+        if (bytes_equal(other.source, item->source))
             return true;
     }
     return false;
 }
 
-static void add_abandoned_mount(struct changes *changes, const struct mount_spec *m,
-                                struct arena *mem)
+static void add_abandoned_item(struct changes *changes, const struct data_item *item,
+                               struct arena *mem)
 {
-    if (m->kind == MOUNT_KIND_VOLUME)
+    const char *noun = service_data_is_among(item, DATA_VOLUMES) ? "volume"
+                       : item->kind == DATA_ITEM_HOST_PATH       ? "host path"
+                       : item->kind == DATA_ITEM_FILE_SYSTEM     ? "file system"
+                                                                 : NULL;
+    struct bytes name = wire_text_clip(noun ? item->source : item->target, PLAN_VOLUME_NAME_MAX);
+
+    if (noun)
         add_change(changes,
-                   arena_printf(mem, "stops using the volume " BYTES_FMT,
-                                BYTES_ARG(wire_text_clip(m->volume, PLAN_VOLUME_NAME_MAX))));
-    else if (mount_is_host_data(m) && !m->read_only)
-        add_change(changes, arena_printf(mem, "stops using the host path " BYTES_FMT,
-                                         BYTES_ARG(wire_text_clip(m->host, PLAN_VOLUME_NAME_MAX))));
-    else if (m->kind == MOUNT_KIND_SLOT || mount_is_writable_file(m))
+                   arena_printf(mem, "stops using the %s " BYTES_FMT, noun, BYTES_ARG(name)));
+    else if (item->kind != DATA_ITEM_SYSTEM_PATH)
         add_change(changes,
-                   arena_printf(mem, "leaves its " BYTES_FMT " on its host",
-                                BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+                   arena_printf(mem, "leaves its " BYTES_FMT " on its host", BYTES_ARG(name)));
 }
 
 static bool has_mount_over(const struct service_spec *spec, struct bytes path)
@@ -105,20 +115,18 @@ static bool has_mount_over(const struct service_spec *spec, struct bytes path)
     return false;
 }
 
-/* A mount with another source starts empty, which the generic change "mounts" would not reveal. The client names
- * shipped files, because only their hosts know whether they were modified. */
+/* A mount with another source starts empty, which the generic change "mounts" would not reveal. */
 static void add_abandoned_data(struct changes *changes, const struct service_spec *current,
                                const struct service_spec *next, struct arena *mem)
 {
-    for (uint32_t k = 0; k < current->container.mounts_n; k++) {
-        const struct mount_spec *m = &current->container.mounts[k];
-
-        if (m->kind != MOUNT_KIND_CONTENT && !keeps_data(next, m))
-            add_abandoned_mount(changes, m, mem);
-        else if (m->kind == MOUNT_KIND_VOLUME && !m->read_only && !has_mount_over(next, m->target))
+    SERVICE_DATA_FOREACH (item, current, DATA_ALL) {
+        if (!keeps_data(next, &item))
+            add_abandoned_item(changes, &item, mem);
+        else if (service_data_is_among(&item, DATA_WRITABLE_VOLUMES) &&
+                 !has_mount_over(next, item.target))
             add_change(changes,
                        arena_printf(mem, BYTES_FMT " is no longer on a volume",
-                                    BYTES_ARG(wire_text_clip(m->target, PLAN_VOLUME_NAME_MAX))));
+                                    BYTES_ARG(wire_text_clip(item.target, PLAN_VOLUME_NAME_MAX))));
     }
 }
 
@@ -340,12 +348,12 @@ static struct plan_step plan_service(const struct context *c, const struct apply
     return step;
 }
 
-static bool is_taken_over(const struct apply *request, const struct mount_spec *m)
+static bool is_taken_over(const struct apply *request, const struct data_item *item)
 {
-    if (m->kind != MOUNT_KIND_VOLUME && m->kind != MOUNT_KIND_HOST)
+    if (!service_data_is_among(item, DATA_VOLUMES | DATA_UNMANAGED))
         return false;
     for (uint32_t k = 0; k < request->specs_n; k++) {
-        if (keeps_data(&request->specs[k], m))
+        if (keeps_data(&request->specs[k], item))
             return true;
     }
     return false;
@@ -359,11 +367,9 @@ static struct plan_step plan_orphan(const struct apply *request, const struct se
 
     if (!request->deployment->remove_orphans)
         return (struct plan_step){.service = spec->stack.service, .action = PLAN_ACTION_ORPHAN};
-    for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
-        const struct mount_spec *m = &spec->container.mounts[k];
-
-        if (!is_taken_over(request, m))
-            add_abandoned_mount(changes, m, mem);
+    SERVICE_DATA_FOREACH (item, spec, DATA_ALL) {
+        if (!is_taken_over(request, &item))
+            add_abandoned_item(changes, &item, mem);
     }
     return (struct plan_step){.service = spec->stack.service,
                               .action = PLAN_ACTION_REMOVE,

@@ -14,6 +14,7 @@ unit_modules = [
     'catalog/edge_seeds',
     'services/mesh_addresses',
     'services/dedicated_uid',
+    'catalog/service_data',
     'catalog/slots_due',
     'catalog/spec_fields',
     'catalog/tags',
