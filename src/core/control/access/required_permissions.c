@@ -565,13 +565,16 @@ static void restore_backup(struct needs *n, const void *request)
 }
 
 /* A recovery replaces the tied volumes together. */
-static void require_for_tied_volumes(struct needs *n, const struct service *s)
+static void require_for_restore(struct needs *n, const struct start_restore *r,
+                                struct bytes service)
 {
     const struct catalog *c = &n->control->context.catalog;
-    const struct service_spec *spec = serving_spec(c, s);
+    const struct service *s = r->lost ? catalog_find(c, service) : NULL;
+    const struct service_spec *spec = s ? serving_spec(c, s) : NULL;
     const struct mount_spec *m = spec ? volumes_next_mount(spec, NULL) : NULL;
     struct volume_group group = m ? volumes_group(c, m->volume, &n->mem) : (struct volume_group){0};
 
+    restore_backup(n, &(struct restore_backup){.service = service, .from = r->from});
     for (uint32_t k = 0; k < group.names_n; k++) {
         if (volumes_find(&c->volumes, group.names[k]))
             needs_add_volume(n, arena_bytes(&n->mem, group.names[k]), (struct bytes){0});
@@ -582,22 +585,24 @@ static void require_for_tied_volumes(struct needs *n, const struct service *s)
 static void start_restore(struct needs *n, const void *request)
 {
     const struct start_restore *r = request;
-    struct bytes service = r->service;
-    struct stack_names names = {&service, 1};
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *s;
 
-    if (!service.len) {
-        needs_add(n, r->lost ? ACCESS_PERMISSION_RUN : ACCESS_PERMISSION_SEE,
-                  authority_object(OBJECT_KIND_STACK, r->stack));
-        names = stack_list_owned(n->turn->state, STACK_SERVICE, r->stack, &n->mem);
+    if (r->service.len) {
+        require_for_restore(n, r, r->service);
+        return;
     }
-    for (uint32_t k = 0; k < names.count; k++) {
-        const struct service *s = catalog_find(&n->control->context.catalog, names.items[k]);
+    needs_add(n, r->lost ? ACCESS_PERMISSION_RUN : ACCESS_PERMISSION_SEE,
+              authority_object(OBJECT_KIND_STACK, r->stack));
+    SERVICES_FOREACH(s, c)
+    {
+        const struct service_spec *spec = s->has_backup ? target_spec(c, s) : NULL;
 
-        if (!service.len && !(s && s->has_backup))
-            continue;
-        restore_backup(n, &(struct restore_backup){.service = names.items[k], .from = r->from});
-        if (s && r->lost)
-            require_for_tied_volumes(n, s);
+        /* The ownership row and the specification may arrive at different times. */
+        if (spec &&
+            (bytes_equal(spec->stack.name, r->stack) ||
+             bytes_equal(stack_owner(c->state, STACK_SERVICE, s->row.name, &n->mem), r->stack)))
+            require_for_restore(n, r, s->row.name);
     }
 }
 
