@@ -56,6 +56,7 @@ def the_home_opens(path):
         cluster.wait_alive(60)
         wait("the last backup", lambda: [backup["snapshot"] for backup in peer.ask("backups")] == [wanted["backup"]], 60)
         expect("the snapshots", [snapshot["id"] for snapshot in peer.ask("volume", "snapshots", "rows")], [wanted["snapshot"]])
+        expect("the operations", [[op["id"], op["state"], op["error"]] for op in peer.ask("operations")], wanted.get("operations", []))
         cluster.run("start", "app", "--wait")
         await_word(cluster, "live")
         start_process(cluster)

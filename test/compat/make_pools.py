@@ -50,6 +50,8 @@ def fill(cluster):
     cluster.await_protected("rows", "manual")
     write("backup")
     cluster.run("backups", "run", "app")
+    cluster.run("restore", "--drill", "app", check=False)  # it fails for lack of a health check, and leaves its operation
+    listed = cluster.run("operations", "-o", "json", check=False).stdout  # empty up to release 0.4.0
     write("snapshot")
     [snapshot] = cluster.peers[0].ask("volume", "snapshot", "rows")
     write("live")
@@ -60,7 +62,7 @@ def fill(cluster):
     volume = cluster.await_pass("rows")
     [backup] = cluster.peers[0].ask("backups", "app")
     return {"home": volume["host"], "standby": volume["copies"][0]["host"], "snapshot": snapshot["id"], "backup": backup["snapshot"],
-            "time": int(time.time())}
+            "operations": [[op["id"], op["state"], op["error"]] for op in json.loads(listed or "[]")], "time": int(time.time())}
 
 
 def main():

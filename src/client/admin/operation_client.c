@@ -1,5 +1,6 @@
 #include "client/admin/operation_client.h"
 
+#include "client/connection/older_daemon.h"
 #include "core/state/hash.h"
 
 #define EXPLAIN_DELAY  (10 * KITH_SEC)  /* a longer wait is explained */
@@ -14,14 +15,9 @@ uint32_t operation_client_timeout_ms(const struct operation_client *c)
     return (uint32_t)connection_timeout_ms(c->conn, /* default_ms= */ 0);
 }
 
-/* The request needs no permission. */
 bool operation_client_is_supported(const struct operation_client *c)
 {
-    struct conn_result res = connection_try(c->conn, WIRE_GET_OPERATIONS,
-                                            &(struct get_operations){.id = connection_new_id()},
-                                            connection_timeout_ms(c->conn, CONN_TIMEOUT_MS));
-
-    return res.result != KITH_CLIENT_OK || res.kind != WIRE_FAILED || conn_result_is_busy(&res);
+    return !older_daemon_is_at_most_0_4(c->conn, connection_timeout_ms(c->conn, CONN_TIMEOUT_MS));
 }
 
 /* ---- output ---- */

@@ -29,7 +29,7 @@ struct operation_client {
 
 /* The connection's timeout, for `timeout_ms` of a request. */
 uint32_t operation_client_timeout_ms(const struct operation_client *c);
-/* False only if the daemon says that it does not know operations. */
+/* False only if the daemon is known to be too old. */
 bool operation_client_is_supported(const struct operation_client *c);
 
 /* Sends a request whose response is an `operation_list`, and follows that operation. */

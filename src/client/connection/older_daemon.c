@@ -3,6 +3,7 @@
 #include "client/connection/operator_dir.h"
 #include "core/control/commands/validate.h"
 #include "core/pki/keys.h"
+#include "core/wire/gen/operation.h"
 #include "core/wire/gen/volume.h"
 
 static const struct older_daemon releases[] = {{"0.1", 1}, {"0.2", 3}};
@@ -61,16 +62,35 @@ static const char *find_unsupported(uint32_t feature, enum wire_kind kind, const
     return ret;
 }
 
-/* A token may not be allowed to see the version. So send a request that needs no permission, and that release 0.3.0
- * does not know. Only the text tells its refusal from that of a bad token. */
-static bool is_at_most_0_3(struct connection *conn, int timeout_ms)
+/* A token may not be allowed to see the version. So send a request that needs no permission, and that the earlier
+ * release does not know. Only the text tells its refusal from that of a bad token. */
+static bool is_unknown_request(struct connection *conn, enum wire_kind kind, const void *request,
+                               int timeout_ms)
 {
-    struct conn_result res =
-        connection_try(conn, WIRE_INSPECT_MOUNTS, &(struct inspect_mounts){0}, timeout_ms);
+    struct conn_result res = connection_try(conn, kind, request, timeout_ms);
 
     return res.result == KITH_CLIENT_OK && res.kind == WIRE_FAILED &&
            bytes_equal_str(((const struct failed *)res.response)->text,
                            "this request cannot be made with a token");
+}
+
+static bool is_at_most_0_3(struct connection *conn, int timeout_ms)
+{
+    return is_unknown_request(conn, WIRE_INSPECT_MOUNTS, &(struct inspect_mounts){0}, timeout_ms);
+}
+
+bool older_daemon_is_at_most_0_4(struct connection *conn, int timeout_ms)
+{
+    if (has_token(conn))
+        return is_unknown_request(conn, WIRE_GET_OPERATIONS,
+                                  &(struct get_operations){.id = connection_new_id()}, timeout_ms);
+    const struct info *info =
+        connection_query(conn, WIRE_GET_INFO, &(struct get_info){0}, WIRE_INFO, timeout_ms);
+
+    return info && (bytes_equal_str(info->version, "0.4.0") ||
+                    bytes_starts(info->version, bytes_str("0.3.")) ||
+                    bytes_starts(info->version, bytes_str("0.2.")) ||
+                    bytes_starts(info->version, bytes_str("0.1.")));
 }
 
 bool older_daemon_is_before_0_4(struct connection *conn, int timeout_ms)
@@ -84,6 +104,8 @@ const char *older_daemon_check_request(struct connection *conn, enum wire_kind k
 {
     const char *newer = find_unsupported(release_0_3.feature, kind, request, conn->mem);
 
+    if (kind == WIRE_GET_OPERATIONS || kind == WIRE_CANCEL_OPERATION)
+        return older_daemon_is_at_most_0_4(conn, timeout_ms) ? "do not run operations" : NULL;
     if (newer && has_token(conn))
         return is_at_most_0_3(conn, timeout_ms) ? newer : NULL;
     const struct older_daemon *older =

@@ -12,7 +12,8 @@ struct older_daemon {
 /* Returns NULL if the connected daemon is not older than 0.3.0, or its version is unknown. Costs one request. */
 const struct older_daemon *older_daemon_find(struct connection *conn, int timeout_ms);
 
-/* Also works with a token. */
+/* These also work with a token. */
+bool older_daemon_is_at_most_0_4(struct connection *conn, int timeout_ms);
 bool older_daemon_is_before_0_4(struct connection *conn, int timeout_ms);
 
 /* If the connected daemon would ignore part of the request, returns a phrase such as "do not support X". Otherwise

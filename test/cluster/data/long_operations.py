@@ -122,6 +122,7 @@ def an_older_daemon_needs_the_client(lab):
         lab.kith("restore", "-p", "shop", "--all")
     expect_words(lab, "shop", "saved")
     expect("the operations", lab.cluster.peers[2].ask("operations"), [])
+    lab.refusal("do not run operations", "operations")
 
 
 def a_restore_outlives_its_client(lab):

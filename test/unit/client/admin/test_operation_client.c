@@ -44,8 +44,8 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
     switch (kind) {
     case WIRE_GET_SERVICES:
         return list_services(request);
-    case WIRE_GET_OPERATIONS:
-        return fake_daemon_refuse(FAIL_CODE_BAD_REQUEST, "unknown kind of request");
+    case WIRE_GET_INFO:
+        return fake_daemon_reply(WIRE_INFO, &(struct info){.version = bytes_str("0.4.0")});
     case WIRE_APPLY:
         wire_copy(&mem, &service_spec_struct, &scratch, ((const struct apply *)request)->specs);
         interrupted = interrupts_at_apply;

@@ -52,8 +52,8 @@ static enum kith_client_result respond(enum wire_kind kind, const void *request)
     const struct snapshot_info snapshot = {.slot = bytes_str("0")};
     const struct get_backups *get = request;
 
-    if (kind == WIRE_GET_OPERATIONS) /* so the procedure runs in the client */
-        return fake_daemon_refuse(FAIL_CODE_BAD_REQUEST, "unknown kind of request");
+    if (kind == WIRE_GET_INFO) /* so the procedure runs in the client */
+        return fake_daemon_reply(WIRE_INFO, &(struct info){.version = bytes_str("0.4.0")});
     if (kind == WIRE_GET_STACKS)
         return fake_daemon_reply(WIRE_STACK_LIST,
                                  &(struct stack_list){.stacks = &stack, .stacks_n = 1});
