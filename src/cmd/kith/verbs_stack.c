@@ -6,6 +6,7 @@
 #include "cmd/kith/verbs.h"
 #include "formats/compose/key_table.h"
 #include "formats/compose/model_json.h"
+#include "lib/base/name_syntax.h"
 
 #define DOWN_TIMEOUT_MS     300000
 #define MAJORITY_TIMEOUT_MS 30000
@@ -86,11 +87,36 @@ static int tear_down_stack(struct kith *k, const struct stack_info *stack, struc
     return status ? status : remove_stack(k, stack->name, args_has(&k->args, FLAG_VOLUMES));
 }
 
+/* Whether the stack has volumes, but was never deployed, as after an interrupted clone. */
+static bool has_only_volumes(struct kith *k, struct bytes name)
+{
+    if (!stack_name_is_valid(name))
+        return false;
+    const struct stack_list *stacks = connection_query(
+        &k->conn, WIRE_GET_STACKS, &(struct get_stacks){name}, WIRE_STACK_LIST, CONN_TIMEOUT_MS);
+
+    if (!stacks || stacks->stacks_n)
+        return false;
+    const struct volume_list *volumes =
+        connection_query(&k->conn, WIRE_GET_VOLUMES, &(struct get_volumes){.stack = name},
+                         WIRE_VOLUME_LIST, CONN_TIMEOUT_MS);
+
+    for (uint32_t i = 0; volumes && i < volumes->volumes_n; i++) {
+        if (volumes->volumes[i].state != VOLUME_STATE_REMOVING)
+            return true;
+    }
+    return false;
+}
+
 static int kith_down(struct kith *k)
 {
     struct arena mem = {0}; /* waiting resets k->mem */
     struct stack_info copy;
     int status = cli_refuse_converged(k);
+    const char *name = kith_word(k, 0) ? kith_word(k, 0) : k->args.text[FLAG_STACK];
+
+    if (!status && name && args_has(&k->args, FLAG_VOLUMES) && has_only_volumes(k, bytes_str(name)))
+        return keep_or_remove_volumes(k, &(struct stack_info){.name = bytes_str(name)});
     const struct stack_info *stack = status ? NULL : stacks_require(k, kith_word(k, 0), &status);
 
     if (!stack)

@@ -69,17 +69,22 @@ def await_success(lab, operation):
     return ended
 
 
-def kill_client(lab, words, waiting_for=""):
-    """Runs a command through the second host, and kills it during its operation. Returns the operation's id."""
-    _, coordinator, observer = lab.cluster.peers
-    before = len(observer.ask("operations"))
-    with subprocess.Popen([lab.cluster.program("kith"), "-a", coordinator.socket, *words],
-                          env={**os.environ, "KITH_DIR": lab.cluster.operator}) as client:
+@contextlib.contextmanager
+def doomed_client(lab, *words):
+    """Runs a command through the second host, and kills it at the end of the block."""
+    with subprocess.Popen([lab.cluster.program("kith"), "-a", lab.cluster.peers[1].socket, *words], stdout=subprocess.DEVNULL,
+                          stderr=subprocess.PIPE, text=True, env={**os.environ, "KITH_DIR": lab.cluster.operator}) as client:
         try:
-            return wait("the operation", lambda: [op["id"] for op in observer.ask("operations")[before:]
-                                                  if waiting_for in op["waiting_for"] or op["state"] != "running"], TIMEOUT_S)[0]
+            yield client
         finally:
             client.kill()
+
+
+def interrupt_restore(lab):
+    """Returns the id of a restore whose client was killed during a download."""
+    with doomed_client(lab, "restore", "-p", "shop", "--all"):
+        return wait("a download", lambda: [op["id"] for op in lab.cluster.peers[2].ask("operations")
+                                           if "is being restored" in op["waiting_for"]], TIMEOUT_S)[0]
 
 
 def call(lab, role, method, path, body=None):
@@ -128,7 +133,7 @@ def an_older_daemon_needs_the_client(lab):
 def a_restore_outlives_its_client(lab):
     """An upgraded host finishes it, although the data are on the older one."""
     write(lab, "newer")
-    await_success(lab, kill_client(lab, ["restore", "-p", "shop", "--all"], "is being restored"))
+    await_success(lab, interrupt_restore(lab))
     expect_words(lab, "shop", "saved")
 
 
@@ -141,7 +146,7 @@ def a_restore_outlives_its_coordinator(lab):
     wait("the upgrade", lambda: lab.cluster.incarnations() != before and first.ask("operations"), TIMEOUT_S)
     lab.cluster.wait_alive(60)
     write(lab, "newer")
-    operation = kill_client(lab, ["restore", "-p", "shop", "--all"], "is being restored")
+    operation = interrupt_restore(lab)
     second.kill()
     expect_in("the last coordinator", await_success(lab, operation)["host"], ("h1", "h3"))
     expect_words(lab, "shop", "saved")
@@ -152,7 +157,9 @@ def a_restore_outlives_its_coordinator(lab):
 def a_clone_outlives_its_client(lab):
     """The status names the missing deploy, and the same command completes it on the same copies."""
     words, observer = deploy(lab, "test", "--clone-from", "shop"), lab.cluster.peers[2]
-    await_success(lab, kill_client(lab, words))
+    with doomed_client(lab, *words) as client:
+        expect("the clone has begun", any("starts as a copy" in line for line in client.stderr), True)
+    await_success(lab, lab.cluster.peers[1].ask("operations")[-1]["id"])
     expect_in("the status", "kith deploy -p test", observer.kith("status", check=False).stdout)
     write(lab, "newer")
     observer.kith(*words, timeout=TIMEOUT_S)
