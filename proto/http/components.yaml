@@ -142,6 +142,18 @@ components:
           description: Its newest 64 lines. Empty in a list of operations.
           items: {type: object, properties: {level: {type: string, enum: [progress, result, error]}, text: {type: string}}}
         log_dropped: {type: integer, description: The number of earlier lines.}
+        services:
+          type: array
+          description: The report of a rehearsal. Empty in a list of operations.
+          items:
+            type: object
+            properties:
+              name: {type: string}
+              service: {type: string, description: The full name of its copy.}
+              migration: {type: boolean}
+              result: {type: string, enum: [pending, passed, failed]}
+              duration_ms: {type: integer, description: How long a migration has run.}
+              output: {type: string, description: Its last lines.}
     VolumeSnapshot:
       type: object
       properties:
@@ -1393,6 +1405,8 @@ components:
               overlaps: {type: boolean, description: 'Two versions of a third-party image will run at the same time, and the file sets no order.'}
             required: [service, action]
         notes: {type: array, items: {type: string}, description: 'Warnings, such as unset variables, and services that cannot fail over.'}
+        needs_rehearsal: {type: boolean, description: The release is refused until it has passed a rehearsal.}
+        rehearsal: {$ref: '#/components/schemas/Operation'}
       required: [plan, notes]
       additionalProperties: false
     Release:
@@ -1497,6 +1511,8 @@ components:
         pull: {type: boolean, description: Resolve the tags of registries again.}
         force: {type: boolean, description: Deploy despite `drift`.}
         remove_orphans: {type: boolean}
+        rehearse: {type: boolean, description: Start a rehearsal instead of the release.}
+        skip_rehearsal: {type: boolean, description: Deploy without the rehearsal that the stack requires.}
         dry_run: {type: boolean, description: 'Return the plan, and change nothing.'}
       additionalProperties: false
     UpdateSchedule:

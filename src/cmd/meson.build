@@ -69,6 +69,7 @@ kith_files = files(
     'kith/deploy/flags_report.c',
     'kith/deploy/import.c',
     'kith/deploy/push.c',
+    'kith/deploy/rehearse.c',
     'kith/deploy/releases.c',
     'kith/deploy/stacks.c',
     'kith/groups.c',

@@ -162,6 +162,7 @@ static void build_deployment(void *data)
         job->plan.deployment.origin = resolver.deployed->origin;
     job->plan.deployment.adopt = true;
     job->plan.deployment.remove_orphans = job->request.remove_orphans;
+    job->plan.deployment.skip_rehearsal = job->request.skip_rehearsal;
 }
 
 static void on_deployed_service(struct exchange *x, enum wire_kind kind, struct bytes payload);
@@ -320,14 +321,30 @@ static void on_applied(struct exchange *x, enum wire_kind kind, struct bytes pay
     native_respond(x, 202, json_incref(job->response));
 }
 
+static void on_rehearsal(struct exchange *x, enum wire_kind kind, struct bytes payload)
+{
+    struct compose_job *job = worker_data(x);
+    json_t *items = native_decode_items(x, kind, payload);
+
+    if (!items)
+        return;
+    json_object_set(job->response, "rehearsal", json_array_get(items, 0));
+    json_decref(items);
+    native_respond(x, 202, json_incref(job->response));
+}
+
 static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payload)
 {
     struct compose_job *job = worker_data(x);
     json_t *steps = native_decode_items(x, kind, payload);
+    struct deploy_plan plan;
+    struct wire_error err;
 
     if (!steps)
         return;
     job->response = json_pack("{s:o, s:o}", "plan", steps, "notes", collect_notes(job));
+    if (!deploy_plan_decode(&plan, payload, &job->mem, &err) && plan.needs_rehearsal)
+        json_object_set_new(job->response, "needs_rehearsal", json_true());
     job->apply = (struct apply){.id = job->apply.id,
                                 .ack = job->apply.ack,
                                 .specs = job->plan.specs,
@@ -338,6 +355,13 @@ static void on_plan(struct exchange *x, enum wire_kind kind, struct bytes payloa
     else if (job->request.restore)
         native_request(x, WIRE_DEPLOY_RESTORED, &(struct deploy_restored){.apply = job->apply},
                        on_applied);
+    else if (job->request.rehearse)
+        native_request(x, WIRE_START_REHEARSAL,
+                       &(struct start_rehearsal){.id = job->apply.id,
+                                                 .specs = job->plan.specs,
+                                                 .specs_n = job->plan.specs_n,
+                                                 .deployment = job->plan.deployment},
+                       on_rehearsal);
     else
         native_request(x, WIRE_APPLY, &job->apply, on_applied);
 }

@@ -68,8 +68,12 @@ static const char *read_option(struct compose_request *r, const char *key, json_
         return read_switch(&r->remove_orphans, value);
     if (strcmp(key, "dry_run") == 0)
         return read_switch(&r->dry_run, value);
+    if (strcmp(key, "rehearse") == 0)
+        return read_switch(&r->rehearse, value);
+    if (strcmp(key, "skip_rehearsal") == 0)
+        return read_switch(&r->skip_rehearsal, value);
     return "omitted: the keys are compose, variables, profiles, ignore, publish, restore, pull, "
-           "remove_orphans and dry_run";
+           "remove_orphans, rehearse, skip_rehearsal and dry_run";
 }
 
 static const char *read_redeploy_option(struct compose_request *r, const char *key, json_t *value,
@@ -82,9 +86,10 @@ static const char *read_redeploy_option(struct compose_request *r, const char *k
     if (strcmp(key, "force") == 0)
         return read_switch(&r->force, value);
     if (strcmp(key, "pull") == 0 || strcmp(key, "remove_orphans") == 0 ||
+        strcmp(key, "rehearse") == 0 || strcmp(key, "skip_rehearsal") == 0 ||
         strcmp(key, "dry_run") == 0)
         return read_option(r, key, value, mem);
-    return "omitted: the keys are compose, path, revision, pull, force, remove_orphans and dry_run";
+    return "omitted: the keys are compose, path, revision, pull, force, remove_orphans, rehearse, skip_rehearsal and dry_run";
 }
 
 bool compose_request_read(struct compose_request *ret, struct exchange *x,
@@ -118,6 +123,10 @@ bool compose_request_read(struct compose_request *ret, struct exchange *x,
     if (!expected && kind == COMPOSE_REQUEST_REDEPLOY && text && !ret->revision) {
         key = "revision";
         expected = "that of the source which was edited";
+    }
+    if (!expected && ret->rehearse && (ret->dry_run || ret->restore || ret->skip_rehearsal)) {
+        key = "rehearse";
+        expected = "omitted with dry_run, restore or skip_rehearsal";
     }
     bool lacks_text = !text && (kind != COMPOSE_REQUEST_REDEPLOY || ret->path);
 

@@ -16,7 +16,7 @@ enum compose_request_kind {
 struct compose_request {
     struct standalone_file file;
     struct translate_options options;
-    bool restore, pull, remove_orphans, dry_run;
+    bool restore, pull, remove_orphans, dry_run, rehearse, skip_rehearsal;
     /* Only for a redeploy, whose `file` has no text unless it is edited. The strings may be NULL. */
     const char *path, *revision;
     bool force;

@@ -10,6 +10,7 @@
 #include "core/wire/gen/telemetry.h"
 #include "core/wire/gen/volume.h"
 #include "lib/base/duration.h"
+#include "lib/base/rehearsal_names.h"
 
 #define EXPORT_GRACE_MS 60000 /* longer than a restart of the receiver */
 #define REALM_GRACE_MS  15000 /* the clusters differ for a moment after every change */
@@ -147,7 +148,8 @@ static void check_services(struct findings *f, const void *response, int64_t now
         const struct service_info *s = &all->services[i];
 
         stopped += s->desired == DESIRED_STOPPED;
-        check_service(f, s);
+        if (!rehearsal_name_matches(s->name)) /* its failure is the result of its operation */
+            check_service(f, s);
     }
     if (f->count == before)
         findings_add(f, FINDING_OK, "services", NULL, "%u without problems, %u stopped",
@@ -182,7 +184,7 @@ static void check_volumes(struct findings *f, const void *response, int64_t now_
         const struct volume_info *v = &all->volumes[i];
 
         check_lost_writes(f, v);
-        if (!v->services_n)
+        if (!v->services_n || rehearsal_name_matches(v->name))
             continue;
         unprotected += !v->copies_wanted && !v->backup_ms;
         if (v->emptied) {

@@ -152,6 +152,7 @@ enum flag_id {
     FLAG_DEEP,
     FLAG_RESTART,
     FLAG_DOWNLOAD,
+    FLAG_SKIP_REHEARSAL,
     FLAG_DEPLOY_ONLY, /* only `kith deploy` accepts the flags below */
     FLAG_ADOPT = FLAG_DEPLOY_ONLY,
     FLAG_REMOVE_ORPHANS,
@@ -159,6 +160,7 @@ enum flag_id {
     FLAG_NO_BUILD,
     FLAG_IMPORT_VOLUMES,
     FLAG_CLONE_FROM,
+    FLAG_REHEARSE,
     FLAG_SYNC,
     FLAG_ARCHIVE,
     FLAG_ORIGIN,

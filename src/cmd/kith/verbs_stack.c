@@ -148,13 +148,13 @@ static int kith_compose_keys(struct kith *k)
     return kith_print(k);
 }
 
-#define ENV_FLAGS (COMPOSE_FLAGS | F(STAGE) | F(DETACH) | F(FORCE))
+#define ENV_FLAGS (COMPOSE_FLAGS | F(STAGE) | F(DETACH) | F(FORCE) | F(SKIP_REHEARSAL))
 
 static const struct verb verbs[] = {
     {"deploy", "[SERVICE...]", 0, CHANGE_NAMES_MAX,
      COMPOSE_FLAGS | F(DRY_RUN) | F(IGNORE) | F(PUBLISH) | F(DEPLOY_ONLY) | F(ENV) | F(BY) |
          F(SIZE) | F(PULL) | F(BUILDER) | F(DETACH) | F(FORCE) | F(RESTORE) | F(EMPTY) | F(ACK) |
-         F(WAIT),
+         F(WAIT) | F(SKIP_REHEARSAL),
      "deploy a Compose project as a stack",
      "Prints the plan, applies all of it or nothing, and waits until every service is healthy. If one\n"
      "fails, it prints the reason and the last log lines, and exits with 1. The default of --timeout is\n"
@@ -181,7 +181,8 @@ static const struct verb verbs[] = {
     {"release cancel", "", 0, 0, COMPOSE_FLAGS, "end the release that is in progress",
      "The stack returns to the live release. A running migration is stopped, and may be left half done.\n",
      "kith release cancel -p shop", kith_release_cancel},
-    {"redeploy", "", 0, 0, COMPOSE_FLAGS | F(PULL) | F(DRY_RUN) | F(DETACH) | F(FORCE),
+    {"redeploy", "", 0, 0,
+     COMPOSE_FLAGS | F(PULL) | F(DRY_RUN) | F(DETACH) | F(FORCE) | F(SKIP_REHEARSAL),
      "deploy a stack's stored source with its stored variables",
      "It needs no project, and builds and uploads nothing. Images keep their digests without --pull.\n"
      "It needs --force to undo a rollback or another change since the release.\n",

@@ -32,6 +32,7 @@
 #include "core/control/network/silent_hosts.h"
 #include "core/control/network/traffic_meter.h"
 #include "core/control/operations/operation_runner.h"
+#include "core/control/operations/rehearsal.h"
 #include "core/control/placement/ranking.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/requests/audit_requests.h"
@@ -483,6 +484,7 @@ void control_on_disk_usage(struct control *c, struct turn *t, const struct event
 
 void control_on_pressure(struct control *c, struct turn *t, const struct event_pressure *e)
 {
+    rehearsal_on_pressure(c, t, e);
     memory_pressure_on_event(&c->local_instances, &c->context, t, e);
     disk_pressure_on_event(&c->local_instances, &c->context, t, e);
 }

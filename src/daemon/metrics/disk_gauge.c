@@ -37,6 +37,8 @@ struct disk_level disk_gauge_update(struct disk_gauge *g, struct disk_space disk
 
     level.lost = update_loss(g, disk.free, now_us / KITH_MIN);
     level.critical = disk.usable < disk.reserve || disk.usable < bytes_per_s * DISK_GAUGE_LEAD_S;
+    level.tight =
+        disk.usable < DISK_TIGHT_RESERVES * disk.reserve + bytes_per_s * DISK_GAUGE_LEAD_S;
     level.low = level.critical || disk.free < disk.total / LOW_DIVISOR;
     return level;
 }

@@ -2,7 +2,8 @@
 #define KITH_DAEMON_DISK_GAUGE_H
 /*
  * Classifies a file system by its free space. It is low below 10 %. It is critical below twice the reserve of
- * lib/os/disk_usage.h, or if a steady writer will reach the reserve within DISK_GAUGE_LEAD_S.
+ * lib/os/disk_usage.h, or if a steady writer will reach the reserve within DISK_GAUGE_LEAD_S. Before that it is tight:
+ * it is, or will by then be, below three times the reserve.
  */
 #include "core/wire/event.h"
 #include "lib/os/disk_usage.h"

@@ -15,6 +15,7 @@
 #include <unistd.h>
 
 #define LOW_DIVISOR      4
+#define SHORT_DIVISOR    8
 #define ROUTINE_INTERVAL (1 * KITH_MIN)
 #define SCORE_STEP       50 /* so that a score rarely changes */
 /* After a scan, as a multiple of its CPU time. A host may be short of memory all the time. */
@@ -237,6 +238,7 @@ bool oom_ranking_poll(struct oom_ranking *r, kith_time now_us, struct event_pres
     struct memory_level level = memory_group_measure("", &r->own.group);
     bool is_low = level.available_bytes < level.total_bytes / LOW_DIVISOR;
 
+    ret->memory_short = level.available_bytes < level.total_bytes / SHORT_DIVISOR;
     find_victims(r, ret, mem);
     if (!r->instances_n || !level.total_bytes || now_us < (is_low ? r->earliest_us : r->routine_us))
         return ret->host_oom;

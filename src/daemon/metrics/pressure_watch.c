@@ -29,13 +29,13 @@ static void poll_host(struct pressure_watch *w, kith_time now_us)
     struct report *r = report_new(EVENT_PRESSURE);
     struct event_pressure *e = &r->event.pressure;
     const char *paths[] = {w->data, arena_printf(&r->mem, "%s/data", w->data)};
-    bool is_short = oom_ranking_poll(w->ranking, now_us, e, &r->mem);
+    bool is_short = oom_ranking_poll(w->ranking, now_us, e, &r->mem) || e->memory_short;
     uint32_t disks_n = is_other_disk(paths[0], paths[1]) ? 2 : 1;
     struct disk_level *disks = arena_array(&r->mem, disks_n, sizeof(*disks));
 
     for (uint32_t k = 0; k < disks_n; k++) {
         disks[k] = disk_gauge_update(&w->gauges[k], disk_measure(paths[k]), now_us);
-        is_short |= disks[k].low;
+        is_short |= disks[k].low || disks[k].tight;
     }
     e->disks = disks;
     e->disks_n = disks_n;

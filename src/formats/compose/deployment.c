@@ -222,6 +222,7 @@ bool compose_build_request(struct get_plan *ret, struct compose_context *c,
                                             .images_n = options->images_n,
                                             .policies = list_policies(project, c->mem),
                                             .policies_n = services->count}};
+    ret->deployment.requires_rehearsal = tree_is(project->model, "x-kith.rehearsal", "required");
     bool fits = compose_request_fits(ret);
 
     if (!fits)

@@ -256,11 +256,13 @@ void translate_check_defaults(struct translation *t)
         return;
     uint32_t valid =
         (tree_get(defaults, "backup") ? 1u : 0u) + (data && data->kind == TREE_MAP ? 1u : 0u);
+    uint32_t others = (tree_get(defaults, "traefik") ? 1u : 0u) +
+                      (tree_is(defaults, "rehearsal", "required") ? 1u : 0u);
 
-    if (!defaults->count || valid + (tree_get(defaults, "traefik") ? 1u : 0u) != defaults->count)
+    if (!defaults->count || valid + others != defaults->count)
         compose_error(
             t->c, defaults->key_at,
-            "the top-level x-kith takes only `traefik`, `backup` and `data: {copies: N}`; other keys belong in a service");
+            "the top-level x-kith takes only `traefik`, `rehearsal: required`, `backup` and `data: {copies: N}`; other keys belong in a service");
     else if (valid && !t->has_inherited)
         translation_note(t, "the top-level x-kith applies to none of these services");
 }

@@ -29,5 +29,6 @@ static const struct column operation_items[] = {
     {.name = "remedy", .field = "remedy"},
     {.name = "log", .field = "log"},
     {.name = "log_dropped", .field = "log_dropped"},
+    {.name = "services", .field = "services"},
 };
 COLUMNS(operation, operation_info);

@@ -24,6 +24,7 @@ kith_base = static_library(
         'nearest.c',
         'own_user.c',
         'pattern.c',
+    'rehearsal_names.c',
         'rng.c',
         'sorted_list.c',
         'subject.c',

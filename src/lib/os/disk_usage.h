@@ -10,6 +10,7 @@
 #define DISK_RESERVE_DIVISOR  20 /* 5 % of the disk */
 #define DISK_RESERVE_MAX      (UINT64_C(1) << 30)
 #define DISK_PRESSURE_DIVISOR 5 /* 20 % of the disk */
+#define DISK_TIGHT_RESERVES   2 /* usable space that dispensable work leaves, in reserves */
 
 /* In bytes. All sizes are 0 on an error. */
 struct disk_space {

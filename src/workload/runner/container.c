@@ -2,6 +2,7 @@
 
 #include "core/wire/image_reference.h"
 #include "lib/base/capabilities.h"
+#include "lib/base/rehearsal_names.h"
 #include "lib/os/logfmt.h"
 #include "workload/runner/apparmor.h"
 #include "workload/runner/attach.h"
@@ -464,10 +465,23 @@ static int wait_for_host_paths(const struct start *s)
     return rc;
 }
 
+static int check_isolation(const struct start *s)
+{
+    struct buf cause = {0};
+    bool found = host_paths_find_special_file(&s->intent->container, &cause);
+    if (found)
+        snprintf(s->why, s->why_size, "it could reach production: %s", buf_cstr(&cause));
+    buf_deinit(&cause);
+    return found ? CHILD_INVALID : 0;
+}
+
 static int set_up_container(struct start *s)
 {
     const struct container_spec *spec = &s->intent->container;
+    bool is_rehearsal = rehearsal_name_matches(s->intent->service);
     int rc = wait_for_host_paths(s);
+    if (rc == 0 && is_rehearsal)
+        rc = check_isolation(s);
     if (rc == 0 && !spec->attached)
         rc = open_streams(s);
     if (rc == 0)
@@ -481,7 +495,7 @@ static int set_up_container(struct start *s)
         rc = create_dockerenv(s);
     if (rc == 0)
         rc = write_config(s);
-    if (rc == 0 && !host_paths_record(s->data, s->intent))
+    if (rc == 0 && !is_rehearsal && !host_paths_record(s->data, s->intent))
         rc = fail_start(s, CHILD_HOST_ERROR, "cannot record its host paths");
     if (rc == 0)
         rc = open_control_socket(s);

@@ -6,6 +6,7 @@
 
 #include <dirent.h>
 #include <errno.h>
+#include <fts.h>
 #include <limits.h>
 #include <mntent.h>
 #include <stdio.h>
@@ -231,4 +232,39 @@ bool host_paths_record(const char *data, const struct run_intent *intent)
 bool host_paths_adopt(const char *data, const struct run_intent *intent)
 {
     return visit_paths(data, intent, adopt_path, /* why= */ NULL);
+}
+
+static bool find_special_file(char *root, struct buf *why)
+{
+    FTS *walk = fts_open((char *[]){root, NULL}, FTS_PHYSICAL | FTS_COMFOLLOW | FTS_NOCHDIR,
+                         /* compar= */ NULL);
+    const FTSENT *entry;
+
+    if (!walk) {
+        buf_printf(why, "%s cannot be searched for sockets", root);
+        return true;
+    }
+    while ((entry = fts_read(walk)) != NULL && entry->fts_info != FTS_DEFAULT)
+        continue;
+    bool found = entry != NULL;
+
+    if (found)
+        buf_printf(why, "%s is a socket, pipe or device", entry->fts_path);
+    fts_close(walk);
+    return found;
+}
+
+bool host_paths_find_special_file(const struct container_spec *container, struct buf *why)
+{
+    struct arena mem = {0};
+    bool found = false;
+
+    for (uint32_t k = 0; !found && k < container->mounts_n; k++) {
+        const struct mount_spec *m = &container->mounts[k];
+
+        if (m->kind == MOUNT_KIND_HOST && !bytes_equal_str(m->host, "/usr"))
+            found = find_special_file(arena_str(&mem, m->host), why);
+    }
+    arena_deinit(&mem);
+    return found;
 }

@@ -30,4 +30,8 @@ bool host_paths_record(const char *data, const struct run_intent *intent);
  * access the paths. */
 bool host_paths_adopt(const char *data, const struct run_intent *intent);
 
+/* Looks for a socket, pipe or device, which a read-only mount does not protect, and describes it in `why`. It does not
+ * search /usr, which is large and static. */
+bool host_paths_find_special_file(const struct container_spec *container, struct buf *why);
+
 #endif

@@ -2,6 +2,7 @@
  * request from kithd. A lineage is the id that data keeps when it moves between hosts. */
 #include "workload/storage/pool_clone.h"
 
+#include "lib/os/disk_usage.h"
 #include "workload/runtime/lineage.h"
 #include "workload/runtime/storage_layout.h"
 #include "workload/storage/pool_set.h"
@@ -21,10 +22,13 @@ static bool run_copy_tool(struct backup_job *job, struct subprocess *p)
 static bool has_space_for(struct pool_set *s, const char *source)
 {
     struct subprocess du = {.argv = (const char *[]){"du", "-s", "-B1", "--", source, NULL}};
+    uint64_t margin = s->job->order.snapshots.dispensable
+                          ? DISK_TIGHT_RESERVES * disk_measure(s->pool.parent_dir).reserve
+                          : 0;
 
     return run_copy_tool(s->job, &du) &&
            backup_job_check_space(s->job, s->pool.parent_dir,
-                                  strtoull(arena_str(&s->job->mem, du.output), NULL, 10),
+                                  strtoull(arena_str(&s->job->mem, du.output), NULL, 10) + margin,
                                   "the clone");
 }
 

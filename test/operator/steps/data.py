@@ -163,6 +163,19 @@ def manage_backups(world: World, action: str) -> None:
         world.kith("secret set", "backup-password", str(world.directory / "keys/backup-password"), via=world.remote[0])
 
 
+@step("data", ("good", "failing"), needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
+def rehearse(world: World, migration: str) -> None:
+    """Rehearses a release. The result has to be that of its migration, and production has to stay as it is."""
+    require(world.project.copies != "off" and world.project.protects("worker") and not world.recovering and world.in_effect)
+    require(world.project.uploads == "none" and all(server.build == world.build for server in world.servers))
+    number = next(world.numbers)
+    project = replace(world.project, migration=f"{migration}-{number}", release=number)
+    outcome = push_and_deploy(world, world.checkout, project, "--rehearse", may_fail=migration == "failing")
+    if migration == "failing" and outcome.undisturbed and "the migration migrate failed" not in outcome.output:
+        world.violate("no-effect", "rehearse", "it does not report the failed migration: " + outcome.output)
+    world.expect_effect("rehearse", outcome, lambda: differences(world, world.project))
+
+
 @step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
 def clone(world: World) -> None:
     """Clones the stack, writes to the clone, and removes it."""

@@ -3,6 +3,7 @@ import {confirm, reportingErrors} from "./actions.js";
 import {advised} from "./alerts.js";
 import {change, get} from "./api.js";
 import {go} from "./app.js";
+import {closeNote, note} from "./dialog.js";
 import {shownDifference} from "./editor.js";
 import {button, checkbox, empty, heading, missing, panel, said, textField} from "./parts.js";
 import {openSignIn} from "./sign.js";
@@ -12,7 +13,7 @@ import {variablesTab} from "./variables.js";
 import {h} from "./view.js";
 
 /**
- * @typedef {{plan: Array<{service: string, action: string, changes: string[], overlaps: boolean}>, notes: string[]}} Plan
+ * @typedef {{plan: Array<{service: string, action: string, changes: string[], overlaps: boolean}>, notes: string[], needs_rehearsal?: boolean}} Plan
  * @typedef {{path: string, compose: string}} SourceFile
  * @typedef {{release: number, revision: string, drift: string, files: SourceFile[]}} Source
  * @typedef {{base: string, compose: string, problem: string, busy: boolean}} Draft `base` is the text that the edit began with
@@ -40,6 +41,26 @@ addEventListener("beforeunload", (event) => {
 });
 
 /**
+ * Returns when the rehearsal has passed. Otherwise it throws the reason, with the output of the service that failed.
+ * @param {string} method @param {string} path @param {object} body
+ */
+async function rehearse(method, path, body) {
+    let {rehearsal} = await change(method, path, {...body, rehearse: true});
+    const key = note("wait", "Rehearsing the release. Keep this page open to deploy it afterwards.");
+    try {
+        while (rehearsal.state === "running" || rehearsal.state === "cleaning") {
+            await new Promise((resolve) => setTimeout(resolve, 1000));
+            rehearsal = await get("/operations/" + rehearsal.id);
+        }
+    } finally {
+        closeNote(key);
+    }
+    const failed = rehearsal.services?.find((/** @type {{result: string}} */ service) => service.result === "failed");
+    if (rehearsal.state !== "succeeded")
+        throw new Error(`${rehearsal.error}\n${failed?.output || ""}`);
+}
+
+/**
  * Shows the plan of a request. Once that is confirmed, sends it and opens the stack's page, which shows the progress.
  * @param {string} name @param {string} method @param {string} path @param {object} body
  * @param {{above?: Child, warning?: string, done?: () => void}} extras
@@ -47,22 +68,31 @@ addEventListener("beforeunload", (event) => {
 async function planAndDeploy(name, method, path, body, {above, warning, done}) {
     const options = {pull: false, remove_orphans: false};
     /** @type {Plan} */
-    const {plan, notes} = await change(method, path, {...body, dry_run: true});
+    const {plan, notes, needs_rehearsal} = await change(method, path, {...body, dry_run: true});
+    const first = {rehearse: !!needs_rehearsal};
     const actionOf = (/** @type {string} */ action) => action === "orphan" && options.remove_orphans ? ACTIONS.remove : ACTIONS[action] || action;
     confirm({
         title: `Deploy ${name}`, does: "Deploy", danger: () => options.remove_orphans || !!warning,
         field: (redraw) => [above,
             plan.some((step) => step.action !== "create") && checkbox("Pull newer images", options, "pull", redraw),
+            !needs_rehearsal && plan.some((step) => step.action !== "create") && checkbox("Rehearse on a clone first", first, "rehearse", redraw),
             plan.some((step) => step.action === "orphan") && checkbox("Remove services that are not in the file", options, "remove_orphans", redraw)],
         preview: () => [
             warning && said(warning, "problem"),
             plan.map((step) => h("span", null, h("strong", null, said(step.service)), " ", actionOf(step.action), step.changes.length > 0 && said(": " + step.changes.join(", ")))),
             plan.filter((step) => step.overlaps).map((step) => said(
                 `The old and the new image of ${step.service} overlap. If they must not, use one replica and the update order stop-first.`, "quiet")),
+            first.rehearse && "It runs on a clone of the data first, and is deployed only if that passes.",
             options.pull && "Each service whose tag has a newer image is updated too.",
             notes.map((text) => h("span", {class: "quiet"}, advised(text))),
         ],
         run: async () => {
+            const dialog = document.querySelector("dialog");
+            if (first.rehearse) {
+                await rehearse(method, path, {...body, ...options});
+                if (!dialog?.open) /* it was cancelled meanwhile */
+                    return;
+            }
             await change(method, path, {...body, ...options});
             done?.();
             touchAll();

@@ -12,6 +12,7 @@
 #include "cmd/kith/cli_request.h"
 #include "cmd/kith/data/volumes.h"
 #include "cmd/kith/deploy/archive.h"
+#include "cmd/kith/deploy/rehearse.h"
 #include "cmd/kith/deploy/stacks.h"
 #include "cmd/kith/object.h"
 #include "core/control/catalog/volumes.h"
@@ -38,6 +39,7 @@ struct deploy_state {
     struct archive_deploy *archive; /* NULL without --archive */
     struct recording *recording;
     struct replay *replay; /* NULL unless it is a redeploy */
+    bool rehearses;
 };
 
 static void report_variables(const struct variable_list *stored)
@@ -91,6 +93,18 @@ static int reload_with_variables(struct kith *k, struct deploy_state *d)
     return status;
 }
 
+static int check_rehearsal_flags(struct kith *k)
+{
+    static const enum flag_id excluded[] = {FLAG_DRY_RUN,    FLAG_SKIP_REHEARSAL, FLAG_SYNC,
+                                            FLAG_CLONE_FROM, FLAG_IMPORT_VOLUMES, FLAG_RESTORE};
+
+    for (size_t i = 0; i < sizeof(excluded) / sizeof(*excluded); i++) {
+        if (args_has(&k->args, FLAG_REHEARSE) && args_has(&k->args, excluded[i]))
+            return kith_usage(k, "--rehearse excludes --%s", args_flags[excluded[i]].name);
+    }
+    return KITH_DONE;
+}
+
 /* Everything that needs neither a registry nor a cluster comes first, so that errors in the files are reported
  * quickly. */
 static int load_project(struct kith *k, struct deploy_state *d)
@@ -105,6 +119,8 @@ static int load_project(struct kith *k, struct deploy_state *d)
         (args_has(&k->args, FLAG_CLONE_FROM) || args_has(&k->args, FLAG_IMPORT_VOLUMES) ||
          args_has(&k->args, FLAG_EMPTY)))
         return kith_usage(k, "--restore excludes --clone-from, --import-volumes and --empty");
+    if (check_rehearsal_flags(k))
+        return KITH_USAGE;
     if (d->archive)
         sent_project_set_options(&d->archive->project, &options);
     options.services = (struct compose_list){k->args.words, (uint32_t)k->args.words_n};
@@ -271,11 +287,12 @@ static void report_steps(const struct deploy_plan *plan, bool (*matches)(const s
 }
 
 /* With -o json, a real deploy prints only its result. */
-static int show_plan(struct kith *k, const struct deploy_state *d)
+static int show_plan(struct kith *k, struct deploy_state *d)
 {
     const struct tree *note;
     int status;
 
+    d->request.deployment.skip_rehearsal = args_has(&k->args, FLAG_SKIP_REHEARSAL);
     k->conn.positions = d->services.ingress_positions;
     k->conn.positions_n = d->services.count;
     const struct deploy_plan *plan =
@@ -284,6 +301,12 @@ static int show_plan(struct kith *k, const struct deploy_state *d)
     k->conn.positions_n = 0;
     if (!plan)
         return status;
+    d->rehearses = plan->needs_rehearsal || args_has(&k->args, FLAG_REHEARSE);
+    if (!plan->can_rehearse && !d->request.deployment.skip_rehearsal &&
+        (d->rehearses || d->request.deployment.requires_rehearsal))
+        return kith_failed("some hosts run a version without rehearsals: upgrade them first");
+    if (plan->needs_rehearsal)
+        kith_progress("note: this release must pass a rehearsal first");
     if (!object_is_requested(k) || args_has(&k->args, FLAG_DRY_RUN))
         (void)view_response(&k->out, WIRE_DEPLOY_PLAN, plan, kith_style(k, VIEW_LIST));
     status = kith_print(k);
@@ -400,6 +423,10 @@ static int commit_deployment(struct kith *k, struct deploy_state *d)
         build_sandbox_release_builder(&d->archive->sandbox);
     if (status == KITH_DONE)
         status = upload_finish(&k->uploads, &k->conn);
+    if (status == KITH_DONE && d->rehearses)
+        status = rehearse_release(k, &d->request);
+    if (args_has(&k->args, FLAG_REHEARSE))
+        return status;
     if (status == KITH_DONE)
         status = upload_sync(&k->uploads, sync_volume, &k->conn);
     /* from here on, the deploy continues without this process */

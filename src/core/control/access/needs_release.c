@@ -7,6 +7,7 @@
 
 #include "core/control/catalog/service_data.h"
 #include "core/control/commands/deploy.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/control_internal.h"
 #include "core/control/stacks/approvals.h"
 
@@ -26,6 +27,7 @@ bool needs_is_release_request(uint16_t kind)
     case WIRE_PUT_LAYER:
     case WIRE_RESOLVE_IMAGES:
     case WIRE_ROLL_BACK_RELEASE:
+    case WIRE_START_REHEARSAL:
         return true;
     default:
         return false;
@@ -127,8 +129,16 @@ static void require_for_weakening(struct needs *n, struct bytes stack,
     n->cause = (struct need_cause){0};
 }
 
+static void protect_rehearsals(struct needs *n, const struct deployment *d)
+{
+    if (d && (d->skip_rehearsal || (!d->requires_rehearsal && ulid_is_zero(&d->repeats))) &&
+        rehearsal_gate_is_on(n->turn->state, d->stack, &n->mem))
+        needs_add_beyond_release(n, d->stack, d->stack, "giving up its required rehearsal");
+}
+
 void needs_add_protection(struct needs *n, const struct apply *request)
 {
+    protect_rehearsals(n, request->deployment);
     for (uint32_t k = 0; k < request->specs_n; k++) {
         const struct service_spec *next = &request->specs[k],
                                   *current = find_live_spec(n, next->name);

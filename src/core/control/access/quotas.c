@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/service_status.h"
 #include "core/wire/gen/batch.h"
+#include "core/wire/gen/operation.h"
 
 struct usage {
     uint64_t keys;
@@ -152,6 +153,7 @@ static uint32_t count_new_services(const struct catalog *catalog, const struct s
 static uint32_t count_created(const struct catalog *catalog, const struct incoming *in,
                               struct arena *mem)
 {
+    struct start_rehearsal rehearsal;
     struct submit_batch batch;
     struct apply apply;
     struct wire_error err;
@@ -161,6 +163,10 @@ static uint32_t count_created(const struct catalog *catalog, const struct incomi
         return apply_decode(&apply, in->payload, mem, &err)
                    ? 0
                    : count_new_services(catalog, apply.specs, apply.specs_n);
+    if (in->envelope->kind == WIRE_START_REHEARSAL)
+        return start_rehearsal_decode(&rehearsal, in->payload, mem, &err)
+                   ? 0
+                   : count_new_services(catalog, rehearsal.specs, rehearsal.specs_n);
     if (submit_batch_decode(&batch, in->payload, mem, &err))
         return 0;
     for (uint32_t i = 0; i < batch.steps_n; i++)
@@ -194,7 +200,8 @@ const char *quotas_check(const struct context *c, const struct turn *t, const st
 {
     if (in->envelope->kind == WIRE_CHANGE_KEYS && (who->limits.keys || who->limits.bytes))
         return check_key_quotas(t, in->payload, who, mem);
-    if ((in->envelope->kind == WIRE_APPLY || in->envelope->kind == WIRE_SUBMIT_BATCH) &&
+    if ((in->envelope->kind == WIRE_APPLY || in->envelope->kind == WIRE_SUBMIT_BATCH ||
+         in->envelope->kind == WIRE_START_REHEARSAL) &&
         who->limits.services)
         return check_service_quota(&c->catalog, in, who, mem);
     return NULL;

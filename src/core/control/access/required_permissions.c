@@ -124,6 +124,16 @@ static void apply(struct needs *n, const void *request)
         NEED_ALL(RUN, SERVICE);
 }
 
+/* It also runs the services of the stack that the request omits. */
+static void start_rehearsal(struct needs *n, const void *request)
+{
+    const struct start_rehearsal *r = request;
+
+    apply(n,
+          &(struct apply){.specs = r->specs, .specs_n = r->specs_n, .deployment = &r->deployment});
+    NEED(RUN, STACK, r->deployment.stack);
+}
+
 static void plan(struct needs *n, const void *request)
 {
     const struct get_plan *r = request;
@@ -428,6 +438,8 @@ static void change_volume(struct needs *n, const void *request)
 {
     const struct change_volume *r = request;
 
+    if (r->anonymous.len) /* in the directory of a process, it could be a link to any path */
+        NEED_ALL(RUN, NODE);
     if (r->name.len)
         needs_add_volume(n, r->name, r->stack);
     if (r->from.len) /* a clone exposes the source's data */

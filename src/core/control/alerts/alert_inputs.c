@@ -25,6 +25,7 @@
 #include "core/state/state.h"
 #include "core/wire/fault_text.h"
 #include "lib/base/mem.h"
+#include "lib/base/rehearsal_names.h"
 #include "lib/base/volume_names.h"
 
 #include <string.h>
@@ -244,7 +245,8 @@ static void collect_services(struct metric_batch *out, const struct catalog *c,
     {
         if (s->has_backup && service_exists(c, s) && coordinator_is_self(c, &s->id))
             collect_backups(out, c, t, s);
-        if (!service_is_active(c, s) || !coordinator_is_self(c, &s->id))
+        if (!service_is_active(c, s) || !coordinator_is_self(c, &s->id) ||
+            rehearsal_name_matches(s->row.name))
             continue;
         if (s->is_job) {
             collect_job(out, c, s);

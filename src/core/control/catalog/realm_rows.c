@@ -3,6 +3,7 @@
 #include "core/auth/rolebook.h"
 #include "core/control/catalog/patterns.h"
 #include "core/control/catalog/restore_drill.h"
+#include "lib/base/rehearsal_names.h"
 
 static bool read_row(const struct row *row, struct realm *ret, struct arena *mem)
 {
@@ -53,7 +54,7 @@ bool realm_is_drill_service(const struct realm_row *r, struct bytes service)
 bool realm_has_service(const struct realm_row *r, struct bytes service)
 {
     return patterns_match(r->services, r->services_n, service) &&
-           !realm_is_drill_service(r, service) &&
+           !realm_is_drill_service(r, service) && !rehearsal_name_matches(service) &&
            !(r->interval_ms && restore_drill_is_scratch_name(service));
 }
 

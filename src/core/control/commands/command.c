@@ -6,6 +6,7 @@
 #include "core/control/commands/desired_state.h"
 #include "core/control/commands/new_version.h"
 #include "core/control/commands/overcommit.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/rename.h"
 #include "core/control/commands/resize.h"
@@ -246,6 +247,22 @@ static void execute_apply(struct cmd_txn *cmd, const struct apply *request)
     buf_deinit(&why.text);
 }
 
+/* Returns false after rejecting the command. A rollback runs no migration, and must not wait. */
+static bool check_rehearsal(struct cmd_txn *cmd, const struct apply *request)
+{
+    if (request->deployment && request->deployment->skip_rehearsal)
+        cmd_txn_add_arg(cmd, "skip_rehearsal", bytes_str("true"));
+    if (cmd->meta.rollback_target.len ||
+        !rehearsal_gate_blocks(&cmd->control->context, cmd->turn, request, &cmd->mem))
+        return true;
+    buf_str(
+        &cmd->text,
+        "the stack requires a rehearsal, and this release has not passed one: rehearse it first, or use --skip-rehearsal");
+    cmd->services_n = 0;
+    cmd_txn_reject(cmd, (struct bytes){0});
+    return false;
+}
+
 static void set_meta(struct cmd_txn *cmd, const struct command_meta *meta, const struct ulid *cause)
 {
     cmd->meta = *meta;
@@ -286,7 +303,7 @@ void command_run_apply(struct control *c, struct turn *t, const struct incoming 
         &(struct spec_ownership){
             .catalog = &c->context.catalog, .turn = t, .who = in->permissions, .mem = &cmd.mem},
         confined.specs, confined.specs_n);
-    if (cmd_txn_admit(&cmd))
+    if (cmd_txn_admit(&cmd) && check_rehearsal(&cmd, request))
         execute_apply(&cmd, &confined);
     cmd_txn_deinit(&cmd);
 }

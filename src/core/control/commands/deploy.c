@@ -4,6 +4,7 @@
 #include "core/control/catalog/spec_items.h"
 #include "core/control/commands/command_history.h"
 #include "core/control/commands/desired_state.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/commands/relocation.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/commands/validate_network.h"
@@ -13,6 +14,7 @@
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/network/attachment.h"
+#include "core/control/network/spec_isolation.h"
 #include "core/control/placement/assessment.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/stacks/sources.h"
@@ -504,6 +506,12 @@ static bool prepare_deployment(const struct prepare_args *p, const struct apply 
                              ", and this is " BYTES_FMT
                              ": choose another name with -p, or replace that stack with --adopt",
                              BYTES_ARG(d->stack), BYTES_ARG(row->origin), BYTES_ARG(d->origin));
+    if (d->requires_rehearsal && !d->skip_rehearsal &&
+        members_feature_level(p->c->catalog.members) < FEATURE_REHEARSALS)
+        return refuse_deploy(p, none,
+                             "some hosts run a version without rehearsals: upgrade them first");
+    if (ulid_is_zero(&d->repeats))
+        row->requires_rehearsal = d->requires_rehearsal;
     row->origin = d->origin;
     row->images = d->images;
     row->images_n = d->images_n;
@@ -635,6 +643,26 @@ bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
             return false;
     }
     return true;
+}
+
+bool deploy_preview(struct deploy *ret, const struct context *c, struct turn *t,
+                    const struct incoming *in, const struct apply *request, struct arena *mem,
+                    struct validate_error *err)
+{
+    struct spec_ownership ownership = {
+        .catalog = &c->catalog, .turn = t, .who = in->permissions, .mem = mem};
+    struct ulid *ids = arena_array(mem, request->specs_n, sizeof(*ids));
+    struct apply confined = *request;
+
+    confined.specs =
+        spec_isolation_apply(&c->catalog, t, in, request->specs, request->specs_n, mem);
+    for (uint32_t k = 0; k < request->specs_n; k++) {
+        const struct service *s = catalog_find_current(&c->catalog, request->specs[k].name);
+
+        ids[k] = s ? s->id : turn_ulid(t);
+    }
+    confined.specs = spec_ownership_record(&ownership, confined.specs, confined.specs_n);
+    return deploy_prepare(ret, c, t, in->permissions, &confined, ids, mem, err);
 }
 
 void deploy_deinit(struct deploy *d)
@@ -837,6 +865,20 @@ static void release_ownership(struct cmd_txn *cmd, enum stack_row_kind kind, str
 
     for (uint32_t k = 0; k < names.count; k++)
         stack_row_delete(&cmd->control->context, cmd->turn, kind, names.items[k]);
+}
+
+void deploy_purge_stack(struct cmd_txn *cmd, struct bytes stack)
+{
+    struct stack_row row;
+
+    if (!stack_row_get(cmd->turn->state, STACK_ITSELF, stack, &row, &cmd->mem))
+        return;
+    (void)count_or_drop_data(cmd, &row.id, /* drop= */ true);
+    release_ownership(cmd, STACK_SERVICE, stack);
+    release_ownership(cmd, STACK_NETWORK, stack);
+    release_ownership(cmd, STACK_VOLUME, stack);
+    bundles_delete_keys(cmd->turn, stack);
+    stack_row_delete(&cmd->control->context, cmd->turn, STACK_ITSELF, stack);
 }
 
 /* Named volumes are removed by a majority, in a request of their own. */

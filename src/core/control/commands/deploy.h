@@ -31,6 +31,10 @@ struct deploy {
 bool deploy_prepare(struct deploy *ret, const struct context *c, struct turn *t,
                     const struct authority_subject *who, const struct apply *request,
                     const struct ulid *ids, struct arena *mem, struct validate_error *err);
+/* The same for a request as its sender `in` has made it, and that is not going to be written. */
+bool deploy_preview(struct deploy *ret, const struct context *c, struct turn *t,
+                    const struct incoming *in, const struct apply *request, struct arena *mem,
+                    struct validate_error *err);
 void deploy_deinit(struct deploy *d);
 
 /* Writes the stacks, their keys and their ownership rows. Call it before writing the services. Returns false if
@@ -52,6 +56,9 @@ struct stack_names deploy_list_services(const struct context *c, const struct tu
 
 /* Whether a deploy starts this unchanged service again. */
 bool deploy_should_restart(const struct catalog *c, const struct service *s);
+
+/* Deletes the data directories, keys and rows of a scratch stack whose services and volumes are gone. */
+void deploy_purge_stack(struct cmd_txn *cmd, struct bytes stack);
 
 /* Handles a remove_stack request. */
 void deploy_remove(struct control *c, struct turn *t, const struct incoming *in);

@@ -1,7 +1,7 @@
 #include "core/control/commands/drill.h"
 
 #include "core/control/catalog/patterns.h"
-#include "core/control/commands/rewrite_references.h"
+#include "core/control/commands/isolated_spec.h"
 #include "core/control/control_internal.h"
 #include "core/control/endpoints/remote_calls.h"
 #include "core/control/federation/standby/drills.h"
@@ -12,7 +12,6 @@
 #include "core/control/stacks/stack_rows.h"
 #include "core/control/storage/drill_volumes.h"
 #include "core/wire/gen/bridge.h"
-#include "core/wire/ingress_names.h"
 #include "lib/base/name_syntax.h"
 
 #include <string.h>
@@ -69,70 +68,16 @@ static void isolate_mounts(struct container_spec *container, const struct servic
     container->mounts = mounts;
 }
 
-/* With the data and the passwords of production, a copy must not reach what production does. */
-static void isolate_networks(struct network_spec *network, const struct service_spec *from,
-                             struct arena *mem)
-{
-    struct network_use *uses = arena_array(mem, network->networks_n, sizeof(*uses));
-    struct pair *links = arena_array(mem, network->links_n, sizeof(*links));
-    uint32_t links_n = 0;
-
-    for (uint32_t k = 0; k < network->networks_n; k++) {
-        uses[k] = network->networks[k];
-        uses[k].name = DRILL_NAME(uses[k].name, mem);
-        uses[k].internal |= from->stack.name.len > 0;
-        uses[k].external = false;
-    }
-    network->networks = uses;
-    network->publish_n = 0;
-    for (uint32_t k = 0; k < network->links_n; k++) {
-        if (!from->stack.name.len ||
-            (bytes_starts(network->links[k].value, bytes_str(REALM_DRILL_SERVICES))))
-            links[links_n++] = network->links[k];
-    }
-    network->links = links;
-    network->links_n = links_n;
-}
-
-/* A migration that was skipped, or a job, takes no part. */
-static void drop_absent_dependencies(struct service_spec *spec, struct arena *mem)
-{
-    struct start_dependency *kept = arena_array(mem, spec->depends_on_n, sizeof(*kept));
-    uint32_t n = 0;
-
-    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
-        if (bytes_starts(spec->depends_on[k].service, bytes_str(REALM_DRILL_SERVICES)))
-            kept[n++] = spec->depends_on[k];
-    }
-    spec->depends_on = kept;
-    spec->depends_on_n = n;
-}
-
 static struct service_spec make_drill_spec(const struct participants *set,
                                            const struct service_spec *from, uint32_t count)
 {
     struct name_mapping mapping = {.name_of = name_in_drill, .arg = set, .mem = set->mem};
-    struct service_spec spec = rewrite_references(&mapping, from);
-    struct pair *env = arena_array(set->mem, spec.env_n + 1, sizeof(*env));
+    struct service_spec spec = isolated_spec_make(from, &mapping, bytes_str(REALM_DRILL_SERVICES));
 
-    for (uint32_t i = 0; i < spec.env_n; i++)
-        env[i] = spec.env[i];
-    if (spec.env_n < SERVICE_SPEC_ENV_MAX_ITEMS)
-        env[spec.env_n++] = (struct pair){bytes_str("KITH_DRILL"), bytes_str("1")};
-    spec.env = env;
-    spec.name = DRILL_NAME(from->name, set->mem);
     spec.count = count;
-    ingress_routes_clear(&spec.mesh);
-    /* Export nothing to other clusters. */
-    spec.remote = (struct remote_spec){0};
-    spec.backup = NULL;
-    spec.copies = NULL;
-    spec.mesh.route_secrets = (struct sealed_bundle){0};
     if (from->stack.name.len)
         spec.stack.name = DRILL_NAME(from->stack.name, set->mem);
     isolate_mounts(&spec.container, from, set->mem);
-    isolate_networks(&spec.network, from, set->mem);
-    drop_absent_dependencies(&spec, set->mem);
     return spec;
 }
 

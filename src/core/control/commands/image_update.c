@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/cmd_txn.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/commands/release_drift.h"
 #include "core/control/control_internal.h"
 #include "core/control/stacks/bundles.h"
@@ -133,6 +134,8 @@ const char *image_update_release(struct image_update *u, const struct image_meta
 {
     if (!has_same_settings(current, *next))
         return "it has other volumes, ports, or another health check or stop signal";
+    if (rehearsal_gate_is_on(u->turn->state, u->live->stack, u->mem))
+        return "the stack requires a rehearsal";
     struct deployment deployment = describe_deployment(u, current, next);
     struct service_spec *specs = arena_array(u->mem, u->specs_n, sizeof(*specs));
     struct bundle *bundles = arena_array(u->mem, u->specs_n, sizeof(*bundles));

@@ -3,6 +3,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/edges.h"
 #include "core/wire/text.h"
+#include "lib/base/rehearsal_names.h"
 
 #include <string.h>
 
@@ -212,7 +213,7 @@ void heal_slots(struct heal_pass *pass)
     SERVICES_FOREACH(s, c)
     {
         if (s->is_job || !service_has_spec(s) || !service_is_active(c, s) ||
-            !coordinator_is_self(c, &s->id))
+            rehearsal_name_matches(s->row.name) || !coordinator_is_self(c, &s->id))
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         check_slot(pass, s, p, &targets);

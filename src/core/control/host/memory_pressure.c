@@ -7,6 +7,7 @@
 #include "core/state/journal.h"
 #include "core/wire/oom_scores.h"
 #include "lib/base/mem.h"
+#include "lib/base/rehearsal_names.h"
 
 /* A kill frees memory before it is noticed, so the highest sample of this period names the users. */
 #define PEAK_TIME      (5 * KITH_SEC)
@@ -51,7 +52,9 @@ static struct ranked_process rank_instance(const struct context *c, const struct
 
     if (i->spec->container.oom_score_adj)
         return p;
-    if ((limit && limit <= reserved) || holds_floating_address(i->spec))
+    if (rehearsal_name_matches(i->spec->name))
+        p.score_beyond = OOM_SCORE_MAX;
+    else if ((limit && limit <= reserved) || holds_floating_address(i->spec))
         p.score_beyond = OOM_SCORE_RESERVED;
     else
         p.score_beyond = eviction_has_data(c, i) ? OOM_SCORE_DATA : OOM_SCORE_OTHER;

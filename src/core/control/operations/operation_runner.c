@@ -7,6 +7,7 @@
 #include "core/control/operations/operation_calls.h"
 #include "core/control/operations/operation_rows.h"
 #include "core/control/operations/operation_status.h"
+#include "core/control/operations/rehearsal.h"
 #include "core/control/operations/restore_operation.h"
 #include "core/state/cluster_time.h"
 #include "core/state/journal.h"
@@ -28,6 +29,7 @@ static const struct operation_procedure *const procedures[] = {
     [OPERATION_KIND_RECOVERY] = &recovery_procedure,
     [OPERATION_KIND_DRILL] = &drill_procedure,
     [OPERATION_KIND_CLONE] = &clone_procedure,
+    [OPERATION_KIND_REHEARSAL] = &rehearsal_procedure,
 };
 
 struct operation_runner {
@@ -110,7 +112,8 @@ static bool conflicts_with(const struct operation *op, const struct operation_ro
     if (is_restore(row) && is_restore(other))
         return !operation_rows_find_cancel(op->turn->state, &other->id, op->mem);
     return row->kind == other->kind &&
-           (row->kind != OPERATION_KIND_CLONE || other->state == OPERATION_STATE_RUNNING);
+           ((row->kind != OPERATION_KIND_CLONE && row->kind != OPERATION_KIND_REHEARSAL) ||
+            other->state == OPERATION_STATE_RUNNING);
 }
 
 static void check_admission(struct operation *op)

@@ -7,13 +7,13 @@
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/deploy.h"
 #include "core/control/commands/overcommit.h"
+#include "core/control/commands/rehearsal_gate.h"
 #include "core/control/commands/release_revert.h"
 #include "core/control/commands/resize.h"
 #include "core/control/commands/spec_ownership.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/rolling_update.h"
 #include "core/control/network/attachment.h"
-#include "core/control/network/spec_isolation.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/requests/stack_requests.h"
 #include "core/control/stacks/release_rows.h"
@@ -378,12 +378,15 @@ static struct plan_step plan_orphan(const struct apply *request, const struct se
 }
 
 static void send_plan(const struct context *c, struct turn *t, const struct incoming *in,
-                      const struct deploy *d, struct arena *mem)
+                      const struct deploy *d, bool needs_rehearsal, struct arena *mem)
 {
     struct plan_step *steps =
         arena_array(mem, d->request.specs_n + d->orphans.count, sizeof(*steps));
     const char **overcommits = overcommit_predict(&c->catalog, &d->request, mem);
-    struct deploy_plan plan = {.steps = steps};
+    struct deploy_plan plan = {.steps = steps,
+                               .can_rehearse =
+                                   members_feature_level(c->catalog.members) >= FEATURE_REHEARSALS,
+                               .needs_rehearsal = needs_rehearsal};
     struct buf out = {0};
 
     for (uint32_t k = 0; k < d->request.specs_n; k++)
@@ -411,22 +414,10 @@ void stack_requests_plan(const struct context *c, struct turn *t, const struct i
         return;
     }
     struct apply apply = {
-        .specs = spec_isolation_apply(&c->catalog, t, in, request.specs, request.specs_n, &mem),
-        .specs_n = request.specs_n,
-        .deployment = &request.deployment};
-    struct ulid *ids = arena_array(&mem, apply.specs_n, sizeof(*ids));
+        .specs = request.specs, .specs_n = request.specs_n, .deployment = &request.deployment};
 
-    for (uint32_t k = 0; k < apply.specs_n; k++) {
-        const struct service *s = catalog_find_current(&c->catalog, apply.specs[k].name);
-
-        ids[k] = s ? s->id : turn_ulid(t);
-    }
-    apply.specs = spec_ownership_record(
-        &(struct spec_ownership){
-            .catalog = &c->catalog, .turn = t, .who = in->permissions, .mem = &mem},
-        apply.specs, apply.specs_n);
-    if (deploy_prepare(&d, c, t, in->permissions, &apply, ids, &mem, &why))
-        send_plan(c, t, in, &d, &mem);
+    if (deploy_preview(&d, c, t, in, &apply, &mem, &why))
+        send_plan(c, t, in, &d, rehearsal_gate_blocks(c, t, &apply, &mem), &mem);
     else
         turn_fail(t, in, FAIL_CODE_REJECTED, BYTES_FMT "%s%s", BYTES_ARG(why.service),
                   why.service.len ? ": " : "", buf_cstr(&why.text));

@@ -4,6 +4,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/snapshot_home.h"
+#include "lib/base/rehearsal_names.h"
 
 static void choose_set(struct volume_ctx *w, struct volume *next)
 {
@@ -30,12 +31,17 @@ const char *volume_clone_plan(struct volume_ctx *w, const struct change_volume *
                             BYTES_ARG(change->from));
     if (change->seed.len || change->host.len)
         return "a clone has no seed, and is created on the host of its source";
+    if (change->anonymous.len &&
+        (!volume_is_directory(source->name) || !volume_name_is_valid(change->anonymous)))
+        return "`anonymous` must name an anonymous volume of a data directory";
     const char *why = snapshot_why_blocked(&w->context->catalog, w->turn->state, source,
                                            &change->snapshot, &w->draft.mem);
 
     next->home = source->home;
-    next->origin = (struct volume_origin){
-        .set = source->pool.set, .snapshot = change->snapshot, .volume = source->id};
+    next->origin = (struct volume_origin){.set = source->pool.set,
+                                          .snapshot = change->snapshot,
+                                          .volume = source->id,
+                                          .anonymous = change->anonymous};
     if (change->pooled && w->draft.base->pooled_n < COPIES_VOLUMES_MAX)
         choose_set(w, next);
     return why;
@@ -63,11 +69,13 @@ static void start_clone(struct volume_ctx *w, struct task *task, const struct vo
 
         pool_ops_write_row(w, &v->next_set, &row);
     }
-    snapshot_home_start_task(w, task, &v->id,
-                             &(struct snapshot_order){.set = v->next_set,
-                                                      .generation = v->next_generation,
-                                                      .origin = v->origin,
-                                                      .clone = v->id});
+    snapshot_home_start_task(
+        w, task, &v->id,
+        &(struct snapshot_order){.set = v->next_set,
+                                 .generation = v->next_generation,
+                                 .origin = v->origin,
+                                 .clone = v->id,
+                                 .dispensable = rehearsal_name_matches(v->name)});
 }
 
 void volume_clone_create(struct volume_ctx *w, const struct volume *v)

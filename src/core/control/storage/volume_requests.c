@@ -661,7 +661,7 @@ static const char *validate_change(const struct context *c, const struct change_
     bool named_only =
         change->action == VOLUME_ACTION_CREATE || change->action == VOLUME_ACTION_SYNC;
 
-    if (volume_is_directory(change->from))
+    if (volume_is_directory(change->from) && !change->anonymous.len)
         return "a data directory cannot be cloned: `kith restore --from` copies its backup";
     if (!(named_only ? volume_name_is_valid(change->name) : volume_ref_is_valid(change->name)) &&
         !(change->action == VOLUME_ACTION_REMOVE && !change->name.len && change->stack.len))

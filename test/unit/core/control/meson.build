@@ -73,6 +73,7 @@ unit_modules = [
     'network/network_seeds',
     'network/paths',
     'operations/operations',
+    'operations/rehearsal',
     'placement/rebalancer',
     'placement/traffic_moves',
     'placement/colocation',

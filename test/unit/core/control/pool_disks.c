@@ -676,6 +676,10 @@ static void save(struct node *n, const struct snapshot_order *order)
     if (!ulid_is_zero(&order->clone) &&
         !find(disk, &order->origin.snapshot, /* is_snapshot= */ true))
         complain(n, "a clone lacks its snapshot");
+    if (!ulid_is_zero(&order->clone) && ulid_is_zero(&order->set)) /* it has a history of its own */
+        (void)pool_disks_pass(
+            n, /* from= */ NULL,
+            &(struct effect_move_data){.pass = DATA_PASS_CREATE, .lineage = order->clone});
     for (uint32_t k = 0; k < order->remove_n + creates; k++) {
         struct subvolume *s = find(disk, k < order->remove_n ? &order->remove[k] : &order->create,
                                    /* is_snapshot= */ true);

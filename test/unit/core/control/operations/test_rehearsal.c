@@ -1,0 +1,260 @@
+#include "core/control/operations/operation_rows.h"
+#include "core/control/operations/rehearsal_spec.h"
+#include "core/control/stacks/stack_rows.h"
+#include "core/wire/gen/snapshot.h"
+#include "lib/base/rehearsal_names.h"
+
+#include "../stacks/shop.h"
+#include "copy_cluster.h"
+
+#define HOSTS 3
+#define COPY  "shop--rehearsal-00002a-"
+
+static const struct ulid rehearsal_id = {.b = {1, [15] = 0x2a}};
+
+enum { DB, MIGRATE, WEB, SERVICES };
+
+struct release {
+    struct service_spec specs[SERVICES];
+    struct bundle bundles[SERVICES];
+    struct start_dependency after;
+    struct copies_spec snapshots;
+    struct deployment deployment;
+};
+
+static struct release *make_release(struct world *w, unsigned version)
+{
+    struct release *r = arena_alloc(&w->kept, sizeof(*r));
+
+    *r = (struct release){.specs = {shop_spec(w, "db", 1, false),
+                                    shop_spec(w, "migrate", version, false),
+                                    shop_spec(w, "web", version, false)},
+                          .after = {bytes_str("shop-migrate"), START_CONDITION_COMPLETED, false},
+                          .snapshots = {.snapshots = 2},
+                          .deployment = {.stack = bytes_str("shop"),
+                                         .bundles = r->bundles,
+                                         .bundles_n = SERVICES,
+                                         .requires_rehearsal = true}};
+    shop_mount(w, &r->specs[DB], "shop_orders");
+    r->specs[DB].copies = &r->snapshots;
+    r->specs[MIGRATE].on_exit = ON_EXIT_NEVER;
+    r->specs[WEB].depends_on = &r->after;
+    r->specs[WEB].depends_on_n = 1;
+    return r;
+}
+
+static bool deploy(struct world *w, const struct release *r)
+{
+    return world_question(
+        w, 0, WIRE_APPLY,
+        &(struct apply){.specs = r->specs, .specs_n = SERVICES, .deployment = &r->deployment});
+}
+
+static bool rehearse(struct world *w, unsigned node, const struct release *r)
+{
+    return world_question(w, node, WIRE_START_REHEARSAL,
+                          &(struct start_rehearsal){.id = rehearsal_id,
+                                                    .specs = r->specs,
+                                                    .specs_n = SERVICES,
+                                                    .deployment = r->deployment});
+}
+
+static struct world *start_shop(void)
+{
+    struct world *w = cluster_new(HOSTS);
+
+    pool_disks_settings(w)->allows_deletion = true; /* of the clone */
+    assert_true(deploy(w, make_release(w, 1)));
+    run_migration(w, 1, 0);
+    world_trait(w, COPY "migrate", TRAIT_FINISHES);
+    return w;
+}
+
+static const struct operation_row *read_row(struct world *w, unsigned node)
+{
+    return operation_rows_find(w->nodes[node].state, &rehearsal_id, &w->kept);
+}
+
+static void assert_nothing_left(struct world *w, unsigned node)
+{
+    const struct volume_snapshot_list *all =
+        world_question(w, node, WIRE_GET_VOLUME_SNAPSHOTS,
+                       &(struct get_volume_snapshots){bytes_str("shop_orders")});
+
+    for (uint32_t k = 0; k < all->snapshots_n; k++)
+        assert_int_not_equal(all->snapshots[k].reason, SNAPSHOT_REASON_REQUEST);
+    for (struct row row = {0}; state_walk(w->nodes[node].state, TABLE_ID_STACK, &row);)
+        assert_false(rehearsal_name_matches(row.key));
+    assert_int_equal(w->nodes[node].control->context.catalog.with_row_n, SERVICES);
+    assert_int_equal(w->nodes[node].control->context.catalog.volumes.count, 1);
+    assert_int_equal(world_running(w, COPY "db") + world_running(w, COPY "web"), 0);
+    assert_true(runs(w, "shop-web", 1) && runs(w, "shop-db", 1));
+}
+
+/* Returns the error. */
+static const char *await_end(struct world *w)
+{
+    world_pass(w, KITH_SEC);
+    for (unsigned k = 0; k < 600 && operation_is_open(read_row(w, 0)->state); k++)
+        world_pass(w, KITH_SEC);
+    assert_string_equal(arena_str(&w->kept, read_row(w, 0)->waiting_for), "");
+    assert_false(operation_is_open(read_row(w, 0)->state));
+    world_pass(w, 10 * KITH_SEC);
+    assert_nothing_left(w, 0);
+    return arena_str(&w->kept, read_row(w, 0)->error);
+}
+
+static void a_pass_admits_only_that_release(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+
+    assert_false(deploy(w, make_release(w, 2)));
+    assert_true(world_refused(w, "requires a rehearsal"));
+    assert_true(rehearse(w, 1, make_release(w, 2)) && rehearse(w, 1, make_release(w, 2)));
+    assert_string_equal(await_end(w), "");
+    assert_int_equal(times_logged(w, "start " COPY "migrate"), 1);
+    assert_false(deploy(w, make_release(w, 3)));
+    assert_true(deploy(w, make_release(w, 2)));
+    assert_false(deploy(w, make_release(w, 2)));
+    cluster_free(w);
+}
+
+static void a_service_that_does_not_work_fails_it(void **state)
+{
+    (void)state;
+    static const unsigned traits[] = {TRAIT_CRASHES, TRAIT_BROKEN, TRAIT_SICK};
+
+    for (size_t k = 0; k < sizeof(traits) / sizeof(*traits); k++) {
+        struct world *w = start_shop();
+        struct release *r = make_release(w, 2);
+
+        r->specs[WEB].rollback_ms = 60000;
+        world_trait(w, COPY "web", traits[k]);
+        assert_true(rehearse(w, 0, r));
+        assert_has(bytes_str(await_end(w)), "the rehearsal failed: web");
+        assert_false(deploy(w, r));
+        cluster_free(w);
+    }
+}
+
+static void the_copy_has_no_way_to_production(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+    struct service_spec *specs = make_release(w, 2)->specs, *web = &specs[WEB];
+    struct rehearsal_members all = {specs, SERVICES, bytes_str("shop--rehearsal-00002a"), &w->kept};
+    struct operation op = {.mem = &w->kept};
+    struct bytes needs[] = {bytes_str("mail"), bytes_str("shop-db")};
+    struct pair env = {bytes_str("TO"), bytes_str("${mesh.shop-db},${mesh.mail},${token},${addr}")};
+
+    web->needs = web->tags = needs;
+    web->needs_n = web->tags_n = web->count = web->priority = 2;
+    web->env = &env;
+    web->env_n = 1;
+    web->mesh = (struct mesh_spec){.kind = MESH_KIND_HTTP, .host = bytes_str("shop.example")};
+    web->bus.enabled = true;
+    struct service_spec copy = rehearsal_spec_make(&op, &all, web);
+
+    assert_has(copy.env->value,
+               "${endpoint." COPY "db},blocked.invalid:1,blocked.invalid:1,${addr}");
+    assert_true(copy.needs_n == 1 && bytes_equal_str(*copy.needs, COPY "db"));
+    assert_true(copy.network.networks_n == 1 && copy.network.networks->internal);
+    assert_true(wire_is_zero(&mesh_spec_struct, &copy.mesh) && !copy.bus.enabled);
+    assert_true(copy.count == 1 && !copy.tags_n && !copy.priority);
+    assert_has(op.row.log->text, "the service mail, ${mesh.mail}, ${token}");
+    web->network = (struct network_spec){.mode = NETWORK_MODE_SERVICE, .service = needs[0]};
+    (void)rehearsal_spec_make(&op, &all, web);
+    assert_has(op.row.error, "shares the network of mail");
+    cluster_free(w);
+}
+
+/* ---- faults ---- */
+
+enum fault { RESTART, POWER_LOSS, PARTITION, LOSS_OF_DATA_HOST, LOW_MEMORY, FAULTS };
+
+/* Returns false if the rehearsal ends before its row has changed so often. */
+static bool await_writes(struct world *w, unsigned node, unsigned count)
+{
+    const struct operation_row *last = read_row(w, node);
+
+    while (count && operation_is_open(last->state)) {
+        world_pass(w, 10 * KITH_MS);
+        const struct operation_row *row = read_row(w, node);
+
+        count -= !wire_equal(&operation_row_struct, row, last);
+        last = row;
+    }
+    return operation_is_open(last->state);
+}
+
+static void inject_fault(struct world *w, enum fault fault, unsigned node)
+{
+    if (fault == LOW_MEMORY) {
+        struct turn t = world_begin(&w->nodes[node]);
+
+        control_on_pressure(w->nodes[node].control, &t,
+                            &(struct event_pressure){.memory_short = true,
+                                                     .disks = &(struct disk_level){0},
+                                                     .disks_n = 1});
+        world_finish(&w->nodes[node], &t);
+        world_pass(w, 100 * KITH_MS);
+        assert_int_equal(world_running(w, COPY "db"), 0);
+    } else if (fault == PARTITION) {
+        cluster_isolate(w, node);
+        world_pass(w, KITH_MIN);
+        cluster_heal(w);
+    } else {
+        (fault == RESTART ? world_crash : cluster_power_off)(w, node);
+        world_pass(w, fault == RESTART ? KITH_SEC : KITH_MIN);
+        world_restart(w, node);
+    }
+    world_pass(w, 10 * KITH_SEC);
+}
+
+static bool run_with_fault(enum fault fault, unsigned writes)
+{
+    struct world *w = start_shop();
+    unsigned home = world_host_of(w, "shop-db");
+    unsigned coordinator = fault == LOSS_OF_DATA_HOST ? home : (home + 1) % HOSTS;
+
+    assert_true(rehearse(w, coordinator, make_release(w, 2)));
+    world_pass(w, 2 * LATENCY);
+    bool is_open = await_writes(w, coordinator, writes);
+    bool is_decided = read_row(w, coordinator)->state != OPERATION_STATE_RUNNING;
+
+    inject_fault(w, fault, fault == LOW_MEMORY ? home : coordinator);
+    const char *error = await_end(w);
+
+    if (fault == RESTART)
+        assert_string_equal(error, "");
+    if (fault == LOW_MEMORY && !is_decided)
+        assert_has(bytes_str(error), "short of memory");
+    cluster_free(w);
+    return is_open;
+}
+
+static void it_ends_and_is_removed_after_a_fault_at_any_step(void **state)
+{
+    (void)state;
+    for (enum fault fault = 0; fault < FAULTS; fault++) {
+        unsigned writes = 0;
+
+        while (run_with_fault(fault, writes))
+            writes++;
+        print_message("fault %u: %u steps\n", (unsigned)fault, writes);
+        assert_true(writes >= 10);
+    }
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_pass_admits_only_that_release),
+        cmocka_unit_test(a_service_that_does_not_work_fails_it),
+        cmocka_unit_test(the_copy_has_no_way_to_production),
+        cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
