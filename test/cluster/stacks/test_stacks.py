@@ -272,7 +272,7 @@ def releases_are_listed_and_rolled_back(cluster):
     p = Project(cluster, "news", """x-app: &app {<<: *base, environment: {V: "${V}"}, healthcheck: {test: "true", interval: 200ms}}
 services:
   web: {<<: *app, depends_on: {migrate: {condition: service_completed_successfully}}}
-  worker: {<<: *app, x-kith: {on_rollback: revert}}
+  worker: {<<: *app, cap_add: ["${CAPABILITY:-SYS_NICE}"], x-kith: {on_rollback: revert}}
   migrate: {<<: *base, command: "sleep ${PAUSE:-0}"}
 """, V=1)
     commit = "0123456789" * 4
@@ -292,12 +292,12 @@ services:
     p.kith("deploy", "web", "--remove-orphans")
     expect("after a part", versions(), ["2", "1"])
     has(p.kith("release", "show"), commit[:8], "untouched")
-    p.set(V=3, PAUSE=1000)
+    p.set(V=3, PAUSE=1000, CAPABILITY="CHOWN")
     has(p.kith("deploy", "--timeout", "5s", status=1), "`kith release cancel`")
     (p.path / "role.yaml").write_text("role: news\nrules: [{may: run, on: 'stack:news'}]\n")
     p.kith("role", "apply", "role.yaml")
     team = cluster.peers[0].ask("token", "create", "news", "--role", "news")["token"]
-    for verb in ("cancel", "rollback"):  # the team could not deploy an image from a path on the host
+    for verb in ("cancel", "rollback"):  # release 3 has withdrawn the approval of the capability
         has(p.kith("release", verb, token=team, status=1), "Permission denied")
     has(p.kith("release", "cancel"), "returns to release 2")
     p.kith("release", "rollback")
