@@ -297,7 +297,7 @@ def it_outlives_its_client_and_its_coordinator(lab):
     lab.write_notes("sleep 2; echo ran >>/data/runs; cat /data/runs")
     for step, victim in [*((step, lab.peers[1]) for step in steps), ("cloning", lab.peers[0]), ("migrating", lab.peers[0])]:
         with lab.spawn("--rehearse", peer=victim) as client:
-            operation = next(line for line in client.stdout if "(operation " in line or "kith: " in line)
+            operation = next(line for line in client.stdout if "(operation " in line or line.startswith("kith: "))
             has(operation, "(operation ")
             operation = operation.split()[-1].rstrip(")")
             wait(step, lambda step=step: steps[step]() or report().get("state") in ("succeeded", "failed"), PATIENCE_S, 0.05)
