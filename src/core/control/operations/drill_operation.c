@@ -191,7 +191,9 @@ static void restore_scratch(struct operation *op)
         return;
     }
     /* The rest is about the former data, which a drill discards. */
-    op->row.restored = bytes_of(result, strcspn(result, ";"));
+    const char *rest = strchr(result, ';');
+
+    op->row.restored = rest ? bytes_of(result, (size_t)(rest - result)) : bytes_str(result);
     operation_log(op, OPERATION_LEVEL_PROGRESS, BYTES_FMT "; starting the scratch instance",
                   BYTES_ARG(op->row.restored));
     operation_enter_step(op, STEP_START);
