@@ -177,9 +177,10 @@ void clone_operation_plan(struct operation *op, const struct start_clone *reques
         operation_fail(op, BYTES_FMT " cannot be a clone of itself", BYTES_ARG(request->stack));
     select_volumes(op, request);
     struct originals originals = list_originals(op);
+    struct originals guarded = {originals.specs, request->force ? 0 : originals.count};
 
     for (uint32_t k = 0; k < request->specs_n; k++)
-        check_service(op, &request->specs[k], request->force ? (struct originals){0} : originals);
+        check_service(op, &request->specs[k], guarded);
     for (uint32_t k = 0; !request->specs_n && k < originals.count; k++)
         warn_of_omitted(op, originals.specs[k]);
     if (!op->row.clone.volumes_n)
