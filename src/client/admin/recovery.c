@@ -52,13 +52,13 @@ int recovery_restore(struct operation_client *c, const struct start_restore *req
 
 static bool has_majority(struct operation *op)
 {
-    const struct member_list *all =
+    const struct member_list *list =
         operation_call(op, WIRE_GET_MEMBERS, &(struct get_members){.all = true});
     uint32_t voters = 0, alive = 0;
 
-    for (uint32_t i = 0; all && i < all->members_n; i++) {
-        voters += all->members[i].is_voter;
-        alive += all->members[i].is_voter && all->members[i].state == MEMBER_STATE_ALIVE;
+    for (uint32_t i = 0; list && i < list->members_n; i++) {
+        voters += list->members[i].is_voter;
+        alive += list->members[i].is_voter && list->members[i].state == MEMBER_STATE_ALIVE;
     }
     return !voters || 2 * alive > voters;
 }
