@@ -1,5 +1,6 @@
 #include "lib/base/rehearsal_names.h"
 
+#include "lib/base/ascii.h"
 #include "lib/base/name_syntax.h"
 
 #include <string.h>
@@ -25,7 +26,8 @@ bool rehearsal_name_matches(struct bytes name)
         bool matches = name.data[at] == '-' && memcmp(name.data + at, INFIX, len) == 0;
 
         for (size_t k = 0; matches && k < ID_DIGITS; k++)
-            matches = memchr("0123456789abcdef", name.data[at + len + k], 16) != NULL;
+            matches =
+                ascii_is_lower_alnum(name.data[at + len + k]) && name.data[at + len + k] <= 'f';
         if (matches)
             return true;
     }

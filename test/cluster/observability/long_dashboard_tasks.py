@@ -4,6 +4,7 @@
 KITH_SHOTS=DIRECTORY keeps a screenshot of each page in each size and theme.
 """
 import functools
+import glob
 import itertools
 import json
 import os
@@ -262,6 +263,32 @@ def a_viewer_changes_nothing(u):
         expect(path, request(u.peer, method, "/api/v1/" + path, token, json.dumps(body).encode()).status, 403)
 
 
+def pass_a_required_rehearsal(u):
+    """A failed rehearsal shows its migration's output and releases nothing. One that passes is followed by its release."""
+    def compose(script):
+        app = {"image": IMAGE, "init": True, "command": ["sleep", "9999"], "x-kith": {"data": "cache"},
+               "depends_on": {"migrate": {"condition": "service_completed_successfully"}}}
+        return json.dumps({"services": {"migrate": {"image": IMAGE, "command": ["sh", "-c", script]}, "app": app},
+                           "x-kith": {"rehearsal": "required"}})
+
+    def release(script):
+        u.paste("Compose YAML", compose(script))
+        u.do("button", "Show the plan")
+        u.b.sees("on a clone of the data first")
+        u.do("button", "Deploy")
+
+    u.api("PUT", "", {"compose": compose("true")})
+    u.open("stacks/" + u.stack)
+    u.await_release(1)
+    u.do("link", "Compose file")
+    release("seq -s + 3; false")
+    wait("the output of the migration", lambda: "1+2+3" in u.b.text(), SLOW_S)
+    u.do("button", "Cancel")
+    release("echo repaired")
+    u.await_release(2)
+    wait("the removal of the clones' directories", lambda: not glob.glob(u.peer.data + "/data/*--rehearsal-*/*/*"), SLOW_S)
+
+
 TASKS = (deploy, change_a_variable, add_a_domain, find_a_failure_and_roll_back, run_psql, restore)
 
 
@@ -277,7 +304,8 @@ def main():
         with inside(cluster.host(cluster.peers[0])), Browser() as b:
             b.look(1360)
             mouse, keys = User(cluster, b, "shop", b.click), User(cluster, b, "blog", b.press)
-            turns = ((mouse, (empty_pages, *TASKS, full_pages)), (keys, TASKS), (mouse, (a_viewer_changes_nothing,)))
+            turns = ((mouse, (empty_pages, *TASKS, full_pages)), (keys, TASKS),
+                     (User(cluster, b, "wiki", b.click), (pass_a_required_rehearsal,)), (mouse, (a_viewer_changes_nothing,)))
             return story(*(functools.partial(step, user) for user, steps in turns for step in steps))
 
 

@@ -245,6 +245,8 @@ def a_stack_requires_rehearsals(lab):
     token = pathlib.Path(lab.folder, "ci.token").read_text().strip()
     lab.write_notes("touch /data/damage; echo third; false", required=True)
     has(lab.release(status=1, token=token), "the rehearsal failed", "migrate | third")
+    done = lab.run("deploy", "-f", str(lab.file), "--rehearse", "-o", "json", check=False)
+    expect("the result as JSON", (done.returncode, json.loads(done.stdout)["state"]), (1, "failed"))
     expect("production's files", lab.run("exec", "notes-app", "--", "ls", "/data"), "")
     has(lab.release("--skip-rehearsal", status=1, token=token), "giving up its required rehearsal")
     lab.write_notes()

@@ -81,7 +81,7 @@ export async function ask(path, options) {
     } catch {
         data = {error: {code: "unreadable", text: text.slice(0, 500)}};
     }
-    if (!answer.ok || data?.error)
+    if (!answer.ok || data?.error?.code) /* the `error` of an operation is data */
         throw new Refused(answer.status, data?.error?.code || "", data?.error?.text || `the host responded with ${answer.status}`);
     return {data, kept: Number(answer.headers.get("X-Kith-Kept") || 0)};
 }

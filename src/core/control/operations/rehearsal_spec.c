@@ -21,8 +21,7 @@
 static bool may_have_sockets(struct bytes path, struct arena *mem)
 {
     static const char *const trees[] = {"/dev", "/proc", "/run", "/var/run"};
-    const char *extension = strrchr(arena_str(mem, path), '.');
-    bool may = extension && (strcmp(extension, ".sock") == 0 || strcmp(extension, ".socket") == 0);
+    bool may = strstr(arena_str(mem, path), ".sock") != NULL;
 
     for (size_t k = 0; k < sizeof(trees) / sizeof(*trees); k++)
         may |= mount_path_is_within(bytes_str(trees[k]), path) ||
