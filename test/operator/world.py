@@ -26,7 +26,7 @@ now = time.time  # comparable with the times that Kith reports
 TIMEOUT_S = 60  # given to each command
 OVERRUN_S = 45
 SILENCE_S = 30
-REASON = re.compile(r"\b(h\d+|db|store|web|site|worker|migrate|cache|majority|voters|shop_[\w.]+)\b")
+REASON = re.compile(r"\b(h\d+|db|store|web|site|worker|migrate|cache|late-app|majority|voters|shop_[\w.]+)\b")
 
 
 class NotApplicable(Exception):

@@ -88,8 +88,9 @@ static uint32_t count_crashes(const struct catalog *c, const struct instance *i,
 {
     const struct member *host = members_get(c->members, instance_node(i));
 
-    if (row->crashes || !row->exits || i->state != INSTANCE_STATE_PENDING || !host || !host->row ||
-        host->row->feature_level >= FEATURE_CRASH_STREAKS || !service_has_spec(i->service))
+    if (row->crashes || !row->exit_status || i->state != INSTANCE_STATE_PENDING || !host ||
+        !host->row || host->row->feature_level >= FEATURE_CRASH_STREAKS ||
+        !service_has_spec(i->service))
         return row->crashes;
     const struct release_service *e = release_find_service(
         release_read_newest(c->state, target_spec(c, i->service)->stack.name, mem),
