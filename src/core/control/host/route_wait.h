@@ -18,8 +18,7 @@ struct route_wait {    /* zeroed: not waiting */
     kith_time next_us; /* the next attempt to connect */
     uint32_t port;     /* index in the instance's ports */
     bool reported;     /* the instance's row names the port */
-    bool has_listener; /* the port was open on some address before the last attempt */
-    bool on_loopback;  /* and that attempt has failed nevertheless */
+    bool on_loopback;  /* the port is open, but not on the instance's address */
 };
 
 static inline bool route_wait_is_active(const struct route_wait *w)

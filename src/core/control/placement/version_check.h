@@ -6,8 +6,8 @@
  *
  *   good   as many slots are healthy with it as before, and none runs another version
  *   bad    an instance of it was unhealthy, and no further one became healthy, for the specification's `rollback`;
- *          immediately when no instance of it is healthy and it could not be started or, in a stack, exited
- *          ROLLBACK_CRASH_EXITS times
+ *          immediately when no instance of it is healthy and it could not be started or, in a stack, is in a crash
+ *          loop (assessment.h)
  *
  * A check may pass while every call fails. So, whatever was decided, a version is also bad when the mesh of any host
  * finds within `rollback` that calls to it fail much more often than calls to the previous version
@@ -21,7 +21,7 @@
  *
  * The verdict is a row of table version. Every host runs the newest version that is not bad (catalog.h), so a rollback
  * needs no further command, and never overwrites a version that a user applied in the meantime. A good version stays
- * good: a service that becomes unhealthy later is not rolled back.
+ * good: a service that becomes unhealthy later is not rolled back, unless its release fails.
  *
  * While any host does not support that table, nothing is decided, and the update stays where it is.
  */
@@ -32,13 +32,8 @@
 
 #define ROLLBACK_DEFAULT_TIMEOUT (5 * KITH_MIN) /* default of `rollback` */
 /* If no instance tries the version for this long, its rollback timer restarts. */
-#define ROLLBACK_IDLE_RESET  (10 * KITH_SEC)
-#define ROLLBACK_CRASH_EXITS 7u /* about 10 s with the backoff of Compose services */
-#define ROLLBACK_TIMERS_MAX  1024u
-
-/* Starts the suffix of an instance's reason while it waits for a restart. A rollback strips the suffix, since no
- * restart will follow. */
-#define VERSION_CHECK_RESTART_TEXT "; starts again in "
+#define ROLLBACK_IDLE_RESET (10 * KITH_SEC)
+#define ROLLBACK_TIMERS_MAX 1024u
 
 struct context;
 struct scheduler;
@@ -46,9 +41,7 @@ struct scheduler;
 /* The rollback timer of a version that an instance runs without being healthy. */
 struct rollback_timer {
     struct ulid service, spec;
-    uint32_t max_healthy;   /* the most slots that have been healthy with this version */
-    struct ulid instance;   /* the instance that is trying the version */
-    uint32_t initial_exits; /* its exit count when first seen */
+    uint32_t max_healthy; /* the most slots that have been healthy with this version */
     kith_time since_us;
     kith_time idle_since_us; /* since when no instance tries the version; 0 while one does */
 };
@@ -78,8 +71,5 @@ void version_check_on_mesh_status(const struct scheduler *scheduler, struct cont
 /* Writes the verdict on the version in effect. Returns false if this host cannot write now. */
 bool version_check_put_verdict(struct context *c, struct turn *t, const struct service *s,
                                struct version_row row);
-/* Such as "on h2: exited with status 1". */
-const char *version_check_describe_failure(const struct catalog *c, const struct instance *i,
-                                           struct arena *mem);
 
 #endif
