@@ -79,6 +79,7 @@ TEST_UPGRADES = {
     "cluster/data/long_standby_mixed.py": "0.4.0",
     "cluster/long_operator.py": "0.3.0 0.4.0",
     "cluster/long_realm_upgrade.py": "0.4.0",
+    "cluster/stacks/long_pending_releases.py": "0.4.0",
     "cluster/long_stack_upgrade.py": "0.3.0",
     "cluster/network/long_published_ports.py": "0.3.0",
     "cluster/network/long_routes.py": "0.3.0",

@@ -172,6 +172,7 @@ planted = files(
     '../core/control/host/volume_mounts.c',
     '../core/control/placement/removal.c',
     '../core/control/stacks/migration_lock.c',
+    '../core/control/stacks/serving.c',
     '../core/control/stacks/start_order.c',
     '../core/gossip/membership/first_start.c',
     '../core/gossip/membership/gossip_request.c',

@@ -41,6 +41,7 @@
 #include "core/control/requests/mount_requests.h"
 #include "core/control/requests/request.h"
 #include "core/control/requests/retained_requests.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/storage/volume_home.h"
 #include "core/state/cluster_time.h"
 #include "core/state/table_schema.h"
@@ -224,6 +225,7 @@ void control_start(struct control *c, struct turn *t, const struct event_start *
     network_start(&c->network, ctx, t, start);
     telemetry_agent_start(&c->telemetry, ctx, t, start->version);
     storage_load_volumes(ctx, t);
+    (void)serving_advance(&ctx->catalog, /* poll= */ true);
     registrar_update_addresses(&c->endpoints, ctx, t);
     discovery_schedule_full(&c->endpoints, ctx, t, t->now_us);
     c->kv.reconfig.down_limit_us = start->voter_timeout_us;

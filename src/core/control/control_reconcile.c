@@ -13,7 +13,8 @@
  * A round first clears `dirty` and `cluster_dirty`. A write sets them again, which causes a second round. If they
  * are set after that, control_deadline() requests another turn at once. The order matters for these calls:
  *
- * - control_watch_lost_hosts() is first: it updates `scheduler.lost_hosts` for other parts, and its result resets
+ * - advance_versions() begins a round, and follows the parts that change the target version of a service.
+ * - control_watch_lost_hosts() is next: it updates `scheduler.lost_hosts` for other parts, and its result resets
  *   the deadline.
  * - scheduler_reconcile() precedes host_reconcile(), which admits the new placements in the same round.
  * - network_reconcile() and host_reconcile() precede reconcile_mesh(), because they set `mesh_check_due`.
@@ -38,6 +39,7 @@
 #include "core/control/kv/orphan_sessions.h"
 #include "core/control/network/traffic_meter.h"
 #include "core/control/operations/operation_runner.h"
+#include "core/control/stacks/serving.h"
 
 static void reconcile_kv(struct control *c, struct turn *t)
 {
@@ -79,6 +81,20 @@ static void reconcile_local(struct control *c, struct turn *t, bool full_pass, b
     add_deadline(ctx, storage_deadline(&c->storage));
 }
 
+/* For the parts that cache specifications, a transition is like a change of the service's row. */
+static void advance_versions(struct control *c, struct turn *t, bool poll)
+{
+    const struct row changed = {.table = TABLE_ID_SERVICE};
+
+    if (!serving_advance(&c->context.catalog, poll))
+        return;
+    c->context.dirty = c->context.cluster_dirty = c->context.mesh_check_due = true;
+    c->endpoints.failover.items_valid = false;
+    (void)bridges_on_row(&c->bridges, &changed, t->now_us);
+    network_on_row(&c->network, &c->context, &changed);
+    https_on_row(&c->https, &c->context, t, &changed);
+}
+
 /* Returns false if nothing was due. */
 static bool run_reconcilers(struct control *c, struct turn *t)
 {
@@ -101,6 +117,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
     /* The catalog sees each write immediately. The second round lets earlier parts react to the writes of later
      * ones. */
     for (unsigned round = 0; round < 2; round++) {
+        advance_versions(c, t, /* poll= */ true);
         bool full_pass = ctx->dirty;
 
         c->storage.is_outdated |= ctx->cluster_dirty;
@@ -108,6 +125,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         ctx->deadline_us = control_watch_lost_hosts(c, t);
         legacy_state_convert(&c->storage.legacy_services, ctx, t);
         add_deadline(ctx, scheduler_reconcile(&c->scheduler, ctx, t));
+        advance_versions(c, t, /* poll= */ false);
         add_deadline(ctx, traffic_meter_reconcile(c->traffic_meter, ctx, t));
         add_deadline(ctx, rebalancer_reconcile(&c->scheduler, &c->rebalancer, ctx, t));
         add_deadline(ctx, descheduler_reconcile(&c->scheduler, &c->affinity_repair, ctx, t));
@@ -147,6 +165,7 @@ static bool run_reconcilers(struct control *c, struct turn *t)
         add_deadline(ctx, operation_runner_reconcile(c, t));
         cmd_tracker_reconcile(&c->cmd_tracker, ctx, t);
         add_deadline(ctx, executor_reconcile(c, t));
+        advance_versions(c, t, /* poll= */ false);
         overdue = false;
         if (!ctx->dirty && !ctx->cluster_dirty)
             break;

@@ -75,7 +75,7 @@ void haproxy_steps_write(struct buf *out, struct mesh *m)
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        if (!s->configured)
+        if (!s->configured || mesh_awaits_switch(s))
             continue;
         /* HAProxy handles requests between two commands. So servers get a weight before others lose theirs or leave. */
         for (uint32_t i = 0; i < s->servers_n; i++) {
@@ -136,7 +136,7 @@ void haproxy_steps_write_pre_reload(struct buf *out, struct mesh *m)
     struct mesh_service *s;
 
     TREE_FOREACH (s, mesh_services, &m->services) {
-        if (s->configured)
+        if (s->configured || mesh_awaits_switch(s))
             continue;
         bool departs = has_departure(s);
 

@@ -122,15 +122,19 @@ static bool assign_route_port(const struct mesh_service *s, struct mesh_server *
     return true;
 }
 
-/* During an update that changes the service's port, an instance of the previous version has to keep serving. */
-static bool is_port_of_its_version(const struct lookup_mesh *settings,
-                                   const struct lookup_endpoint *e)
+/* During an update, each instance receives requests at the port of its own version. */
+static struct version_port find_version_port(const struct lookup_mesh *settings,
+                                             const struct lookup_endpoint *e)
 {
+    struct version_port ret = {0};
+
     for (uint32_t i = 0; i < settings->other_ports_n; i++) {
         if (ulid_equal(&settings->other_ports[i].version, &e->version))
-            return bytes_equal(settings->other_ports[i].port_name, e->port_name);
+            ret = settings->other_ports[i];
     }
-    return false;
+    if (!ret.port_name.len)
+        ret.port_name = settings->spec.port;
+    return ret;
 }
 
 /* The endpoints that are healthy or in transition, in the order of their ids. Returns how many. */
@@ -149,6 +153,8 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_mesh 
         /* HAProxy resolves no name for a server that is added at run time. */
         if (!e->port || ipaddr_scope(e->addr) == IPADDR_INVALID)
             continue;
+        struct version_port own = find_version_port(settings, e);
+
         list[n++] = (struct mesh_server){
             .id = e->instance,
             .addr = arena_bytes(&s->mem, e->addr),
@@ -156,18 +162,17 @@ static uint32_t list_endpoints(struct mesh_service *s, const struct lookup_mesh 
             .tunneled = e->tunneled,
             .base_weight = e->weight,
             .canary = canary_of(&s->spec, entry, e),
-            .wanted = healthy,
-            .in_transition = !healthy,
+            .wanted = healthy && !own.excluded,
+            .in_transition = !healthy || own.excluded,
             .weight = MESH_WEIGHT,
         };
         if (!e->registration.len) {
             list[n - 1].node = e->node;
             list[n - 1].version = e->version;
         }
-        if (s->spec.port.len && !e->registration.len && e->port_name.len &&
-            !bytes_equal(e->port_name, s->spec.port) &&
-            !assign_route_port(s, &list[n - 1], e->port_name) &&
-            !is_port_of_its_version(settings, e))
+        if (own.port_name.len && !e->registration.len && e->port_name.len &&
+            !bytes_equal(e->port_name, own.port_name) &&
+            !assign_route_port(s, &list[n - 1], e->port_name))
             n--;
     }
     if (n)
@@ -447,6 +452,35 @@ static void copy_access_log(struct mesh_service *s, const struct mesh_service *o
     buf_deinit(&encoded);
 }
 
+/* Whether the servers that HAProxy uses, and those that it should use, have several versions. */
+static bool has_mixed_versions(const struct mesh_service *s)
+{
+    const struct ulid *version = NULL;
+
+    for (uint32_t i = 0; i < s->servers_n; i++) {
+        const struct mesh_server *server = &s->servers[i];
+
+        if (ulid_is_zero(&server->version) ||
+            (!server->wanted && server->applied != MESH_SERVER_READY))
+            continue;
+        if (version && !ulid_equal(version, &server->version))
+            return true;
+        version = &server->version;
+    }
+    return false;
+}
+
+bool mesh_awaits_any_switch(struct mesh *m)
+{
+    struct mesh_service *s;
+
+    TREE_FOREACH (s, mesh_services, &m->services) {
+        if (mesh_awaits_switch(s))
+            return true;
+    }
+    return false;
+}
+
 static void update_service(struct mesh *m, const struct lookup_service *entry,
                            const struct lookup_mesh *settings)
 {
@@ -478,6 +512,7 @@ static void update_service(struct mesh *m, const struct lookup_service *entry,
         s->refusal = arena_bytes(&s->mem, old->refusal);
     s->configured = old->configured && same && same_server_targets(s, old);
     s->loaded = old->loaded && s->configured;
+    s->switched = mesh_awaits_switch(old) || (previous && !same && has_mixed_versions(s));
     keep_concurrency(s, old, settings->concurrency);
     copy_access_log(s, old, settings);
     s->stats = old->stats;

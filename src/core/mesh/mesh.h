@@ -145,8 +145,10 @@ struct mesh_service {
     bool seen;                       /* updated since the current full snapshot began */
     bool configured;                 /* up to date in HAProxy's configuration file */
     bool loaded;                     /* the current worker has loaded that file */
-    struct bytes refusal;            /* HAProxy's message, while it is excluded (exclusion.h) */
-    struct arena mem;                /* backs all fields above; rebuilt on each change */
+    bool
+        switched; /* a new version took over since it was last `loaded`: see mesh_awaits_switch() */
+    struct bytes refusal; /* HAProxy's message, while it is excluded (exclusion.h) */
+    struct arena mem;     /* backs all fields above; rebuilt on each change */
 };
 
 /* Backend 0 is the baseline. One follows for each canary of spec.traffic, and then one for each of `route_ports`. */
@@ -199,5 +201,14 @@ struct mesh_service *mesh_find(const struct mesh *m, struct bytes name);        
 struct mesh_server *mesh_server(const struct mesh_service *s, const struct ulid *id); /* or NULL */
 /* Records that HAProxy has deleted a draining server. */
 void mesh_server_deleted(struct mesh_service *s, const struct ulid *id);
+
+/* Whether the service's routes change together with the version of its servers. HAProxy's current worker must then keep
+ * its previous servers until the reload: it would have none left, or apply the wrong routes to the new ones. */
+static inline bool mesh_awaits_switch(const struct mesh_service *s)
+{
+    return s->switched && !s->loaded;
+}
+
+bool mesh_awaits_any_switch(struct mesh *m);
 
 #endif

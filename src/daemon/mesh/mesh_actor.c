@@ -443,6 +443,8 @@ static void update_weights(struct mesh_actor *a, kith_time now_us)
 static void apply_lookup(struct mesh_actor *a, const struct effect_lookup *e)
 {
     mesh_apply_lookup(&a->mesh, e);
+    if (a->mesh.needs_reload && mesh_awaits_any_switch(&a->mesh))
+        a->periodic_us = 0; /* report `stale_reload` now */
     a->used = e->mesh_used;
     /* The daemon's initial full update arrives in parts: `full_begin` marks the first, and `full_end` the last. Later
      * updates are incremental. */
@@ -510,15 +512,16 @@ static void apply_effect(struct mesh_actor *a, const struct effect *e)
 static void report_status(struct mesh_actor *a, kith_time now_us)
 {
     struct buf status = {0};
-    struct mesh_problems trouble = {.problem = proxy_problem(a->proxy),
-                                    .still_running = a->state != PROXY_OFF,
-                                    .starting = a->state != PROXY_UP,
-                                    .stale_reload = a->state == PROXY_LOADING && a->replay.len > 0,
-                                    .certificates = buf_bytes(&a->certs.error),
-                                    .https = a->cert_path != NULL && a->state != PROXY_OFF,
-                                    .ingress = a->ports.problem.len > 0
-                                                   ? buf_bytes(&a->ports.problem)
-                                                   : haproxy_https_refusal(&a->mesh.https)};
+    struct mesh_problems trouble = {
+        .problem = proxy_problem(a->proxy),
+        .still_running = a->state != PROXY_OFF,
+        .starting = a->state != PROXY_UP,
+        .stale_reload = (a->state == PROXY_LOADING && a->replay.len > 0) ||
+                        (a->state != PROXY_OFF && mesh_awaits_any_switch(&a->mesh)),
+        .certificates = buf_bytes(&a->certs.error),
+        .https = a->cert_path != NULL && a->state != PROXY_OFF,
+        .ingress = a->ports.problem.len > 0 ? buf_bytes(&a->ports.problem)
+                                            : haproxy_https_refusal(&a->mesh.https)};
     mesh_status_write(&status, &a->mesh, &trouble, now_ms(now_us));
     if (!bytes_equal(buf_bytes(&status), buf_bytes(&a->last_report))) {
         struct report *r = report_new(EVENT_MESH);

@@ -166,7 +166,7 @@ static void collect_job(struct metric_batch *out, const struct catalog *c, const
 static void collect_canary(struct metric_batch *out, const struct catalog *c,
                            const struct state *state, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
     struct canary_row row;
 
     if (spec && mesh_canaries_get_verdict(state, s, spec, &row, out->mem) && row.withdrawn)
@@ -224,7 +224,7 @@ static void collect_pinned_slots(struct metric_batch *out, const struct catalog 
     struct placement *p;
     uint64_t count = 0;
 
-    if (!slot_data_may_pin(c, target_spec(c, s)))
+    if (!slot_data_may_pin(c, startable_spec(c, s)))
         return;
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {

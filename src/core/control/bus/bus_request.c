@@ -72,7 +72,7 @@ static uint32_t list_servers(const struct context *c, const struct service *s, c
 static bool is_bus_user(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);
-    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? startable_spec(&c->catalog, s) : NULL;
 
     return spec && spec->bus.enabled;
 }

@@ -8,6 +8,7 @@
 #include "core/control/catalog/versions.h"
 #include "core/state/content.h"
 #include "core/state/state.h"
+#include "core/wire/gen/release.h"
 #include "core/wire/gen/service.h"
 #include "lib/base/mem.h"
 
@@ -160,16 +161,59 @@ static void clear_dirty(struct catalog *c, struct service *s)
                        sorted_list_seek(&c->dirty_services, &by_id, &s->id));
 }
 
+static struct service *find_next(const struct sorted_list *queue, const struct ulid *after)
+{
+    struct sorted_list_pos pos = sorted_list_seek(queue, &by_id, after);
+    struct service *s = sorted_list_at(queue, pos);
+
+    return s && ulid_equal(&s->id, after) ? sorted_list_at(queue, sorted_list_next(queue, pos)) : s;
+}
+
 struct service *catalog_pop_dirty(struct catalog *c, const struct ulid *after)
 {
-    struct sorted_list_pos pos = sorted_list_seek(&c->dirty_services, &by_id, after);
-    struct service *s = sorted_list_at(&c->dirty_services, pos);
+    struct service *s = find_next(&c->dirty_services, after);
 
-    if (s && ulid_equal(&s->id, after))
-        s = sorted_list_at(&c->dirty_services, sorted_list_next(&c->dirty_services, pos));
     if (s)
         clear_dirty(c, s);
     return s;
+}
+
+/* ---- services in transition ---- */
+
+static void queue_advance(struct catalog *c, struct service *s)
+{
+    if (!s->unsettled || s->advance_due)
+        return;
+    struct sorted_list_pos pos = sorted_list_seek(&c->advance_queue, &by_id, &s->id);
+
+    s->advance_due = true;
+    if (sorted_list_at(&c->advance_queue, pos) != s)
+        sorted_list_insert(&c->advance_queue, &by_id, pos, s);
+}
+
+struct service *catalog_next_to_advance(const struct catalog *c, const struct ulid *after)
+{
+    return find_next(&c->advance_queue, after);
+}
+
+void catalog_dequeue_advance(struct catalog *c, const struct service *s)
+{
+    struct sorted_list_pos pos = sorted_list_seek(&c->advance_queue, &by_id, &s->id);
+
+    if (sorted_list_at(&c->advance_queue, pos) == s)
+        sorted_list_remove(&c->advance_queue, &by_id, pos);
+}
+
+static void free_transition(struct catalog *c, struct service *s)
+{
+    if (!s->transition)
+        return;
+    spec_cache_evict(c->spec_cache, s->transition->startable.content);
+    spec_cache_evict(c->spec_cache, s->transition->serving.content);
+    content_release(s->transition->startable.content);
+    content_release(s->transition->serving.content);
+    mem_free(s->transition);
+    s->transition = NULL;
 }
 
 /* ---- creation, lookup and updates ---- */
@@ -234,6 +278,8 @@ static void service_free(struct catalog *c, struct service *s)
     c->with_copies_n -= s->has_copies;
     if (s->dirty)
         clear_dirty(c, s);
+    catalog_dequeue_advance(c, s);
+    free_transition(c, s);
     name_refs_clear(c, s);
     spec_cache_evict(c->spec_cache, s->contents[1]);
     content_release(s->contents[0]);
@@ -255,6 +301,7 @@ void catalog_deinit(struct catalog *c)
     service_names_deinit(&c->names);
     service_names_deinit(&c->renamed);
     sorted_list_deinit(&c->dirty_services);
+    sorted_list_deinit(&c->advance_queue);
     sorted_list_deinit(&c->instances);
     leases_deinit(&c->leases);
     arena_deinit(&c->bus_users.mem);
@@ -315,11 +362,13 @@ static void drop_if_empty(struct catalog *c, struct service *s)
         service_free(c, s);
 }
 
-/* Queues the service's current and previous names for a lookup update. */
-static void queue_lookup_update(const struct catalog *c, struct service *s)
+/* Queues the service's current and previous names for a lookup update. Whatever changes its endpoints may also change
+ * its serving version. */
+static void queue_lookup_update(struct catalog *c, struct service *s)
 {
     uint64_t round = c->lookup_changes ? c->lookup_changes->round + 1 : 0;
 
+    queue_advance(c, s);
     if (!s->has_row || (s->lookup_round && s->lookup_round == round))
         return;
     struct bytes previous = {0};
@@ -356,12 +405,64 @@ static void replace_content_ref(struct content **ref, struct content *c)
     content_release(previous);
 }
 
+/* Updates the flags and claims that follow from the service's versions. `target` may be NULL. */
+static void index_versions(struct catalog *c, struct service *s, const struct service_spec *target)
+{
+    const struct service_spec *startable = s->transition ? startable_spec(c, s) : target;
+    const struct service_spec *serving = s->transition ? serving_spec(c, s) : target;
+
+    c->autoscaled_n -= s->autoscaled;
+    c->with_backup_n -= s->has_backup;
+    c->with_copies_n -= s->has_copies;
+    s->autoscaled = startable && startable->scale.max;
+    s->has_backup = serving && serving->backup;
+    s->has_copies =
+        (target && (target->copies || s->replicated)) || (startable && startable->copies);
+    c->autoscaled_n += s->autoscaled;
+    c->with_backup_n += s->has_backup;
+    c->with_copies_n += s->has_copies;
+    if ((target && target->network.mode == NETWORK_MODE_PRIVATE) ||
+        (serving && serving->network.mode == NETWORK_MODE_PRIVATE))
+        s->uses_network = c->uses_networks = true;
+    ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : serving);
+}
+
+static bool transitions_equal(const struct transition *a, const struct transition *b)
+{
+    if (!a || !b)
+        return a == b;
+    return a->startable.content == b->startable.content &&
+           a->serving.content == b->serving.content && a->held == b->held &&
+           a->is_new == b->is_new && a->count.count == b->count.count &&
+           a->count.every_host == b->count.every_host;
+}
+
+bool catalog_set_transition(struct catalog *c, struct service *s, const struct transition *next)
+{
+    if (transitions_equal(s->transition, next))
+        return false;
+    free_transition(c, s);
+    if (next) {
+        s->transition = mem_copy(next, sizeof(*next));
+        (void)content_reference(next->startable.content);
+        (void)content_reference(next->serving.content);
+    }
+    c->placement_version++;
+    index_versions(c, s, target_spec(c, s));
+    mark_all_slots_dirty(c, s);
+    queue_lookup_update(c, s);
+    return true;
+}
+
 /* Updates the service from its own rows. */
 static void apply_service_rows(struct catalog *c, struct service *s,
                                const struct service_rows *rows)
 {
     const struct service_spec *spec = rows->decoded_spec;
 
+    if (!spec || !ulid_equal(&s->row.spec, &rows->effective_version))
+        free_transition(c, s);
+    s->unsettled |= spec && (s->instances.count || spec->depends_on_n || spec->stack.name.len);
     s->has_count = rows->has_count;
     c->with_row_n += (uint32_t)rows->has_service - (uint32_t)s->has_row;
     s->has_row = rows->has_service;
@@ -370,16 +471,7 @@ static void apply_service_rows(struct catalog *c, struct service *s,
     s->row.spec = rows->effective_version;
     s->has_verdict = rows->has_verdict;
     s->is_job = spec && spec->job.kind != JOB_KIND_NONE;
-    c->autoscaled_n += (uint32_t)(spec && spec->scale.max) - (uint32_t)s->autoscaled;
-    s->autoscaled = spec && spec->scale.max;
-    c->with_backup_n += (uint32_t)(spec && spec->backup) - (uint32_t)s->has_backup;
-    s->has_backup = spec && spec->backup;
     s->replicated = rows->replicated;
-    c->with_copies_n -= s->has_copies;
-    s->has_copies = spec && (spec->copies || s->replicated);
-    c->with_copies_n += s->has_copies;
-    if (spec && spec->network.mode == NETWORK_MODE_PRIVATE)
-        s->uses_network = c->uses_networks = true;
     s->lookup_round = 0; /* its name may have changed */
     s->spec_count =
         spec ? (struct service_count){spec->count, spec->every_host} : (struct service_count){0};
@@ -392,7 +484,7 @@ static void apply_service_rows(struct catalog *c, struct service *s,
     replace_content_ref(&s->contents[1], spec ? content_of(&rows->spec) : NULL);
     if (s->has_row)
         name_refs_build(s, spec);
-    ingress_claims_set(c, s, s->row.desired == DESIRED_REMOVED ? NULL : spec);
+    index_versions(c, s, spec);
 }
 
 /* Reads the service's own rows from the state again. */
@@ -450,6 +542,7 @@ static void remove_instance(struct catalog *c, struct instance *i, kith_time now
 
     if (i->state == INSTANCE_STATE_RUNNING)
         i->service->healthy_changed_us = now_us;
+    i->service->unsettled |= i->service->migration_refs_n && !i->service->has_verdict;
     update_instance_counts(i, /* present= */ false);
     unindex_instance(c, i);
     sorted_list_remove(all, &instances_by_slot, instances_position(all, i));
@@ -466,6 +559,7 @@ static void insert_instance(struct catalog *c, struct instance *i, kith_time hea
     sorted_list_insert(all, &instances_by_slot, instances_position(all, i), i);
     update_instance_counts(i, /* present= */ true);
     i->service->healthy_changed_us = healthy_changed_us;
+    i->service->unsettled |= !ulid_equal(instance_spec(i), &i->service->row.spec);
     c->last_instance = i;
 }
 
@@ -509,6 +603,26 @@ static void apply_instance_row(struct catalog *c, const struct row *row, kith_ti
     }
 }
 
+/* The live release determines which versions are pending. */
+static void apply_release_row(struct catalog *c, const struct row *row)
+{
+    struct release_row release;
+    struct wire_error err;
+
+    c->placement_version++;
+    arena_reset(&c->scratch);
+    if (release_row_decode(&release, row->value, &c->scratch, &err))
+        return;
+    for (uint32_t k = 0; k < release.services_n; k++) {
+        struct service *s = catalog_find_current(c, release.services[k].name);
+
+        if (s) {
+            s->unsettled = true;
+            queue_advance(c, s);
+        }
+    }
+}
+
 void catalog_apply_row(struct catalog *c, const struct state *state, const struct row *row,
                        kith_time now_us)
 {
@@ -529,7 +643,7 @@ void catalog_apply_row(struct catalog *c, const struct state *state, const struc
         reload_service(c, state, &id);
         return;
     case TABLE_ID_RELEASE:
-        c->placement_version++;
+        apply_release_row(c, row);
         return;
     case TABLE_ID_NAME:
         apply_name_row(c, row);

@@ -261,7 +261,7 @@ static void update_worst_age(struct certificate_age *worst, const struct certifi
 bool certificate_find_worst_age(struct certificate_age *ret, const struct catalog *c,
                                 const struct state *state, const struct service *s, int64_t now_ms)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
     struct arena mem = {0};
 
     if (!spec || !ingress_names_count(&spec->mesh) || !has_rows(state))

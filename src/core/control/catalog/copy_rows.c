@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/transition.h"
 
 #include <string.h>
 
@@ -167,6 +168,17 @@ bool copy_is_behind(const struct copies_spec *policy, uint64_t age_ms)
            age_ms > 2 * (uint64_t)policy->interval_ms + COPIES_GRACE_MS;
 }
 
+/* The target counts as soon as no migration holds it, because its other dependencies may wait for the conversion. */
+static const struct copies_spec *find_copies(const struct catalog *c, const struct service *s,
+                                             const struct volume_group *group)
+{
+    for (uint32_t k = 0; s->transition && !service_is_held(s) && k < group->names_n; k++) {
+        if (spec_mounts_volume(target_spec(c, s), group->names[k]))
+            return target_spec(c, s)->copies;
+    }
+    return startable_spec(c, s)->copies;
+}
+
 struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_group *group)
 {
     struct copies_spec all = {0};
@@ -174,10 +186,14 @@ struct copies_spec copy_policy_of(const struct catalog *c, const struct volume_g
     struct realm realm;
 
     for (uint32_t k = 0; k < group->services_n; k++) {
-        const struct copies_spec *own = target_spec(c, group->services[k])->copies;
+        const struct copies_spec *own = find_copies(c, group->services[k], group);
+        const struct copies_spec *next = target_spec(c, group->services[k])->copies;
 
         if (own && own->snapshots > all.snapshots)
             all.snapshots = own->snapshots;
+        /* Snapshots that a held target adds to a pool are taken before its migration. */
+        if (own && next && next->snapshots > all.snapshots)
+            all.snapshots = next->snapshots;
         if (!own || !own->count)
             continue;
         if (!all.count || own->interval_ms < all.interval_ms)

@@ -4,7 +4,6 @@
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
-#include "core/control/catalog/versions.h"
 #include "core/control/catalog/volume_sizes.h"
 #include "core/state/cluster_time.h"
 #include "core/state/restore.h"
@@ -317,38 +316,12 @@ static const char *find_copy_defect(const struct catalog *c, const struct turn *
     return NULL;
 }
 
-/* The group knows only the desired versions, but the previous one runs until their dependencies are met. */
-static bool runs_previous_version_with(const struct catalog *c, const struct service *s,
-                                       const struct volume_group *group, struct arena *mem)
-{
-    const struct instance *i;
-
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        if (ulid_equal(instance_spec(i), &s->row.spec) || instance_is_done(i))
-            continue;
-        const struct service_spec *spec = version_spec(c->state, &s->id, instance_spec(i), mem);
-
-        for (uint32_t k = 0; k < group->names_n; k++) {
-            if (spec_mounts_volume(spec, group->names[k]))
-                return true;
-        }
-    }
-    return false;
-}
-
 static bool has_active_service(const struct catalog *c, const struct volume *v, struct arena *mem)
 {
     struct volume_group group = volumes_group(c, v->name, mem);
-    const struct service *s;
 
     for (uint32_t k = 0; k < group.services_n; k++) {
         if (service_is_active(c, group.services[k]))
-            return true;
-    }
-    SERVICES_FOREACH(s, c)
-    {
-        if (service_is_active(c, s) && !s->has_verdict && target_spec(c, s)->depends_on_n &&
-            runs_previous_version_with(c, s, &group, mem))
             return true;
     }
     return false;

@@ -159,9 +159,10 @@ static struct bytes copy_to(uint8_t **at, struct bytes text)
     return bytes_of(*at - text.len, text.len);
 }
 
-/* Allocates the claim and its strings in one block. Returns NULL if the specification has no name at `index`. */
+/* Allocates the claim and its strings in one block. Returns NULL if the specification has no name at `index`.
+ * `position` is its place among the claims of the service. */
 static struct ingress_claim *claim_new(const struct service *s, const struct service_spec *spec,
-                                       uint32_t index)
+                                       uint32_t index, uint32_t position)
 {
     struct arena mem = {0};
     struct ingress_route route = ingress_route_of(spec, index, &mem);
@@ -174,14 +175,14 @@ static struct ingress_claim *claim_new(const struct service *s, const struct ser
         /* Earlier releases matched the name without a dot, then the longer path as written, then the first service. */
         struct bytes rank = bytes_str(arena_printf(
             &mem, "%03zu %03zu " BYTES_FMT " %s %u", name.host.len, MESH_SPEC_PATH_MAX - r.path.len,
-            BYTES_ARG(s->row.name), ulid_text(&s->id).s, (unsigned)index));
+            BYTES_ARG(s->row.name), ulid_text(&s->id).s, (unsigned)position));
 
         claim = mem_alloc(sizeof(*claim) + route.name.len + route.path.len + rank.len +
                           name.author.len + r.certificate.len);
         uint8_t *texts = (uint8_t *)(claim + 1);
 
         *claim = (struct ingress_claim){.service = s,
-                                        .index = index,
+                                        .index = position,
                                         .name_claim = name.name_claim,
                                         .path_claim = name.path_claim};
         claim->route.name = copy_to(&texts, route.name);
@@ -222,15 +223,34 @@ static void replace_claim(struct catalog *c, struct ingress_claim *old, struct i
     republish_name(c, claim->route.name);
 }
 
+static bool is_claimed_before(const struct catalog *c, const struct ingress_claim *claim)
+{
+    for (uint32_t i = 0; i < claim->index; i++) {
+        const struct ingress_claim *earlier = claim_of(c, claim->service, i);
+
+        if (earlier && ingress_route_equal(earlier->route, claim->route))
+            return true;
+    }
+    return false;
+}
+
 void ingress_claims_set(struct catalog *c, const struct service *s, const struct service_spec *spec)
 {
-    for (uint32_t i = 0;; i++) {
-        struct ingress_claim *old = claim_of(c, s, i), *claim = spec ? claim_new(s, spec, i) : NULL;
+    const struct service_spec *target = spec && s->transition ? target_spec(c, s) : NULL;
+    struct ingress_claim *claim;
+    uint32_t count = 0;
 
-        if (!old && !claim)
-            return;
-        replace_claim(c, old, claim);
+    while (spec && (claim = claim_new(s, spec, count, count)) != NULL)
+        replace_claim(c, claim_of(c, s, count++), claim);
+    /* The target's routes are reserved, and get their certificates, before it serves. */
+    for (uint32_t i = 0; target && (claim = claim_new(s, target, i, count)) != NULL; i++) {
+        if (is_claimed_before(c, claim))
+            mem_free(claim);
+        else
+            replace_claim(c, claim_of(c, s, count++), claim);
     }
+    while ((claim = claim_of(c, s, count++)) != NULL)
+        replace_claim(c, claim, /* claim= */ NULL);
 }
 
 bool ingress_claims_have_certificates(const struct catalog *c)

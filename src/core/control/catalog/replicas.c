@@ -294,7 +294,7 @@ bool replicas_can_pool_directory(const struct service *s, const struct service_s
 
 bool replicas_pools_directory(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
 
     return s->replicated ? replicas_can_pool_directory(s, spec) : spec_pools_directory(spec);
 }

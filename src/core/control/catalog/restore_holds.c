@@ -99,7 +99,7 @@ const char *restore_holds_wait_reason(const struct catalog *c, const struct serv
     const struct slot first = slot_ordinal(0); /* its backups have the volumes */
 
     for (uint32_t k = 0; k < group.services_n; k++) {
-        const struct service_spec *other = target_spec(c, group.services[k]);
+        const struct service_spec *other = startable_spec(c, group.services[k]);
 
         if (restore_holds_cover(c->state, other, &first))
             return describe_hold(c->state, other, mem);

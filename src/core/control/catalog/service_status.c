@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/lost_hosts.h"
 #include "core/control/catalog/tags.h"
+#include "core/control/catalog/transition.h"
 
 bool node_is_alive(const struct catalog *c, const struct ulid *node)
 {
@@ -215,7 +216,7 @@ bool service_is_placed_on(const struct service *s, const struct ulid *node)
 
 bool service_is_per_host(const struct service *s)
 {
-    return s->has_count ? s->count.every_host : s->spec_count.every_host;
+    return service_count_in_effect(s).every_host;
 }
 
 uint32_t service_desired_count(const struct catalog *c, const struct service *s)
@@ -225,8 +226,8 @@ uint32_t service_desired_count(const struct catalog *c, const struct service *s)
     if (!service_is_active(c, s) || s->is_job)
         return 0;
     if (!service_is_per_host(s))
-        return s->has_count ? s->count.count : s->spec_count.count;
-    const struct service_spec *spec = target_spec(c, s);
+        return service_count_in_effect(s).count;
+    const struct service_spec *spec = startable_spec(c, s);
 
     for (const struct member *m = members_first(c->members); m; m = members_next(c->members, m))
         alive += node_is_alive(c, &m->id) && tags_allow_service(m, spec);
@@ -270,7 +271,7 @@ uint32_t service_count_running(const struct catalog *c, const struct service *s)
 
 bool service_is_one_shot(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_has_spec(s) ? target_spec(c, s) : NULL;
+    const struct service_spec *spec = service_has_spec(s) ? startable_spec(c, s) : NULL;
 
     /* In a stack, no restart is the default, so it does not indicate a one-shot task. */
     return spec && !spec->stack.name.len && spec->on_exit != ON_EXIT_RESTART &&

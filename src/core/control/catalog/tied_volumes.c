@@ -92,7 +92,7 @@ const char *tied_volumes_describe_snapshot(const struct catalog *c, const struct
 
 static bool writes_volume(const struct catalog *c, const struct service *s, struct bytes name)
 {
-    VOLUME_USES_FOREACH (m, &c->volumes, target_spec(c, s)) {
+    VOLUME_USES_FOREACH (m, &c->volumes, serving_spec(c, s)) {
         if (!m->read_only && bytes_equal(m->volume, name))
             return true;
     }
@@ -115,7 +115,7 @@ static const char *describe_remedy(const struct catalog *c, const struct volume_
 const char *tied_volumes_describe_backup(const struct catalog *c, const struct service *s,
                                          struct arena *mem)
 {
-    const struct volume *v = volumes_find_pinning(c, target_spec(c, s));
+    const struct volume *v = volumes_find_pinning(c, serving_spec(c, s));
     const char *left = "";
 
     if (!v || !tied_volumes_are_together(c, v, mem))

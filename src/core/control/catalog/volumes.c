@@ -214,18 +214,21 @@ static void add_together(struct volume_group *group, const struct volumes *all,
 /* A breadth-first search, with group.names as the queue. */
 struct volume_group volumes_group(const struct catalog *c, struct bytes name, struct arena *mem)
 {
-    struct user *users = arena_array(mem, c->with_row_n + 1, sizeof(*users));
+    struct user *users = arena_array(mem, 2 * (size_t)c->with_row_n + 1, sizeof(*users));
     uint32_t users_n = 0, mounts_n = 1 + c->volumes.pooled_n;
     const struct service *s;
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec =
-            s->has_row && s->row.desired != DESIRED_REMOVED ? target_spec(c, s) : NULL;
+        if (!service_has_spec(s) || s->row.desired == DESIRED_REMOVED)
+            continue;
+        const struct service_spec *specs[] = {target_spec(c, s), startable_spec(c, s)};
 
-        if (spec && spec_uses_volumes(&c->volumes, spec)) {
-            users[users_n++] = (struct user){s, spec, false};
-            mounts_n += spec->container.mounts_n + 1;
+        for (size_t k = 0; k < (specs[0] == specs[1] ? 1u : 2u); k++) {
+            if (!spec_uses_volumes(&c->volumes, specs[k]))
+                continue;
+            users[users_n++] = (struct user){s, specs[k], false};
+            mounts_n += specs[k]->container.mounts_n + 1;
         }
     }
     struct volume_group group = {.services =
@@ -245,7 +248,8 @@ struct volume_group volumes_group(const struct catalog *c, struct bytes name, st
         }
     }
     for (const struct user *u = users; u < users + users_n; u++) {
-        if (u->in_group)
+        if (u->in_group &&
+            (!group.services_n || group.services[group.services_n - 1] != u->service))
             group.services[group.services_n++] = u->service;
     }
     return group;

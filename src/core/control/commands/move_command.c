@@ -100,7 +100,7 @@ static bool resolve_movable_slot(struct cmd_txn *cmd, const struct change *reque
 static void warn_of_omitted_data(struct cmd_txn *cmd, const struct slot_move *m)
 {
     const struct catalog *c = &cmd->control->context.catalog;
-    const struct service_spec *spec = target_spec(c, m->service);
+    const struct service_spec *spec = startable_spec(c, m->service);
     bool moves_files = m->has_data || slot_data_may_pin(c, spec);
 
     service_data_warn(&cmd->text, spec, DATA_OPERATION_MOVE, moves_files ? 0 : DATA_SET(FILE));
@@ -191,7 +191,7 @@ static void move_with_data(struct cmd_txn *cmd, struct slot_move *m)
             "data can move only while its slot is placed, and this slot is waiting for its host: see `kith why`");
         return;
     }
-    if (target_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
+    if (startable_spec(&c->context.catalog, m->service)->partition == PARTITION_OWNER &&
         !ulid_is_zero(&row.node) && !node_is_alive(&c->context.catalog, &row.node)) {
         (void)refuse_move(
             cmd, m->service->row.name,
@@ -317,7 +317,7 @@ static bool has_data_on(const struct catalog *c, const struct service *s, const 
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
     {
         if (ulid_equal(&p->row.node, node) &&
-            (spec_is_stateful(target_spec(c, s)) || slot_data_is_pinned(c, p)))
+            (spec_is_stateful(startable_spec(c, s)) || slot_data_is_pinned(c, p)))
             return true;
     }
     return false;
@@ -344,12 +344,12 @@ static void report_drain(struct cmd_txn *cmd, const struct ulid *node, struct by
         struct data_location data =
             s->is_job ? slot_data_locate(c, service_first_placement(s)) : (struct data_location){0};
 
-        if (s->is_job && target_spec(c, s)->data == DATA_KIND_PERSISTENT &&
+        if (s->is_job && startable_spec(c, s)->data == DATA_KIND_PERSISTENT &&
             ulid_equal(&data.node, node) && members_feature_level(c->members) < FEATURE_STORAGE)
             buf_printf(&cmd->text, "; warning: the job " BYTES_FMT " stays, with its data",
                        BYTES_ARG(s->row.name));
         struct bytes path = service_data_find_pinning_path(
-            service_is_placed_on(s, node) ? target_spec(c, s) : NULL);
+            service_is_placed_on(s, node) ? startable_spec(c, s) : NULL);
 
         if (path.len)
             buf_printf(&cmd->text,

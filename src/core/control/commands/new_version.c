@@ -207,6 +207,25 @@ bool new_version_keep_protection(const struct catalog *c, struct service_spec *s
     return changes;
 }
 
+bool new_version_keep_additions(const struct catalog *c, struct service_spec *spec,
+                                const struct service_spec *from, struct arena *mem)
+{
+    struct service_spec added = *from;
+    struct copies_spec copies;
+
+    if (spec->backup)
+        added.backup = NULL;
+    if (spec->copies && from->copies) {
+        const struct copies_spec *own = spec->copies, *next = from->copies;
+
+        copies = own->count || !next->count ? *own : *next;
+        copies.count = own->count > next->count ? own->count : next->count;
+        copies.snapshots = own->snapshots > next->snapshots ? own->snapshots : next->snapshots;
+        added.copies = &copies;
+    }
+    return new_version_keep_protection(c, spec, &added, mem);
+}
+
 static void warn_of_lost_protection(struct cmd_txn *cmd, const struct service_spec *current,
                                     const struct service_spec *next)
 {

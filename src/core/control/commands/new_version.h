@@ -28,6 +28,9 @@ void new_version_apply(struct cmd_txn *cmd, const struct service *s,
  * of `from`, unless they are invalid for it or mean fewer copies. Returns whether `spec` has changed. */
 bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
                                  const struct service_spec *from, struct arena *mem);
+/* The same for a release that may fail: it keeps what `from` adds, but none of the settings that it changes. */
+bool new_version_keep_additions(const struct catalog *c, struct service_spec *spec,
+                                const struct service_spec *from, struct arena *mem);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is
  * not marked bad. The count is unchanged. Returns false, with the reason in cmd->text, if that is not possible. For
  * `with_data` see rollback_data.h. After an automatic rollback, `with_data` applies the running version again. */

@@ -177,7 +177,7 @@ static void write_protected_fallback(struct release_draft *d, struct release_ser
     struct service_spec fallback = *target_spec(catalog_of(d), catalog_get(catalog_of(d), &e->id));
 
     if (PLANTED(PLANT_ROLLBACK_DROPS_BACKUP) ||
-        !new_version_keep_protection(catalog_of(d), &fallback, next, &d->cmd->mem))
+        !new_version_keep_additions(catalog_of(d), &fallback, next, &d->cmd->mem))
         return;
     e->previous_version =
         cmd_txn_derive_id(&d->cmd->id, DERIVED_RELEASE, 1 + (uint32_t)(e - d->services));

@@ -31,7 +31,7 @@ static const struct placement *find_placement(const struct cmd_txn *cmd, const s
 /* Only a cache may restart empty. Its old directory is retained, so nothing is lost. */
 static bool may_restart_empty(struct cmd_txn *cmd, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(&cmd->control->context.catalog, s);
+    const struct service_spec *spec = startable_spec(&cmd->control->context.catalog, s);
 
     if (spec && spec->data == DATA_KIND_CACHE && slot_data_is_tracked(spec))
         return true;

@@ -235,7 +235,8 @@ static bool validate_against_others(const struct catalog *c, const struct apply 
     {
         if ((publishes || s->uses_network) && service_exists(c, s) &&
             !validate_is_superseded(c, request, s) &&
-            !validate_port_conflicts(c, spec, target_spec(c, s), why))
+            (!validate_port_conflicts(c, spec, target_spec(c, s), why) ||
+             (s->transition && !validate_port_conflicts(c, spec, serving_spec(c, s), why))))
             return false;
     }
     return true;

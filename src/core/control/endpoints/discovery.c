@@ -131,8 +131,8 @@ static uint32_t add_instance(const struct endpoint_set *ep, const struct context
     endpoint.tunneled = row->network.address != 0;
     endpoint.in_transition = is_in_transition(c, i);
     endpoint.addr = row->addr;
-    if (row->fence && target_spec(&c->catalog, i->service))
-        add_fencing_token(&endpoint, target_spec(&c->catalog, i->service), row->fence, mem);
+    if (row->fence && serving_spec(&c->catalog, i->service))
+        add_fencing_token(&endpoint, serving_spec(&c->catalog, i->service), row->fence, mem);
     if (!instance_is_healthy(&c->catalog, i) && !instance_is_being_probed(&c->catalog, i)) {
         endpoint.health = ENDPOINT_HEALTH_CRITICAL;
         endpoint.output = row->reason;
@@ -329,7 +329,7 @@ static void fill_service(const struct endpoint_set *ep, const struct context *c,
 {
     struct registrations_walk registered = registrations_of_service(ep, c, ret->name);
     struct lookup_endpoint *list = arena_array(mem, endpoints_max(s, registered), sizeof(*list));
-    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? serving_spec(&c->catalog, s) : NULL;
     uint32_t count = list_endpoints(ep, c, s, registered, /* just_lost= */ false, list, mem);
 
     /* A lost host may have lost only its daemon. Until that is known, its endpoints are better than none. */

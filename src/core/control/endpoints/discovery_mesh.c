@@ -2,11 +2,12 @@
 
 #include "core/control/catalog/catalog.h"
 #include "core/control/catalog/service_status.h"
-#include "core/control/catalog/versions.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/common/context.h"
 #include "core/control/endpoints/endpoint_set.h"
 #include "core/control/endpoints/mesh_canaries.h"
 #include "core/control/endpoints/remote_mesh.h"
+#include "core/control/endpoints/route_merge.h"
 #include "core/control/endpoints/route_passwords.h"
 #include "core/control/services/spec_vars.h"
 #include "core/state/hash.h"
@@ -24,7 +25,7 @@
 
 static bool has_outdated_instance(const struct catalog *c, const struct service *caller)
 {
-    const struct service_spec *spec = target_spec(c, caller);
+    const struct service_spec *spec = startable_spec(c, caller);
     struct instance *i;
     bool outdated = false;
 
@@ -58,7 +59,30 @@ static bool is_allow_pending(const struct catalog *c, const struct service_spec 
 
 /* ---- lookups ---- */
 
-/* Removes the ingress names for which another service has the winning claim. */
+static bool has_other_claimant(const struct catalog *c, const struct service *s, struct bytes name)
+{
+    const struct ingress_claim *claim = ingress_claims_find_name(c, name);
+
+    while (claim && claim->service == s)
+        claim = ingress_claims_next_sharer(c, claim);
+    return claim != NULL;
+}
+
+/* A service that cannot answer yet must not take requests away from another one. */
+static bool is_premature(const struct catalog *c, const struct service *s, uint32_t index,
+                         struct arena *mem)
+{
+    if (!s->transition || !s->transition->is_new)
+        return false;
+    struct bytes name = ingress_route_of(serving_spec(c, s), index, mem).name;
+    struct bytes wildcard =
+        bytes_str(arena_printf(mem, "*." BYTES_FMT, BYTES_ARG(ingress_name_parent(name))));
+
+    return service_is_held(s) || has_other_claimant(c, s, name) ||
+           has_other_claimant(c, s, wildcard);
+}
+
+/* Removes those ingress names, and the ones for which another service has the winning claim. */
 static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog *c,
                                    const struct service *s, struct arena *mem)
 {
@@ -69,10 +93,10 @@ static void drop_conflicting_names(struct mesh_spec *spec, const struct catalog 
         /* A service that is being removed has no claims left to compare. */
         const struct ingress_claim *winner =
             s->row.desired == DESIRED_REMOVED
-                ? ingress_claims_owner(c, ingress_route_of(target_spec(c, s), k, mem))
+                ? ingress_claims_owner(c, ingress_route_of(serving_spec(c, s), k, mem))
                 : ingress_claims_winner(c, s, k);
 
-        if (!winner)
+        if (!winner && !is_premature(c, s, k, mem))
             names[k] = ingress_names_get(spec, k);
     }
     ingress_names_replace(spec, names, mem);
@@ -93,35 +117,29 @@ static void fill_access_log(struct lookup_mesh *m, const struct context *c, cons
                                         .logs = spec->logs};
 }
 
-static bool lists_version(const struct lookup_mesh *m, const struct ulid *version)
+/* Lets the instances of other versions share the routes of the serving one where that is safe. Only a healthy version
+ * may restrict those routes for it. */
+static void add_other_versions(struct lookup_mesh *m, const struct context *c,
+                               const struct state *state, const struct service *s,
+                               struct arena *mem)
 {
-    for (uint32_t k = 0; k < m->other_ports_n; k++) {
-        if (ulid_equal(&m->other_ports[k].version, version))
-            return true;
-    }
-    return false;
-}
+    struct running_versions all = transition_list_serving(&c->catalog, s, mem);
+    struct version_port *ports = arena_array(mem, all.count, sizeof(*ports));
 
-static void fill_other_ports(struct lookup_mesh *m, const struct state *state,
-                             const struct service *s, struct arena *mem)
-{
-    const struct instance *i;
-    struct version_port *ports = NULL;
+    m->other_ports = ports;
+    for (const struct running_version *v = all.items + 1; v < all.items + all.count; v++) {
+        struct lookup_mesh other = {.spec = v->spec->mesh}, merged = *m;
 
-    INSTANCES_FOREACH (i, service_instances(s)) {
-        const struct ulid *version = instance_spec(i);
+        route_passwords_fill(&other, c, state, v->spec, mem);
+        enum route_merge_result result = route_merge(&merged, &other, mem);
+        bool restricts = result == ROUTES_RESTRICTED && v->health == VERSION_HEALTHY;
 
-        if (ulid_equal(version, &m->version) || lists_version(m, version))
-            continue;
-        const struct service_spec *spec = version_spec(state, &s->id, version, mem);
-
-        if (!ports)
-            m->other_ports = ports = arena_array(mem, s->instances.count, sizeof(*ports));
-        struct version_port *port = &ports[m->other_ports_n++];
-
-        port->version = *version;
-        if (spec && spec->mesh.kind != MESH_KIND_NONE && !route_find_port(spec, m->spec.port))
-            port->port_name = spec->mesh.port;
+        if (restricts)
+            *m = merged;
+        ports[m->other_ports_n++] =
+            (struct version_port){.version = v->id,
+                                  .port_name = other.spec.port,
+                                  .excluded = result != ROUTES_UNCHANGED && !restricts};
     }
 }
 
@@ -134,7 +152,7 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
     for (uint32_t k = 0; k < e->services_n; k++) {
         struct bytes name = e->services[k].name;
         const struct service *s = catalog_find(&c->catalog, name);
-        const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+        const struct service_spec *spec = s ? serving_spec(&c->catalog, s) : NULL;
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE) {
             e->mesh_n += remote_mesh_fill_entry(ep, c, t, &e->services[k], &list[e->mesh_n], mem);
@@ -146,14 +164,14 @@ void discovery_mesh_fill(struct endpoint_set *ep, const struct context *c, const
         *m = (struct lookup_mesh){.service = name,
                                   .address = mesh_address_of(c->mesh_addrs, name, mem),
                                   .spec = spec->mesh,
-                                  .version = s->row.spec,
+                                  .version = *serving_version(s),
                                   .scales_to_zero = spec->scale.max && !spec->scale.min};
         if (spec->scale.max && spec->scale.metric != SCALE_BY_CPU)
             m->concurrency = spec->scale.concurrency ? spec->scale.concurrency : 1;
         drop_conflicting_names(&m->spec, &c->catalog, s, mem);
         route_passwords_fill(m, c, t->state, spec, mem);
         m->port_number = port ? route_port_number(port) : 0;
-        fill_other_ports(m, t->state, s, mem);
+        add_other_versions(m, c, t->state, s, mem);
         remote_mesh_set_fallback(ep, c, t, spec, m, mem);
         m->callers = mesh_list_callers(c->mesh_addrs, spec, &m->callers_n, mem);
         if (spec->mesh.access_log)
@@ -175,7 +193,7 @@ void discovery_mesh_recheck_allow(struct discovery *d, const struct catalog *c)
     d->allow_pending = false;
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = target_spec(c, s);
+        const struct service_spec *spec = serving_spec(c, s);
 
         if (spec && spec->mesh.allow_n)
             lookup_changes_add_name(&d->changes, s->row.name);

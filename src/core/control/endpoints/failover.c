@@ -79,7 +79,7 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
 {
     const struct service *s = catalog_find(&c->catalog, name);
 
-    return s ? target_spec(&c->catalog, s) : NULL;
+    return s ? serving_spec(&c->catalog, s) : NULL;
 }
 
 /* Rebuilds the list of services with `failover:`, keeping their states. */
@@ -94,7 +94,7 @@ static void load_services(struct failover *f, const struct context *c)
     next.items = arena_array(&next.mem, capacity, sizeof(*next.items));
     SERVICES_FOREACH(s, &c->catalog)
     {
-        const struct service_spec *spec = target_spec(&c->catalog, s);
+        const struct service_spec *spec = serving_spec(&c->catalog, s);
         const struct failover_service *previous = spec ? find_service(f, spec->name) : NULL;
 
         if (!spec || !spec->remote.failover_n || !service_exists(&c->catalog, s))

@@ -115,7 +115,8 @@ static bool has_ingress_names(const struct context *c)
     SERVICES_FOREACH(s, &c->catalog)
     {
         if (service_exists(&c->catalog, s) &&
-            ingress_routes_count(&target_spec(&c->catalog, s)->mesh))
+            (ingress_routes_count(&serving_spec(&c->catalog, s)->mesh) ||
+             ingress_routes_count(&startable_spec(&c->catalog, s)->mesh)))
             return true;
     }
     return false;

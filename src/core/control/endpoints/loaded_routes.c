@@ -1,13 +1,21 @@
 #include "core/control/endpoints/loaded_routes.h"
 
 #include "core/control/catalog/service_status.h"
+#include "core/control/stacks/serving.h"
 #include "core/state/hash.h"
 #include "core/wire/gen/stack.h"
 #include "core/wire/text.h"
 
+/* All hosts must compute the same hash, and older ones know only the target. */
+static bool reports_target(const struct catalog *c, const struct service *s)
+{
+    return !s->transition || members_feature_level(c->members) < FEATURE_SERVING;
+}
+
 static bool has_routes(const struct catalog *c, const struct service *s)
 {
-    return service_exists(c, s) && target_spec(c, s)->mesh.routes_n &&
+    return service_exists(c, s) &&
+           (reports_target(c, s) ? target_spec(c, s) : serving_spec(c, s))->mesh.routes_n &&
            catalog_find(c, s->row.name) == s;
 }
 
@@ -21,7 +29,9 @@ static struct bytes encode_current(const struct catalog *c, struct arena *mem)
     SERVICES_FOREACH(s, c)
     {
         if (has_routes(c, s))
-            hash += hash64_pair(ulid_bytes(&s->id), ulid_bytes(&s->row.spec));
+            hash +=
+                hash64_pair(ulid_bytes(&s->id),
+                            ulid_bytes(reports_target(c, s) ? &s->row.spec : serving_version(s)));
     }
     if (!hash)
         return (struct bytes){0};
@@ -53,7 +63,7 @@ static bool is_loaded(const struct mesh_status *proxy, const struct service *s)
         const struct mesh_info *m = &proxy->services[i];
 
         if (bytes_equal(m->service, s->row.name))
-            return m->problem.len || ulid_equal(&m->loaded_version, &s->row.spec);
+            return m->problem.len || ulid_equal(&m->loaded_version, serving_version(s));
     }
     return false;
 }
@@ -66,7 +76,7 @@ static bool may_serve_earlier_routes(const struct catalog *c, const struct mesh_
         return false;
     SERVICES_FOREACH(s, c)
     {
-        if (has_routes(c, s) && !is_loaded(proxy, s))
+        if (has_routes(c, s) && serving_spec(c, s)->mesh.routes_n && !is_loaded(proxy, s))
             return true;
     }
     return false;

@@ -70,7 +70,7 @@ static bool promote_canary(const struct mesh_spec *m, int64_t now_ms, struct can
 static void update_verdict(struct context *c, struct turn *t, const struct mesh_info *info)
 {
     const struct service *s = catalog_find(&c->catalog, info->service);
-    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? serving_spec(&c->catalog, s) : NULL;
     struct arena mem = {0};
     struct buf value = {0};
     struct canary_row row;
@@ -117,7 +117,7 @@ void mesh_canaries_on_row(struct lookup_changes *l, const struct context *c, str
 
     memcpy(id.b, row->key.data, sizeof(id.b));
     const struct service *s = catalog_get(&c->catalog, &id);
-    const struct service_spec *spec = s && s->has_row ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s && s->has_row ? serving_spec(&c->catalog, s) : NULL;
 
     if (!spec)
         return;

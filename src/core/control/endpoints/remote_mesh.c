@@ -71,7 +71,7 @@ static const struct lookup_endpoint *
 list_unmeshed(const struct catalog *c, const struct lookup_service *entry, struct arena *mem)
 {
     const struct service *s = catalog_find(c, entry->name);
-    const struct service_spec *spec = s ? target_spec(c, s) : NULL;
+    const struct service_spec *spec = s ? serving_spec(c, s) : NULL;
     struct lookup_endpoint *list = arena_array(mem, entry->endpoints_n, sizeof(*list));
 
     for (uint32_t i = 0; i < entry->endpoints_n; i++) {

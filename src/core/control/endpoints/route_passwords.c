@@ -96,7 +96,7 @@ void route_passwords_poll(uint64_t *hash, const struct context *c, const struct 
 
     SERVICES_FOREACH(s, &c->catalog)
     {
-        now += hash_secrets(state, target_spec(&c->catalog, s));
+        now += hash_secrets(state, serving_spec(&c->catalog, s));
     }
     while (now && state_walk(state, TABLE_ID_SEALING_KEY, &box))
         now += hash64_pair(box.key, box.value);
@@ -105,7 +105,7 @@ void route_passwords_poll(uint64_t *hash, const struct context *c, const struct 
     *hash = now;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        if (hash_secrets(state, target_spec(&c->catalog, s)))
+        if (hash_secrets(state, serving_spec(&c->catalog, s)))
             lookup_changes_add_name(c->catalog.lookup_changes, s->row.name);
     }
 }

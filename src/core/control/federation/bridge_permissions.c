@@ -63,7 +63,7 @@ static const struct service_spec *find_spec(const struct access_query *q)
 {
     const struct service *s = catalog_find(&q->context->catalog, q->object.name);
 
-    return s ? target_spec(&q->context->catalog, s) : NULL;
+    return s ? startable_spec(&q->context->catalog, s) : NULL;
 }
 
 static enum egress_status get_service_export(struct access_query *q)

@@ -70,7 +70,7 @@ static void add_exports(const struct context *c, const struct bridge *b, struct 
         list[ret->exports_n++] = b->row.exports[i];
     SERVICES_FOREACH(s, &c->catalog)
     {
-        const struct service_spec *spec = target_spec(&c->catalog, s);
+        const struct service_spec *spec = serving_spec(&c->catalog, s);
 
         if (ret->exports_n < BRIDGE_INFO_EXPORTS_MAX_ITEMS && spec &&
             service_is_active(&c->catalog, s) && egress_spec_exports_to(spec, b->name))

@@ -28,7 +28,7 @@ static const struct service_spec *spec_of(const struct context *c, struct bytes 
 {
     const struct service *s = catalog_find(&c->catalog, name);
 
-    return s ? target_spec(&c->catalog, s) : NULL;
+    return s ? serving_spec(&c->catalog, s) : NULL;
 }
 
 /* Collects the candidate names: all services if a pattern has a *, and otherwise the listed names and the services

@@ -68,7 +68,7 @@ bool relays_has_callers(struct relays *r, const struct context *c, const struct 
         r->depends_on_imports = false;
         SERVICES_FOREACH(s, &c->catalog)
         {
-            const struct service_spec *spec = target_spec(&c->catalog, s);
+            const struct service_spec *spec = startable_spec(&c->catalog, s);
 
             if (spec && service_is_active(&c->catalog, s))
                 add_called_bridges(r, t, spec);

@@ -64,7 +64,7 @@ static struct slot_sample sample_slot(const struct catalog *c, const struct serv
                                 .state = (enum instance_state)i->state,
                                 .healthy = is_healthy(c, i),
                                 .partitioned = !ulid_is_zero(&row->unreachable_dep),
-                                .stateful = target_spec(c, s)->data == DATA_KIND_PERSISTENT,
+                                .stateful = startable_spec(c, s)->data == DATA_KIND_PERSISTENT,
                                 .blocked = row->waiting_for_n > 0 ||
                                            (!is_healthy(c, i) && has_unhealthy_dependency(c, s))};
 }
@@ -118,7 +118,7 @@ static struct heal_target make_target(struct heal_pass *pass, const struct servi
                                       const struct instance_row *row)
 {
     const struct catalog *c = &pass->deps->context->catalog;
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     struct heal_target ret = {.flow = choose_slot_flow(pass, spec, monitor, row)};
 
     ret.problem = (struct heal_row){

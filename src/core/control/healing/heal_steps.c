@@ -68,7 +68,7 @@ static void run_slot_step(const struct healing_deps *deps, struct turn *t, enum 
         refuse_step(ret, "it concerns no slot that has a host now");
         return;
     }
-    const struct service_spec *spec = target_spec(catalog, s);
+    const struct service_spec *spec = startable_spec(catalog, s);
 
     slot_print(&text, &slot);
     struct change request = {

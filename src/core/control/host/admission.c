@@ -62,13 +62,13 @@ bool admission_assign_devices(const struct local_instances *locals, const struct
     return false;
 }
 
-/* The current version's rules apply, even if the process runs an earlier version. */
+/* The startable version's rules apply, even if the process runs an earlier version. */
 static const struct service_spec *current_spec(const struct catalog *c,
                                                const struct local_instance *i)
 {
     const struct service *s = catalog_get(c, &i->service);
 
-    return s && service_has_spec(s) ? target_spec(c, s) : i->spec;
+    return s && service_has_spec(s) ? startable_spec(c, s) : i->spec;
 }
 
 bool admission_affinity_ok(const struct local_instances *locals, const struct context *c,

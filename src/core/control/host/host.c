@@ -166,7 +166,7 @@ static void admit_placement(struct local_instances *locals, struct context *c, s
     i->epoch = p->epoch;
     i->scheduled_run_ms = p->row.scheduled_ms;
     i->run_attempt = i->scheduled_run_ms ? run_grants_new_series(t->rng) : 0;
-    (void)local_instance_load_spec(c, t, i);
+    (void)rolling_load_startable_version(c, t, i);
     if (c->leaving)
         local_instance_set_reason(i, "this host is leaving");
     if (c->leaving || !admission_affinity_ok(locals, c, i) ||

@@ -7,6 +7,7 @@
 #include "core/control/host/lifecycle.h"
 #include "core/control/host/local_instance.h"
 #include "core/control/services/edges.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/stacks/start_order.h"
 
 static void set_wait_reason(struct local_instance *i, const char *prefix)
@@ -87,11 +88,16 @@ static const struct start_dependency *find_unmet_dependency(struct lost_hosts *l
         i->deps_met_stamp == s->row.restart_stamp)
         return NULL;
     /* A version other than the desired one has run before. */
-    if (follows_takeover || !ulid_equal(&i->spec_id, &i->adopted_spec))
-        return !ulid_equal(&i->spec_id, &s->row.spec) ||
-                       start_order_has_begun(&c->catalog, s, &i->spec_id, &i->id)
-                   ? NULL
-                   : start_order_find_unmet(&c->catalog, i->spec);
+    if (follows_takeover || !ulid_equal(&i->spec_id, &i->adopted_spec)) {
+        if (!ulid_equal(&i->spec_id, &s->row.spec) ||
+            start_order_has_begun(&c->catalog, s, &i->spec_id, &i->id))
+            return NULL;
+        /* What starts on demand may never have run, but the migration of a later release is not its concern. */
+        if ((s->is_job || s->autoscaled) && !follows_takeover &&
+            serving_is_released(&c->catalog, s))
+            return start_order_find_unmet_at_boot(&c->catalog, i->spec);
+        return start_order_find_unmet(&c->catalog, i->spec);
+    }
     /* This version was adopted from the previous daemon, so the wait is limited. */
     if (t->now_us >= boot_wait_end_us)
         return NULL;

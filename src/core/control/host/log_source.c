@@ -15,7 +15,7 @@ static const struct service *known_service(const struct context *c, const struct
 static struct run_source source_of(const struct context *c, const struct local_instance *i)
 {
     const struct service *s = known_service(c, i);
-    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? startable_spec(&c->catalog, s) : NULL;
 
     return (struct run_source){.service = s ? s->row.name : i->spec->name,
                                .service_id = i->service,

@@ -16,7 +16,7 @@ static bool any_is_meshed(const struct catalog *c, const struct bytes *names, ui
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(c, names[k]);
-        const struct service_spec *spec = s ? target_spec(c, s) : NULL;
+        const struct service_spec *spec = s ? startable_spec(c, s) : NULL;
 
         if (spec && spec->mesh.kind != MESH_KIND_NONE)
             return true;
@@ -73,7 +73,7 @@ static struct bytes first_unrouted(const struct context *c, struct bytes caller,
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(&c->catalog, names[k]);
-        const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+        const struct service_spec *spec = s ? startable_spec(&c->catalog, s) : NULL;
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE)
             continue;

@@ -1,4 +1,5 @@
 #include "core/control/host/rolling_update.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/stacks/start_order.h"
 
 #include "core/control/catalog/name_refs.h"
@@ -217,7 +218,7 @@ static enum difference reconcile_spec(struct context *c, struct turn *t, struct 
     if (ulid_equal(&i->spec_id, &s->row.spec)) /* fast path: decoding a specification is slow */
         return DIFF_NONE;
     spec = target_spec(&c->catalog, s);
-    if (!spec || !spec_same_process(i->spec, spec))
+    if (!spec || service_is_held(s) || !spec_same_process(i->spec, spec))
         return DIFF_PROCESS;
     if (i->state == INSTANCE_STATE_RUNNING &&
         (spec->check.kind != CHECK_KIND_NONE || spec->liveness) && !spec_same_check(i->spec, spec))
@@ -378,7 +379,7 @@ static bool awaits_replacement(const struct turn *t, const struct local_instance
 static struct ulid choose_version(const struct context *c, const struct turn *t,
                                   const struct service *s, const struct local_instance *i)
 {
-    struct ulid version = start_order_choose_version(&c->catalog, t->state, s);
+    struct ulid version = *startable_version(s);
 
     return ulid_equal(&version, &s->row.spec) || is_added_slot(c, t, s, i, &version) ? s->row.spec
                                                                                      : version;
@@ -452,9 +453,9 @@ enum rolling_action rolling_update_decide(struct context *c, struct turn *t,
     /* An interrupted migration can leave a schema half changed, so only a restart command stops one. */
     if (name_refs_is_migration(&c->catalog, s))
         return i->restart_stamp != s->row.restart_stamp ? ROLLING_RESTART : ROLLING_WAITS;
-    /* An unhealthy instance is normally updated at once, but now it would only restart with the same version. */
-    if (i->state != INSTANCE_STATE_RUNNING && !ulid_equal(&i->spec_id, &s->row.spec) &&
-        rolling_has_startable_version(c, t, s, i))
+    /* Even an unhealthy instance waits if it would only restart with the same version. */
+    if ((i->state != INSTANCE_STATE_RUNNING || (service_is_held(s) && !i->being_replaced)) &&
+        !ulid_equal(&i->spec_id, &s->row.spec) && rolling_has_startable_version(c, t, s, i))
         return ROLLING_WAITS;
     bool starts_first = !i->being_replaced && differs == DIFF_PROCESS && may_overlap(c, s, i);
 

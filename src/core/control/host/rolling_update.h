@@ -50,7 +50,7 @@ enum rolling_action {
 enum rolling_action rolling_update_decide(struct context *c, struct turn *t,
                                           struct local_instance *i, const char **ret_why,
                                           kith_time *at_us);
-/* Loads the version of start_order_choose_version(). Returns false if its specification is not available. */
+/* Loads the startable version. Returns false if its specification is not available. */
 bool rolling_load_startable_version(struct context *c, struct turn *t, struct local_instance *i);
 /* Whether the instance has that version, or the desired one. */
 bool rolling_has_startable_version(const struct context *c, const struct turn *t,

@@ -135,7 +135,7 @@ bool slot_handover_move_job(struct context *c, struct turn *t, const struct serv
 static void plan_job_move(struct scheduler *scheduler, struct context *c, struct turn *t,
                           struct service *s)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     const struct placement *p = service_first_placement(s);
     struct data_location data = slot_data_locate(&c->catalog, p);
     struct ulid to = {0};

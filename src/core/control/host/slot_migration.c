@@ -31,7 +31,7 @@ static void report_progress(struct context *c, struct turn *t, const struct slot
                             const char *note)
 {
     const struct service *s = catalog_get(&c->catalog, &move->service);
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
 
     data_dirs_report_transfer(c, t, spec ? spec_data_dir(spec) : s->row.name, &move->slot,
                               &move->lineage, bytes_str(note));
@@ -65,7 +65,7 @@ static void start_copy_pass(struct context *c, struct turn *t, struct slot_migra
                             enum data_pass pass)
 {
     const struct service *s = catalog_get(&c->catalog, &move->service);
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     const struct member *m = members_get(c->catalog.members, &move->source);
     /* Data that predate lineages have no stamp to check. */
     struct ulid recorded = slot_data_locate(&c->catalog, placement_of(c, move)).lineage;
@@ -126,7 +126,7 @@ static void fail_move(struct context *c, struct turn *t, struct slot_migration *
 static const struct service_spec *spec_of(const struct context *c,
                                           const struct slot_migration *move)
 {
-    return target_spec(&c->catalog, catalog_get(&c->catalog, &move->service));
+    return startable_spec(&c->catalog, catalog_get(&c->catalog, &move->service));
 }
 
 /* Whether the instance's volumes have yet to move here. That move stops it, together with all other instances that
@@ -181,7 +181,7 @@ static bool is_moving_here(const struct context *c, const struct placement *p)
 
     return s && s->has_row && (s->is_job || !ulid_is_zero(&p->row.node)) && !c->leaving &&
            !c->halting && service_is_active(&c->catalog, s) &&
-           slot_data_follows_slot(&c->catalog, target_spec(&c->catalog, s), p) &&
+           slot_data_follows_slot(&c->catalog, startable_spec(&c->catalog, s), p) &&
            !slot_data_find_volume(&c->catalog, p);
 }
 
@@ -316,7 +316,7 @@ static bool abandon_move(struct context *c, struct turn *t, struct slot_migratio
     }
     if (move->step > MIGRATION_PRECOPY)
         send_handover_step(c, t, move, HANDOVER_STEP_RESUME);
-    if (s && s->has_row && target_spec(&c->catalog, s))
+    if (s && s->has_row && startable_spec(&c->catalog, s))
         start_copy_pass(c, t, move, DATA_PASS_GIVE_UP);
     move->abandoned = true;
     move->next_us = t->now_us;

@@ -77,7 +77,7 @@ static void add_edge(struct buf *edges, const struct service *from, const struct
 static bool calls_from_loopback(const struct catalog *c, const struct service *s,
                                 const struct service *to)
 {
-    const struct service_spec *spec = service_is_active(c, s) ? target_spec(c, s) : NULL;
+    const struct service_spec *spec = service_is_active(c, s) ? serving_spec(c, s) : NULL;
 
     if (!spec || spec->network.mode != NETWORK_MODE_HOST)
         return false;

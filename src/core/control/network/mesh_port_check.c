@@ -28,7 +28,7 @@ static struct node_list list_mesh_hosts(const struct catalog *c, struct buf *sto
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = s->uses_network ? NULL : target_spec(c, s);
+        const struct service_spec *spec = s->uses_network ? NULL : serving_spec(c, s);
 
         if (!spec || spec->mesh.kind == MESH_KIND_NONE)
             continue;

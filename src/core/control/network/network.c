@@ -173,7 +173,8 @@ static bool refresh_networked_flags(struct catalog *c)
     SERVICES_FOREACH(s, c)
     {
         if (s->uses_network)
-            s->uses_network = spec_is_private(target_spec(c, s)) || has_attached_instance(c, s);
+            s->uses_network = spec_is_private(target_spec(c, s)) ||
+                              spec_is_private(serving_spec(c, s)) || has_attached_instance(c, s);
         c->uses_networks = c->uses_networks || s->uses_network;
     }
     return c->uses_networks;

@@ -15,6 +15,7 @@
 #include "core/control/endpoints/remote_lookup.h"
 #include "core/control/network/attachment.h"
 #include "core/control/network/network.h"
+#include "core/control/network/port_claims.h"
 #include "core/network/network_names.h"
 #include "core/network/network_range.h"
 #include "core/network/remote_names.h"
@@ -37,6 +38,7 @@ enum backend_rank {
 struct container {
     const struct instance *instance;
     const struct instance_row *row;
+    const struct service_spec *spec; /* of its own version; may be NULL */
     enum backend_rank rank;
 };
 
@@ -106,9 +108,14 @@ static void find_containers(struct builder *b)
 
     SERVICES_FOREACH(s, b->catalog)
     {
-        INSTANCES_FOREACH (i, service_instances(s->uses_network ? s : NULL)) {
+        if (!s->uses_network)
+            continue;
+        struct running_versions versions = transition_list_serving(b->catalog, s, b->planner->mem);
+
+        INSTANCES_FOREACH (i, service_instances(s)) {
             const struct host_subnet *host = host_subnets_find(b->planner->hosts, instance_node(i));
-            struct container c = {i, instance_decode(i, b->planner->mem), RANK_NONE};
+            struct container c = {i, instance_decode(i, b->planner->mem),
+                                  transition_find_version(versions, i)->spec, RANK_NONE};
             const struct network_attachment *a = &c.row->network;
 
             if (!a->group || !host || !host->valid || block_of(a->address) != host->row.block ||
@@ -139,14 +146,50 @@ struct backends {
     bool ready; /* they are neither starting, unhealthy nor stopping */
 };
 
-static struct backends select_backends(struct builder *b, const struct container *list, uint32_t n,
-                                       bool only_local)
+/* The containers of one service. */
+struct replicas {
+    const struct private_service *service;
+    const struct container *items;
+    uint32_t count;
+};
+
+static bool publishes_port(const struct service_spec *spec, const struct published_port *port)
 {
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        struct published_port own = spec->network.publish[k];
+
+        own.claimed_ms = port->claimed_ms;
+        if (wire_equal(&published_port_struct, &own, port))
+            return true;
+    }
+    return false;
+}
+
+/* Whether the container's own version accepts connections from this published port, or with NULL, from the service's
+ * address. */
+static bool is_backend(const struct builder *b, const struct private_service *s,
+                       const struct container *c, const struct published_port *port)
+{
+    if (port && port->local && !is_local_container(b, c))
+        return false;
+    if (s->versions.count == 1)
+        return true;
+    if (port)
+        return publishes_port(c->spec, port);
+    return attachments_share_network(&c->row->network, &s->networks) &&
+           (!c->spec->mesh.allow_n || s->spec->mesh.kind != MESH_KIND_NONE);
+}
+
+static struct backends select_backends(struct builder *b, const struct replicas *all,
+                                       const struct published_port *port)
+{
+    const struct container *list = all->items;
+    uint32_t n = all->count;
     struct backends ret = {.addresses = arena_array(b->planner->mem, n, sizeof(uint32_t))};
     enum backend_rank best = RANK_DAEMON_DOWN;
 
     for (uint32_t k = 0; k < n; k++) {
-        if (list[k].rank > best || (only_local && !is_local_container(b, &list[k])))
+        if (list[k].rank > best || !is_backend(b, all->service, &list[k], port))
             continue;
         ret.n = list[k].rank < best ? 0 : ret.n;
         best = list[k].rank;
@@ -176,38 +219,58 @@ struct ordered_port {
     uint32_t order;
 };
 
-static void add_published_ports(struct builder *b, const struct private_service *s,
-                                struct backends anywhere, struct backends here)
+/* `first` is the first host port; 0 if there is none. */
+static void add_published_port(struct builder *b, const struct replicas *all,
+                               const struct service_spec *spec, const struct published_port *want,
+                               uint32_t first)
 {
-    bool active = service_is_active(b->catalog, s->service);
-    bool counted = active && s->spec->scale.max && s->spec->scale.metric != SCALE_BY_CPU;
+    const struct service *s = all->service->service;
+    struct backends to = prefer_local(b, select_backends(b, all, want));
+    bool active = service_is_active(b->catalog, s);
+    bool counted = active && spec->scale.max && spec->scale.metric != SCALE_BY_CPU;
+    bool asleep = counted && !spec->scale.min && !want->local && !to.ready;
+    uint32_t address = 0;
 
-    if (!anywhere.n && !active)
-        return; /* a stopped service frees its ports */
-    for (uint32_t k = 0; k < s->spec->network.publish_n; k++) {
-        const struct published_port *want = &s->spec->network.publish[k];
-        struct backends to = want->local ? here : anywhere;
-        uint32_t address = 0, first = s->ports[k];
-        bool asleep = counted && !s->spec->scale.min && !want->local && !to.ready;
+    /* A stopped service frees its ports. */
+    if (!first || (!to.n && (want->local || !active)) ||
+        (want->address.len && !ipv4_parse(&address, want->address)))
+        return;
+    for (uint32_t j = 0; j <= want->extra_ports && first + j <= UINT16_MAX &&
+                         want->container_port + j <= UINT16_MAX;
+         j++) {
+        struct ordered_port one = {{.host_port = {address, want->protocol, (uint16_t)(first + j)},
+                                    .container_port = (uint16_t)(want->container_port + j),
+                                    .backends = to.addresses,
+                                    .backends_n = asleep ? 0 : to.n,
+                                    .scaled_service = counted ? s->id : (struct ulid){{0}},
+                                    .asleep = asleep,
+                                    .ipv6 = port_uses_ipv6(want, spec)},
+                                   want->claimed_ms,
+                                   (uint32_t)(b->ports.len / sizeof(one))};
 
-        if (!first || (want->local && !here.n) ||
-            (want->address.len && !ipv4_parse(&address, want->address)))
-            continue;
-        for (uint32_t j = 0; j <= want->extra_ports && first + j <= UINT16_MAX &&
-                             want->container_port + j <= UINT16_MAX;
-             j++) {
-            struct ordered_port one = {
-                {.host_port = {address, want->protocol, (uint16_t)(first + j)},
-                 .container_port = (uint16_t)(want->container_port + j),
-                 .backends = to.addresses,
-                 .backends_n = asleep ? 0 : to.n,
-                 .scaled_service = counted ? s->service->id : (struct ulid){{0}},
-                 .asleep = asleep,
-                 .ipv6 = port_uses_ipv6(want, s->spec)},
-                want->claimed_ms,
-                (uint32_t)(b->ports.len / sizeof(one))};
+        PUSH(&b->ports, one);
+    }
+}
 
-            PUSH(&b->ports, one);
+/* Another healthy version keeps those of its ports that the serving one does not use. */
+static void add_published_ports(struct builder *b, const struct replicas *all)
+{
+    const struct private_service *s = all->service;
+    struct port_claims serving = {s->spec->network.publish, s->spec->network.publish_n};
+
+    if (!spec_is_private(s->versions.items->spec) ||
+        (service_is_held(s->service) && s->service->transition->is_new))
+        return;
+    for (uint32_t k = 0; k < serving.count; k++)
+        add_published_port(b, all, s->spec, &serving.items[k], s->ports[k]);
+    for (uint32_t j = 1; j < s->versions.count; j++) {
+        const struct running_version *v = &s->versions.items[j];
+
+        for (uint32_t k = 0; v->health == VERSION_HEALTHY && k < v->spec->network.publish_n; k++) {
+            const struct published_port *want = &v->spec->network.publish[k];
+
+            if (want->local || !port_claims_find(serving, want))
+                add_published_port(b, all, v->spec, want, want->port);
         }
     }
 }
@@ -277,12 +340,11 @@ static struct plan_service *fill_services(struct builder *b)
             from++;
         for (to = from; to < b->containers_n && b->containers[to].instance->service == s;)
             to++;
-        const struct container *own = to > from ? &b->containers[from] : NULL;
-        struct backends best = select_backends(b, own, to - from, /* only_local= */ false);
+        struct replicas own = {&all->items[k], to > from ? &b->containers[from] : NULL, to - from};
+        struct backends best = select_backends(b, &own, /* port= */ NULL);
 
         list[k] = (struct plan_service){all->items[k].address, best.addresses, best.n};
-        add_published_ports(b, &all->items[k], prefer_local(b, best),
-                            select_backends(b, own, to - from, /* only_local= */ true));
+        add_published_ports(b, &own);
     }
     finish_ports(b);
     return list;
@@ -333,7 +395,7 @@ static void add_qualified_name(struct builder *b, struct ranked_name one, struct
 static void add_replica_name(struct builder *b, const struct network_attachment *group,
                              const struct container *c)
 {
-    const struct service_spec *spec = target_spec(b->catalog, c->instance->service);
+    const struct service_spec *spec = c->spec;
     struct slot slot = instance_slot(c->instance);
     struct ranked_name one = {.name = {.scope = group->group,
                                        .address = c->row->network.address,
@@ -379,6 +441,27 @@ static void add_service_names(struct builder *b, const struct network_attachment
     }
 }
 
+/* A service has the networks and aliases of each version that runs. Returns whether the group shares one. */
+static bool add_names_of_versions(struct builder *b, const struct network_attachment *group,
+                                  const struct private_service *s,
+                                  const struct plan_service *backends)
+{
+    struct private_service version = *s;
+    bool is_reachable = false;
+
+    for (uint32_t k = 0; k < s->versions.count; k++) {
+        if (k) {
+            version.spec = s->versions.items[k].spec;
+            version.networks = attachment_of(version.spec, b->planner->mem);
+        }
+        if (!spec_is_private(version.spec) || !attachments_share_network(group, &version.networks))
+            continue;
+        add_service_names(b, group, &version, backends);
+        is_reachable = true;
+    }
+    return is_reachable;
+}
+
 static void fill_group(struct builder *b, const struct network_attachment *group,
                        const struct plan_service *backends)
 {
@@ -402,10 +485,8 @@ static void fill_group(struct builder *b, const struct network_attachment *group
         const struct private_service *s = &b->planner->services->items[k];
         struct plan_member member = {group->group, s->address};
 
-        if (!s->address || !attachments_share_network(group, &s->networks))
-            continue;
-        PUSH(&b->members, member);
-        add_service_names(b, group, s, &backends[k]);
+        if (s->address && add_names_of_versions(b, group, s, &backends[k]))
+            PUSH(&b->members, member);
     }
 }
 
@@ -494,7 +575,7 @@ static void redirect_dependencies(struct builder *b, const struct container *c,
 {
     for (uint32_t k = 0; k < n; k++) {
         const struct service *s = catalog_find(b->catalog, names[k]);
-        const struct service_spec *to = s ? target_spec(b->catalog, s) : NULL;
+        const struct service_spec *to = s ? serving_spec(b->catalog, s) : NULL;
 
         if (to && to->mesh.kind != MESH_KIND_NONE &&
             (spec_is_private(to) ? find_reachable_service(b, &c->row->network, names[k]) != NULL
@@ -586,7 +667,7 @@ static void add_remote_calls(struct builder *b, const struct network_attachment 
 static struct plan_container fill_container(struct builder *b, const struct container *c)
 {
     const struct network_attachment *a = &c->row->network;
-    const struct service_spec *spec = target_spec(b->catalog, c->instance->service);
+    const struct service_spec *spec = c->spec;
     const struct private_service *own =
         private_services_find(b->planner->services, &c->instance->service->id);
     struct plan_container ret = {.address = a->address,
@@ -617,7 +698,7 @@ static void add_calls_of_sidecars(struct builder *b, const struct container *con
     for (const struct row *row = state_first(state, TABLE_ID_INSTANCE, self); row;
          row = state_next(state, row, self)) {
         const struct instance *i = catalog_instance_of(b->catalog, row);
-        const struct service_spec *spec = i ? target_spec(b->catalog, i->service) : NULL;
+        const struct service_spec *spec = i ? startable_spec(b->catalog, i->service) : NULL;
 
         if (!spec || spec->network.mode != NETWORK_MODE_SERVICE)
             continue;

@@ -150,14 +150,20 @@ struct private_services private_services_read(const struct catalog *c, const str
     all.items = arena_array(mem, capacity, sizeof(*all.items));
     SERVICES_FOREACH(s, c)
     {
-        if (!s->uses_network || !service_exists(c, s) || !spec_is_private(target_spec(c, s)))
+        if (!s->uses_network || !service_exists(c, s))
+            continue;
+        const struct service_spec *spec =
+            spec_is_private(serving_spec(c, s)) ? serving_spec(c, s) : startable_spec(c, s);
+
+        if (!spec_is_private(spec))
             continue;
         struct private_service *one = &all.items[all.count++];
         struct wire_error err;
         struct row row;
 
         one->service = s;
-        one->spec = target_spec(c, s);
+        one->spec = spec;
+        one->versions = transition_list_serving(c, s, mem);
         one->networks = attachment_of(one->spec, mem);
         if (!state_get_into(t->state, TABLE_ID_SERVICE_ADDRESS, ulid_bytes(&s->id), &row) ||
             service_address_row_decode(&one->row, row.value, mem, &err) != 0)

@@ -7,11 +7,13 @@
  * same values from the hash of the service's name, so a name resolves as soon as its service is known. If two rows
  * claim one address or port, the older claim wins and the other service gets a new one.
  */
+#include "core/control/catalog/transition.h"
 #include "core/control/common/context.h"
 
 struct private_service {
     const struct service *service;
-    const struct service_spec *spec;
+    const struct service_spec *spec; /* the serving version, or else its first private one */
+    struct running_versions versions;
     struct network_attachment networks;
     struct service_address_row row; /* row.index is 0 if no address is free */
     uint32_t address;               /* 0 if no address is free */

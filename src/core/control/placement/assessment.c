@@ -193,7 +193,7 @@ static void assess_instances(struct assessment *a, const struct subject *x, bool
 
 const struct ulid *assessment_find_down_data_host(const struct catalog *c, const struct service *s)
 {
-    bool stateful = spec_is_stateful(target_spec(c, s));
+    bool stateful = spec_is_stateful(startable_spec(c, s));
     struct placement *p;
 
     TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
@@ -209,7 +209,7 @@ const struct ulid *assessment_find_down_data_host(const struct catalog *c, const
 
 static bool can_fail_over(const struct subject *x)
 {
-    const struct volume *v = snapshot_volume_of(x->catalog, target_spec(x->catalog, x->service));
+    const struct volume *v = snapshot_volume_of(x->catalog, startable_spec(x->catalog, x->service));
     struct ulid standby;
 
     return v && !copy_status_why_no_failover(x->catalog, x->turn, v, &standby, x->mem);
@@ -253,7 +253,7 @@ static enum blocker find_host_blocker(struct buf *cause, const struct subject *x
         placed += !(i && i->being_replaced);
     }
     if (placed >= service_desired_count(c, s) ||
-        (!spec_is_one_per_host(target_spec(c, s)) && host_fit_exists(c, s, x->ranking)))
+        (!spec_is_one_per_host(startable_spec(c, s)) && host_fit_exists(c, s, x->ranking)))
         return BLOCKER_NONE;
     host_fit_explain(cause, c, s, x->ranking);
     return BLOCKER_UNSCHEDULABLE;

@@ -3,6 +3,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_data.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/placement/slot_data.h"
 
 static struct backup_scope make_scope(const struct slot *slot, struct backup_part *parts,
@@ -70,13 +71,13 @@ static bool is_within_count(const struct service *s, const struct slot *slot)
 {
     if (service_is_per_host(s))
         return slot->len == SLOT_NODE_LEN;
-    return slot_number(slot) < (s->has_count ? s->count.count : s->spec_count.count);
+    return slot_number(slot) < service_count_in_effect(s).count;
 }
 
 uint32_t backup_list_scopes(const struct backup_scope **ret, const struct catalog *c,
                             const struct service *s, struct arena *mem)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
     const struct slot first = slot_ordinal(0);
     bool directories = spec && service_data_has_directory(spec);
     struct placement *p;

@@ -56,7 +56,7 @@ static bool count_data_host(const struct affinity_pass *pass, const struct servi
                      : other->has_count ? other->count.count
                                         : other->spec_count.count;
 
-    if (!slot_data_follows_slot(c, target_spec(c, other), p) || p->slot.len == SLOT_NODE_LEN ||
+    if (!slot_data_follows_slot(c, startable_spec(c, other), p) || p->slot.len == SLOT_NODE_LEN ||
         slot_number(&p->slot) >= count)
         return false;
     struct data_location data = slot_data_locate(c, p);
@@ -87,7 +87,7 @@ static bool is_placed_first(const struct affinity_pass *pass, const struct servi
 {
     const struct catalog *c = pass->view.catalog;
     uint64_t rank =
-        affinity_rank(&pass->view, target_spec(c, other), service_desired_count(c, other));
+        affinity_rank(&pass->view, startable_spec(c, other), service_desired_count(c, other));
 
     return rank != pass->rank ? rank < pass->rank
                               : ulid_compare(&other->id, &pass->service->id) < 0;
@@ -206,7 +206,7 @@ static bool is_being_applied(const struct affinity_view *v, const struct service
 void colocation_apply_rules(struct ranking *t, const struct catalog *c, const struct service *s)
 {
     struct affinity_pass pass = {
-        t, {c, t->dry_run_specs, t->dry_run_specs_n}, s, target_spec(c, s), 0};
+        t, {c, t->dry_run_specs, t->dry_run_specs_n}, s, startable_spec(c, s), 0};
     struct affinity_referrers referrers = {.name = s->row.name};
     const struct service *other;
 
@@ -223,7 +223,7 @@ void colocation_apply_rules(struct ranking *t, const struct catalog *c, const st
     }
     while ((other = affinity_next_referrer(c, &referrers)) != NULL) {
         if (!is_being_applied(&pass.view, other))
-            apply_reverse_rules(&pass, target_spec(c, other));
+            apply_reverse_rules(&pass, startable_spec(c, other));
     }
     for (uint32_t k = 0; k < t->dry_run_specs_n; k++)
         apply_reverse_rules(&pass, &t->dry_run_specs[k]);

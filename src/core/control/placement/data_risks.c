@@ -33,7 +33,7 @@ static const struct volume_use *find_uses(const struct catalog *c, struct arena 
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            (any_lost || s->has_copies) && service_exists(c, s) ? target_spec(c, s) : NULL;
+            (any_lost || s->has_copies) && service_exists(c, s) ? startable_spec(c, s) : NULL;
 
         if (!spec)
             continue;
@@ -137,7 +137,7 @@ struct backup_risk data_risks_assess_backup(const struct catalog *c, const struc
         risk.expiry_suspended |= status.suspension.snapshot.len > 0;
         risk.verify_failed |= status.verify_error.len > 0;
     }
-    risk.overdue = backup_is_overdue(target_spec(c, s)->backup, risk.age_ms);
+    risk.overdue = backup_is_overdue(serving_spec(c, s)->backup, risk.age_ms);
     arena_deinit(&mem);
     return risk;
 }

@@ -95,7 +95,7 @@ static const struct ranked_host *find_host_to_free(struct descheduler_pass *pass
         const struct service *other = catalog_find(c, h->conflict.other);
 
         if (h->conflict.kind == AFFINITY_KIND_NOT_WITH && other &&
-            descheduler_can_move(target_spec(c, other)))
+            descheduler_can_move(startable_spec(c, other)))
             without.conflict = (struct affinity_exclusion){0};
         if (host_select_evaluate(pass->scheduler, pass->context, pass->turn, &v, &without,
                                  /* data_host= */ NULL) != HOST_ELIGIBLE)
@@ -120,7 +120,7 @@ static bool is_unplaced(const struct catalog *c, const struct service *s)
 
         if ((i && (instance_is_done(i) || instance_is_healthy(c, i))) ||
             node_is_restarting(c, &p->row.node) ||
-            (slot_data_follows_slot(c, target_spec(c, s), p) && !ulid_is_zero(&data.node)))
+            (slot_data_follows_slot(c, startable_spec(c, s), p) && !ulid_is_zero(&data.node)))
             return false;
     }
     return !s->is_job && !service_is_per_host(s) && service_desired_count(c, s) &&
@@ -160,7 +160,7 @@ static void check_service(struct descheduler_pass *pass, struct service *s)
         pass->has_violation || (service_desired_count(c, s) && !service_count_running(c, s));
     if (is_unplaced(c, s))
         free_host_for(pass, s);
-    else if (descheduler_can_move(target_spec(c, s)))
+    else if (descheduler_can_move(startable_spec(c, s)))
         fix_violation(pass, s);
 }
 

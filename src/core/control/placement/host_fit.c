@@ -72,7 +72,7 @@ static void print_wrong_arch(struct buf *out, const struct catalog *c,
 void host_fit_explain(struct buf *out, const struct catalog *c, const struct service *s,
                       struct ranking *ranking)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     const struct resources *needs = &spec->resources;
     const struct ranked_host *most_cpu = NULL, *most_memory = NULL, *most_disk = NULL;
     uint64_t cpu = 0, memory = 0, disk = 0;
@@ -151,7 +151,7 @@ bool host_fit_exists(const struct catalog *c, const struct service *s, struct ra
     size_t k = 0;
 
     ranking_select_service(ranking, c, s);
-    while (k < ranking->count && !ranking_host_fits(&ranking->hosts[k], target_spec(c, s)))
+    while (k < ranking->count && !ranking_host_fits(&ranking->hosts[k], startable_spec(c, s)))
         k++;
     return k < ranking->count;
 }

@@ -52,7 +52,7 @@ static struct filter_inputs make_filter_inputs(struct scheduler *scheduler, cons
                                                const struct turn *t, const struct slot_eval *v,
                                                const struct ulid *data_host)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, v->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, v->service);
 
     return (struct filter_inputs){
         .scheduler = scheduler,

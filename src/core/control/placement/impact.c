@@ -215,7 +215,8 @@ struct impact_list impact_of_service(struct impact *graph, const struct service 
 static bool loses_quorum(const struct catalog *c, const struct service *s,
                          const struct what_if *loss)
 {
-    const struct service_spec *spec = quorum_has_majority(loss->votes) ? NULL : target_spec(c, s);
+    const struct service_spec *spec =
+        quorum_has_majority(loss->votes) ? NULL : startable_spec(c, s);
 
     return spec && spec->partition == PARTITION_QUORUM && service_desired_count(c, s);
 }

@@ -29,7 +29,7 @@ static bool read_queued_run(const struct catalog *c, const struct service *s,
     if (!p || !p->row.pending_run_ms || !ulid_is_zero(&p->row.node) || !service_is_active(c, s))
         return false;
     *ret = (struct queued_run){.service = s->id,
-                               .priority = target_spec(c, s)->priority,
+                               .priority = startable_spec(c, s)->priority,
                                .next_ms = p->row.next_ms,
                                .since_ms = p->row.pending_run_ms};
     return true;
@@ -74,7 +74,7 @@ void job_queue_reserve_ahead(struct scheduler *scheduler, const struct context *
         if (h) {
             struct ulid node = h->node;
 
-            ranking_reserve(ranking, &node, target_spec(&c->catalog, eval.service));
+            ranking_reserve(ranking, &node, startable_spec(&c->catalog, eval.service));
         }
     }
 }

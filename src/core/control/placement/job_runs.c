@@ -28,7 +28,7 @@ static void load_job(struct job *j, const struct context *c, const struct turn *
                      struct service *s)
 {
     *j = (struct job){.service = s,
-                      .spec = &target_spec(&c->catalog, s)->job,
+                      .spec = &startable_spec(&c->catalog, s)->job,
                       .slot = slot_ordinal(0),
                       .now_ms = cluster_time_now(t->state) / KITH_MS};
     j->placement = catalog_placement(s, &j->slot);
@@ -96,7 +96,7 @@ static bool place_run(struct scheduler *scheduler, struct context *c, struct tur
     uint32_t fitting;
 
     struct queued_run own = {.service = j->service->id,
-                             .priority = target_spec(&c->catalog, j->service)->priority,
+                             .priority = startable_spec(&c->catalog, j->service)->priority,
                              .next_ms = j->next_ms,
                              .since_ms = run_ms};
 
@@ -104,7 +104,7 @@ static bool place_run(struct scheduler *scheduler, struct context *c, struct tur
     job_queue_reserve_ahead(scheduler, c, t, &own, &ranking);
     ranking_select_service(&ranking, &c->catalog, j->service);
     if (j->placement) /* release the reservation on the host that did not start it */
-        ranking_release(&ranking, &j->placement->row.node, target_spec(&c->catalog, j->service));
+        ranking_release(&ranking, &j->placement->row.node, startable_spec(&c->catalog, j->service));
     const struct ranked_host *h = host_select_best(scheduler, c, t, &v, &ranking, &fitting);
 
     if (!h) {
@@ -187,7 +187,8 @@ static enum run_progress check_ungranted_run(struct scheduler *scheduler, struct
     const struct instance *i = catalog_placed_instance(&c->catalog, p);
 
     if (p->row.scheduled_ms <= j->grants.floor_ms ||
-        job_runs_is_premature(t->state, target_spec(&c->catalog, j->service), p->row.scheduled_ms))
+        job_runs_is_premature(t->state, startable_spec(&c->catalog, j->service),
+                              p->row.scheduled_ms))
         return RUN_OVER;
     if (is_missed(j, ready_ms(j, t, p->row.scheduled_ms))) {
         journal_missed_run(t, j);
@@ -416,7 +417,7 @@ void job_runs_reconcile(struct scheduler *scheduler, struct context *c, struct t
 
 int64_t job_runs_next_ms(struct context *c, struct turn *t, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     struct schedule schedule = {.next_ms = INT64_MAX};
     const struct tz *tz;
 
@@ -433,7 +434,7 @@ bool job_runs_is_waiting_for_data(const struct catalog *c, const struct service 
     const struct placement *p = service_first_placement(s);
 
     *ret = slot_data_locate(c, p).node;
-    return p && p->row.pending_run_ms && target_spec(c, s)->data == DATA_KIND_PERSISTENT &&
+    return p && p->row.pending_run_ms && startable_spec(c, s)->data == DATA_KIND_PERSISTENT &&
            !ulid_is_zero(ret) && !node_is_alive(c, ret);
 }
 

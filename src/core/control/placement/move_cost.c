@@ -69,7 +69,7 @@ static bool add_volumes(struct move_cost *cost, const struct catalog *c, const s
 bool move_cost_estimate(struct move_cost *ret, const struct catalog *c, const struct service *s,
                         const struct placement *p)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     bool has_data = spec_is_stateful(spec) || slot_data_is_pinned(c, p);
 
     *ret = (struct move_cost){.has_data = has_data,

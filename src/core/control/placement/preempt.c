@@ -122,7 +122,7 @@ static struct placed_candidate *list_candidates(const struct catalog *c,
 
     SERVICES_FOREACH(s, c)
     {
-        if (service_is_active(c, s) && !s->is_job && target_spec(c, s)->priority < priority)
+        if (service_is_active(c, s) && !s->is_job && startable_spec(c, s)->priority < priority)
             TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s)) n++;
     }
     all = arena_array(mem, n, sizeof(*all));
@@ -131,7 +131,7 @@ static struct placed_candidate *list_candidates(const struct catalog *c,
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            service_is_active(c, s) && !s->is_job ? target_spec(c, s) : NULL;
+            service_is_active(c, s) && !s->is_job ? startable_spec(c, s) : NULL;
 
         if (!spec || spec->priority >= priority || affinity_group_has(c, &group, s->row.name))
             continue;
@@ -213,7 +213,7 @@ const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const s
                                             const struct turn *t, const struct slot_eval *v,
                                             const struct ranking *ranking, uint32_t *ret_n)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, v->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, v->service);
     const struct ranked_host *best = NULL;
     uint64_t min_cost = UINT64_MAX;
     uint32_t n;
@@ -248,7 +248,7 @@ const struct ranked_host *preempt_find_host(struct scheduler *scheduler, const s
 bool preempt_can_fit(const struct catalog *c, struct ranking *ranking, const struct service *s,
                      const struct ulid *node)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     uint32_t n, count = 0;
 
     ranking_select_service(ranking, c, s);

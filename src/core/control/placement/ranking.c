@@ -146,7 +146,7 @@ static bool reserves_resources(const struct slot_filter *filter, const struct pl
 
 static void count_service(struct ranking *r, const struct catalog *c, const struct service *s)
 {
-    const struct resources *needs = &target_spec(c, s)->resources;
+    const struct resources *needs = &startable_spec(c, s)->resources;
     struct slot_filter filter = make_slot_filter(c, s);
     struct placement *p;
 
@@ -217,7 +217,7 @@ static void evaluate_tags(const struct ranking *r, const struct service_spec *sp
 /* Computes the inputs of the cheap and adaptive strategies. */
 static void evaluate_strategy(struct ranking *r, const struct catalog *c, const struct service *s)
 {
-    enum strategy strategy = target_spec(c, s)->strategy;
+    enum strategy strategy = startable_spec(c, s)->strategy;
 
     for (size_t k = 0; k < r->count; k++) {
         struct ranked_host *h = &r->hosts[k];
@@ -262,20 +262,21 @@ void ranking_select_service(struct ranking *r, const struct catalog *c, const st
         if (h)
             h->service_count++;
     }
-    r->tag_catalog = tags_are_specified(target_spec(c, s)) ? c : NULL;
+    r->tag_catalog = tags_are_specified(startable_spec(c, s)) ? c : NULL;
     for (size_t k = 0; k < r->count; k++) {
         r->hosts[k].domain_count = r->hosts[k].preferences = r->hosts[k].fails_constraints = 0;
         r->hosts[k].conflict = (struct affinity_exclusion){0};
         r->hosts[k].blockers = 0;
     }
     if (r->tag_catalog)
-        evaluate_tags(r, target_spec(c, s));
+        evaluate_tags(r, startable_spec(c, s));
     r->awaits_other = false;
     if (affinity_is_used(c) || r->dry_run_specs_n)
         colocation_apply_rules(r, c, s);
     evaluate_strategy(r, c, s);
     if (r->devices)
-        r->devices->want = devices_make_demand(&r->devices->kinds, &target_spec(c, s)->resources);
+        r->devices->want =
+            devices_make_demand(&r->devices->kinds, &startable_spec(c, s)->resources);
     for (size_t k = 0; r->devices && k < r->count; k++)
         evaluate_devices(r, &r->hosts[k]);
 }

@@ -108,7 +108,7 @@ static bool was_deployed_recently(const struct catalog *c, int64_t now_ms)
 
 static bool may_move(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = service_is_active(c, s) ? target_spec(c, s) : NULL;
+    const struct service_spec *spec = service_is_active(c, s) ? startable_spec(c, s) : NULL;
 
     return spec && !s->is_job && !service_is_per_host(s) && spec->strategy == STRATEGY_SPREAD &&
            !spec_is_stateful(spec);
@@ -117,7 +117,7 @@ static bool may_move(const struct catalog *c, const struct service *s)
 /* Whether the service could move if it were healthy. */
 static bool is_held_back(const struct catalog *c, const struct service *s)
 {
-    return !is_service_healthy(c, s) && (may_move(c, s) || target_spec(c, s)->follow_traffic);
+    return !is_service_healthy(c, s) && (may_move(c, s) || startable_spec(c, s)->follow_traffic);
 }
 
 static bool any_held_back(const struct catalog *c, bool followers_only)
@@ -126,7 +126,7 @@ static bool any_held_back(const struct catalog *c, bool followers_only)
 
     SERVICES_FOREACH(s, c)
     {
-        if (is_held_back(c, s) && (!followers_only || target_spec(c, s)->follow_traffic))
+        if (is_held_back(c, s) && (!followers_only || startable_spec(c, s)->follow_traffic))
             return true;
     }
     return false;
@@ -173,7 +173,7 @@ static uint32_t *count_followers(const struct catalog *c, const struct ranking *
 
     SERVICES_FOREACH(s, c)
     {
-        if (!service_is_active(c, s) || !target_spec(c, s)->follow_traffic)
+        if (!service_is_active(c, s) || !startable_spec(c, s)->follow_traffic)
             continue;
         TREE_FOREACH_FROM(p, placement_tree, service_first_placement(s))
         {
@@ -199,7 +199,7 @@ static bool yields_to_traffic(const struct catalog *c, struct balance_pass *pass
     int64_t others_from = (int64_t)from->placements - pass->followers[from - pass->ranking.hosts];
     int64_t others_to = (int64_t)to->placements - pass->followers[to - pass->ranking.hosts];
 
-    return target_spec(c, s)->follow_traffic || others_from < others_to + MIN_IMBALANCE ||
+    return startable_spec(c, s)->follow_traffic || others_from < others_to + MIN_IMBALANCE ||
            traffic_graph_would_separate(&pass->traffic, s, &from->node, &to->node);
 }
 
@@ -207,7 +207,7 @@ static bool yields_to_traffic(const struct catalog *c, struct balance_pass *pass
 static void find_best_move(struct context *c, struct balance_pass *pass, struct service *s,
                            int64_t now_ms, struct candidate_move *best)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     bool one_per_host = spec_is_one_per_host(spec);
     struct ranking *ranking = &pass->ranking;
     struct placement *p;

@@ -77,7 +77,7 @@ static uint32_t explain_placement(struct context *c, const struct slot_eval *v,
                                   const struct ranked_host *h, uint32_t fitting, struct arena *mem,
                                   struct bytes *lines)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, v->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, v->service);
     uint32_t n = 0;
 
     lines[n++] = explain_vacancy(c, v, mem);
@@ -111,7 +111,7 @@ static bool write_placement(struct context *c, struct turn *t, const struct serv
                             const struct slot *slot, struct placement_row *row, uint64_t epoch_step)
 {
     const struct placement *previous = catalog_placement(s, slot);
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     struct slot_host_history history[PLACEMENT_ROW_HOST_HISTORY_MAX_ITEMS];
     struct placement_move moves[PLACEMENT_ROW_MOVES_MAX_ITEMS];
     struct buf key = {0}, value = {0};
@@ -194,7 +194,7 @@ static bool is_refused_and_full(const struct context *c, const struct slot_eval 
     const struct ranked_host *h = ranking_find_host(ranking, &v->previous->row.node);
 
     return i && i->state == INSTANCE_STATE_REFUSED && v->slot.len != SLOT_NODE_LEN && h &&
-           !ranking_host_fits(h, target_spec(&c->catalog, v->service));
+           !ranking_host_fits(h, startable_spec(&c->catalog, v->service));
 }
 
 static void clear_placement(struct context *c, struct turn *t, const struct slot_eval *v)
@@ -226,7 +226,7 @@ static bool wait_for_affinity(struct scheduler *scheduler, struct context *c, co
 static void fill_slot(struct scheduler *scheduler, struct context *c, struct turn *t,
                       struct slot_eval *v, struct ranking *ranking)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, v->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, v->service);
     struct bytes lines[PLACEMENT_ROW_REASONS_MAX_ITEMS];
     struct arena mem = {0};
     uint32_t fitting;
@@ -332,7 +332,7 @@ bool scheduler_pick_target(struct scheduler *scheduler, struct context *c, struc
                            struct service *s, const struct slot *slot, const struct ulid *wanted,
                            struct ulid *ret)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     struct slot_eval v = {.service = s, .slot = *slot};
     struct arena mem = {0};
     struct ranking ranking = {.mem = &mem};

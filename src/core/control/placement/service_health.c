@@ -24,7 +24,7 @@ static bool last_run_failed(const struct catalog *c, const struct service *s)
         const struct instance_row *reported = instance_decode(i, &mem);
         bool lost = instance_state_has_process(reported->state) &&
                     !node_is_alive(c, instance_node(i)) && !node_is_restarting(c, instance_node(i));
-        int64_t rank = job_runs_rank(c->state, target_spec(c, s), reported->scheduled_ms);
+        int64_t rank = job_runs_rank(c->state, startable_spec(c, s), reported->scheduled_ms);
 
         if (reported->scheduled_ms && rank > last_rank && (reported->done || lost)) {
             last_rank = rank;

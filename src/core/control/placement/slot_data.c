@@ -1,7 +1,7 @@
 #include "core/control/placement/slot_data.h"
 
+#include "core/control/catalog/service_status.h"
 #include "core/control/services/references.h"
-#include "core/control/stacks/start_order.h"
 #include "core/wire/mount_traits.h"
 #include "lib/base/ascii.h"
 
@@ -29,7 +29,7 @@ bool slot_data_is_pinned(const struct catalog *c, const struct placement *p)
 {
     const struct service *s = p ? catalog_get(c, &p->service) : NULL;
 
-    if (!s || !s->has_row || !slot_data_may_pin(c, target_spec(c, s)))
+    if (!s || !s->has_row || !slot_data_may_pin(c, startable_spec(c, s)))
         return false;
     struct data_location data = slot_data_locate_placed(c, p);
 
@@ -47,11 +47,9 @@ bool slot_data_follows_slot(const struct catalog *c, const struct service_spec *
 bool slot_data_is_persistent(const struct catalog *c, const struct service *s,
                              const struct placement *p)
 {
-    struct arena mem = {0};
-    const struct service_spec *spec = start_order_choose_spec(c, s, &mem);
+    const struct service_spec *spec = startable_spec(c, s);
     bool is_persistent = spec && spec->data == DATA_KIND_PERSISTENT;
 
-    arena_deinit(&mem);
     return is_persistent || slot_data_is_pinned(c, p);
 }
 
@@ -83,7 +81,7 @@ const struct volume *slot_data_find_volume(const struct catalog *c, const struct
 
     if (!s || !s->has_row || slot_compare(&p->slot, &first) != 0)
         return NULL;
-    return volumes_directory_of(&c->volumes, target_spec(c, s));
+    return volumes_directory_of(&c->volumes, startable_spec(c, s));
 }
 
 bool slot_data_is_dropped(const struct state *state, const struct ulid *data)
@@ -146,7 +144,7 @@ bool slot_data_find_left_behind(const struct catalog *c, const struct placement 
 {
     const struct service *s =
         p && ulid_is_zero(&p->row.lineage) ? catalog_get(c, &p->service) : NULL;
-    const struct service_spec *spec = s && s->has_row && !s->is_job ? target_spec(c, s) : NULL;
+    const struct service_spec *spec = s && s->has_row && !s->is_job ? startable_spec(c, s) : NULL;
 
     if (!spec || spec->data != DATA_KIND_PERSISTENT || slot_data_find_volume(c, p))
         return false;
@@ -225,8 +223,7 @@ const struct volume *slot_data_find_pinning_volume(const struct catalog *c, cons
 {
     if (!c->volumes.count)
         return NULL;
-    struct arena mem = {0};
-    const struct service_spec *spec = start_order_choose_spec(c, s, &mem);
+    const struct service_spec *spec = startable_spec(c, s);
     const struct volume *volume = volumes_find_pinning(c, spec);
 
     if (!volume && spec != target_spec(c, s)) {
@@ -235,7 +232,6 @@ const struct volume *slot_data_find_pinning_volume(const struct catalog *c, cons
 
         volume = next && node_is_alive(c, &next->home) ? next : NULL;
     }
-    arena_deinit(&mem);
     return volume;
 }
 
@@ -243,12 +239,10 @@ bool slot_data_find_bound_host(const struct catalog *c, const struct lost_hosts 
                                const struct turn *t, const struct service *s,
                                const struct placement *previous, struct ulid *ret, kith_time *at_us)
 {
-    struct arena mem = {0};
-    const struct service_spec *spec = previous ? start_order_choose_spec(c, s, &mem) : NULL;
+    const struct service_spec *spec = previous ? startable_spec(c, s) : NULL;
     bool is_bound = spec && !slot_data_find_volume(c, previous) &&
                     is_slot_bound(c, lost_hosts, t, spec, previous, ret, at_us);
 
-    arena_deinit(&mem);
     if (is_bound)
         return true;
     const struct volume *pinning_volume = slot_data_find_pinning_volume(c, s);
@@ -279,11 +273,7 @@ static bool adopt_instance_data(const struct catalog *c, struct placement_row *r
 bool slot_data_has_directory(const struct catalog *c, const struct service *s,
                              const struct placement *p)
 {
-    struct arena mem = {0};
-    bool has_data = slot_data_follows_slot(c, start_order_choose_spec(c, s, &mem), p);
-
-    arena_deinit(&mem);
-    return has_data;
+    return slot_data_follows_slot(c, startable_spec(c, s), p);
 }
 
 void slot_data_fill_placement(const struct catalog *c, const struct service *s,

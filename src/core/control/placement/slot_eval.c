@@ -8,8 +8,6 @@
 #include "lib/base/hlc.h"
 #include "lib/base/mem.h"
 
-#define WAITING_VERSION_RECHECK (5 * KITH_SEC)
-
 static void schedule_recheck(struct scheduler *sched, kith_time at_us)
 {
     sched->recheck_us = kith_time_min(sched->recheck_us, at_us);
@@ -139,7 +137,7 @@ static bool is_instance_lost(struct scheduler *sched, const struct catalog *c, s
                              struct slot_eval *eval)
 {
     const struct lost_host *lost = lost_hosts_find(&sched->lost_hosts, &host->id);
-    const struct service_spec *spec = target_spec(c, eval->service);
+    const struct service_spec *spec = startable_spec(c, eval->service);
     kith_time lost_us = lost ? lost->lost_us : t->now_us, until_us;
     bool is_certain, has_check = spec && spec->check.kind != CHECK_KIND_NONE;
 
@@ -261,7 +259,7 @@ static bool is_slot_released(struct scheduler *sched, const struct turn *t,
 static bool has_lease_expired(struct scheduler *sched, const struct catalog *c,
                               const struct turn *t, struct slot_eval *eval)
 {
-    const struct service_spec *spec = target_spec(c, eval->service);
+    const struct service_spec *spec = startable_spec(c, eval->service);
     const struct observed_lease *lease = leases_find(&c->leases, &eval->service->id, &eval->slot);
     kith_time expiry_us = lease_expiry_us(lease);
 
@@ -356,16 +354,9 @@ static bool waits_for_data(struct scheduler *sched, const struct catalog *c, con
 {
     struct ulid data_host;
 
-    if (!slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous,
-                                   &data_host, &sched->recheck_us) ||
-        node_is_alive(c, &data_host))
-        return false;
-    struct ulid version = start_order_choose_version(c, t->state, eval->service);
-
-    /* The waiting version may not need that host, and no row of this service shows when it can start. */
-    if (!ulid_equal(&version, &eval->service->row.spec))
-        schedule_recheck(sched, t->now_us + WAITING_VERSION_RECHECK);
-    return true;
+    return slot_data_find_bound_host(c, &sched->lost_hosts, t, eval->service, eval->previous,
+                                     &data_host, &sched->recheck_us) &&
+           !node_is_alive(c, &data_host);
 }
 
 /* Finds an instance of the slot that still runs on the target of a move, because the slot has only just left that
@@ -391,7 +382,7 @@ static const struct instance *find_on_move_target(const struct slot_eval *eval)
 static const struct instance *find_resumable(struct scheduler *sched, const struct catalog *c,
                                              const struct turn *t, struct slot_eval *eval)
 {
-    const struct service_spec *spec = target_spec(c, eval->service);
+    const struct service_spec *spec = startable_spec(c, eval->service);
     const struct instance *i;
     struct ulid data_host;
 

@@ -51,7 +51,7 @@ static bool is_name_taken(const struct service *s, const struct slot *slot, cons
 struct ulid slot_identity_next_id(const struct catalog *c, struct turn *t, const struct service *s,
                                   const struct slot *slot)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     struct ulid fresh = turn_ulid(t);
 
     if (!spec_is_stateful(spec) || spec->network.mode == NETWORK_MODE_HOST || s->is_job)

@@ -38,7 +38,7 @@ static const struct instance *first_reassignable(const struct catalog *c, const 
 const struct instance *spare_instance_find(const struct catalog *c, const struct service *s,
                                            const struct slot *from)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     const struct instance *i;
 
     if (spec_uses_variable(spec, "slot") || spec_is_stateful(spec) ||

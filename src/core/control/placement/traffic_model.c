@@ -151,7 +151,7 @@ static void add_rules(struct builder *b, struct modelled_service *m,
             add_rule(b, m, other, spec->affinity[k].kind, SEARCH_REQUIRES);
     }
     while ((other = affinity_next_referrer(b->catalog, &referrers)) != NULL) {
-        const struct service_spec *theirs = target_spec(b->catalog, other);
+        const struct service_spec *theirs = startable_spec(b->catalog, other);
 
         for (uint32_t k = 0; theirs && k < theirs->affinity_n; k++) {
             if (references_same_service(b->catalog, theirs->affinity[k].service,
@@ -213,7 +213,7 @@ static int64_t cost_as_rate(const struct move_cost *cost)
 
 static void add_instance(struct builder *b, struct modelled_service *m, const struct placement *p)
 {
-    const struct service_spec *spec = target_spec(b->catalog, m->service);
+    const struct service_spec *spec = startable_spec(b->catalog, m->service);
     const struct instance *i = catalog_placed_instance(b->catalog, p);
     struct modelled_slot slot = {.service = m->service, .placement = p};
     struct search_model *search = &b->model->search;
@@ -241,7 +241,7 @@ static void add_instance(struct builder *b, struct modelled_service *m, const st
 
 static void add_instances(struct builder *b, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(b->catalog, s);
+    const struct service_spec *spec = startable_spec(b->catalog, s);
     struct modelled_service *m = find_or_add_service(b, s);
     struct placement *p;
 
@@ -265,7 +265,7 @@ static void add_instances(struct builder *b, const struct service *s)
 
 static bool has_follower(const struct catalog *c, const struct traffic_link *l)
 {
-    return target_spec(c, l->from)->follow_traffic || target_spec(c, l->to)->follow_traffic;
+    return startable_spec(c, l->from)->follow_traffic || startable_spec(c, l->to)->follow_traffic;
 }
 
 /* Jobs are left out, because each of their runs is placed separately. */

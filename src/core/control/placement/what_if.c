@@ -54,7 +54,7 @@ static bool would_fail_over(const struct loss_simulation *sim, const struct serv
                             struct ulid *ret_to)
 {
     const struct catalog *c = &sim->context->catalog;
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     const struct volume *volume = c->volumes.pooled_n ? slot_data_find_pinning_volume(c, s) : NULL;
 
     if (!volume || (!volume_is_directory(volume->name) &&
@@ -70,7 +70,7 @@ static bool would_fail_over(const struct loss_simulation *sim, const struct serv
 static enum what_if_outcome move_to(struct loss_simulation *sim, const struct service *s,
                                     const struct ulid *node)
 {
-    const struct service_spec *spec = target_spec(&sim->context->catalog, s);
+    const struct service_spec *spec = startable_spec(&sim->context->catalog, s);
 
     ranking_reserve(&sim->ranking, node, spec);
     colocation_assume(&sim->ranking, spec, node);
@@ -87,14 +87,14 @@ static enum what_if_outcome predict_outcome(struct loss_simulation *sim, struct 
 
     if (p->slot.len == SLOT_NODE_LEN)
         return WHAT_IF_DROPPED;
-    if (!quorum_has_majority(sim->ret->votes) && target_spec(c, s) &&
-        target_spec(c, s)->partition == PARTITION_QUORUM)
+    if (!quorum_has_majority(sim->ret->votes) && startable_spec(c, s) &&
+        startable_spec(c, s)->partition == PARTITION_QUORUM)
         return WHAT_IF_NO_QUORUM;
     if (slot_data_find_bound_host(c, &sim->scheduler->lost_hosts, sim->turn, s, p, &data_host,
                                   &sim->scheduler->recheck_us) &&
         is_lost(sim, &data_host))
         return would_fail_over(sim, s, ret_to) ? move_to(sim, s, ret_to) : WHAT_IF_WAITS;
-    if (target_spec(c, s) && target_spec(c, s)->partition == PARTITION_OWNER)
+    if (startable_spec(c, s) && startable_spec(c, s)->partition == PARTITION_OWNER)
         return WHAT_IF_WAITS;
     const struct ranked_host *h =
         host_select_best(sim->scheduler, sim->context, sim->turn, &v, &sim->ranking, &fitting);
@@ -113,7 +113,7 @@ static struct ulid find_job_data_host(const struct catalog *c, const struct serv
                                       const struct placement *p)
 {
     bool stateful =
-        s->is_job && service_is_active(c, s) && target_spec(c, s)->data == DATA_KIND_PERSISTENT;
+        s->is_job && service_is_active(c, s) && startable_spec(c, s)->data == DATA_KIND_PERSISTENT;
 
     return stateful ? slot_data_locate(c, p).node : (struct ulid){0};
 }
@@ -141,7 +141,7 @@ static void undo_placements(struct loss_simulation *sim)
 
         if (slot->outcome == WHAT_IF_MOVES)
             ranking_release(&sim->ranking, &slot->to,
-                            target_spec(&sim->context->catalog, slot->service));
+                            startable_spec(&sim->context->catalog, slot->service));
     }
 }
 
@@ -159,7 +159,7 @@ static uint64_t rank_of(const struct catalog *c, const struct service *s)
 {
     if (!affinity_concerns(c, s))
         return 0;
-    return affinity_rank(&(struct affinity_view){.catalog = c}, target_spec(c, s),
+    return affinity_rank(&(struct affinity_view){.catalog = c}, startable_spec(c, s),
                          service_desired_count(c, s));
 }
 

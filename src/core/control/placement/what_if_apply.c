@@ -161,6 +161,7 @@ void what_if_simulate_apply(struct scheduler *scheduler, struct context *c, cons
         sim.service.row.name = specs[k].name;
         sim.service.row.desired = DESIRED_RUNNING;
         sim.service.has_count = false;
+        sim.service.transition = NULL;
         sim.service.spec_count = (struct service_count){specs[k].count, specs[k].every_host};
         sim.service.contents[1] = spec_cache_placeholder(c->catalog.spec_cache, &specs[k]);
         ranking_select_service(&sim.ranking, &c->catalog, &sim.service);

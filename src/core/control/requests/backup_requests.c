@@ -54,7 +54,7 @@ static bool find_source(struct request_ctx *req, const struct service *s, struct
                         struct backup_source *ret)
 {
     const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : NULL;
-    struct bytes origin = restore_drill_origin(target_spec(&req->c->catalog, s));
+    struct bytes origin = restore_drill_origin(serving_spec(&req->c->catalog, s));
     const struct service *drilled =
         origin.len && from.len ? catalog_find_current(&req->c->catalog, origin) : NULL;
     const struct service *configured = owner && owner->has_backup ? owner : drilled ? drilled : s;
@@ -64,7 +64,7 @@ static bool find_source(struct request_ctx *req, const struct service *s, struct
                       BYTES_ARG(from));
     if (!configured->has_backup)
         return fail_no_backups(req, owner ? owner : s);
-    *ret = backup_source_of(target_spec(&req->c->catalog, configured)->backup,
+    *ret = backup_source_of(serving_spec(&req->c->catalog, configured)->backup,
                             from.len ? from : s->row.name, &req->mem);
     return true;
 }
@@ -119,7 +119,7 @@ static bool put_request(struct request_ctx *req, const struct service *s, const 
 static bool fail_no_data(struct request_ctx *req, const struct service *s, struct bytes slot,
                          uint32_t slots_n)
 {
-    const struct service_spec *spec = target_spec(&req->c->catalog, s);
+    const struct service_spec *spec = serving_spec(&req->c->catalog, s);
     struct bytes names[BACKUP_PARTS_MAX];
 
     if (slots_n)
@@ -264,11 +264,11 @@ static bool handle_hold(struct request_ctx *req, const struct hold_for_restore *
     if (s && !r->release && !check_disk_mounted(req, s, r->slot))
         return false;
     if (s)
-        hold.service = target_spec(&req->c->catalog, s)->name;
+        hold.service = serving_spec(&req->c->catalog, s)->name;
     if ((r->release ? restore_holds_release(req->t->state, &hold)
                     : restore_holds_put(req->t->state, &hold)) != 0)
         return REFUSE(req, NOT_READY, "this host cannot write now: check its clock");
-    struct bytes stack = s ? target_spec(&req->c->catalog, s)->stack.name : (struct bytes){0};
+    struct bytes stack = s ? serving_spec(&req->c->catalog, s)->stack.name : (struct bytes){0};
 
     if (r->release && stack.len &&
         restore_holds_cover(req->t->state, &(struct service_spec){.stack.name = stack},
@@ -288,11 +288,11 @@ static bool check_no_shared_volume(struct request_ctx *req, const struct service
 {
     const struct service *owner = from.len ? catalog_find_current(&req->c->catalog, from) : NULL;
     struct bytes names[BACKUP_PARTS_MAX];
-    uint32_t n = backup_list_volumes(target_spec(&req->c->catalog, s), names);
+    uint32_t n = backup_list_volumes(serving_spec(&req->c->catalog, s), names);
 
     for (uint32_t k = 0; owner && owner != s && service_exists(&req->c->catalog, owner) && k < n;
          k++) {
-        if (spec_mounts_volume(target_spec(&req->c->catalog, owner), names[k]))
+        if (spec_mounts_volume(serving_spec(&req->c->catalog, owner), names[k]))
             return REFUSE(req, REJECTED,
                           "the restore would replace the volume " BYTES_FMT ", which " BYTES_FMT
                           " uses too: give " BYTES_FMT " a volume of its own",

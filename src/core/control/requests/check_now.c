@@ -148,7 +148,7 @@ static void start_local_check(struct local_instances *locals, struct context *c,
 /* The check's timeout, plus the time to detect a lost result, plus the round trip. */
 static kith_time remote_timeout_us(struct context *c, const struct instance *i)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, i->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, i->service);
     static const struct check_spec unknown;
 
     return health_timeout_ms(spec ? &spec->check : &unknown) * KITH_MS + HEALTH_RESULT_GRACE +

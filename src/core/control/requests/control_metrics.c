@@ -54,7 +54,7 @@ static struct bytes instance_prefix(struct collector *col, const struct local_in
 static void add_latency_slo(struct collector *col, const struct service *s, struct bytes name,
                             uint64_t checks_us)
 {
-    const struct service_spec *spec = target_spec(&col->c->catalog, s);
+    const struct service_spec *spec = serving_spec(&col->c->catalog, s);
     uint64_t p95_us = app_metrics_p95(col->apps, name, col->now_us);
 
     if (!spec || !spec->sla.latency_p95_ms)
@@ -136,7 +136,7 @@ static bool runs_here(const struct collector *col, const struct service *s)
 static void add_availability(struct collector *col, const struct service *s)
 {
     const struct catalog *c = &col->c->catalog;
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
 
     if (spec && spec->sla.available_ppm && service_desired_count(c, s))
         add_metric(

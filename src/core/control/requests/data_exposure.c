@@ -114,8 +114,8 @@ static void add_directories(struct exposure_report *report, const struct service
     const struct backup_scope *scopes;
 
     if (!service_exists(report->catalog, service) ||
-        target_spec(report->catalog, service)->data != DATA_KIND_PERSISTENT ||
-        volumes_directory_of(&report->catalog->volumes, target_spec(report->catalog, service)))
+        serving_spec(report->catalog, service)->data != DATA_KIND_PERSISTENT ||
+        volumes_directory_of(&report->catalog->volumes, serving_spec(report->catalog, service)))
         return;
     for (uint32_t k = 0, n = backup_list_scopes(&scopes, report->catalog, service, &report->mem);
          k < n; k++) {

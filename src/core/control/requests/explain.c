@@ -180,7 +180,7 @@ static struct bytes explain_job(const struct catalog *c, const struct service *s
     struct buf text = {0};
 
     if (!service_is_active(c, s) || (p && !ulid_is_zero(&p->row.node)) ||
-        (target_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.pending_run_ms) ||
+        (startable_spec(c, s)->job.kind == JOB_KIND_ONCE && p && !p->row.pending_run_ms) ||
         host_fit_exists(c, s, ranking))
         return (struct bytes){0};
     buf_str(&text, "no run can start: ");
@@ -213,7 +213,7 @@ struct bytes explain_problem(const struct scheduler *scheduler, const struct con
                    BYTES_ARG(node_display_name(&c->catalog, &p->row.node)));
         if (start_order_is_lost_migration(&c->catalog, catalog_placed_instance(&c->catalog, p)) ||
             (s->row.migrates_for && !node_is_alive(&c->catalog, &p->row.node) &&
-             !spec_is_stateful(target_spec(&c->catalog, s))))
+             !spec_is_stateful(startable_spec(&c->catalog, s))))
             buf_printf(
                 &text,
                 "the host is unreachable, so the result is unknown; if it is really down, `kith restart " BYTES_FMT
@@ -428,7 +428,7 @@ static void add_needs(struct text_reply *l, const struct context *c, const struc
 static void add_allow_warnings(struct text_reply *l, const struct context *c,
                                const struct service *s)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = serving_spec(&c->catalog, s);
 
     for (uint32_t k = 0; spec && k < spec->mesh.allow_n; k++) {
         if (!catalog_find(&c->catalog, spec->mesh.allow[k]))
@@ -476,7 +476,7 @@ static void add_rule_violation(struct text_reply *l, const struct catalog *c,
         return;
     colocation_print(&why, &h->conflict);
     text_reply_add(l, "  violates a placement rule: that host %s; %s", buf_cstr(&why),
-                   descheduler_can_move(target_spec(c, s))
+                   descheduler_can_move(startable_spec(c, s))
                        ? "it moves as soon as another host can run it"
                        : "it stays until `kith move` moves it");
     buf_deinit(&why);
@@ -487,7 +487,7 @@ static void add_rule_violation(struct text_reply *l, const struct catalog *c,
 static void add_overcommit_warning(struct text_reply *l, const struct catalog *c,
                                    const struct service *s, struct ranking *ranking)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
     struct placement *p;
 
     if (!spec || !spec->resources.memory_bytes || !service_is_active(c, s))
@@ -613,7 +613,7 @@ static void add_autoscaling(struct text_reply *l, const struct autoscaler *scali
     }
     if (vertical_scale_is_enabled(spec)) {
         buf_reset(&text);
-        autoscaler_print_size(&text, scaled, target_spec(&c->catalog, s));
+        autoscaler_print_size(&text, scaled, startable_spec(&c->catalog, s));
         text_reply_add(l, "  " BYTES_FMT, BYTES_ARG(buf_bytes(&text)));
     }
     if (read_count_verdict(t->state, s, &l->mem, &verdict))
@@ -664,8 +664,8 @@ void explain_why(struct control *control, struct turn *t, const struct incoming 
         add_autoscaling(&l, &control->autoscaler, c, t, s);
         add_remediation(&l, t, s);
         add_bus_exclusion(&l, &c->catalog, s);
-        mesh_report_explain(&l, &control->mesh_report, c, t->state, target_spec(&c->catalog, s));
-        ingress_explain(&l, c, t->state, target_spec(&c->catalog, s));
+        mesh_report_explain(&l, &control->mesh_report, c, t->state, serving_spec(&c->catalog, s));
+        ingress_explain(&l, c, t->state, serving_spec(&c->catalog, s));
         https_explain(&l, c, t, s);
     } else if (i) {
         add_instance(&l, c, i);

@@ -61,7 +61,7 @@ static void show_settings(struct call *call)
 void https_explain(struct text_reply *l, const struct context *c, const struct turn *t,
                    const struct service *s)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = serving_spec(&c->catalog, s);
 
     if (!spec || !ingress_names_count(&spec->mesh))
         return;

@@ -11,7 +11,7 @@
 static struct job_info describe_job(struct context *c, struct turn *t, const struct service *s)
 {
     return (struct job_info){.service = s->row.name,
-                             .job = target_spec(&c->catalog, s)->job,
+                             .job = startable_spec(&c->catalog, s)->job,
                              .desired = s->row.desired,
                              .next_ms = job_runs_next_ms(c, t, s)};
 }
@@ -78,7 +78,7 @@ static uint32_t list_runs(struct context *c, struct turn *t, const struct servic
 
         run->info = base;
         add_run(c, i, mem, &run->info);
-        run->rank = job_runs_rank(t->state, target_spec(&c->catalog, s), run->info.scheduled_ms);
+        run->rank = job_runs_rank(t->state, startable_spec(&c->catalog, s), run->info.scheduled_ms);
     }
     qsort(runs, n, sizeof(*runs), compare_newest_first);
     for (uint32_t k = 0; k < n; k++)

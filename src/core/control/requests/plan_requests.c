@@ -17,6 +17,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/requests/stack_requests.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/stacks/spec_changes.h"
 #include "core/control/stacks/start_order.h"
 #include "core/wire/image_reference.h"
@@ -340,6 +341,10 @@ static struct plan_step plan_service(const struct context *c, const struct apply
                    "its volumes stay tied until a deploy without `copies` and `snapshots`");
     add_dropped_names(changes, &current->mesh, &spec->mesh, mem);
     add_abandoned_data(changes, current, spec, mem);
+    if (changes->count && members_feature_level(c->catalog.members) < FEATURE_SERVING)
+        add_change(
+            changes,
+            "until all hosts are upgraded, its settings may apply before the new version serves");
     step.changes = changes->items;
     step.changes_n = changes->count;
     step.action = changes->count                          ? PLAN_ACTION_UPDATE

@@ -5,6 +5,7 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/tied_volumes.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/host/fencing.h"
@@ -268,7 +269,7 @@ static const char *check_action(struct action *a, const struct context *c)
     SERVICES_FOREACH(s, catalog)
     {
         if (is_volume && service_count_running(catalog, s) &&
-            spec_mounts_volume(target_spec(catalog, s), v->name))
+            service_mounts_volume(catalog, s, v->name))
             return arena_printf(&a->mem,
                                 "a service runs with the volume " BYTES_FMT ": stop it first",
                                 BYTES_ARG(v->name));

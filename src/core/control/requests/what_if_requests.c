@@ -23,7 +23,7 @@ static void describe_slot(struct text_reply *l, const struct context *c,
     case WHAT_IF_WAITS:
         text_reply_add(l, BYTES_FMT "/%s is down until " BYTES_FMT " is back, which %s",
                        BYTES_ARG(name), slot_name, BYTES_ARG(from),
-                       target_spec(&c->catalog, slot->service)->partition == PARTITION_OWNER
+                       startable_spec(&c->catalog, slot->service)->partition == PARTITION_OWNER
                            ? "owns it"
                            : "has its data");
         break;
@@ -59,7 +59,7 @@ static void describe_quorum_loss(struct text_reply *l, const struct context *c,
         return;
     SERVICES_FOREACH(s, &c->catalog)
     {
-        const struct service_spec *spec = target_spec(&c->catalog, s);
+        const struct service_spec *spec = startable_spec(&c->catalog, s);
 
         if (service_is_active(&c->catalog, s) && spec && spec->partition == PARTITION_QUORUM)
             buf_printf(&names, "%s" BYTES_FMT,

@@ -39,7 +39,7 @@ static void explain_port_conflicts(struct text_reply *l, const struct catalog *c
 void why_conflicts_explain(struct text_reply *l, const struct catalog *c,
                            const struct authority_subject *who, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
 
     for (uint32_t k = 0; spec && k < ingress_names_count(&spec->mesh); k++) {
         const struct ingress_claim *winner = ingress_claims_winner(c, s, k);

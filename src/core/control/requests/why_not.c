@@ -17,7 +17,7 @@ static void describe_host_load(struct text_reply *l, const struct context *c,
     text_reply_add(l,
                    "%s" BYTES_FMT ": %u of this service there, %u placements, %u permille reserved",
                    head, BYTES_ARG(node_name(&c->catalog, &h->node)), h->service_count,
-                   h->placements, ranking_used_permille(h, target_spec(&c->catalog, s)));
+                   h->placements, ranking_used_permille(h, startable_spec(&c->catalog, s)));
 }
 
 /* The host is eligible, but another one ranks higher or already has the slot. */
@@ -38,10 +38,11 @@ static void explain_ranking(struct text_reply *l, struct scheduler *scheduler,
             BYTES_ARG(node_name(&c->catalog, &h->node)));
         return;
     }
-    text_reply_add(l, "it is one of %u eligible hosts; another is %s", fitting,
-                   best && !ranking_compare_hosts(target_spec(&c->catalog, eval->service), best, h)
-                       ? "equally good, and wins the random tie-break"
-                       : "better");
+    text_reply_add(
+        l, "it is one of %u eligible hosts; another is %s", fitting,
+        best && !ranking_compare_hosts(startable_spec(&c->catalog, eval->service), best, h)
+            ? "equally good, and wins the random tie-break"
+            : "better");
     if (best && best->preferences > h->preferences)
         text_reply_add(l, "that host has more of the tags and neighbours that the service prefers");
     describe_host_load(l, c, eval->service, "this one, ", h);
@@ -116,7 +117,7 @@ static void explain_choice(struct text_reply *l, struct scheduler *scheduler,
                            const struct slot_eval *eval, struct ranking *ranking,
                            const struct ranked_host *h)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, eval->service);
+    const struct service_spec *spec = startable_spec(&c->catalog, eval->service);
     kith_time at_us = KITH_NEVER;
     struct ulid data_host;
     bool bound = slot_data_find_bound_host(&c->catalog, &scheduler->lost_hosts, t, eval->service,

@@ -31,7 +31,7 @@ static void explain_residency(struct text_reply *l, const struct export_record *
 static bool has_allow_list(const struct context *c, struct bytes service)
 {
     const struct service *s = catalog_find(&c->catalog, service);
-    const struct service_spec *spec = s ? target_spec(&c->catalog, s) : NULL;
+    const struct service_spec *spec = s ? serving_spec(&c->catalog, s) : NULL;
 
     return spec && spec->mesh.allow_n;
 }
@@ -101,7 +101,7 @@ static bool has_caller(const struct catalog *c, const struct turn *t, struct byt
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = service_is_active(c, s) ? target_spec(c, s) : NULL;
+        const struct service_spec *spec = service_is_active(c, s) ? serving_spec(c, s) : NULL;
         struct remote_calls calls =
             spec ? remote_calls_list(t, spec, mem) : (struct remote_calls){0};
 
@@ -127,7 +127,7 @@ static void explain_callers(struct text_reply *l, const struct catalog *c, const
                        "no service here names it: add `external_links: [" BYTES_FMT
                        "]` or ${mesh." BYTES_FMT "} to call it through the gateways",
                        BYTES_ARG(name), BYTES_ARG(name));
-    if (local && spec_is_private(target_spec(c, local)))
+    if (local && spec_is_private(serving_spec(c, local)))
         text_reply_add(
             l, "a container must share a network with this cluster's " BYTES_FMT " to call it",
             BYTES_ARG(service));

@@ -1,6 +1,7 @@
 #include "core/control/scaling/autoscaler.h"
 
 #include "core/control/alerts/alert_inputs.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/commands/command.h"
 #include "core/control/common/context.h"
@@ -205,7 +206,7 @@ static void maybe_resize(struct autoscaler *scaling, struct control *c, const st
     const struct service_spec *spec = target_spec(&ctx->catalog, s);
     struct instance_size to;
 
-    if (!vertical_scale_is_enabled(&spec->scale))
+    if (s->transition || !vertical_scale_is_enabled(&spec->scale))
         return;
     tracked->needs = demand_max_needs(&scaling->demand, &s->id);
     if (t->wall_us / KITH_MS - ulid_ms(&s->row.spec) < VERTICAL_SCALE_INTERVAL_MS ||
@@ -229,7 +230,7 @@ static void evaluate_service(struct autoscaler *scaling, struct control *c,
 {
     uint64_t load;
     bool slow;
-    uint32_t current = s->has_count ? s->count.count : 0;
+    uint32_t current = s->has_count ? service_count_in_effect(s).count : 0;
     bool has_load = demand_total(&scaling->demand, &s->id, t->now_us, &load, &slow);
     struct scaled_service *tracked =
         has_load ? find_or_add_service(scaling, &s->id)

@@ -20,7 +20,7 @@ void demand_deinit(struct demand *d)
 const struct scale_spec *demand_scale_spec(const struct catalog *c, const struct service *s)
 {
     const struct service_spec *spec =
-        s->autoscaled && service_is_active(c, s) ? target_spec(c, s) : NULL;
+        s->autoscaled && service_is_active(c, s) ? startable_spec(c, s) : NULL;
 
     return spec && !service_is_per_host(s) ? &spec->scale : NULL;
 }
@@ -154,7 +154,7 @@ static bool measure_requests(const struct context *c, const struct alert_inputs 
                              const struct mesh_status *mesh, const struct service *s,
                              struct demand_entry *ret)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     bool seen =
         service_load_measure(spec, facts->samples, facts->samples_n, &ret->load, &ret->misses_slo);
 
@@ -178,7 +178,7 @@ static bool measure_service(const struct context *c, const struct alert_inputs *
                             const struct mesh_status *mesh, const struct service *s,
                             struct demand_entry *ret)
 {
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     const struct port_loads *ports = &c->network->loads;
     bool seen = measure_requests(c, facts, mesh, s, ret);
 

@@ -24,7 +24,9 @@ static void find_users(struct secret_users *ret, const struct context *c, struct
     {
         const struct service_spec *spec =
             s->has_row && s->row.desired != DESIRED_REMOVED ? target_spec(&c->catalog, s) : NULL;
-        bool uses = spec && spec_items_contain(spec, SPEC_ITEM_SECRET, name);
+        bool uses = spec && (spec_items_contain(spec, SPEC_ITEM_SECRET, name) ||
+                             (s->transition && spec_items_contain(serving_spec(&c->catalog, s),
+                                                                  SPEC_ITEM_SECRET, name)));
 
         if (uses && ret->n < SECRET_INFO_SERVICES_MAX_ITEMS)
             ret->names[ret->n++] = s->row.name;

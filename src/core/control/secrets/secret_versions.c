@@ -59,7 +59,7 @@ static bool may_restart(const struct catalog *c, const struct service *s)
     const struct instance *i;
 
     if (!service_is_active(c, s) || s->is_job || service_is_one_shot(c, s) ||
-        name_refs_is_migration(c, s) || target_spec(c, s)->container.attached)
+        name_refs_is_migration(c, s) || startable_spec(c, s)->container.attached)
         return false;
     INSTANCES_FOREACH (i, &s->instances) {
         if (!i->done)
@@ -99,7 +99,7 @@ void secret_versions_describe(struct secret_info *info, const struct catalog *c,
 
     SERVICES_FOREACH(s, c)
     {
-        if (!s->has_row || !is_given(target_spec(c, s), info->name))
+        if (!s->has_row || !is_given(startable_spec(c, s), info->name))
             continue;
         if (info->to_restart_n < users_max && may_restart(c, s))
             to_restart[info->to_restart_n++] = s->row.name;

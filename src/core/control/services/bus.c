@@ -281,8 +281,10 @@ static void print_service(struct buf *out, const struct key32 *bus, const struct
 /* Returns NULL if the service has no bus user. */
 static const struct service_spec *user_spec(const struct catalog *c, const struct service *s)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
 
+    if (spec && !spec->bus.enabled)
+        spec = serving_spec(c, s);
     return spec && spec->bus.enabled && s->row.desired != DESIRED_REMOVED ? spec : NULL;
 }
 

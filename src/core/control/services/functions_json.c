@@ -77,7 +77,7 @@ static bool has_lower_major_version(const struct catalog *c, struct bytes servic
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *other = target_spec(c, s);
+        const struct service_spec *other = startable_spec(c, s);
 
         for (uint32_t i = 0; other && i < other->functions_n; i++) {
             if (bytes_equal(other->functions[i].name, f->name) &&
@@ -108,7 +108,7 @@ static void print_callable(struct buf *out, size_t end, const struct catalog *c,
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            s->row.desired == DESIRED_REMOVED ? NULL : target_spec(c, s);
+            s->row.desired == DESIRED_REMOVED ? NULL : startable_spec(c, s);
 
         for (uint32_t i = 0; spec && i < spec->functions_n && out->len < end; i++) {
             if (!may_call(bus, &spec->functions[i]))
@@ -159,7 +159,7 @@ void functions_json_print_all(struct buf *out, const struct catalog *c)
     SERVICES_FOREACH(s, c)
     {
         const struct service_spec *spec =
-            s->row.desired == DESIRED_REMOVED ? NULL : target_spec(c, s);
+            s->row.desired == DESIRED_REMOVED ? NULL : startable_spec(c, s);
 
         for (uint32_t i = 0; spec && i < spec->functions_n && out->len < end; i++) {
             buf_printf(out, "%s\n{", comma);

@@ -8,7 +8,7 @@
 static uint32_t port_of(const struct catalog *c, const struct service *s,
                         const struct instance_row *row, struct bytes name)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = startable_spec(c, s);
 
     for (uint32_t k = 0; row && k < row->ports_n; k++) {
         if (bytes_equal(row->ports[k].name, name))

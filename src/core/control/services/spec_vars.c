@@ -65,7 +65,7 @@ static const struct service_spec *spec_of(const struct catalog *c, struct bytes 
 {
     const struct service *s = catalog_find(c, name);
 
-    return s ? target_spec(c, s) : NULL;
+    return s ? startable_spec(c, s) : NULL;
 }
 
 static void print_mesh_address(struct buf *out, const struct spec_vars *v, struct bytes service)

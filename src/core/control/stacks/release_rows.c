@@ -151,19 +151,25 @@ const struct release_service *release_find_service(const struct release_row *r, 
     return NULL;
 }
 
-struct release_row *release_read_target(const struct state *state, struct bytes stack,
-                                        struct arena *mem)
+struct release_row *release_read_live(const struct state *state, struct bytes stack,
+                                      struct arena *mem)
 {
-    struct release_row *newest = release_read_newest(state, stack, mem);
     struct bytes prefix = releases_key_prefix(stack, mem);
-
-    if (!newest || newest->stage != RELEASE_STAGE_FAILED || !newest->fallback)
-        return newest;
     const struct row *row = state_first(state, TABLE_ID_RELEASE, prefix);
 
     while (row && stage_of(row) != RELEASE_STAGE_LIVE)
         row = state_next(state, row, prefix);
     return decode_release(row, mem);
+}
+
+struct release_row *release_read_target(const struct state *state, struct bytes stack,
+                                        struct arena *mem)
+{
+    struct release_row *newest = release_read_newest(state, stack, mem);
+
+    if (!newest || newest->stage != RELEASE_STAGE_FAILED || !newest->fallback)
+        return newest;
+    return release_read_live(state, stack, mem);
 }
 
 static bool is_stray(const struct state *state, struct bytes stack, const struct service *s,

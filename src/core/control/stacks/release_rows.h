@@ -30,6 +30,9 @@ struct releases releases_read_protected(const struct state *state, struct bytes 
 /* NULL if the stack has no release. */
 struct release_row *release_read_newest(const struct state *state, struct bytes stack,
                                         struct arena *mem);
+/* The newest successful one, or NULL. */
+struct release_row *release_read_live(const struct state *state, struct bytes stack,
+                                      struct arena *mem);
 /* The release that should run: the newest one, or the live one after a revert. NULL if there is none. */
 struct release_row *release_read_target(const struct state *state, struct bytes stack,
                                         struct arena *mem);

@@ -53,23 +53,6 @@ bool start_order_is_finished_task(const struct catalog *c, const struct service 
     return service_desired_count(c, s) && start_order_has_completed(c, s);
 }
 
-bool start_order_keeps_pool(const struct catalog *c, const struct volume_group *group,
-                            struct arena *mem)
-{
-    for (uint32_t k = 0; k < group->services_n; k++) {
-        const struct service *s = group->services[k];
-
-        if (!service_is_active(c, s) || !start_order_awaits_migration(c, target_spec(c, s)))
-            continue;
-        struct ulid version = start_order_find_last_run(c->state, s, s->row.spec);
-        const struct service_spec *running = version_spec(c->state, &s->id, &version, mem);
-
-        if (running && running->copies)
-            return true;
-    }
-    return false;
-}
-
 static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
 {
     if (!volume_is_pooled(v) || v->conversion_failed)
@@ -77,7 +60,7 @@ static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
     struct arena mem = {0};
     struct volume_group group = volumes_group(c, v->name, &mem);
     struct copies_spec policy = copy_policy_of(c, &group);
-    bool is_leaving = !copy_policy_needs_pool(&policy) && !start_order_keeps_pool(c, &group, &mem);
+    bool is_leaving = !copy_policy_needs_pool(&policy);
 
     arena_deinit(&mem);
     return is_leaving;
@@ -215,15 +198,44 @@ const struct start_dependency *start_order_find_unmet_at_boot(const struct catal
     return NULL;
 }
 
-bool start_order_awaits_migration(const struct catalog *c, const struct service_spec *spec)
-{
-    for (uint32_t k = 0; k < spec->depends_on_n; k++) {
-        const struct start_dependency *d = &spec->depends_on[k];
+struct visited_service {
+    const struct service *service;
+    struct visited_service *next;
+};
 
-        if (d->condition == START_CONDITION_COMPLETED && !is_satisfied(c, spec, d))
-            return true;
+static void visit_once(struct visited_service *list, const struct service *s, struct arena *mem)
+{
+    while (list->service != s && list->next)
+        list = list->next;
+    if (list->service == s)
+        return;
+    list->next = arena_alloc(mem, sizeof(*list));
+    list->next->service = s;
+}
+
+bool start_order_awaits_migration(const struct catalog *c, const struct service *s)
+{
+    struct visited_service first = {.service = s};
+    struct arena mem = {0};
+    bool awaits = false;
+
+    for (const struct visited_service *at = &first; at && !awaits; at = at->next) {
+        const struct service_spec *spec = target_spec(c, at->service);
+
+        for (uint32_t k = 0; spec && k < spec->depends_on_n && !awaits; k++) {
+            const struct start_dependency *d = &spec->depends_on[k];
+            const struct service *other = catalog_find(c, d->service);
+
+            if (is_satisfied(c, spec, d))
+                continue;
+            awaits = d->condition == START_CONDITION_COMPLETED;
+            if (other && !other->has_verdict &&
+                !start_order_has_begun(c, other, &other->row.spec, /* self= */ NULL))
+                visit_once(&first, other, &mem);
+        }
     }
-    return false;
+    arena_deinit(&mem);
+    return awaits;
 }
 
 /* Whether the row of an instance shows that it has run. `version` NULL: any, since the last restart command. */
@@ -293,16 +305,6 @@ struct ulid start_order_choose_version(const struct catalog *c, const struct sta
     bool was_running = s->row.healthy_baseline > 1 || has_started(s, /* version= */ NULL);
 
     return was_running ? start_order_find_last_run(state, s, s->row.spec) : s->row.spec;
-}
-
-const struct service_spec *start_order_choose_spec(const struct catalog *c, const struct service *s,
-                                                   struct arena *mem)
-{
-    struct ulid version = start_order_choose_version(c, c->state, s);
-    const struct service_spec *previous =
-        ulid_equal(&version, &s->row.spec) ? NULL : version_spec(c->state, &s->id, &version, mem);
-
-    return previous ? previous : target_spec(c, s);
 }
 
 int64_t start_order_takeover_ms(const struct catalog *c, const struct service *s)

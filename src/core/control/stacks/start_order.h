@@ -20,17 +20,12 @@ const struct start_dependency *start_order_find_unmet(const struct catalog *c,
 const struct start_dependency *start_order_find_unmet_at_boot(const struct catalog *c,
                                                               const struct service_spec *spec);
 
-/* Whether one of its migrations has yet to complete. */
-bool start_order_awaits_migration(const struct catalog *c, const struct service_spec *spec);
+/* Whether its target version waits for a migration, directly or through other services that do. */
+bool start_order_awaits_migration(const struct catalog *c, const struct service *s);
 
-/* The version to start. That is the desired one, unless it still waits for its dependencies: restarts and failovers
- * then use the version that has run last. */
+/* For serving_advance(): the target version, or while that waits for its dependencies, the one that has run last. */
 struct ulid start_order_choose_version(const struct catalog *c, const struct state *state,
                                        const struct service *s);
-
-/* Its specification, or NULL. Borrowed as from target_spec(), or in `mem`. */
-const struct service_spec *start_order_choose_spec(const struct catalog *c, const struct service *s,
-                                                   struct arena *mem);
 
 /* The newest version up to this one that has run and was not rolled back. */
 struct ulid start_order_find_last_run(const struct state *state, const struct service *s,
@@ -47,10 +42,6 @@ bool start_order_has_begun(const struct catalog *c, const struct service *s,
 bool start_order_has_completed(const struct catalog *c, const struct service *s);
 /* The same, but false for a job and for a service that is stopped. */
 bool start_order_is_finished_task(const struct catalog *c, const struct service *s);
-
-/* Whether a service of the group still runs with copies or snapshots, because its next version awaits a migration. */
-bool start_order_keeps_pool(const struct catalog *c, const struct volume_group *group,
-                            struct arena *mem);
 
 /* Turning copies on or off keeps the process at first, and restarts it once its volumes are converted. */
 bool start_order_awaits_conversion(const struct catalog *c, const struct service_spec *spec);

@@ -7,6 +7,7 @@
 #include "core/control/catalog/restore_holds.h"
 #include "core/control/catalog/service_data.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/common/reply.h"
 #include "core/control/placement/backup_scope.h"
 #include "core/control/placement/slot_data.h"
@@ -49,7 +50,7 @@ static enum backup_state state_of(struct listing *l, const struct service *s,
                                   const struct backup_scope *scope,
                                   const struct backup_status_row *status)
 {
-    const struct backup_spec *backup = target_spec(&l->c->catalog, s)->backup;
+    const struct backup_spec *backup = serving_spec(&l->c->catalog, s)->backup;
 
     if (!node_is_alive(&l->c->catalog, &scope->node))
         return BACKUP_STATE_UNAVAILABLE;
@@ -71,7 +72,7 @@ static struct bytes message_of(struct listing *l, const struct service *s,
                                const struct backup_scope *scope,
                                const struct backup_status_row *status)
 {
-    const struct service_spec *spec = target_spec(&l->c->catalog, s);
+    const struct service_spec *spec = serving_spec(&l->c->catalog, s);
     struct data_item omitted = {0};
     struct bytes fault = find_pool_fault(l, scope);
     const char *text = NULL;
@@ -140,7 +141,7 @@ static bool has_lost_directory(const struct catalog *c, const struct service *s,
 static bool is_settling(const struct catalog *c, const struct service *s,
                         const struct backup_scope *scope)
 {
-    const struct service_spec *spec = target_spec(c, s);
+    const struct service_spec *spec = serving_spec(c, s);
 
     for (uint32_t k = 0; k < scope->parts_n; k++) {
         const struct volume *v = volumes_get(&c->volumes, &scope->parts[k].id);
@@ -155,7 +156,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
                                           const struct backup_scope *scope,
                                           const struct backup_status_row *status)
 {
-    const struct service_spec *spec = target_spec(&l->c->catalog, s);
+    const struct service_spec *spec = serving_spec(&l->c->catalog, s);
     struct bytes *parts = arena_array(&l->mem, scope->parts_n, sizeof(*parts));
     int64_t now_ms = l->t->wall_us / KITH_MS;
 
@@ -194,7 +195,7 @@ static struct backup_info describe_backup(struct listing *l, const struct servic
 static struct backup_info describe_without_data(struct listing *l, const struct service *s,
                                                 const struct slot *slot)
 {
-    const struct service_spec *spec = target_spec(&l->c->catalog, s);
+    const struct service_spec *spec = serving_spec(&l->c->catalog, s);
 
     return (struct backup_info){
         .service = s->row.name,
@@ -208,8 +209,8 @@ static struct backup_info describe_without_data(struct listing *l, const struct 
 static void add_held_without_host(struct listing *l, const struct service *s,
                                   const struct backup_scope *scopes, uint32_t n)
 {
-    const struct service_spec *spec = target_spec(&l->c->catalog, s);
-    uint32_t count = s->has_count ? s->count.count : s->spec_count.count;
+    const struct service_spec *spec = serving_spec(&l->c->catalog, s);
+    uint32_t count = service_count_in_effect(s).count;
 
     if (!spec || !service_data_has_directory(spec) || s->is_job || service_is_per_host(s))
         return;

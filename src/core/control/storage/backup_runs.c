@@ -10,6 +10,7 @@
 #include "core/control/host/launch.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/backup_scope.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_orders.h"
 #include "core/control/storage/stored_rows.h"
@@ -389,8 +390,11 @@ static void start_prepare(struct slot_ctx *v, enum backup_action action, bool fo
     order.pause_ms = backup->pause_ms;
     if (i) {
         struct spec_vars values = launch_get_values(v->c, i);
+        /* A hook belongs to its image, and during a rollout the instance may have another. */
+        const struct backup_spec *own =
+            i->spec->backup && i->spec->backup->pre_hook.argv_n ? i->spec->backup : backup;
 
-        order.pre_hook = launch_resolve_hook(&values, &backup->pre_hook, v->mem);
+        order.pre_hook = launch_resolve_hook(&values, &own->pre_hook, v->mem);
         order.instances = &i->id;
         order.instances_n = 1;
     } else if (backup->pre_hook.argv_n && is_slot_wanted(v)) {
@@ -439,7 +443,7 @@ static void start_upload(struct slot_ctx *v)
     if (!error && (v->scope->slot.len == SLOT_NODE_LEN || slot_number(&v->scope->slot) == 0))
         error = backup_order_add_secrets(&order, v->c, v->t, v->spec, v->mem);
     order.at_ms = v->run->captured_ms = v->now_ms;
-    order.keep = v->spec->backup->keep;
+    order.keep = serving_backup_retention(&v->c->catalog, v->service);
     order.plan = decode_result(v, &v->run->prepared).plan;
     order.prune = v->run->prunes_repository =
         v->status.pruned_ms && v->now_ms - BACKUP_PRUNE_INTERVAL_MS >= v->status.pruned_ms;
@@ -862,7 +866,7 @@ static void reconcile_service(struct slot_ctx v, const struct service *s)
         return;
     v.service = s;
     v.mem = &mem;
-    v.spec = target_spec(&v.c->catalog, s);
+    v.spec = serving_spec(&v.c->catalog, s);
     for (uint32_t k = 0, n = backup_list_scopes(&scopes, &v.c->catalog, s, &mem); k < n; k++) {
         if (!ulid_equal(&scopes[k].node, &v.c->self))
             continue;

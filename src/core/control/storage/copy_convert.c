@@ -1,10 +1,10 @@
 #include "core/control/storage/copy_convert.h"
 
 #include "core/control/catalog/replicas.h"
+#include "core/control/catalog/service_status.h"
 #include "core/control/host/fencing.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
-#include "core/control/stacks/start_order.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 
@@ -145,9 +145,6 @@ static void convert_if_needed(struct volume_ctx *w, struct bytes name)
     struct conversion_plan p;
 
     if (!group.services_n || !make_plan(&p, w, &group))
-        return;
-    if (!copy_policy_needs_pool(&p.policy) &&
-        start_order_keeps_pool(&w->context->catalog, &group, &w->draft.mem))
         return;
     for (uint32_t k = 0; k < p.volumes_n; k++) {
         const struct volume *v = p.volumes[k];

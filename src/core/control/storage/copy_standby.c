@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_status.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/host/preflight.h"
 #include "core/control/placement/slot_data.h"
 #include "core/control/storage/blobs.h"
@@ -54,16 +55,17 @@ static struct bytes preflight_services(struct volume_ctx *w, const struct volume
 
         if (!service_is_active(c, s))
             continue;
-        struct task *task = tasks_get(w->tasks, w->turn, TASK_PREFLIGHT, &s->id, &s->row.spec);
+        struct task *task =
+            tasks_get(w->tasks, w->turn, TASK_PREFLIGHT, &s->id, startable_version(s));
 
         if (task->state == TASK_NEW ||
             (task->state == TASK_FAILED &&
              volume_ctx_check_deadline(w, task->updated_us + COPY_PREFLIGHT_RETRY)))
-            task_set_running(task, preflight_start(w->context, w->turn, target_spec(c, s)));
+            task_set_running(task, preflight_start(w->context, w->turn, startable_spec(c, s)));
         if (task->failures)
             why = arena_printf(&w->draft.mem, "cannot start " BYTES_FMT ": %s",
                                BYTES_ARG(s->row.name), buf_cstr(&task->error));
-        (void)blobs_ensure_all(w->blobs, w->context, w->turn, target_spec(c, s));
+        (void)blobs_ensure_all(w->blobs, w->context, w->turn, startable_spec(c, s));
     }
     return wire_text_sanitize(&w->draft.mem, bytes_str(why), COPY_ROW_ERROR_MAX);
 }

@@ -32,7 +32,7 @@ static bool is_data_staying_here(const struct volume_ctx *w, const struct servic
 static void register_directory(struct volume_ctx *w, const struct service *s)
 {
     const struct context *c = w->context;
-    const struct service_spec *spec = target_spec(&c->catalog, s);
+    const struct service_spec *spec = startable_spec(&c->catalog, s);
     const struct placement *p = first_placement(s);
 
     if (!p || !replicas_pools_directory(&c->catalog, s) ||
@@ -98,7 +98,7 @@ static bool may_release(struct volume_ctx *w, const struct volume *v)
 
     if (s && replicas_pools_directory(c, s))
         return false;
-    return !p || !slot_data_is_tracked(target_spec(c, s)) ||
+    return !p || !slot_data_is_tracked(startable_spec(c, s)) ||
            (ulid_equal(&placed.node, &v->home) && ulid_equal(&placed.lineage, &v->id));
 }
 

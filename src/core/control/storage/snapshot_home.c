@@ -8,6 +8,7 @@
 #include "core/control/host/volume_mounts.h"
 #include "core/control/placement/version_check.h"
 #include "core/control/stacks/migration_snapshots.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/storage/copy_home.h"
 #include "core/control/storage/copy_pause.h"
 #include "core/control/storage/pool_ops.h"
@@ -467,7 +468,9 @@ static void prune_snapshots(struct set_ctx *ctx)
             last_good = migration_snapshots_find_last_good(ctx->w->turn->state, stack,
                                                            &ctx->editor.row, &ctx->editor.mem);
     }
-    snapshot_editor_prune(&ctx->editor, ctx->keep_count, last_good);
+    snapshot_editor_prune(&ctx->editor,
+                          serving_snapshot_retention(&ctx->w->context->catalog, &ctx->group),
+                          last_good);
 }
 
 /* `why` is NULL after a success. */

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/host/data_dirs.h"
 #include "core/control/placement/scheduler.h"
 #include "core/control/storage/stored_rows.h"
@@ -77,7 +78,7 @@ const struct service *volume_ctx_find_service(struct volume_ctx *w, const struct
     struct volume_group group = volumes_group(c, v->name, &w->draft.mem);
 
     for (uint32_t k = 0; k < group.services_n; k++) {
-        if (spec_mounts_volume(target_spec(c, group.services[k]), v->name))
+        if (service_mounts_volume(c, group.services[k], v->name))
             return group.services[k];
     }
     return NULL;

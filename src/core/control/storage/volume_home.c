@@ -3,6 +3,7 @@
 #include "core/control/catalog/inventory_rows.h"
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/catalog/volume_sizes.h"
 #include "core/control/host/disk_limit.h"
 #include "core/control/host/disk_pressure.h"
@@ -10,7 +11,6 @@
 #include "core/control/host/volume_limit.h"
 #include "core/control/host/volume_mounts.h"
 #include "core/control/stacks/stack_rows.h"
-#include "core/control/stacks/start_order.h"
 #include "core/control/storage/blobs.h"
 #include "core/control/storage/drill_volumes.h"
 #include "core/control/storage/pool_ops.h"
@@ -90,10 +90,12 @@ static void prepare_storage(struct volume_ctx *w, const struct service_spec *spe
 
 /* A new volume pins the service to its host. During a migration, that would keep the running version from failing
  * over. */
-static void prepare_next_version(struct volume_ctx *w, const struct service_spec *spec)
+static void prepare_next_version(struct volume_ctx *w, const struct service *s)
 {
+    const struct service_spec *spec = target_spec(&w->context->catalog, s);
+
     (void)blobs_ensure_all(w->blobs, w->context, w->turn, spec);
-    if (!start_order_awaits_migration(&w->context->catalog, spec))
+    if (!service_is_held(s))
         claim_volumes(w, spec);
 }
 
@@ -112,7 +114,7 @@ static void prepare_instances(struct volume_ctx *w)
         if (!s || !service_is_active(c, s) || (!is_pending && i->phase != PHASE_UP))
             continue;
         if (!ulid_equal(&i->spec_id, &s->row.spec))
-            prepare_next_version(w, target_spec(c, s));
+            prepare_next_version(w, s);
         if (is_pending && !replicas_awaits_data(c, s))
             prepare_storage(w, i->spec);
     }

@@ -6,9 +6,9 @@
 #include "core/control/catalog/replicas.h"
 #include "core/control/catalog/service_status.h"
 #include "core/control/catalog/standbys.h"
+#include "core/control/catalog/transition.h"
 #include "core/control/common/reply.h"
 #include "core/control/host/volume_limit.h"
-#include "core/control/stacks/start_order.h"
 #include "core/control/storage/backup_list.h"
 #include "core/control/storage/stored_rows.h"
 #include "core/wire/text.h"
@@ -109,11 +109,10 @@ static void add_mounting_services(const struct catalog *c, struct volume_info *i
     info->services = names;
     for (uint32_t k = 0; k < services_n && info->services_n < VOLUME_INFO_SERVICES_MAX_ITEMS; k++) {
         if (info->state != VOLUME_STATE_REMOVING &&
-            (spec_mounts_volume(target_spec(c, services[k]), info->name) ||
-             spec_mounts_volume(start_order_choose_spec(c, services[k], mem), info->name)))
+            service_mounts_volume(c, services[k], info->name))
             names[info->services_n++] = services[k]->row.name;
         info->limit_bytes =
-            volume_limit_lower(info->limit_bytes, target_spec(c, services[k]), info->name);
+            volume_limit_lower(info->limit_bytes, startable_spec(c, services[k]), info->name);
     }
 }
 
@@ -139,7 +138,7 @@ static uint32_t count_wanted_copies(const struct catalog *c, const struct volume
     for (uint32_t k = 0; c->with_copies_n && v->state != VOLUME_STATE_REMOVING && k < services_n;
          k++) {
         const struct service_spec *spec =
-            services[k]->has_copies ? target_spec(c, services[k]) : NULL;
+            services[k]->has_copies ? startable_spec(c, services[k]) : NULL;
 
         if (spec && spec->copies && spec->copies->count > max && spec_mounts_volume(spec, v->name))
             max = spec->copies->count;
@@ -158,7 +157,7 @@ static const struct service **list_mounting_services(const struct catalog *c, ui
     {
         if (c->volumes.count && service_exists(c, s) &&
             (spec_uses_volumes(&c->volumes, target_spec(c, s)) ||
-             spec_uses_volumes(&c->volumes, start_order_choose_spec(c, s, mem))))
+             spec_uses_volumes(&c->volumes, startable_spec(c, s))))
             services[(*ret_n)++] = s;
     }
     return services;

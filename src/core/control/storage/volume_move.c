@@ -157,7 +157,7 @@ static bool is_pinned_by_host_path(struct volume_ctx *w, const struct volume *v,
 
     for (uint32_t k = 0; k < group.services_n && !why->len; k++) {
         struct bytes path =
-            service_data_find_pinning_path(target_spec(&w->context->catalog, group.services[k]));
+            service_data_find_pinning_path(startable_spec(&w->context->catalog, group.services[k]));
 
         if (path.len)
             buf_printf(why, BYTES_FMT " also writes to the host's " BYTES_FMT,
@@ -276,7 +276,7 @@ static bool preflight_services(struct volume_ctx *w, const struct volume *first,
 
     for (uint32_t k = 0; k < group->services_n; k++) {
         const struct service *s = group->services[k];
-        const struct service_spec *spec = target_spec(c, s);
+        const struct service_spec *spec = startable_spec(c, s);
 
         if (!service_is_active(c, s))
             continue;
@@ -513,7 +513,7 @@ static void await_services(struct volume_ctx *w, const struct volume *first)
             continue;
         unhealthy = s;
         unhealthy_why = why;
-        until_us += (kith_time)target_spec(c, s)->check.start_period_ms * KITH_MS;
+        until_us += (kith_time)startable_spec(c, s)->check.start_period_ms * KITH_MS;
         if (outcome == OUTCOME_FAILED) {
             until_us = 0;
             break;

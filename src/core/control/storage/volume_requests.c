@@ -356,7 +356,7 @@ static const struct service *find_running_user(const struct volume_ctx *w,
         const struct service *s = group->services[k];
 
         VOLUME_USES_FOREACH (m, w->draft.base,
-                             service_count_running(c, s) ? target_spec(c, s) : NULL) {
+                             service_count_running(c, s) ? serving_spec(c, s) : NULL) {
             const struct volume *used = volumes_find(w->draft.base, m->volume);
 
             if (used && is_lost(w, used))
@@ -464,6 +464,9 @@ static const struct service *find_outdated_user(struct volume_ctx *w, const stru
 
     SERVICES_FOREACH(s, c)
     {
+        if (s->transition && service_is_active(c, s) &&
+            spec_mounts_volume(startable_spec(c, s), v->name))
+            return s;
         INSTANCES_FOREACH (i, service_instances(service_is_active(c, s) ? s : NULL)) {
             if (!instance_is_running(c, i) || ulid_equal(instance_spec(i), &s->row.spec))
                 continue;

@@ -331,13 +331,44 @@ static void an_instance_keeps_serving_when_the_next_version_has_another_port(voi
 
     shop.endpoints[2].port_name = bytes_str("next");
     shop.endpoints[0].version.b[0] = 1;
-    shop.other_port = (struct version_port){shop.endpoints[0].version, bytes_str("http")};
+    shop.other_port = (struct version_port){shop.endpoints[0].version, bytes_str("http"), false};
     registry_say(&m, &shop, 1);
     const struct mesh_service *s = mesh_find(&m, bytes_str("shop"));
 
     assert_int_equal(s->servers_n, 2); /* the third instance's version received no requests */
     assert_true(s->servers[0].wanted && s->servers[0].port == 80 && !s->servers[0].canary);
     assert_true(s->servers[1].wanted && s->servers[1].port == 81);
+    shop.other_port.excluded = true;
+    registry_say(&m, &shop, 1);
+    s = mesh_find(&m, bytes_str("shop"));
+    assert_true(!s->servers[0].wanted && s->servers[1].wanted);
+    mesh_deinit(&m);
+}
+
+static void the_previous_version_serves_until_new_routes_are_loaded(void **state)
+{
+    (void)state;
+    struct mesh m = {0};
+    struct buf out = {0};
+    struct registry_service web = {.name = "web",
+                                   .address = "127.77.0.1:5480",
+                                   .spec = {.kind = MESH_KIND_HTTP},
+                                   .endpoints = {registry_endpoint(1, 8001)},
+                                   .endpoints_n = 1};
+
+    web.endpoints[0].version.b[0] = 1;
+    registry_say(&m, &web, 1);
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
+    web.spec.http2 = true;
+    web.endpoints[0] = registry_endpoint(2, 8002);
+    web.endpoints[0].version.b[0] = 2;
+    registry_say(&m, &web, 1);
+    buf_reset(&out);
+    haproxy_steps_write_pre_reload(&out, &m);
+    assert_true(!out.len && mesh_awaits_any_switch(&m));
+    haproxy_write_config(&out, &m, &(struct haproxy_setup){0});
+    assert_true(strstr(buf_cstr(&out), ":8002") && !strstr(buf_cstr(&out), ":8001"));
+    buf_deinit(&out);
     mesh_deinit(&m);
 }
 
@@ -413,6 +444,7 @@ int main(void)
         cmocka_unit_test(the_last_server_leaves_only_after_another_serves),
         cmocka_unit_test(a_server_loses_its_weight_only_after_another_has_one),
         cmocka_unit_test(an_instance_keeps_serving_when_the_next_version_has_another_port),
+        cmocka_unit_test(the_previous_version_serves_until_new_routes_are_loaded),
         cmocka_unit_test(a_server_leaves_while_its_service_waits_for_a_reload),
     };
 

@@ -184,7 +184,7 @@ static void list_passwords(struct replica_manifest *manifest, const struct conte
         if (!s->has_backup || !is_shared_service(scan, s))
             continue;
         struct bytes secret =
-            arena_bytes(scan->mem, target_spec(scan->catalog, s)->backup->password);
+            arena_bytes(scan->mem, serving_spec(scan->catalog, s)->backup->password);
         uint32_t k = 0;
 
         while (k < manifest->passwords_n && !bytes_equal(items[k].secret, secret))

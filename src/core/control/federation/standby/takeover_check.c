@@ -137,7 +137,7 @@ static bool is_backup_password(const struct check *k, struct bytes secret)
     SERVICES_FOREACH(s, c)
     {
         if (s->has_backup && realm_has_service(&k->realm->row, s->row.name) &&
-            bytes_equal(target_spec(c, s)->backup->password, secret))
+            bytes_equal(serving_spec(c, s)->backup->password, secret))
             return true;
     }
     return false;
@@ -351,7 +351,7 @@ static void check_services(struct check *k, bool with_data)
 
     SERVICES_FOREACH(s, c)
     {
-        const struct service_spec *spec = should_run(k, s) ? target_spec(c, s) : NULL;
+        const struct service_spec *spec = should_run(k, s) ? serving_spec(c, s) : NULL;
         struct ulid data_host = find_data_host(k, spec);
 
         if (!spec || ulid_is_zero(&data_host) == with_data)

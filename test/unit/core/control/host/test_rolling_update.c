@@ -583,9 +583,9 @@ static void test_a_restarted_daemon_knows_the_previous_port(void **state)
 
     discovery_mesh_fill(&w->nodes->control->endpoints, &w->nodes->control->context, &t, &published,
                         &w->kept);
-    assert_true(bytes_equal_str(published.mesh[0].spec.port, "q"));
+    assert_true(bytes_equal_str(published.mesh[0].spec.port, "p"));
     assert_int_equal(published.mesh[0].other_ports_n, 1);
-    assert_true(bytes_equal_str(published.mesh[0].other_ports[0].port_name, "p"));
+    assert_true(bytes_equal_str(published.mesh[0].other_ports[0].port_name, "q"));
     world_finish(w->nodes, &t);
     world_free(w);
 }

@@ -1,12 +1,14 @@
 #ifndef KITH_TEST_SHOP_H
 #define KITH_TEST_SHOP_H
 /* A stack for the tests of releases: a database, a migration, a site that awaits it, and a worker that does not. */
+#include "core/control/endpoints/discovery_mesh.h"
 #include "core/control/stacks/release_rows.h"
 #include "lib/base/name_syntax.h"
 
 #include "../commands/command_helpers.h"
 
-#define SOON (30 * KITH_SEC)
+#define SOON           (30 * KITH_SEC)
+#define SHOP_PORT_BASE 1000u
 
 struct shop {
     unsigned db, migration, web, worker, cache; /* versions; 0: the file lacks that service */
@@ -21,6 +23,7 @@ struct shop {
     bool published;     /* web has a port */
     bool backup;        /* of web */
     bool routed;        /* web has a route */
+    bool versioned;     /* its route and the target of its port show its version */
 };
 
 static inline struct service_spec shop_spec(struct world *w, const char *name, unsigned version,
@@ -78,6 +81,10 @@ static inline void shop_send(struct world *w, unsigned node, struct shop shop)
     specs[0].backup = shop.backup ? &backup : NULL;
     specs[0].network.publish = &port;
     specs[0].network.publish_n = shop.published;
+    if (shop.versioned) {
+        port.container_port = (uint16_t)(SHOP_PORT_BASE + shop.web);
+        route.rate_limit.requests = shop.web;
+    }
     if (shop.routed)
         specs[0].mesh = (struct mesh_spec){
             .kind = MESH_KIND_HTTP, .port = specs[0].ports->name, .routes = &route, .routes_n = 1};
@@ -117,6 +124,26 @@ static inline bool runs(struct world *w, const char *service, unsigned version)
 
     snprintf(env, sizeof(env), "VERSION=%u;", version);
     return world_with(w, service, env) > 0;
+}
+
+/* What that host gives its proxy for the service, in `mem`. */
+static inline struct lookup_mesh routes_at(struct node *n, const char *service, struct arena *mem)
+{
+    struct effect_lookup e = {.services = &(struct lookup_service){.name = bytes_str(service)},
+                              .services_n = 1};
+    struct turn t = {.state = n->state};
+
+    discovery_mesh_fill(&n->control->endpoints, &n->control->context, &t, &e, mem);
+    return e.mesh_n ? e.mesh[0] : (struct lookup_mesh){0};
+}
+
+static inline bool gets_requests(const struct lookup_mesh *m, const struct instance *i)
+{
+    for (uint32_t k = 0; k < m->other_ports_n; k++) {
+        if (m->other_ports[k].excluded && ulid_equal(&m->other_ports[k].version, instance_spec(i)))
+            return false;
+    }
+    return true;
 }
 
 static inline void end_processes(struct world *w, const char *service, int status)

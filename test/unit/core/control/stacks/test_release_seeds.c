@@ -23,6 +23,7 @@ enum invariant {
     BACKUP_STAYS,
     ROLLBACK_POSSIBLE,
     RELEASE_ENDS,
+    VISITORS_UNAFFECTED,
     INVARIANTS
 };
 
@@ -35,6 +36,7 @@ static const char *const invariant_texts[INVARIANTS] = {
     "an automatic rollback keeps the backups",
     "the last successful releases can be rolled back to",
     "every release ends without a client",
+    "visitors reach a healthy site, and only with the route and port of its own version",
 };
 
 struct story {
@@ -91,6 +93,73 @@ static void check_processes(struct story *s)
     expect(s, ONE_MIGRATION, migrations <= 1 || is_lock_waived(s));
     expect(s, ONE_WRITER, writers <= 1 || !s->file.uploads);
 }
+
+/* ---- what visitors get ---- */
+
+static struct story *watched;
+
+static unsigned version_run_by(const struct node *n, const struct instance *i, struct arena *mem)
+{
+    const struct service_spec *spec =
+        version_spec(n->state, &i->service->id, instance_spec(i), mem);
+
+    return spec ? (unsigned)strtoul(arena_str(mem, spec->env[1].value), NULL, 10) : 0;
+}
+
+/* Each version has another rate limit, so no two can share the route. */
+static void check_route(struct node *n, const char *name, struct arena *mem)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct service *site = catalog_find(c, bytes_str(name));
+    struct lookup_mesh m = routes_at(n, name, mem);
+    const struct instance *i;
+    bool is_healthy = false, is_reached = false;
+
+    INSTANCES_FOREACH (i, service_instances(m.spec.routes_n ? site : NULL)) {
+        if (!instance_is_healthy(c, i) || !version_run_by(n, i, mem))
+            continue;
+        is_healthy = true;
+        is_reached |= gets_requests(&m, i);
+        expect(watched, VISITORS_UNAFFECTED,
+               gets_requests(&m, i) ==
+                   (m.spec.routes->rate_limit.requests == version_run_by(n, i, mem)));
+    }
+    expect(watched, VISITORS_UNAFFECTED, is_reached == is_healthy);
+}
+
+static void check_port(struct node *n, const char *name, const struct plan_port *port,
+                       struct arena *mem)
+{
+    const struct catalog *c = &n->control->context.catalog;
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(catalog_find(c, bytes_str(name)))) {
+        unsigned version = instance_is_healthy(c, i) ? version_run_by(n, i, mem) : 0;
+
+        for (uint32_t k = 0; version && k < port->backends_n; k++) {
+            if (port->backends[k] == instance_decode(i, mem)->network.address)
+                expect(watched, VISITORS_UNAFFECTED,
+                       port->container_port == SHOP_PORT_BASE + version);
+        }
+    }
+}
+
+static bool check_effect(struct node *n, const struct effect *e)
+{
+    static const char *const names[] = {"shop-web", "shop-site"};
+    struct arena mem = {0};
+
+    for (size_t k = 0; k < 2; k++) {
+        if (e->kind == EFFECT_LOOKUP)
+            check_route(n, names[k], &mem);
+        if (e->kind == EFFECT_NETWORK && e->network.ports_n)
+            check_port(n, names[k], e->network.ports, &mem);
+    }
+    arena_deinit(&mem);
+    return false;
+}
+
+/* ---- steps ---- */
 
 static void wake_up(struct node *n, uint64_t argument)
 {
@@ -287,6 +356,8 @@ static void check_failed_deploy(struct story *s)
                                  .web = version,
                                  .worker = version,
                                  .renamed = renamed,
+                                 .routed = true,
+                                 .versioned = true,
                                  .uploads = s->file.uploads,
                                  .backup = s->file.uploads});
     watch_for(s, 10 * KITH_SEC);
@@ -332,6 +403,9 @@ static unsigned run_seed(uint64_t seed, bool explain)
     s.file.uploads = draw(&s, 2);
     s.renames_in_partitions = seed < 3000 || seed > 9000; /* the regressions keep their stories */
     s.file.published = seed % 2;
+    s.file.routed = s.file.versioned = true;
+    s.w->on_effect = check_effect;
+    watched = &s;
     world_trait(s.w, "shop-web", TRAIT_DEAF); /* a slow shutdown exposes a second writer */
     shop_release(s.w, s.file);
     for (int step = 0; step < STEPS && !s.broken; step++)
@@ -346,6 +420,7 @@ static unsigned run_seed(uint64_t seed, bool explain)
     if (s.broken && explain)
         print_story(&s);
     world_free(s.w);
+    watched = NULL;
     return s.broken;
 }
 
@@ -358,7 +433,7 @@ static void run_seeds(void **state)
     static const int faults[INVARIANTS] = {
         PLANT_NO_MIGRATION_LOCK, PLANT_START_BEFORE_MIGRATION, PLANT_FAILED_MIGRATION_BLOCKS,
         PLANT_DEPLOYS_MIX,       PLANT_WRITERS_OVERLAP,        PLANT_ROLLBACK_DROPS_BACKUP,
-        PLANT_RELEASE_COLLECTED, PLANT_NO_RELEASE_DEADLINE};
+        PLANT_RELEASE_COLLECTED, PLANT_NO_RELEASE_DEADLINE,    PLANT_TARGET_SERVES};
 
     for (unsigned which = 0; which < INVARIANTS; which++) {
         unsigned seed = 1;

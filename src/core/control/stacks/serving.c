@@ -1,0 +1,331 @@
+#include "core/control/stacks/serving.h"
+
+#include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/spec_diff.h"
+#include "core/control/catalog/versions.h"
+#include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/start_order.h"
+#include "lib/base/plant.h"
+
+struct decision {
+    const struct catalog *catalog;
+    const struct service *service;
+    const struct service_spec *target;
+    const struct release_row *live; /* may be NULL */
+    bool is_pending;                /* the target is from a later release than that */
+    bool may_wait;                  /* the target has depends_on, and has not started */
+    struct arena *mem;
+};
+
+/* This does not need the row of the version's own release, which may arrive later. */
+static bool is_pending(const struct decision *d, const struct ulid *version)
+{
+    const struct spec_row *row =
+        d->live ? version_read(d->catalog->state, &d->service->id, version, d->mem) : NULL;
+
+    return row && row->awaited_release > d->live->order;
+}
+
+static struct decision begin_decision(const struct catalog *c, const struct service *s,
+                                      struct arena *mem)
+{
+    struct decision d = {c, s, target_spec(c, s), .mem = mem};
+
+    if (s->has_verdict)
+        return d;
+    if (d.target->stack.name.len && members_feature_level(c->members) >= FEATURE_SERVING)
+        d.live = release_read_live(c->state, d.target->stack.name, mem);
+    d.is_pending = is_pending(&d, &s->row.spec);
+    d.may_wait =
+        d.target->depends_on_n && !start_order_has_begun(c, s, &s->row.spec, /* self= */ NULL);
+    return d;
+}
+
+/* What the newest release has recorded about the service before its target; NULL if that is unknown. */
+static const struct release_service *find_release_entry(const struct decision *d)
+{
+    const struct release_service *e =
+        release_find_service(release_read_newest(d->catalog->state, d->target->stack.name, d->mem),
+                             d->service->row.name);
+
+    return e && ulid_equal(&e->version, &d->service->row.spec) &&
+                   !ulid_is_zero(&e->previous_version)
+               ? e
+               : NULL;
+}
+
+/* ---- the startable version ---- */
+
+static bool is_recurring_job(const struct service_spec *spec)
+{
+    return spec->job.kind != JOB_KIND_NONE && spec->job.kind != JOB_KIND_ONCE;
+}
+
+/* A job, or a service that scales to zero, may have no instance that shows which version is in use. */
+static bool find_on_demand_version(const struct decision *d, struct ulid *ret)
+{
+    const struct state *state = d->catalog->state;
+    const struct service *s = d->service;
+    struct ulid version = s->row.spec, previous;
+
+    while (is_pending(d, &version) &&
+           !start_order_has_begun(d->catalog, s, &version, /* self= */ NULL)) {
+        if (!version_find_previous(state, &s->id, &version, &previous))
+            return false;
+        version = previous;
+    }
+    const struct service_spec *spec = version_spec(state, &s->id, &version, d->mem);
+
+    if (!spec || !(s->is_job ? is_recurring_job(spec) : spec->scale.max && !spec->scale.min))
+        return false;
+    const struct release_service *e = find_release_entry(d);
+
+    *ret = version;
+    return !e || !e->was_stopped;
+}
+
+static struct ulid choose_startable(const struct decision *d, bool awaits_migration)
+{
+    struct ulid version;
+
+    if (!d->may_wait || (d->target->scale.max && serving_is_released(d->catalog, d->service)))
+        return d->service->row.spec;
+    if (awaits_migration && d->is_pending && find_on_demand_version(d, &version))
+        return version;
+    return start_order_choose_version(d->catalog, d->catalog->state, d->service);
+}
+
+/* A count that the pending release has set waits with it. One from `kith scale` or the autoscaler does not. */
+static struct service_count choose_held_count(const struct decision *d,
+                                              const struct service_spec *startable)
+{
+    const struct state *state = d->catalog->state;
+    const struct service *s = d->service;
+    struct count_row count;
+    struct wire_error err;
+    struct row row;
+
+    if (!d->is_pending || !state_get_into(state, TABLE_ID_COUNT, ulid_bytes(&s->id), &row) ||
+        count_row_decode(&count, row.value, d->mem, &err))
+        return s->count;
+    const struct release_row *author =
+        release_read(state, d->target->stack.name, &count.command, d->mem);
+    struct ulid deploy = version_command(state, &s->id, &s->row.spec);
+
+    if (author ? !release_is_open(author) : !ulid_equal(&count.command, &deploy))
+        return s->count;
+    const struct release_service *e = find_release_entry(d);
+
+    return (struct service_count){e ? e->previous_count : startable->count, startable->every_host};
+}
+
+/* ---- the serving version ---- */
+
+/* Among equally healthy versions the startable one wins, and then the newest. */
+static const struct running_version *choose_serving(struct running_versions all)
+{
+    const struct running_version *best = all.items;
+
+    for (const struct running_version *v = all.items + 1; v < all.items + all.count; v++) {
+        if (v->health > best->health ||
+            (v->health == best->health && best != all.items && ulid_compare(&v->id, &best->id) > 0))
+            best = v;
+    }
+    return best;
+}
+
+/* Falls back to the target if the version's row is unavailable. */
+static struct version_ref resolve_version(const struct decision *d, struct ulid version)
+{
+    const struct service *s = d->service;
+    struct ulid key[2] = {s->id, version};
+    struct row row;
+
+    if (!ulid_equal(&version, &s->row.spec) &&
+        state_get_into(d->catalog->state, TABLE_ID_SPEC, bytes_of(key, sizeof(key)), &row) &&
+        spec_cache_decode(content_of(&row), d->mem))
+        return (struct version_ref){version, content_of(&row)};
+    return (struct version_ref){s->row.spec, s->contents[1]};
+}
+
+static bool is_in_live_release(const struct decision *d)
+{
+    const struct release_service *e = release_find_service(d->live, d->service->row.name);
+
+    return e && e->role != RELEASE_ROLE_REMOVED;
+}
+
+/* A failed release stops the services that it has added. They remain as orphans, even beyond its row. */
+static bool was_withdrawn(const struct decision *d)
+{
+    const struct state *state = d->catalog->state;
+    const struct service *s = d->service;
+
+    if (s->row.desired != DESIRED_STOPPED || !d->target->stack.name.len || s->replicated ||
+        s->row.migrates_for)
+        return false;
+    const struct release_row *r =
+        release_read(state, d->target->stack.name, &s->row.command, d->mem);
+    const struct release_service *e = release_find_service(r, s->row.name);
+    struct ulid author = version_command(state, &s->id, &s->row.spec);
+
+    if (!r)
+        return ulid_equal(&author, &s->row.command);
+    return !e || (release_is_withdrawn(r) && ulid_is_zero(&e->previous_version));
+}
+
+/* Returns false if the target serves. */
+static bool decide_transition(const struct decision *d, struct transition *ret)
+{
+    const struct service *s = d->service;
+    bool awaits_migration = d->may_wait && !name_refs_is_migration(d->catalog, s) &&
+                            start_order_awaits_migration(d->catalog, s);
+
+    *ret =
+        (struct transition){.startable = resolve_version(d, choose_startable(d, awaits_migration))};
+    bool waits = !ulid_equal(&ret->startable.id, &s->row.spec);
+    const struct service_spec *startable =
+        waits ? spec_cache_decode(ret->startable.content, d->mem) : d->target;
+    const struct running_version *serving = choose_serving(
+        transition_list_versions(d->catalog, s, &ret->startable.id, startable, d->mem));
+
+    ret->serving = resolve_version(d, PLANTED(PLANT_TARGET_SERVES) ? s->row.spec : serving->id);
+    ret->is_new = serving->health == VERSION_DOWN &&
+                  ((d->is_pending && !waits && !is_in_live_release(d)) || was_withdrawn(d));
+    ret->held = awaits_migration &&
+                (waits ? d->is_pending || !spec_same_process(startable, d->target) : ret->is_new);
+    if (ret->held)
+        ret->count = waits ? choose_held_count(d, startable) : s->count;
+    return waits || ret->is_new || !ulid_equal(&ret->serving.id, &s->row.spec);
+}
+
+static bool has_other_version(const struct service *s)
+{
+    const struct instance *i;
+
+    INSTANCES_FOREACH (i, service_instances(s)) {
+        if (!i->done && !ulid_equal(instance_spec(i), &s->row.spec))
+            return true;
+    }
+    return false;
+}
+
+static bool advance_service(struct catalog *c, struct service *s, struct arena *mem)
+{
+    bool changed = false, keeps_polling = false;
+
+    if (service_has_spec(s)) {
+        struct decision d = begin_decision(c, s, mem);
+        struct transition next;
+
+        changed = catalog_set_transition(c, s, decide_transition(&d, &next) ? &next : NULL);
+        /* No row of this service shows when its dependencies are met. */
+        keeps_polling = d.may_wait && service_is_active(c, s) &&
+                        (s->transition || d.is_pending || service_desired_count(c, s));
+    }
+    s->unsettled = keeps_polling || s->transition || has_other_version(s);
+    s->advance_due = false;
+    if (!keeps_polling)
+        catalog_dequeue_advance(c, s);
+    return changed;
+}
+
+bool serving_advance(struct catalog *c, bool poll)
+{
+    struct arena mem = {0};
+    bool changed = false;
+
+    for (struct service *s = catalog_next_to_advance(c, &(struct ulid){0}); s;
+         s = catalog_next_to_advance(c, &s->id)) {
+        if (poll || s->advance_due)
+            changed |= advance_service(c, s, &mem);
+        arena_reset(&mem);
+    }
+    arena_deinit(&mem);
+    return changed;
+}
+
+bool serving_is_released(const struct catalog *c, const struct service *s)
+{
+    if (!service_has_spec(s))
+        return false;
+    struct arena mem = {0};
+    const struct release_service *e = release_find_service(
+        release_read_live(c->state, target_spec(c, s)->stack.name, &mem), s->row.name);
+    bool is_released =
+        e && e->role == RELEASE_ROLE_DEPLOYED && ulid_equal(&e->version, &s->row.spec);
+
+    arena_deinit(&mem);
+    return is_released;
+}
+
+/* ---- retention ---- */
+
+/* If `version` is from a later release than the live one, returns the specification in the live one; else NULL. */
+static const struct service_spec *find_live_spec(const struct catalog *c, const struct service *s,
+                                                 const struct ulid *version, struct arena *mem)
+{
+    struct bytes stack = target_spec(c, s)->stack.name;
+    const struct release_row *live = release_read_live(c->state, stack, mem);
+    const struct release_service *e = release_find_service(live, s->row.name);
+    const struct spec_row *row = e && !ulid_equal(&e->version, version)
+                                     ? version_read(c->state, &s->id, version, mem)
+                                     : NULL;
+
+    if (!live || !row)
+        return NULL;
+    const struct release_row *author = release_read(c->state, stack, &row->command, mem);
+
+    return (author ? author->order : row->awaited_release) > live->order
+               ? version_spec(c->state, &e->id, &e->version, mem)
+               : NULL;
+}
+
+static uint32_t larger(uint32_t a, uint32_t b)
+{
+    return a > b ? a : b;
+}
+
+static struct backup_retention keep_both(struct backup_retention a, struct backup_retention b)
+{
+    const struct backup_retention all = {0};
+
+    if (wire_equal(&backup_retention_struct, &a, &all) ||
+        wire_equal(&backup_retention_struct, &b, &all))
+        return all;
+    return (struct backup_retention){.last = larger(a.last, b.last),
+                                     .hourly = larger(a.hourly, b.hourly),
+                                     .daily = larger(a.daily, b.daily),
+                                     .weekly = larger(a.weekly, b.weekly),
+                                     .monthly = larger(a.monthly, b.monthly),
+                                     .yearly = larger(a.yearly, b.yearly)};
+}
+
+struct backup_retention serving_backup_retention(const struct catalog *c, const struct service *s)
+{
+    struct arena mem = {0};
+    const struct service_spec *live = find_live_spec(c, s, serving_version(s), &mem);
+    struct backup_retention keep = serving_spec(c, s)->backup->keep;
+
+    if (live && live->backup)
+        keep = keep_both(keep, live->backup->keep);
+    arena_deinit(&mem);
+    return keep;
+}
+
+uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume_group *group)
+{
+    uint32_t keep = copy_policy_of(c, group).snapshots;
+    struct arena mem = {0};
+
+    for (uint32_t k = 0; k < group->services_n; k++) {
+        const struct service *s = group->services[k];
+        const struct service_spec *live = find_live_spec(c, s, &s->row.spec, &mem);
+
+        if (live && live->copies)
+            keep = larger(keep, live->copies->snapshots);
+    }
+    arena_deinit(&mem);
+    return keep;
+}

@@ -1,0 +1,30 @@
+#ifndef KITH_CONTROL_SERVING_H
+#define KITH_CONTROL_SERVING_H
+/*
+ * Decides the startable and the serving version of each service (catalog/transition.h). Both follow from replicated
+ * rows alone, so all hosts agree, and a restarted daemon finds them again.
+ *
+ *   startable   the target, once its depends_on are met; until then the version that has run last
+ *   serving     the startable version, unless another one has healthier instances
+ *
+ * Only a migration holds back the changes that need no restart. Those must stay possible while a dependency is down,
+ * for example to turn on a maintenance page.
+ */
+#include "core/control/catalog/transition.h"
+
+/* Older hosts apply counts, schedules and changes without a restart at once, so below this level all hosts do. */
+#define FEATURE_SERVING 6
+
+/* Updates the services whose own rows have changed and, with `poll`, those that wait for their dependencies. Returns
+ * whether a transition has changed. */
+bool serving_advance(struct catalog *c, bool poll);
+
+/* Whether the live release has the service's target version, whose migrations have therefore completed. */
+bool serving_is_released(const struct catalog *c, const struct service *s);
+
+/* A lower retention deletes data, which a failed release cannot take back. So until the release of a version is live,
+ * these keep whatever it or the live release would. The first needs `has_backup`. */
+struct backup_retention serving_backup_retention(const struct catalog *c, const struct service *s);
+uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume_group *group);
+
+#endif

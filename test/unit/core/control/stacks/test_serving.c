@@ -1,0 +1,220 @@
+#include "core/control/stacks/serving.h"
+
+#include "core/wire/ingress_names.h"
+
+#include "app_stack.h"
+
+#define AWAITS "depends_on: {app-migrate: completed}, "
+#define SITE   "run: {image: a}, ports: {http: {inside: 80}}, mesh: http, network: private, "
+#define ROWS   "network: private, mounts: [{volume: app_rows, at: /rows}], "
+#define V1     "env: {VERSION: '1'}, "
+#define V2     "env: {VERSION: '2'}, "
+
+/* `api` may be NULL. */
+static void deploy(struct world *w, unsigned migration, const char *web, const char *api)
+{
+    struct app app = app_with_migration(w, migration);
+
+    app_add(w, &app, "web", web);
+    if (api)
+        app_add(w, &app, "api", api);
+    const char *refusal = app_deploy(w, &app);
+
+    if (refusal)
+        fail_msg("%s", refusal);
+    world_pass(w, APP_SETTLE);
+}
+
+static struct world *start(const char *web, const char *api)
+{
+    struct world *w = app_cluster_new(3);
+
+    deploy(w, 1, web, api);
+    app_end_migration(w, 0);
+    assert_int_equal(app_stage(w), RELEASE_STAGE_LIVE);
+    return w;
+}
+
+static const struct catalog *catalog_of(struct world *w)
+{
+    return &w->nodes->control->context.catalog;
+}
+
+static bool has_password(struct world *w, const char *service)
+{
+    struct lookup_mesh m = routes_at(w->nodes, service, &w->kept);
+
+    return m.spec.routes_n && m.spec.routes->basic_auth.secret.len && m.passwords->len;
+}
+
+static uint32_t count_names(struct world *w, const char *service)
+{
+    struct lookup_mesh m = routes_at(w->nodes, service, &w->kept);
+
+    return ingress_names_count(&m.spec);
+}
+
+static void a_password_stays_until_the_last_old_instance_has_left(void **state)
+{
+    (void)state;
+    struct world *w =
+        start(SITE AWAITS V1 "count: 3, ingress: {host: a.example, basic_auth: staff}", NULL);
+    const struct service *s = world_service(w, 0, "app-web");
+    bool has_overlapped = false;
+
+    deploy(w, 2, SITE AWAITS V2 "count: 3, ingress: a.example", NULL);
+    end_processes(w, "app-migrate", 0);
+    for (kith_time end_us = w->now_us + 2 * SOON; w->now_us < end_us;
+         world_pass(w, 100 * KITH_MS)) {
+        struct lookup_mesh m = routes_at(w->nodes, "app-web", &w->kept);
+        const struct instance *i;
+        bool serves[2] = {false, false};
+
+        INSTANCES_FOREACH (i, service_instances(s))
+            serves[ulid_equal(instance_spec(i), &s->row.spec)] |=
+                instance_is_healthy(catalog_of(w), i) && gets_requests(&m, i);
+        assert_true(serves[0] || serves[1]);
+        assert_int_equal(has_password(w, "app-web"), serves[0]);
+        has_overlapped |= serves[0] && serves[1] && !s->transition;
+    }
+    assert_true(has_overlapped && !has_password(w, "app-web"));
+    assert_int_equal(catalog_of(w)->advance_queue.count, 0);
+    cluster_free(w);
+}
+
+static void a_change_without_a_restart_waits_through_other_services(void **state)
+{
+    (void)state;
+    struct world *w =
+        start(SITE "depends_on: [app-api], ingress: {host: a.example, basic_auth: staff}",
+              SITE AWAITS V1 "count: 1");
+    size_t mark = world_log_end(w);
+
+    deploy(w, 2, SITE "depends_on: [app-api], ingress: a.example", SITE AWAITS V2 "count: 1");
+    world_restart(w, 0);
+    assert_true(has_password(w, "app-web"));
+    app_end_migration(w, 0);
+    assert_false(has_password(w, "app-web"));
+    assert_int_equal(app_stage(w), RELEASE_STAGE_LIVE);
+    assert_false(world_logged(w, "start app-web", mark));
+    cluster_free(w);
+}
+
+static void a_count_waits_unless_a_command_sets_it(void **state)
+{
+    (void)state;
+    struct world *w = start(SITE AWAITS "count: 2", NULL);
+
+    (void)change(w, CHANGE(SCALE, "app-web", .count = 3));
+    deploy(w, 2, SITE AWAITS "count: 1", NULL);
+    deploy(w, 2, SITE AWAITS V2 "count: 1", NULL);
+    assert_int_equal(world_running(w, "app-web"), 3);
+    (void)change(w, CHANGE(SCALE, "app-web", .count = 4));
+    world_pass(w, APP_SETTLE);
+    assert_int_equal(world_running(w, "app-web"), 4);
+    assert_false(runs(w, "app-web", 2));
+    cluster_free(w);
+}
+
+static void a_new_service_gets_its_path_once_it_is_healthy(void **state)
+{
+    (void)state;
+    struct world *w = start(SITE AWAITS "ingress: a.example", NULL);
+
+    world_trait(w, "app-api", TRAIT_SICK);
+    deploy(w, 2, SITE AWAITS "ingress: a.example",
+           SITE AWAITS
+           "check: {http: /, start_period: 5m}, ingress: {host: a.example, path: /api}");
+    assert_int_equal(count_names(w, "app-api"), 0);
+    app_end_migration(w, 0);
+    assert_true(world_running(w, "app-api") && !count_names(w, "app-api"));
+    world_trait(w, "app-api", 0);
+    world_until(w, world_healthy(w, 0, "app-api"), SOON);
+    assert_true(count_names(w, "app-api") && count_names(w, "app-web"));
+    cluster_free(w);
+}
+
+static void a_service_of_a_failed_release_never_gets_its_path(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "ingress: a.example";
+    struct world *w = start(web, NULL);
+    struct app later = app_with_migration(w, 3);
+
+    deploy(w, 2, web, SITE AWAITS "ingress: {host: a.example, path: /api}");
+    app_end_migration(w, 1);
+    app_add(w, &later, "web", web);
+    later.keeps_orphans = true;
+    assert_null(app_deploy(w, &later));
+    app_end_migration(w, 0);
+    assert_int_equal(app_stage(w), RELEASE_STAGE_LIVE);
+    assert_true(world_service(w, 0, "app-api") && !count_names(w, "app-api"));
+    cluster_free(w);
+}
+
+static void a_job_keeps_running_its_previous_version(void **state)
+{
+    (void)state;
+    struct world *w = start("run: {image: a}, " AWAITS V1 "job: {every: 1m}", NULL);
+
+    for (unsigned version = 1; version <= 2; version++) {
+        if (version == 1)
+            deploy(w, 2, "run: {image: a}, " AWAITS V2 "job: {every: 2m}", NULL);
+        else
+            app_end_migration(w, 0);
+        end_processes(w, "app-web", 0);
+        world_until(w, runs(w, "app-web", version), version * KITH_MIN + KITH_SEC);
+    }
+    cluster_free(w);
+}
+
+static void an_unchanged_job_does_not_wait_for_a_later_migration(void **state)
+{
+    (void)state;
+    const char *job = "run: {image: a}, " AWAITS V1 "job: {every: 5m}";
+    struct world *w = start(job, NULL);
+
+    deploy(w, 2, job, NULL);
+    assert_false(world_logged(w, "start app-web", 0));
+    world_until(w, runs(w, "app-web", 1), 5 * KITH_MIN);
+    cluster_free(w);
+}
+
+static uint32_t kept_backups(struct world *w)
+{
+    return serving_backup_retention(catalog_of(w), world_service(w, 0, "app-api")).last;
+}
+
+/* The database updates before the migration, and keeps its image after the failure. */
+static void retention_changes_only_with_a_live_release(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    const char *next = ROWS V2 "run: {image: 'db:2'}, backup: {to: /b, keep: 1}";
+    struct world *w = start(web, ROWS "run: {image: 'db:1'}, backup: {to: /b, keep: 9}");
+
+    deploy(w, 2, web, next);
+    assert_true(runs(w, "app-api", 2) && kept_backups(w) == 9);
+    app_end_migration(w, 1);
+    assert_true(runs(w, "app-api", 2) && kept_backups(w) == 9);
+    deploy(w, 3, web, next);
+    app_end_migration(w, 0);
+    assert_int_equal(kept_backups(w), 1);
+    cluster_free(w);
+}
+
+int main(void)
+{
+    const struct CMUnitTest tests[] = {
+        cmocka_unit_test(a_password_stays_until_the_last_old_instance_has_left),
+        cmocka_unit_test(a_change_without_a_restart_waits_through_other_services),
+        cmocka_unit_test(a_count_waits_unless_a_command_sets_it),
+        cmocka_unit_test(a_new_service_gets_its_path_once_it_is_healthy),
+        cmocka_unit_test(a_service_of_a_failed_release_never_gets_its_path),
+        cmocka_unit_test(a_job_keeps_running_its_previous_version),
+        cmocka_unit_test(an_unchanged_job_does_not_wait_for_a_later_migration),
+        cmocka_unit_test(retention_changes_only_with_a_live_release),
+    };
+
+    return cmocka_run_group_tests(tests, NULL, NULL);
+}
