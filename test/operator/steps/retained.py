@@ -1,10 +1,14 @@
 """Steps that use the data that Kith has kept aside."""
+import shlex
 import tarfile
 from pathlib import Path
 from typing import Any
 
+from convergence import converge
+from disks import find_writes
 from lab import wait
-from project import STACK
+from project import STACK, STORES
+from steps.data import ORDERS, replace_data
 from steps.faults import settle
 from steps.kinds import step
 from world import World, require
@@ -49,6 +53,26 @@ def acknowledge_losses(world: World) -> None:
     require(names := list_volumes())
     outcome = world.kith("volume ack", *names)
     world.expect_effect("volume-ack", outcome, lambda: " ".join(list_volumes()) or describe_alerts(), within_s=60)
+
+
+@step("data", needs=("copies automatic", "power-off db", "hold"), may_overlap=False)
+def restore_retained(world: World) -> None:
+    """Takes the database, and a store that is tied to it, back to what a failover has left on their previous host."""
+    settle(world, "restore-retained")
+    require(not world.upgrades and world.project.has_copy("db"))
+    rows = [row for row in world.query("volume", "retained", STACK) or [] if row["reason"] == "failover" and row["name"] == ORDERS]
+    require(rows)
+    row = rows[0]
+    server = next(server for server in world.servers if server.name == row["host"])
+    expected = find_writes(server, shlex.quote(str(Path(row["path"]).parent)))
+    if server is not world.last_server_of("db"):
+        require(world.kith("volume move", ORDERS, server.name, "--wait").ok)
+        converge(world)
+    if world.project.together:
+        world.permit_loss(STORES["notes"])
+    outcome = replace_data(world, "orders", 0, "volume restore", ORDERS, row["id"])
+    world.expect_effect("volume-restore", outcome,
+                        lambda: " ".join(f"write {n} is missing" for n in expected - find_writes(server, "_pool/*/live-*")), within_s=0)
 
 
 @step("data", may_overlap=False)
