@@ -106,6 +106,8 @@ const char *older_daemon_check_request(struct connection *conn, enum wire_kind k
 
     if (kind == WIRE_GET_OPERATIONS || kind == WIRE_CANCEL_OPERATION)
         return older_daemon_is_at_most_0_4(conn, timeout_ms) ? "do not run operations" : NULL;
+    if (kind == WIRE_GET_EVICTION || kind == WIRE_PUT_EVICTION)
+        return older_daemon_is_at_most_0_4(conn, timeout_ms) ? "do not evict containers" : NULL;
     if (newer && has_token(conn))
         return is_at_most_0_3(conn, timeout_ms) ? newer : NULL;
     const struct older_daemon *older =

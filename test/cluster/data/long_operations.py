@@ -128,6 +128,7 @@ def an_older_daemon_needs_the_client(lab):
     expect_words(lab, "shop", "saved")
     expect("the operations", lab.cluster.peers[2].ask("operations"), [])
     lab.refusal("do not run operations", "operations")
+    lab.refusal("do not evict containers", "eviction", "on")
 
 
 def a_restore_outlives_its_client(lab):
