@@ -20,6 +20,14 @@
 #define SCORE_STEP       50 /* so that a score rarely changes */
 /* After a scan, as a multiple of its CPU time. A host may be short of memory all the time. */
 #define PAUSE_FACTOR 100
+/* Of the host's memory: see should_kill_all(). */
+#define LARGE_INSTANCE_DIVISOR 10
+#define SMALL_PROCESS_DIVISOR  20
+
+struct footprint {
+    uint64_t bytes;
+    uint64_t largest_bytes; /* the most that killing one process would free */
+};
 
 struct kill_counter {
     struct memory_group group;
@@ -112,9 +120,10 @@ void oom_ranking_set_instances(struct oom_ranking *r, const struct effect_rank_m
 }
 
 /* The processes of a database map the same buffers, so only the largest shared part counts. */
-static uint64_t measure_instance(const struct oom_ranking *r, uint32_t index)
+static struct footprint measure_instance(const struct oom_ranking *r, uint32_t index)
 {
-    uint64_t private_pages = 0, shared_pages = 0;
+    uint64_t private_pages = 0, shared_pages = 0, largest_pages = 0;
+    uint64_t page_bytes = (uint64_t)sysconf(_SC_PAGESIZE);
     size_t cursor = 0;
 
     for (pid_t pid; (pid = usage_next_process(r->usage, index, &cursor)) != 0;) {
@@ -128,11 +137,23 @@ static uint64_t measure_instance(const struct oom_ranking *r, uint32_t index)
             continue;
         if (fscanf(file, "%*u %" SCNu64 " %" SCNu64, &resident, &shared) == 2) {
             private_pages += resident - shared;
+            largest_pages = resident - shared > largest_pages ? resident - shared : largest_pages;
             shared_pages = shared > shared_pages ? shared : shared_pages;
         }
         fclose(file);
     }
-    return (private_pages + shared_pages) * (uint64_t)sysconf(_SC_PAGESIZE);
+    return (struct footprint){(private_pages + shared_pages) * page_bytes,
+                              largest_pages * page_bytes};
+}
+
+/* The kernel drops the cached code of all programs before each kill. If a kill frees too little to load that again,
+ * the host thrashes for minutes, and its volumes fail over. */
+static bool should_kill_all(const struct ranked_process *p, struct footprint used,
+                            uint64_t total_bytes)
+{
+    return p->score_beyond >= OOM_SCORE_OTHER &&
+           used.bytes > p->reserved_bytes + total_bytes / LARGE_INSTANCE_DIVISOR &&
+           used.largest_bytes < total_bytes / SMALL_PROCESS_DIVISOR;
 }
 
 static int choose_score(const struct ranked_process *p, uint64_t bytes, uint64_t total_bytes)
@@ -200,8 +221,12 @@ static struct metric_usage *rank_instances(struct oom_ranking *r, uint64_t total
         usages[k].instance = p->instance;
         if (!is_supervised(&r->instances[k]))
             continue;
-        usages[k].memory_bytes = measure_instance(r, k);
-        apply_score(r, k, choose_score(p, usages[k].memory_bytes, total_bytes));
+        struct footprint used = measure_instance(r, k);
+
+        usages[k].memory_bytes = used.bytes;
+        memory_group_set_kill_all(&r->instances[k].counter.group,
+                                  should_kill_all(p, used, total_bytes));
+        apply_score(r, k, choose_score(p, used.bytes, total_bytes));
     }
     return usages;
 }

@@ -74,6 +74,20 @@ uint64_t memory_group_count_ooms(const struct memory_group *g)
     return read_number(g->dir, "memory.events", "oom ");
 }
 
+void memory_group_set_kill_all(const struct memory_group *g, bool enabled)
+{
+    char path[PATH_MAX];
+
+    if (!g->v2 || snprintf(path, sizeof(path), "%s/memory.oom.group", g->dir) >= (int)sizeof(path))
+        return;
+    FILE *file = fopen(path, "r+e");
+
+    if (!file)
+        return;
+    fputs(enabled ? "1" : "0", file);
+    fclose(file);
+}
+
 static void apply_limit(struct memory_level *level, const char *dir, bool v2, uint64_t host_bytes)
 {
     uint64_t limit = read_number(dir, v2 ? "memory.max" : "memory.limit_in_bytes", "");

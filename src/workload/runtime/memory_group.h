@@ -1,7 +1,7 @@
 #ifndef KITH_RUNTIME_MEMORY_GROUP_H
 #define KITH_RUNTIME_MEMORY_GROUP_H
 /*
- * Reads the memory cgroup of a process, in either cgroup version, and the memory of the host. `root` is a prefix for
+ * The memory cgroup of a process, in either cgroup version, and the memory of the host. `root` is a prefix for
  * all paths; "" for the real host. Formats: cgroup-v1/memory.rst and cgroup-v2.rst of the kernel's documentation.
  */
 #include <stdbool.h>
@@ -27,6 +27,9 @@ uint64_t memory_group_count_kills(const struct memory_group *g);
 uint64_t memory_group_count_all_kills(const char *root);
 /* How often the group has run out of memory at its own limit. Only v2 counts that. */
 uint64_t memory_group_count_ooms(const struct memory_group *g);
+
+/* Whether the OOM killer ends all its processes once it has chosen one of them. Only v2 can do that. */
+void memory_group_set_kill_all(const struct memory_group *g, bool enabled);
 
 /* The level of whichever has the least available: the host, the group or an ancestor. Page cache is available. */
 struct memory_level memory_group_measure(const char *root, const struct memory_group *g);
