@@ -10,6 +10,7 @@
 #include "core/wire/gen/graph.h"
 #include "core/wire/gen/holder.h"
 #include "core/wire/gen/image.h"
+#include "core/wire/gen/operation.h"
 #include "core/wire/gen/release.h"
 #include "core/wire/gen/rotation.h"
 #include "core/wire/gen/secret.h"
@@ -173,6 +174,9 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
     case TABLE_ID_BATCH:
         batch_row_encode(out, &(struct batch_row){.at_ms = n});
         break;
+    case TABLE_ID_OPERATION:
+        operation_row_encode(out, &(struct operation_row){.id = id_of(1), .epoch = n});
+        break;
     case TABLE_ID_DECISION:
         decision_row_encode(out, &(struct decision_row){.number = n});
         break;
@@ -326,7 +330,7 @@ static size_t key_bytes(enum table_id table)
         table == TABLE_ID_ROTATED)
         return 16;
     if (table == TABLE_ID_NETWORK || table == TABLE_ID_SERVICE_ADDRESS ||
-        table == TABLE_ID_CERTIFICATE)
+        table == TABLE_ID_CERTIFICATE || table == TABLE_ID_OPERATION)
         return 16;
     if (table == TABLE_ID_SEALING_KEY)
         return 65;
@@ -362,7 +366,7 @@ void random_record(struct buf *out, struct rng *rng, kith_time wall_us)
         r.version.minor += hlc_from_wall(wall_us);
     if (is_own(table) || table == TABLE_ID_VERDICT || table == TABLE_ID_PLACEMENT ||
         table == TABLE_ID_NAME || table == TABLE_ID_JOB || table == TABLE_ID_LEASE ||
-        table == TABLE_ID_VOTERS || table == TABLE_ID_BRIDGE)
+        table == TABLE_ID_VOTERS || table == TABLE_ID_BRIDGE || table == TABLE_ID_OPERATION)
         r.version.major = rng_below(rng, 3);
     if (rng_below(rng, 4) == 0)
         r.flags = ROW_TOMBSTONE;

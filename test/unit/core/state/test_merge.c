@@ -225,10 +225,7 @@ static void unknown_tables_are_merged_by_their_number(void **unused)
     struct ulid service = id_of(50), node = id_of(1);
     struct record r = good_count(&service);
 
-    r.table = (enum table_id)47;
-    assert_int_equal(read_result(&r), 0);
     r.version.major = 3;
-    assert_int_equal(read_result(&r), 0);
     r.table = (enum table_id)63;
     assert_int_equal(read_result(&r), STATE_NOT_OWNER);
     r.key = id_key(&node);

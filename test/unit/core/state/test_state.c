@@ -949,7 +949,7 @@ static void a_restart_loads_what_was_stored(void **unused)
     state_free(again);
 }
 
-/* The peer knows neither table. One is shared, and the other is owned by node 7. */
+/* All numbers of shared tables are in use, so the unknown one is owned. Node 7 also writes a shared row. */
 static void rows_of_unknown_tables_are_stored_and_forwarded(void **unused)
 {
     (void)unused;
@@ -957,8 +957,8 @@ static void rows_of_unknown_tables_are_stored_and_forwarded(void **unused)
     struct ulid node = id_of(7);
     struct record r = {
         .namespace = bytes_str(STATE_NAMESPACE),
-        .table = (enum table_id)47,
-        .key = bytes_str("light"),
+        .table = TABLE_ID_COUNT,
+        .key = id_key(&node),
         .value = count_value(1),
         .version = {0, hlc_from_wall(WALL)},
         .origin = node,
@@ -981,7 +981,7 @@ static void rows_of_unknown_tables_are_stored_and_forwarded(void **unused)
     assert_true(state_digest(s) == state_digest(again));
     /* the node is forgotten, and what only it could write goes with it */
     assert_int_equal(state_put(s, TABLE_ID_VERDICT, id_key(&node), verdict_value(true), 1, 0), 0);
-    assert_non_null(state_get(s, (enum table_id)47, bytes_str("light")));
+    assert_non_null(state_get(s, TABLE_ID_COUNT, id_key(&node)));
     assert_null(state_get(s, (enum table_id)63, id_key(&node)));
     assert_int_equal(state_merge(s, buf_bytes(&own)), STATE_OLD);
     effects_deinit(&out);
