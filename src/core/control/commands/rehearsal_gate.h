@@ -4,7 +4,7 @@
  * Decides whether a deploy must pass a rehearsal first (operations/rehearsal.h). It must if the stack has services, and
  * this deployment or the previous one requires rehearsals.
  *
- * The newest rehearsal with the deploy's fingerprint counts, for REHEARSAL_VALID_MS. The fingerprint covers the services
+ * The newest rehearsal with the deploy's fingerprint counts, for REHEARSAL_VALID_MS. A fingerprint covers the services
  * with their images and variables, and the stack's newest release, whose migration may have changed the schema.
  */
 #include "core/control/common/context.h"

@@ -2,8 +2,8 @@
 #define KITH_CONTROL_REHEARSAL_SPEC_H
 /*
  * Decides whether a service can be rehearsed (rehearsal.h), and makes its copy. In addition to what
- * commands/isolated_spec.h removes, the copy has no mesh, bus, token, tags or dependencies outside the rehearsal. It has
- * one replica, and no reservation or priority, so it never keeps production from being placed.
+ * commands/isolated_spec.h removes, the copy has no mesh, bus, token, tags or dependencies outside the rehearsal.
+ * It has one replica, and no reservation or priority, so it never keeps production from being placed.
  */
 #include "core/control/operations/operation.h"
 

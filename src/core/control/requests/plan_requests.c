@@ -291,7 +291,8 @@ static void add_differences(struct changes *changes, const struct context *c,
 }
 
 /* Docker Compose stops the old container first, and third-party programs such as Keycloak rely on that when they
- * upgrade their database. A service that awaits a migration, or whose image is the project's own, expects the overlap. */
+ * upgrade their database. A service that awaits a migration, or whose image is the project's own, expects an
+ * overlap. */
 static bool may_overlap_unasked(const struct catalog *c, const struct service *s,
                                 const struct apply *request, uint32_t index)
 {
