@@ -1,12 +1,27 @@
 """docs/guides/deploy."""
 import pathlib
+import re
 
-from cluster import expect
+from cluster import expect, expect_in
 from drivers.pebble import PROVIDER_PORT
 from page import scenario
-from projects import PROCESS, deploy, enter
+from projects import DATABASE, PROCESS, deploy, enter, expect_rows, write_rows
 
 DOCKER = '#!/bin/sh\ncase "$1 $2" in "volume ls") echo shop_db;; "volume inspect") echo "local 0 /root/pgdata";; esac\n'
+MIGRATION = """services:
+  migrate:
+    image: postgres:16
+    volumes: [rows:/data]
+    command:
+      - sh
+      - -c
+      - |
+        echo 'ERROR:  could not create unique index "users_email_key"'
+        echo "DETAIL:  Key (email)=($$(cat /data/rows)) is duplicated."
+        echo changed > /data/rows; exit 1
+  db:
+    depends_on: {migrate: {condition: service_completed_successfully}}
+"""
 
 
 def install_program(lab, path, text):
@@ -203,3 +218,20 @@ def volumes(page, lab):
     page.do("kith volume rm shop_db")
     page.terminal.write("/usr/local/bin/docker", DOCKER)
     page.run("sudo kith volume import")
+
+
+@scenario("docs/guides/deploy/rehearsals.md")
+def rehearsals(page, lab):
+    def without_varying(text):
+        return re.sub(r"rehearsal-\w+|after [\d.]+ s|failed on \w+", "*", text)
+
+    lab.provide_images("postgres:16")
+    deploy(page, "shop", DATABASE % "{}" + page.block("snapshots: 2"))
+    write_rows(page, "shop-db", "a@example.com")
+    page.terminal.write("compose.override.yaml", MIGRATION)
+    command = page.take("kith deploy --rehearse")
+    printed = without_varying(page.do(command.text, status=1))
+    for line in command.output:
+        expect_in("the report", without_varying(line), printed)
+    expect_rows(page, "shop-db", "a@example.com")
+    page.inline("kith operations", shows="rehearsal")
