@@ -10,14 +10,15 @@
 #include "lib/base/rehearsal_names.h"
 
 /* A kill frees memory before it is noticed, so the highest sample of this period names the users. */
-#define PEAK_TIME      (5 * KITH_SEC)
-#define USERS_MAX_AGE  (30 * KITH_SEC)
+#define PEAK_TICKS     5
+#define USERS_TICKS    30
 #define EVENT_INTERVAL (30 * KITH_SEC)
 
 struct memory_pressure {
     uint64_t order_hash; /* of the last EFFECT_RANK_MEMORY */
     struct top_users users;
-    kith_time sampled_us;
+    /* Their age. It is not a time, because the shortage can stall this host before the kill. */
+    uint64_t users_ticks;
     /* The last kill: */
     kith_time report_until_us, next_event_us;
     struct buf victim, culprits;
@@ -89,13 +90,14 @@ void memory_pressure_tick(const struct local_instances *locals, struct context *
         effects_add(t->out, &(struct effect){.kind = EFFECT_RANK_MEMORY,
                                              .rank_memory = {all, (uint32_t)count}});
     c->memory_pressure->order_hash = hash;
+    c->memory_pressure->users_ticks++;
     mem_free(all);
 }
 
 /* ---- reports ---- */
 
 static void record_users(struct memory_pressure *m, const struct local_instances *locals,
-                         const struct event_pressure *e, kith_time now_us)
+                         const struct event_pressure *e)
 {
     struct top_users users = {0};
 
@@ -106,20 +108,20 @@ static void record_users(struct memory_pressure *m, const struct local_instances
         if (i && i->spec)
             top_users_add(&users, "", i->spec->name, e->usages[k].memory_bytes);
     }
-    if (users.total_bytes < m->users.total_bytes && now_us < m->sampled_us + PEAK_TIME) {
+    if (users.total_bytes < m->users.total_bytes && m->users_ticks < PEAK_TICKS) {
         top_users_deinit(&users);
         return;
     }
     top_users_deinit(&m->users);
     m->users = users;
-    m->sampled_us = now_us;
+    m->users_ticks = 0;
 }
 
 void memory_pressure_on_event(const struct local_instances *locals, struct context *c,
                               struct turn *t, const struct event_pressure *e)
 {
     if (e->usages_n)
-        record_users(c->memory_pressure, locals, e, t->now_us);
+        record_users(c->memory_pressure, locals, e);
     if (e->host_oom)
         memory_pressure_on_kill(
             c, t, e->oom_victims_n ? local_instance_find(locals, e->oom_victims) : NULL);
@@ -139,7 +141,7 @@ void memory_pressure_on_kill(struct context *c, struct turn *t, const struct loc
     if (victim && victim->spec)
         buf_printf(&m->victim, " of " BYTES_FMT, BYTES_ARG(victim->spec->name));
     buf_reset(&m->culprits);
-    memory_pressure_print_users(&m->culprits, c, t->now_us);
+    memory_pressure_print_users(&m->culprits, c);
     for (size_t k = m->culprits.len ? m->users.count : 0; k-- > 0;) {
         const struct service *s = catalog_find(&c->catalog, bytes_str(m->users.items[k].name));
 
@@ -156,9 +158,9 @@ void memory_pressure_on_kill(struct context *c, struct turn *t, const struct loc
     buf_deinit(&text);
 }
 
-void memory_pressure_print_users(struct buf *out, const struct context *c, kith_time now_us)
+void memory_pressure_print_users(struct buf *out, const struct context *c)
 {
-    if (now_us < c->memory_pressure->sampled_us + USERS_MAX_AGE)
+    if (c->memory_pressure->users_ticks < USERS_TICKS)
         top_users_print(out, &c->memory_pressure->users);
 }
 

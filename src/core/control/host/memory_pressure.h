@@ -24,7 +24,7 @@ void memory_pressure_on_kill(struct context *c, struct turn *t,
                              const struct local_instance *victim);
 
 /* As top_users_print(), if memory is short or has just been. */
-void memory_pressure_print_users(struct buf *out, const struct context *c, kith_time now_us);
+void memory_pressure_print_users(struct buf *out, const struct context *c);
 /* Describes the last kill, while it is to be reported. */
 void memory_pressure_print_kill(struct buf *out, const struct context *c, kith_time now_us);
 

@@ -6,13 +6,12 @@
 #include "core/control/host/memory_pressure.h"
 #include "core/control/host/volume_limit.h"
 
-static void name_users(struct metric_value *metric, const struct context *c, kith_time now_us,
-                       struct arena *mem)
+static void name_users(struct metric_value *metric, const struct context *c, struct arena *mem)
 {
     struct buf users = {0}, text = {0};
 
     if (bytes_equal_str(metric->series, "host/memory"))
-        memory_pressure_print_users(&users, c, now_us);
+        memory_pressure_print_users(&users, c);
     else if (bytes_equal_str(metric->series, "host/disk"))
         disk_pressure_print_users(&users, c);
     if (users.len) {
@@ -37,6 +36,6 @@ void pressure_metrics_update(struct alert_inputs *inputs, const struct local_ins
     inputs->volume_permille = volume_limit_print_fullest(&causes[SHORTAGE_VOLUME], locals, c);
     for (uint32_t k = 0; k < inputs->samples_n; k++) {
         if (!inputs->samples[k].why.len)
-            name_users(&inputs->samples[k], c, now_us, &inputs->mem);
+            name_users(&inputs->samples[k], c, &inputs->mem);
     }
 }

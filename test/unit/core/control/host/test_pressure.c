@@ -201,6 +201,7 @@ static void test_kill_names_the_users_from_before_it(void **state)
     assert_int_equal(host.rank.score_within, OOM_SCORE_RESERVED);
     assert_int_equal(host.rank.score_beyond, OOM_SCORE_OTHER);
     assert_string_equal(cause(w, SHORTAGE_MEMORY), "");
+    world_pass(w, KITH_MIN); /* the host thrashes, and takes no sample */
     usage.memory_bytes = MIB;
     e.host_oom = true;
     e.oom_victims_n = 1;
