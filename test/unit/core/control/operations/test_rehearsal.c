@@ -72,7 +72,13 @@ static struct world *start_shop(void)
 
 static const struct operation_row *read_row(struct world *w, unsigned node)
 {
-    return operation_rows_find(w->nodes[node].state, &rehearsal_id, &w->kept);
+    const struct operation_row *row =
+        operation_rows_find(w->nodes[node].state, &rehearsal_id, &w->kept);
+    struct operation_row *copy = row ? arena_alloc(&w->kept, sizeof(*copy)) : NULL;
+
+    if (copy) /* the row's texts belong to the state */
+        wire_copy(&w->kept, &operation_row_struct, copy, row);
+    return copy;
 }
 
 static void assert_nothing_left(struct world *w, unsigned node)
