@@ -160,6 +160,26 @@ static void encode_of_stacks(struct buf *out, enum table_id table, uint8_t n)
     }
 }
 
+static void encode_of_bridges(struct buf *out, enum table_id table, uint8_t n)
+{
+    switch (table) {
+    case TABLE_ID_BRIDGE:
+        bridge_row_encode(out, &(struct bridge_row){.created_ms = n});
+        break;
+    case TABLE_ID_REMOTE:
+        remote_service_encode(out, &(struct remote_service){.total = (uint32_t)n});
+        break;
+    case TABLE_ID_REALM:
+        realm_row_encode(out, &(struct realm_row){.bridge = bytes_str("eu"), .since_ms = n});
+        break;
+    case TABLE_ID_BRIDGE_STATE:
+        bridge_state_row_encode(out, &(struct bridge_state_row){.up = n % 2, .since_ms = n});
+        break;
+    default:
+        fail();
+    }
+}
+
 /* Of tables that came later, and of table cluster. */
 static void encode_later(struct buf *out, enum table_id table, uint8_t n)
 {
@@ -226,16 +246,10 @@ static void encode_later(struct buf *out, enum table_id table, uint8_t n)
                                                 .superseded_ms = n});
         break;
     case TABLE_ID_BRIDGE:
-        bridge_row_encode(out, &(struct bridge_row){.created_ms = n});
-        break;
     case TABLE_ID_REMOTE:
-        remote_service_encode(out, &(struct remote_service){.total = (uint32_t)n});
-        break;
     case TABLE_ID_REALM:
-        realm_row_encode(out, &(struct realm_row){.bridge = bytes_str("eu"), .since_ms = n});
-        break;
     case TABLE_ID_BRIDGE_STATE:
-        bridge_state_row_encode(out, &(struct bridge_state_row){.up = n % 2, .since_ms = n});
+        encode_of_bridges(out, table, n);
         break;
     case TABLE_ID_VERSION:
         version_row_encode(out, &(struct version_row){.bad = n % 2, .at_ms = n});
