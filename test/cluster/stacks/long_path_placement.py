@@ -58,7 +58,7 @@ def a_silent_host_may_have_the_data(cluster):
 def main():
     images.need()
     with SeparateHosts(2) as cluster:
-        cluster.layout, cluster.disk = cluster.folder + "/images", cluster.folder + "/disk"
+        cluster.layout, cluster.disk = cluster.directory + "/images", cluster.directory + "/disk"
         os.mkdir(cluster.disk)
         images.write_image(cluster.layout, "plain", [images.layer({})], {"Env": ["PATH=/bin"], "Cmd": ["sleep", "1000"]})
         for peer in cluster.peers:

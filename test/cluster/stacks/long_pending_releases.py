@@ -157,7 +157,7 @@ def main():
         raise Skipped("$KITH_BUILD_0_4_0 is not set")
     with NetworkedCluster(2) as cluster:
         cluster.new_build, cluster.build = cluster.build, release
-        provide_haproxy(cluster.folder)
+        provide_haproxy(cluster.directory)
         cluster.probe_image()
         cluster.start()
         cluster.wait_alive(60)

@@ -49,9 +49,9 @@ class Lab(CopyCluster):
         self.hosts = hosts
         super().__init__(3, net=hosts.net, disks={1: ("4G", "ext4")})
         self.outside = "/run/netns/" + hosts.name(4)
-        self.file = pathlib.Path(self.folder, "compose.yaml")
+        self.file = pathlib.Path(self.directory, "compose.yaml")
         packages, self.programs = PACKAGES["postgres"]
-        self.postgres = shutil.copytree(fetched(packages, self.programs).removesuffix(self.programs), self.folder + "/postgres",
+        self.postgres = shutil.copytree(fetched(packages, self.programs).removesuffix(self.programs), self.directory + "/postgres",
                                         symlinks=True, ignore=shutil.ignore_patterns("*.deb", "bitcode"))
 
     def service(self, script, *volumes, **more):
@@ -202,10 +202,10 @@ def the_clone_reaches_nothing_of_production(lab):
 def what_cannot_be_isolated_is_refused(lab):
     """Each refusal has its reason, and creates nothing."""
     lab.run("volume", "create", "notes_plain")
-    for reason, volumes, keys in [("host path " + lab.folder, [lab.folder + ":/files"], {}),
+    for reason, volumes, keys in [("host path " + lab.directory, [lab.directory + ":/files"], {}),
                                   ("external volume notes_plain", ["shared:/files"], {}),
                                   ("notes_plain has no snapshots", ["plain:/files"], {}),
-                                  ("socket", [lab.folder + "/db.sock:/db.sock:ro"], {}),
+                                  ("socket", [lab.directory + "/db.sock:/db.sock:ro"], {}),
                                   ("host networking", [], {"network_mode": "host"}),
                                   ("uses a device", [], {"devices": ["/dev/null:/dev/other"]}),
                                   ("is privileged", [], {"privileged": True}),
@@ -217,10 +217,10 @@ def what_cannot_be_isolated_is_refused(lab):
         has(lab.release("--rehearse", status=1).partition("cannot rehearse notes")[2], reason)
     expect("the stacks", lab.scratch("stacks"), [])
     lab.run("volume", "rm", "notes_plain")
-    os.makedirs(lab.folder + "/hidden/below")
+    os.makedirs(lab.directory + "/hidden/below")
     with socket.socket(socket.AF_UNIX) as hidden:
-        hidden.bind(lab.folder + "/hidden/below/db")
-        lab.write_notes(other=lab.service("sleep 9999", lab.folder + "/hidden:/files:ro"))
+        hidden.bind(lab.directory + "/hidden/below/db")
+        lab.write_notes(other=lab.service("sleep 9999", lab.directory + "/hidden:/files:ro"))
         has(lab.release("--rehearse", status=1), "hidden/below/db is a socket")
     lab.await_removal()
 
@@ -241,8 +241,8 @@ def a_stack_requires_rehearsals(lab):
     wait("the release", lambda: lab.peers[0].ask("releases", "notes")[0]["state"] == "live", PATIENCE_S, 0.3)
     lab.run("release", "rollback", "-p", "notes")
 
-    lab.run("token", "create", "ci", "--role", "deploy:notes", "--out", lab.folder + "/ci.token")
-    token = pathlib.Path(lab.folder, "ci.token").read_text().strip()
+    lab.run("token", "create", "ci", "--role", "deploy:notes", "--out", lab.directory + "/ci.token")
+    token = pathlib.Path(lab.directory, "ci.token").read_text().strip()
     lab.write_notes("touch /data/damage; echo third; false", required=True)
     has(lab.release(status=1, token=token), "the rehearsal failed", "migrate | third")
     done = lab.run("deploy", "-f", str(lab.file), "--rehearse", "-o", "json", check=False)
@@ -280,8 +280,8 @@ def it_ends_before_production_runs_short(lab):
     wait("the migration", lab.is_migrating, PATIENCE_S, 0.3)
     expect("its OOM score", {pathlib.Path(f"/proc/{i['pid']}/oom_score_adj").read_text() for i in lab.scratch("instances") if i["pid"]},
            {"1000\n"})
-    pathlib.Path(lab.folder, "meminfo").write_text("MemTotal: 1000000 kB\nMemAvailable: 100000 kB\n")
-    sh("mount", "--bind", lab.folder + "/meminfo", "/proc/meminfo")  # in this test's mount namespace
+    pathlib.Path(lab.directory, "meminfo").write_text("MemTotal: 1000000 kB\nMemAvailable: 100000 kB\n")
+    sh("mount", "--bind", lab.directory + "/meminfo", "/proc/meminfo")  # in this test's mount namespace
     has(await_exit(client, 1), "short of memory")
     sh("umount", "--lazy", "/proc/meminfo")
     lab.await_removal()
