@@ -1,6 +1,7 @@
 #include "core/control/commands/cmd_txn.h"
 
 #include "core/control/catalog/realm_rows.h"
+#include "core/control/commands/stale_rows.h"
 #include "core/control/control_internal.h"
 #include "core/state/cordon_rows.h"
 #include "core/state/hash.h"
@@ -302,6 +303,7 @@ void cmd_txn_accept(struct cmd_txn *cmd)
                                       .next_event = 2};
 
     cmd->control->context.counters.commands_accepted++;
+    stale_rows_trim_versions(cmd);
     write_command(cmd);
     cmd_txn_write_event(&cmd->control->context, cmd->turn, &cmd->id, 1, COMMAND_STATE_ACCEPTED,
                         buf_bytes(&cmd->text));

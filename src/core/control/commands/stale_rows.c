@@ -303,3 +303,36 @@ void stale_rows_collect(struct cmd_txn *cmd)
     cmd->undo_log.why_irreversible = all->count ? "it deleted rows" : NULL;
     cmd_txn_accept(cmd);
 }
+
+static void delete_version(struct context *c, struct turn *t, const struct ulid *service,
+                           const struct ulid *version)
+{
+    /* In the order of stale_rows_walk(). */
+    static const enum table_id tables[] = {TABLE_ID_SPEC, TABLE_ID_VERSION};
+    const struct ulid key[2] = {*service, *version};
+    struct row row;
+
+    for (size_t k = 0; k < sizeof(tables) / sizeof(tables[0]); k++) {
+        if (state_get_into(t->state, tables[k], bytes_of(key, sizeof(key)), &row))
+            (void)context_delete(c, t, tables[k], bytes_of(key, sizeof(key)),
+                                 row.version.major + 1);
+    }
+}
+
+void stale_rows_trim_versions(struct cmd_txn *cmd)
+{
+    struct context *c = &cmd->control->context;
+    struct arena mem = {0};
+
+    if (!quorum_has_majority(quorum_of(&c->catalog)))
+        return;
+    for (uint32_t k = 0; k < cmd->services_n; k++, arena_reset(&mem)) {
+        struct ulid *versions;
+        size_t count =
+            stack_contents_list_surplus(&c->catalog, cmd->turn, &cmd->services[k], &versions, &mem);
+
+        while (count)
+            delete_version(c, cmd->turn, &cmd->services[k], &versions[--count]);
+    }
+    arena_deinit(&mem);
+}

@@ -8,6 +8,8 @@
  *   previous names  that no specification and no retained command uses
  *   remains         names, counts, versions and slots of a service that has no row, after STALE_MIN_AGE
  *
+ * A command also trims the versions of its services, so that the state stops growing if nobody collects.
+ *
  * A service, its data and keys are never collected. Rows that need a user's decision are listed with the command that
  * removes them: the rows of dead hosts, data without a service, and a service that was created twice or whose removal
  * is stuck.
@@ -33,5 +35,8 @@ void stale_rows_walk(const struct context *c, const struct turn *t, stale_row_fn
 
 /* Deletes the collectable rows, and sends the response. Requires a majority. */
 void stale_rows_collect(struct cmd_txn *cmd);
+
+/* Deletes the surplus versions (stacks/stack_contents.h) of the command's services, if this host has a majority. */
+void stale_rows_trim_versions(struct cmd_txn *cmd);
 
 #endif

@@ -115,6 +115,20 @@ static enum retention retention_of(const struct version_history *h, size_t index
                                                             : RETENTION_EXPIRED;
 }
 
+size_t stack_contents_list_surplus(const struct catalog *c, const struct turn *t,
+                                   const struct ulid *service, struct ulid **ret, struct arena *mem)
+{
+    struct version_history h = load_history(c, t->state, service, mem);
+    size_t count = 0;
+
+    *ret = arena_array(mem, h.count + 1, sizeof(**ret));
+    for (size_t k = STACK_CONTENTS_KEPT_VERSIONS; k < h.count; k++) {
+        if (retention_of(&h, k, t->wall_us) == RETENTION_EXPIRED)
+            (*ret)[count++] = h.versions[k].id;
+    }
+    return count;
+}
+
 /* ---- listing ---- */
 
 void stack_contents_walk_service(const struct catalog *c, const struct turn *t,

@@ -12,6 +12,7 @@
 
 #define STACK_CONTENTS_GOOD_VERSIONS 5u /* protected for each service, including the current one */
 #define STACK_CONTENTS_UNDO_TIME     (30 * 24 * KITH_HOUR) /* as long as commands are kept */
+#define STACK_CONTENTS_KEPT_VERSIONS 100u /* of each service, however old they are */
 
 enum retention { /* in ascending strength */
                  RETENTION_EXPIRED,
@@ -44,6 +45,11 @@ void stack_contents_walk_service(const struct catalog *c, const struct turn *t,
  * While rows of the service are missing, all its versions are protected. */
 bool stack_contents_is_protected(const struct catalog *c, const struct state *state,
                                  const struct ulid *service, const struct ulid *version);
+
+/* Lists the expired versions beyond the newest STACK_CONTENTS_KEPT_VERSIONS, in `mem`. Returns their number. */
+size_t stack_contents_list_surplus(const struct catalog *c, const struct turn *t,
+                                   const struct ulid *service, struct ulid **ret,
+                                   struct arena *mem);
 
 /* Returns true if `spec` needs items that are missing and that a start would not create or pull. Then appends the
  * service's name and each such item with its remedy to *why. Images and files on dead hosts count as missing. */

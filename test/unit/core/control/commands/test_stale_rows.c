@@ -92,6 +92,45 @@ static void only_unreferenced_rows_are_collected(void **state)
     world_free(w);
 }
 
+static void apply_versions(struct world *w, unsigned count)
+{
+    static unsigned serial;
+    char mode[16];
+
+    while (count--) {
+        (void)snprintf(mode, sizeof(mode), "%u", serial++);
+        (void)apply(w, world_mode("web", 0, mode));
+    }
+}
+
+static void versions_stop_accumulating_without_a_collection(void **state)
+{
+    (void)state;
+    const unsigned each_month = STACK_CONTENTS_KEPT_VERSIONS + 20;
+    struct world *w = world_new(3);
+
+    apply_versions(w, each_month);
+    days_pass(w, 29);
+    apply_versions(w, 1);
+    assert_int_equal(table(w, "spec").rows, each_month + 1); /* all can be undone */
+    days_pass(w, 2);
+    apply_versions(w, 1);
+    assert_int_equal(table(w, "spec").rows, STACK_CONTENTS_KEPT_VERSIONS);
+    for (unsigned month = 0; month < 3; month++) {
+        days_pass(w, 31);
+        apply_versions(w, each_month);
+        /* Undoing the month's first command needs the version before it. */
+        assert_int_equal(table(w, "spec").rows, each_month + 1);
+        assert_true(table(w, "version").rows <= each_month + 1);
+    }
+    (void)change(w, CHANGE(ROLLBACK, "web", .cascade = false));
+    days_pass(w, 31);
+    world_isolate(w, 0);
+    apply_versions(w, 1);
+    assert_int_equal(table(w, "spec").rows, each_month + 3); /* the majority may use any of them */
+    world_free(w);
+}
+
 static void forced_removal_needs_no_other_host(void **state)
 {
     (void)state;
@@ -183,6 +222,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(only_unreferenced_rows_are_collected),
+        cmocka_unit_test(versions_stop_accumulating_without_a_collection),
         cmocka_unit_test(forced_removal_needs_no_other_host),
         cmocka_unit_test(force_takes_the_id_of_a_service_that_was_created_twice),
         cmocka_unit_test(recreated_service_waits_for_its_force_removed_predecessor),
