@@ -149,6 +149,7 @@ kith_control_sources = files(
     'common/reply.c',
     'common/service_events.c',
     'common/tz_cache.c',
+    'common/warnings.c',
     'endpoints/check_ttl.c',
     'endpoints/checklist.c',
     'endpoints/checkrun.c',

@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/commands/stale_rows.h"
+#include "core/control/common/warnings.h"
 #include "core/control/control_internal.h"
 #include "core/state/cordon_rows.h"
 #include "core/state/hash.h"
@@ -205,9 +206,9 @@ static void write_command(struct cmd_txn *cmd)
                         (struct bytes){0});
 }
 
-static struct bytes clip_text(const struct buf *text)
+static struct bytes fit_text(struct cmd_txn *cmd)
 {
-    return wire_text_clip(buf_bytes(text), CHANGED_TEXT_MAX);
+    return warnings_fit(buf_bytes(&cmd->text), CHANGED_TEXT_MAX, &cmd->mem);
 }
 
 /* Collects the rows that other hosts must confirm: all that the command wrote. A repeated or no-op command writes
@@ -312,8 +313,8 @@ void cmd_txn_accept(struct cmd_txn *cmd)
     cmd->control->context.dirty = true;
     journal_add(cmd->turn->journal, cmd->turn->wall_us / KITH_MS, "command",
                 bytes_str(command_kind_name(cmd->kind)), BYTES_FMT ": " BYTES_FMT,
-                BYTES_ARG(cmd->in->who.name), BYTES_ARG(clip_text(&cmd->text)));
-    respond_changed(cmd, clip_text(&cmd->text));
+                BYTES_ARG(cmd->in->who.name), BYTES_ARG(fit_text(cmd)));
+    respond_changed(cmd, fit_text(cmd));
 }
 
 void cmd_txn_reject(struct cmd_txn *cmd, struct bytes service)
@@ -323,9 +324,8 @@ void cmd_txn_reject(struct cmd_txn *cmd, struct bytes service)
     cmd_txn_write_event(&cmd->control->context, cmd->turn, &cmd->id, 1, COMMAND_STATE_REJECTED,
                         buf_bytes(&cmd->text));
     journal_add(cmd->turn->journal, cmd->turn->wall_us / KITH_MS, "command-rejected",
-                bytes_str(command_kind_name(cmd->kind)), BYTES_FMT,
-                BYTES_ARG(clip_text(&cmd->text)));
-    respond_failed(cmd, clip_text(&cmd->text), service, state_token(cmd->turn->state));
+                bytes_str(command_kind_name(cmd->kind)), BYTES_FMT, BYTES_ARG(fit_text(cmd)));
+    respond_failed(cmd, fit_text(cmd), service, state_token(cmd->turn->state));
 }
 
 bool cmd_txn_find_verdict(const struct state *state, const struct ulid *id, struct arena *mem,
@@ -363,7 +363,7 @@ static bool respond_if_repeated(struct cmd_txn *cmd)
 
     if (command_row_decode(&original, row->value, &cmd->mem, &err) || original.kind != cmd->kind) {
         buf_str(&cmd->text, "this command id was used for a different command: use a new one");
-        respond_failed(cmd, clip_text(&cmd->text), (struct bytes){0}, store_token);
+        respond_failed(cmd, fit_text(cmd), (struct bytes){0}, store_token);
         return true;
     }
     (void)cmd_txn_find_verdict(state, &cmd->id, &cmd->mem, &verdict);

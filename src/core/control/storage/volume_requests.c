@@ -8,11 +8,11 @@
 #include "core/control/catalog/standbys.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/common/reply.h"
+#include "core/control/common/warnings.h"
 #include "core/control/kv/kv_server.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/volume_clone.h"
 #include "core/control/storage/volume_move.h"
-#include "core/wire/text.h"
 #include "lib/base/mem.h"
 #include "lib/base/volume_names.h"
 
@@ -628,7 +628,7 @@ static bool advance_request(struct volume_ctx *w, struct volume_request *r)
         volume_draft_close(&w->draft);
     } else if (result == RESULT_DONE) {
         waiter_respond_done(&r->client, w->turn,
-                            wire_text_clip(buf_bytes(&r->response), DONE_TEXT_MAX));
+                            warnings_fit(buf_bytes(&r->response), DONE_TEXT_MAX, &w->draft.mem));
     } else {
         waiter_fail(&r->client, w->turn,
                     result == RESULT_REJECTED    ? FAIL_CODE_REJECTED

@@ -31,6 +31,7 @@ unit_modules = [
     'commands/validate',
     'common/confirm',
     'common/hostaddr',
+    'common/warnings',
     'endpoints/check_ttl',
     'endpoints/checklist',
     'endpoints/checkrun',

@@ -8,18 +8,19 @@
 #include "core/control/catalog/service_status.h"
 #include "core/control/common/context.h"
 #include "core/control/common/reply.h"
+#include "core/control/common/warnings.h"
 #include "core/control/federation/bridge_state.h"
 #include "core/control/federation/standby/drills.h"
 #include "core/control/federation/standby/realm_data.h"
 #include "core/control/federation/standby/realms.h"
 #include "core/control/federation/standby/takeover_check.h"
 #include "core/control/services/bus.h"
-#include "core/wire/text.h"
 
 static void store_and_reply(struct context *c, struct turn *t, const struct incoming *in,
                             const struct realm *realm, const char *text)
 {
-    struct done msg = {.text = wire_text_clip(bytes_str(text), DONE_TEXT_MAX)};
+    struct arena mem = {0};
+    struct done msg = {.text = warnings_fit(bytes_str(text), DONE_TEXT_MAX, &mem)};
     struct buf out = {0};
 
     done_encode(&out, &msg);
@@ -28,6 +29,7 @@ static void store_and_reply(struct context *c, struct turn *t, const struct inco
     else
         turn_reply(t, in, WIRE_DONE, buf_bytes(&out), state_unstored_token(t->state));
     buf_deinit(&out);
+    arena_deinit(&mem);
 }
 
 static bool find_or_fail(struct turn *t, const struct incoming *in, struct bytes name,
