@@ -374,9 +374,8 @@ static void require_for_spec(struct needs *n, const struct apply *request,
 }
 
 /* A reference that the service already has reveals nothing new, so it needs no `see` permission. */
-void needs_add_apply(struct needs *n, const struct apply *request)
+static void require_for_specs(struct needs *n, const struct apply *request)
 {
-    needs_add_protection(n, request);
     for (uint32_t i = 0; i < request->specs_n; i++) {
         const struct service_spec *spec = &request->specs[i];
         bool is_approved =
@@ -385,6 +384,12 @@ void needs_add_apply(struct needs *n, const struct apply *request)
         require_for_service(n, spec);
         require_for_spec(n, request, spec, is_approved ? APPROVED_KINDS : KIND(SEE));
     }
+}
+
+void needs_add_apply(struct needs *n, const struct apply *request)
+{
+    needs_add_protection(n, request);
+    require_for_specs(n, request);
 }
 
 static bool is_unconfined(const struct service_spec *spec)
@@ -455,7 +460,7 @@ void needs_add_exec_command(struct needs *n, struct bytes instance,
     struct service_spec spec = *running;
 
     spec.name = i->service->row.name;
-    needs_add_apply(n, &(struct apply){.specs = &spec, .specs_n = 1});
+    require_for_specs(n, &(struct apply){.specs = &spec, .specs_n = 1});
 }
 
 static bool visit_bus(void *arg, const struct spec_value *value)

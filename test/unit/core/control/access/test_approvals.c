@@ -1,7 +1,5 @@
 /* An approval holds for everyone who may release the stack, and a further role never permits less. */
-#include "../stacks/shop.h"
-#include "backup_model.h"
-#include "copy_cluster.h"
+#include "../stacks/app_stack.h"
 #include "core/auth/access_text.h"
 #include "core/control/access/required_permissions.h"
 #include "core/control/network/spec_isolation.h"
@@ -237,6 +235,37 @@ static void test_a_version_without_the_value_withdraws_its_approval(void **state
     assert_false(is_permitted(&who, WIRE_APPLY, make_edit(EDIT_DROP_HOST_PATH)));
 }
 
+static void deploy_app(unsigned version, const char *backup)
+{
+    struct app app = app_with_migration(world, version);
+
+    app_add(world, &app, "db",
+            arena_printf(
+                &world->kept,
+                "run: {image: 'db:%u'}, depends_on: {app-migrate: completed}, network: private, "
+                "mounts: [{volume: app_rows, at: /rows}]%s",
+                version, backup));
+    assert_null(app_deploy(world, &app));
+    world_pass(world, APP_SETTLE);
+}
+
+static void test_pending_backups_take_nothing_from_a_team(void **state)
+{
+    (void)state;
+    struct authority_role team = role_that_runs("stack:app");
+    struct authority_subject who = make_caller(&team, 1);
+    struct exec_command as_root = {.user = bytes_str("0")};
+
+    deploy_app(1, "");
+    app_end_migration(world, 0);
+    deploy_app(2, ", backup: {to: /b}");
+    assert_int_equal(app_stage(world), RELEASE_STAGE_ROLLING);
+    assert_true(is_permitted(&who, WIRE_CANCEL_RELEASE,
+                             &(struct cancel_release){.stack = bytes_str("app")}));
+    assert_true(is_permitted(&who, WIRE_EXEC,
+                             &(struct exec){.instance = bytes_str("app-db"), .command = &as_root}));
+}
+
 /* ---- more roles ---- */
 
 /* It has no `deny`, whose purpose is to permit less. */
@@ -315,6 +344,7 @@ int main(void)
         WITH_STACK(test_an_approval_holds_for_everyone_who_may_release),
         WITH_STACK(test_an_approval_gives_other_teams_nothing),
         WITH_STACK(test_a_version_without_the_value_withdraws_its_approval),
+        WITH_STACK(test_pending_backups_take_nothing_from_a_team),
         WITH_STACK(test_a_further_role_never_permits_less),
     };
 
