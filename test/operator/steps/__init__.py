@@ -1,5 +1,5 @@
 """The kinds of steps. Importing a module registers its steps in KINDS."""
-from steps import (clusters, commands, dashboard, data, edges, edits, exposed, faults, hiccups, keys, latent,  # noqa: F401
+from steps import (clusters, commands, dashboard, data, edges, edits, exposed, faults, hiccups, host_paths, keys, latent,  # noqa: F401
                    neighbours, pending, planted, pools, retained, routes, state, tenants)
 from steps.kinds import KINDS, Kind
 

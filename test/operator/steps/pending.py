@@ -2,13 +2,14 @@
 from dataclasses import replace
 from typing import Any
 
+from convergence import demand, persists
 from deploying import deploy, deploy_bad_release
 from lab import wait
 from project import DOMAIN, STACK, Project
 from steps.faults import begin_incident, hold, repair, settle
 from steps.kinds import step
 from steps.tenants import deploy_tenant
-from world import TIMEOUT_S, World, require
+from world import TIMEOUT_S, Outcome, World, now, require
 
 WARM_UP_S = 25
 
@@ -83,3 +84,38 @@ def late_crash(world: World) -> None:
     elif not wait(is_listening, 60, 1):
         world.violate("split-release", "late-app", "the previous version has not returned")
     world.kith("down", "late", "--volumes")
+
+
+@step("pending", quiet=True)
+def crash_loop(world: World) -> None:
+    """A first version without a health check keeps crashing. Its release has to fail, even if it was live before the first crash."""
+    require(not world.upgrades)
+    settle(world, "crash-loop")
+    began = now()
+    deploy_tenant(world, "late", "sleep 2; exit 62", may_fail=True)
+    demand(world, "false-health", "release", persists(lambda: "it has not failed" * (
+        (world.query("release", "show", "-p", "late") or {}).get("state") != "failed")))
+    demand(world, "no-alert", "crash-loop", persists(lambda: "the webhook has no such alert" * (not any(
+        n.firing and n.at > began and n.text.startswith("crash-loop") for n in world.seen.notifications))))
+    world.kith("down", "late")
+
+
+@step("pending", quiet=True)
+def loopback_site(world: World) -> None:
+    """A first deploy whose program listens where no visitor can reach it. A later release lists what it has changed."""
+    require(not world.upgrades)
+    settle(world, "loopback-site")
+
+    def deploy_site(address: str, greeting: str = "hello") -> Outcome:
+        keys: dict[str, Any] = {"expose": [8000], "environment": {"GREETING": greeting}, "x-kith": {"ingress": f"local.{DOMAIN}"}}
+        return deploy_tenant(world, "late", f"exec python3 -m http.server --bind {address} 8000", may_fail=address != "0.0.0.0", **keys)
+
+    outcome = deploy_site("127.0.0.1")
+    if outcome.ok or "0.0.0.0" not in outcome.output:
+        world.violate("no-effect", "deploy", f"it has not failed with the remedy: {outcome.output}")
+    deploy_site("0.0.0.0")
+    deploy_site("0.0.0.0", "confidential")
+    listed = world.kith("releases", "-p", "late").output
+    if "app: $GREETING" not in listed or "confidential" in listed:
+        world.violate("no-effect", "releases", f"the changed variable is not listed by its name: {listed}")
+    world.kith("down", "late")
