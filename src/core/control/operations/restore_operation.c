@@ -155,6 +155,24 @@ const struct operation_procedure restore_procedure = {advance_restore, finish_re
 
 /* ---- a recovery ---- */
 
+/* The host of a lost slot may return with its data, above all while the operation is paused. Fails such a slot. */
+static bool skip_if_returned(struct operation *op, const struct backup_list *all,
+                             struct slot_restore *slot)
+{
+    for (uint32_t k = 0; all && k < all->backups_n; k++) {
+        const struct backup_info *info = &all->backups[k];
+
+        if (!bytes_equal(info->service, slot->service) || !bytes_equal(info->slot, slot->slot) ||
+            info->held || restore_plan_is_lost(info))
+            continue;
+        slot->state = SLOT_RESTORE_STATE_FAILED;
+        operation_log(op, OPERATION_LEVEL_ERROR, "%s is no longer lost, and keeps its data",
+                      name_slot(op, slot));
+        return true;
+    }
+    return false;
+}
+
 static bool hold_slot(struct operation *op, const struct slot_restore *slot)
 {
     struct hold_for_restore request = {.service = slot->service, .slot = slot->slot};
@@ -162,11 +180,26 @@ static bool hold_slot(struct operation *op, const struct slot_restore *slot)
     return operation_call(op, WIRE_HOLD_FOR_RESTORE, &request) != NULL;
 }
 
+static void release_slot(struct operation *op, const struct slot_restore *slot)
+{
+    struct hold_for_restore request = {
+        .service = slot->service, .slot = slot->slot, .release = true};
+
+    (void)operation_try(op, WIRE_HOLD_FOR_RESTORE, &request);
+}
+
 /* All come before the first replacement, which also empties the volumes that are tied to it. */
 static void hold_lost(struct operation *op)
 {
+    const struct backup_list *all = restore_plan_list_slots(op);
+
+    if (!all)
+        return;
+    struct slot_restore *slots = op->row.slots_n ? slot_restore_edit(op, 0) : NULL;
+
     for (uint32_t k = 0; k < op->row.slots_n; k++) {
-        if (!hold_slot(op, &op->row.slots[k]))
+        if (slots[k].state == SLOT_RESTORE_STATE_LOST && !skip_if_returned(op, all, &slots[k]) &&
+            !hold_slot(op, &slots[k]))
             return;
     }
     operation_enter_step(op, STEP_REPLACE);
@@ -179,6 +212,17 @@ static void fail_without_storage(struct operation *op, struct slot_restore *slot
         op, OPERATION_LEVEL_ERROR,
         "%s got no new storage%s" BYTES_FMT ". `kith why-not " BYTES_FMT "` shows where it fits",
         name_slot(op, slot), why.len ? ": " : "", BYTES_ARG(why), BYTES_ARG(slot->service));
+}
+
+/* The status does not report the hold of a slot that runs again, although it would block the next start. */
+static void fail_replacement(struct operation *op, struct slot_restore *slot,
+                             const struct failed *refusal)
+{
+    if (refusal->code == FAIL_CODE_REJECTED &&
+        skip_if_returned(op, restore_plan_list_slots(op), slot))
+        release_slot(op, slot);
+    else
+        fail_without_storage(op, slot, refusal->text);
 }
 
 /* Slots with tied volumes name the same one, and so send the same request. */
@@ -197,7 +241,7 @@ static bool replace_volume(struct operation *op, struct slot_restore *slot)
         const struct failed *refusal = operation_try(op, WIRE_CHANGE_VOLUME, &request).refusal;
 
         if (refusal)
-            fail_without_storage(op, slot, refusal->text);
+            fail_replacement(op, slot, refusal);
         return false;
     }
     const struct volume_info *v = found->volumes;
@@ -223,7 +267,7 @@ static bool replace_directory(struct operation *op, struct slot_restore *slot, u
     struct operation_reply reply = operation_try(op, WIRE_CHANGE, &request);
 
     if (reply.refusal)
-        fail_without_storage(op, slot, reply.refusal->text);
+        fail_replacement(op, slot, reply.refusal);
     return reply.response != NULL;
 }
 
@@ -251,15 +295,13 @@ static void restore_and_release(struct operation *op, uint32_t index)
 {
     const char *result = slot_restore_advance(op, index);
     const struct slot_restore *slot = &op->row.slots[index];
-    struct hold_for_restore release = {
-        .service = slot->service, .slot = slot->slot, .release = true};
     bool is_restored = slot->state == SLOT_RESTORE_STATE_RESTORED;
 
     if (result)
         operation_log(op, is_restored ? OPERATION_LEVEL_RESULT : OPERATION_LEVEL_ERROR, "%s: %s",
                       name_slot(op, slot), result);
     if (is_restored)
-        (void)operation_try(op, WIRE_HOLD_FOR_RESTORE, &release);
+        release_slot(op, slot);
 }
 
 /* Returns row.slots_n if the slot has no entry. */

@@ -265,6 +265,37 @@ static void lost_data_are_restored_before_anything_starts(void **state)
                     /* has_home= */ false);
 }
 
+/* A hold that stayed would stop the service at its next start, and advise a restore of its intact data. */
+static void data_that_return_during_a_pause_stay_in_use(void **state)
+{
+    (void)state;
+    for (unsigned writes = 0, is_replaced = false; !is_replaced; writes++) {
+        struct scene s = set_up(5, /* has_snapshots= */ false);
+
+        cluster_isolate(s.w, s.home);
+        world_pass(s.w, SETTLE);
+        ask(&s, s.coordinator, WIRE_START_RESTORE,
+            &(struct start_restore){.id = s.id, .stack = bytes_str("shop"), .lost = true});
+        assert_true(await_writes(&s, writes));
+        for (unsigned k = 0; k < s.w->nodes_n; k++)
+            world_crash(s.w, k);
+        cluster_heal(s.w);
+        for (unsigned k = 0; k < s.w->nodes_n; k++)
+            world_restart(s.w, k);
+        world_pass(s.w, SETTLE);
+        is_replaced = !await_end(&s)->error.len;
+        assert_int_equal(backup_model_count_restores(s.w), is_replaced);
+        ask(&s, 0, WIRE_CHANGE,
+            &(struct change){.kind = COMMAND_KIND_STOP, .service = s.specs[0].name});
+        world_pass(s.w, SETTLE);
+        ask(&s, 0, WIRE_CHANGE,
+            &(struct change){.kind = COMMAND_KIND_START, .service = s.specs[0].name});
+        world_pass(s.w, SETTLE);
+        assert_int_equal(count_running(&s), 2);
+        cluster_free(s.w);
+    }
+}
+
 static void start_deploy(struct scene *s)
 {
     struct bundle bundles[2] = {0};
@@ -436,6 +467,7 @@ int main(void)
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_stack_is_restored_exactly_once),
         cmocka_unit_test(lost_data_are_restored_before_anything_starts),
+        cmocka_unit_test(data_that_return_during_a_pause_stay_in_use),
         cmocka_unit_test(a_new_stack_starts_only_on_its_backups),
         cmocka_unit_test(half_a_restore_is_reported_until_another_succeeds),
         cmocka_unit_test(a_late_restore_discards_no_newer_writes),
