@@ -177,7 +177,16 @@ static void the_copy_has_no_way_to_production(void **state)
 
 /* ---- faults ---- */
 
-enum fault { RESTART, POWER_LOSS, PARTITION, LOSS_OF_DATA_HOST, LOW_MEMORY, FAULTS };
+enum fault {
+    RESTART,
+    POWER_LOSS,
+    PARTITION,
+    LOSS_OF_DATA_HOST,
+    LOW_MEMORY,
+    CANCELLATION,
+    LOW_MEMORY_IN_PARTITION,
+    FAULTS
+};
 
 /* Returns false if the rehearsal ends before its row has changed so often. */
 static bool await_writes(struct world *w, unsigned node, unsigned count)
@@ -194,18 +203,30 @@ static bool await_writes(struct world *w, unsigned node, unsigned count)
     return operation_is_open(last->state);
 }
 
+static void run_short_of_memory(struct world *w, unsigned node)
+{
+    struct turn t = world_begin(&w->nodes[node]);
+
+    control_on_pressure(w->nodes[node].control, &t,
+                        &(struct event_pressure){
+                            .memory_short = true, .disks = &(struct disk_level){0}, .disks_n = 1});
+    world_finish(&w->nodes[node], &t);
+    world_pass(w, 100 * KITH_MS);
+    assert_int_equal(world_running(w, COPY "db"), 0);
+}
+
 static void inject_fault(struct world *w, enum fault fault, unsigned node)
 {
     if (fault == LOW_MEMORY) {
-        struct turn t = world_begin(&w->nodes[node]);
-
-        control_on_pressure(w->nodes[node].control, &t,
-                            &(struct event_pressure){.memory_short = true,
-                                                     .disks = &(struct disk_level){0},
-                                                     .disks_n = 1});
-        world_finish(&w->nodes[node], &t);
-        world_pass(w, 100 * KITH_MS);
-        assert_int_equal(world_running(w, COPY "db"), 0);
+        run_short_of_memory(w, node);
+    } else if (fault == LOW_MEMORY_IN_PARTITION) {
+        cluster_isolate(w, node);
+        world_pass(w, KITH_MIN);
+        run_short_of_memory(w, node);
+        cluster_heal(w);
+    } else if (fault == CANCELLATION) {
+        assert_true(world_question(w, node, WIRE_CANCEL_OPERATION,
+                                   &(struct cancel_operation){rehearsal_id}));
     } else if (fault == PARTITION) {
         cluster_isolate(w, node);
         world_pass(w, KITH_MIN);
@@ -223,13 +244,16 @@ static bool run_with_fault(enum fault fault, unsigned writes)
     struct world *w = start_shop();
     unsigned home = world_host_of(w, "shop-db");
     unsigned coordinator = fault == LOSS_OF_DATA_HOST ? home : (home + 1) % HOSTS;
+    struct release *r = make_release(w, 2);
 
-    assert_true(rehearse(w, coordinator, make_release(w, 2)));
+    shop_mount(w, &r->specs[MIGRATE], "shop_added"); /* its host creates this one */
+    assert_true(rehearse(w, coordinator, r));
     world_pass(w, 2 * LATENCY);
     bool is_open = await_writes(w, coordinator, writes);
     bool is_decided = read_row(w, coordinator)->state != OPERATION_STATE_RUNNING;
 
-    inject_fault(w, fault, fault == LOW_MEMORY ? home : coordinator);
+    inject_fault(w, fault,
+                 fault == LOW_MEMORY || fault == LOW_MEMORY_IN_PARTITION ? home : coordinator);
     const char *error = await_end(w);
 
     if (fault == RESTART)
