@@ -49,7 +49,8 @@ static bool has_passed(const struct turn *t, struct key32 fingerprint, struct ar
             !keys_equal(&op.rehearsal.fingerprint, &fingerprint))
             continue;
         newest_ms = op.started_ms;
-        passed = op.state == OPERATION_STATE_SUCCEEDED;
+        /* The removal of its clone may wait for a host that is down. */
+        passed = op.state != OPERATION_STATE_RUNNING && !op.error.len;
     }
     return passed;
 }

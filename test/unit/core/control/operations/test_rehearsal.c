@@ -277,6 +277,19 @@ static void it_ends_and_is_removed_after_a_fault_at_any_step(void **state)
     }
 }
 
+static void a_pass_counts_while_the_clone_is_being_removed(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+
+    assert_true(rehearse(w, 0, make_release(w, 2)));
+    while (read_row(w, 0)->state == OPERATION_STATE_RUNNING)
+        assert_true(await_writes(w, 0, 1));
+    assert_int_equal(read_row(w, 0)->state, OPERATION_STATE_CLEANING);
+    assert_true(deploy(w, make_release(w, 2)));
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -284,6 +297,7 @@ int main(void)
         cmocka_unit_test(a_service_that_does_not_work_fails_it),
         cmocka_unit_test(the_copy_has_no_way_to_production),
         cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
+        cmocka_unit_test(a_pass_counts_while_the_clone_is_being_removed),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
