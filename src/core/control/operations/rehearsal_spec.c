@@ -38,7 +38,8 @@ static const char *refuse_mounts(const struct service_spec *spec, struct arena *
     for (uint32_t k = 0; k < spec->container.mounts_n; k++) {
         const struct mount_spec *m = &spec->container.mounts[k];
 
-        if (m->kind == MOUNT_KIND_HOST && may_have_sockets(m->host, mem))
+        if ((m->kind == MOUNT_KIND_HOST && may_have_sockets(m->host, mem)) ||
+            (m->kind == MOUNT_KIND_DEVICE && bytes_starts(m->host, bytes_str("/dev/"))))
             return arena_printf(mem, "can reach a socket or device of its host through " BYTES_FMT,
                                 BYTES_ARG(m->host));
         if (m->kind == MOUNT_KIND_VOLUME && m->must_exist && !m->read_only)

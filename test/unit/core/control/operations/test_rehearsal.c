@@ -175,6 +175,27 @@ static void the_copy_has_no_way_to_production(void **state)
     cluster_free(w);
 }
 
+static void a_read_only_disk_of_the_host_is_refused(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+    struct release *r = make_release(w, 2);
+    struct mount_spec mount = {.kind = MOUNT_KIND_DEVICE,
+                               .target = bytes_str("/srv"),
+                               .host = bytes_str("/dev/sdb1"),
+                               .type = bytes_str("ext4"),
+                               .read_only = true};
+
+    r->specs[WEB].container.mounts = &mount;
+    r->specs[WEB].container.mounts_n = 1;
+    assert_false(rehearse(w, 0, r));
+    assert_true(world_refused(w, "device of its host through /dev/sdb1"));
+    mount.host = bytes_str(":/export");
+    mount.type = bytes_str("nfs");
+    assert_true(rehearse(w, 0, r));
+    cluster_free(w);
+}
+
 /* ---- faults ---- */
 
 enum fault {
@@ -296,6 +317,7 @@ int main(void)
         cmocka_unit_test(a_pass_admits_only_that_release),
         cmocka_unit_test(a_service_that_does_not_work_fails_it),
         cmocka_unit_test(the_copy_has_no_way_to_production),
+        cmocka_unit_test(a_read_only_disk_of_the_host_is_refused),
         cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
         cmocka_unit_test(a_pass_counts_while_the_clone_is_being_removed),
     };
