@@ -45,6 +45,8 @@ int rehearse_release(struct kith *k, const struct get_plan *release)
 
     if (!report)
         return status;
+    if (report->operations_n) /* it may be that of an interrupted command */
+        request.id = report->operations->id;
     kith_progress("rehearsing the release (operation %s)", ulid_text(&request.id).s);
     if (args_has(&k->args, FLAG_REHEARSE) && args_has(&k->args, FLAG_DETACH) &&
         !args_has(&k->args, FLAG_WAIT))

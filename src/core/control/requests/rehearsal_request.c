@@ -221,6 +221,21 @@ static void write_copies(struct rehearsal_draft *d)
     cmd_txn_deinit(&cmd);
 }
 
+/* A pipeline that was interrupted repeats its deploy, and its token may not cancel the rehearsal. */
+static const struct operation_row *find_running_twin(const struct operation *op)
+{
+    const struct state *state = op->turn->state;
+    struct operation_rows open = operation_rows_list(state, /* open_only= */ true, op->mem);
+
+    for (const struct operation_row *row = open.items; row < open.items + open.count; row++) {
+        if (row->state == OPERATION_STATE_RUNNING && operation_rows_are_alike(row, &op->row) &&
+            keys_equal(&row->rehearsal.fingerprint, &op->row.rehearsal.fingerprint) &&
+            !operation_rows_find_cancel(state, &row->id, op->mem))
+            return row;
+    }
+    return NULL;
+}
+
 static void begin_rehearsal(struct rehearsal_draft *d, const struct start_rehearsal *request)
 {
     struct apply release = {
@@ -232,6 +247,12 @@ static void begin_rehearsal(struct rehearsal_draft *d, const struct start_rehear
     op->row.timeout_ms = request->timeout_ms ? request->timeout_ms : REHEARSAL_TIMEOUT_MS;
     op->row.clone.stack = rehearsal_name_make(op->row.stack, &op->row.id, op->mem);
     op->row.rehearsal.fingerprint = rehearsal_gate_fingerprint(op->turn, &release, op->mem);
+    const struct operation_row *twin = find_running_twin(op);
+
+    if (twin) {
+        operation_requests_respond(op->control, op->turn, d->in, twin);
+        return;
+    }
     d->members = (struct rehearsal_members){
         .specs = arena_array(op->mem, SERVICES_MAX, sizeof(*d->members.specs)),
         .scratch = op->row.clone.stack,

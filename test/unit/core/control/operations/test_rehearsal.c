@@ -126,6 +126,33 @@ static void a_pass_admits_only_that_release(void **state)
     cluster_free(w);
 }
 
+static const struct operation_list *rehearse_again(struct world *w, unsigned version)
+{
+    const struct release *r = make_release(w, version);
+
+    return world_question(w, 1, WIRE_START_REHEARSAL,
+                          &(struct start_rehearsal){
+                              .specs = r->specs, .specs_n = SERVICES, .deployment = r->deployment});
+}
+
+static void a_repeated_command_joins_it(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+
+    assert_true(rehearse(w, 0, make_release(w, 2)));
+    world_pass(w, KITH_SEC);
+    const struct operation_list *same = rehearse_again(w, 2);
+
+    assert_true(same && ulid_equal(&same->operations->id, &rehearsal_id));
+    assert_null(rehearse_again(w, 3));
+    assert_true(world_refused(w, "is under way"));
+    assert_string_equal(await_end(w), "");
+    same = rehearse_again(w, 2);
+    assert_true(same && !ulid_equal(&same->operations->id, &rehearsal_id));
+    cluster_free(w);
+}
+
 static void a_service_that_does_not_work_fails_it(void **state)
 {
     (void)state;
@@ -315,6 +342,7 @@ int main(void)
 {
     const struct CMUnitTest tests[] = {
         cmocka_unit_test(a_pass_admits_only_that_release),
+        cmocka_unit_test(a_repeated_command_joins_it),
         cmocka_unit_test(a_service_that_does_not_work_fails_it),
         cmocka_unit_test(the_copy_has_no_way_to_production),
         cmocka_unit_test(a_read_only_disk_of_the_host_is_refused),
