@@ -62,6 +62,7 @@ class Project:
     tuned: bool = False  # the cache has TUNING and copies have a `lease`, which version 0.3.0 refuses
     failover_wait: str = ""
     traefik: bool = False  # a single route is written as Traefik's labels
+    rehearsed: bool = False  # the stack requires rehearsals
     db: str = "db"
     web: str = "web"
 
@@ -165,6 +166,8 @@ class Checkout:
         volumes = ["orders"] + [name for name, kind in (("notes", project.notes), ("uploads", project.uploads)) if kind == "volume"]
         networks = {} if project.ipv6 is None else {"networks": {"default": {"enable_ipv6": project.ipv6}}}
         setting = rewrite_for_traefik(roles) if project.traefik and isinstance(roles["web"]["x-kith"].get("ingress"), dict) else {}
+        if project.rehearsed:
+            setting.setdefault("x-kith", {})["rehearsal"] = "required"
         return {"name": self.stack, "services": {project.service(role): service for role, service in roles.items()},
                 "volumes": {name: {} for name in volumes}, **networks, **setting}
 

@@ -5,7 +5,7 @@ from dataclasses import replace
 from convergence import await_service, persists
 from deploying import deploy, deploy_bad_release, differences, has_releases, push_and_deploy
 from lab import wait
-from project import STACK, STORES, Checkout
+from project import STACK, STORES, Checkout, Project
 from steps.kinds import step
 from watchers import post, write_numbers
 from world import NotApplicable, Outcome, World, now, require
@@ -163,17 +163,40 @@ def manage_backups(world: World, action: str) -> None:
         world.kith("secret set", "backup-password", str(world.directory / "keys/backup-password"), via=world.remote[0])
 
 
+def can_rehearse(world: World) -> bool:
+    return (world.project.copies != "off" and world.project.protects("worker") and world.project.uploads == "none" and world.in_effect
+            and not world.recovering and all(server.build == world.build for server in world.servers))
+
+
 @step("data", ("good", "failing"), needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
 def rehearse(world: World, migration: str) -> None:
     """Rehearses a release. The result has to be that of its migration, and production has to stay as it is."""
-    require(world.project.copies != "off" and world.project.protects("worker") and not world.recovering and world.in_effect)
-    require(world.project.uploads == "none" and all(server.build == world.build for server in world.servers))
+    require(can_rehearse(world))
     number = next(world.numbers)
     project = replace(world.project, migration=f"{migration}-{number}", release=number)
     outcome = push_and_deploy(world, world.checkout, project, "--rehearse", may_fail=migration == "failing")
     if migration == "failing" and outcome.undisturbed and "the migration migrate failed" not in outcome.output:
         world.violate("no-effect", "rehearse", "it does not report the failed migration: " + outcome.output)
     world.expect_effect("rehearse", outcome, lambda: differences(world, world.project))
+
+
+@step("data", needs=("copies automatic",), changes_stack=True, may_overlap=False, quiet=True)
+def require_rehearsal(world: World) -> None:
+    """A failing migration never runs in production. The last deploy gives the requirement up without a rehearsal."""
+    def migration_starts(stack: str, project: Project) -> int:
+        return sum(c.stack == stack and c.variables.get("APP_MIGRATION") == project.migration for c in list(world.processes.seen.values()))
+
+    require(can_rehearse(world))
+    if deploy(world, replace(world.project, rehearsed=True, migration=f"good-{next(world.numbers)}")):
+        failing = replace(world.project, migration=f"failing-{next(world.numbers)}")
+        outcome = push_and_deploy(world, world.checkout, failing, may_fail=True)
+        if outcome.ok or migration_starts(STACK, failing):
+            world.violate("no-effect", "deploy", "it has released a migration that fails its rehearsal: " + outcome.output)
+    skipped = replace(world.project, rehearsed=False, migration=f"good-{next(world.numbers)}")
+    deploy(world, skipped, "--skip-rehearsal")
+    if migration_starts(f"drill-{STACK}", skipped):
+        world.violate("no-effect", "deploy", "it has rehearsed despite --skip-rehearsal")
+    world.project, world.previous = replace(world.project, rehearsed=False), None
 
 
 @step("data", needs=("copies automatic",), changes_stack=True, quiet=True)
