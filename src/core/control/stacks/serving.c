@@ -1,11 +1,13 @@
 #include "core/control/stacks/serving.h"
 
 #include "core/control/catalog/copy_rows.h"
+#include "core/control/catalog/ingress_claims.h"
 #include "core/control/catalog/name_refs.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/start_order.h"
+#include "core/wire/ingress_names.h"
 #include "lib/base/plant.h"
 
 struct decision {
@@ -27,6 +29,12 @@ static bool is_pending(const struct decision *d, const struct ulid *version)
     return row && row->awaited_release > d->live->order;
 }
 
+static bool follows_releases(const struct decision *d)
+{
+    return d->target->stack.name.len &&
+           members_feature_level(d->catalog->members) >= FEATURE_SERVING;
+}
+
 static struct decision begin_decision(const struct catalog *c, const struct service *s,
                                       struct arena *mem)
 {
@@ -34,7 +42,7 @@ static struct decision begin_decision(const struct catalog *c, const struct serv
 
     if (s->has_verdict)
         return d;
-    if (d.target->stack.name.len && members_feature_level(c->members) >= FEATURE_SERVING)
+    if (follows_releases(&d))
         d.live = release_read_live(c->state, d.target->stack.name, mem);
     d.is_pending = is_pending(&d, &s->row.spec);
     d.may_wait =
@@ -120,6 +128,91 @@ static struct service_count choose_held_count(const struct decision *d,
     return (struct service_count){e ? e->previous_count : startable->count, startable->every_host};
 }
 
+/* ---- routes and ports that move to another service ---- */
+
+static bool has_route(const struct service_spec *spec, struct ingress_route route,
+                      struct arena *mem)
+{
+    for (uint32_t k = 0; k < ingress_names_count(&spec->mesh); k++) {
+        if (ingress_route_equal(ingress_route_of(spec, k, mem), route))
+            return true;
+    }
+    return false;
+}
+
+static bool has_port(const struct service_spec *spec, const struct published_port *port)
+{
+    for (uint32_t k = 0; k < spec->network.publish_n; k++) {
+        const struct published_port *own = &spec->network.publish[k];
+
+        if (own->port == port->port && own->protocol == port->protocol)
+            return true;
+    }
+    return false;
+}
+
+/* Whether the target drops a route or a port of `previous` that `receiver` has. NULL stands for any receiver. */
+static bool hands_over(const struct decision *d, const struct service_spec *previous,
+                       const struct service_spec *receiver)
+{
+    for (uint32_t k = 0; k < ingress_names_count(&previous->mesh); k++) {
+        struct ingress_route route = ingress_route_of(previous, k, d->mem);
+
+        if (!has_route(d->target, route, d->mem) &&
+            (!receiver || has_route(receiver, route, d->mem)))
+            return true;
+    }
+    for (uint32_t k = 0; k < previous->network.publish_n; k++) {
+        const struct published_port *port = &previous->network.publish[k];
+
+        if (port->port && !has_port(d->target, port) && (!receiver || has_port(receiver, port)))
+            return true;
+    }
+    return false;
+}
+
+static bool has_receiver(const struct decision *d, const struct release_row *r,
+                         const struct service_spec *previous)
+{
+    for (const struct release_service *e = r->services; e < r->services + r->services_n; e++) {
+        if (e->role == RELEASE_ROLE_DEPLOYED && release_service_is_changed(e) &&
+            hands_over(d, previous, version_spec(d->catalog->state, &e->id, &e->version, d->mem)))
+            return true;
+    }
+    return false;
+}
+
+/* A target that needs no restart would drop a route or a port before the service that takes it over can answer. The
+ * requests would fail, or reach the same process through a wider route without a password. So the previous version
+ * serves until the release is live. The instances do adopt the target, because the receiver may depend on them. */
+static struct ulid choose_during_handover(const struct decision *d)
+{
+    const struct state *state = d->catalog->state;
+    const struct service *s = d->service;
+    const struct release_row *r =
+        follows_releases(d) ? release_read_newest(state, d->target->stack.name, d->mem) : NULL;
+    const struct spec_row *row = r ? version_read(state, &s->id, &s->row.spec, d->mem) : NULL;
+
+    if (!row)
+        return s->row.spec;
+    const struct release_service *e = release_find_service(r, s->row.name);
+    bool awaits_release_row = row->awaited_release > r->order;
+    struct ulid version = {0};
+
+    if (awaits_release_row)
+        (void)version_find_previous(state, &s->id, &s->row.spec, &version);
+    else if (e && ulid_equal(&e->version, &s->row.spec) &&
+             (r->stage == RELEASE_STAGE_ROLLING || release_is_withdrawn(r)))
+        version = e->previous_version;
+    const struct service_spec *previous = version_spec(state, &s->id, &version, d->mem);
+
+    return previous && spec_same_process(previous, d->target) &&
+                   hands_over(d, previous, /* receiver= */ NULL) &&
+                   (awaits_release_row || has_receiver(d, r, previous))
+               ? version
+               : s->row.spec;
+}
+
 /* ---- the serving version ---- */
 
 /* Among equally healthy versions the startable one wins, and then the newest. */
@@ -189,8 +282,10 @@ static bool decide_transition(const struct decision *d, struct transition *ret)
         waits ? spec_cache_decode(ret->startable.content, d->mem) : d->target;
     const struct running_version *serving = choose_serving(
         transition_list_versions(d->catalog, s, &ret->startable.id, startable, d->mem));
+    struct ulid version =
+        ulid_equal(&serving->id, &s->row.spec) ? choose_during_handover(d) : serving->id;
 
-    ret->serving = resolve_version(d, PLANTED(PLANT_TARGET_SERVES) ? s->row.spec : serving->id);
+    ret->serving = resolve_version(d, PLANTED(PLANT_TARGET_SERVES) ? s->row.spec : version);
     ret->is_new = serving->health == VERSION_DOWN &&
                   ((d->is_pending && !waits && !is_in_live_release(d)) || was_withdrawn(d));
     ret->held = awaits_migration &&

@@ -5,7 +5,8 @@
  * rows alone, so all hosts agree, and a restarted daemon finds them again.
  *
  *   startable   the target, once its depends_on are met; until then the version that has run last
- *   serving     the startable version, unless another one has healthier instances
+ *   serving     the startable version, unless another one has healthier instances, or still has a route or a port
+ *               that an unfinished release moves to another service
  *
  * Only a migration holds back the changes that need no restart. Those must stay possible while a dependency is down,
  * for example to turn on a maintenance page.

@@ -4,11 +4,13 @@
 
 #include "app_stack.h"
 
-#define AWAITS "depends_on: {app-migrate: completed}, "
-#define SITE   "run: {image: a}, ports: {http: {inside: 80}}, mesh: http, network: private, "
-#define ROWS   "network: private, mounts: [{volume: app_rows, at: /rows}], "
-#define V1     "env: {VERSION: '1'}, "
-#define V2     "env: {VERSION: '2'}, "
+#define AWAITS     "depends_on: {app-migrate: completed}, "
+#define SERVER     "run: {image: a}, ports: {http: {inside: 80}}, mesh: http, "
+#define SITE       SERVER "network: private, "
+#define SLOW_START "check: {http: /, start_period: 5m}, "
+#define ROWS       "network: private, mounts: [{volume: app_rows, at: /rows}], "
+#define V1         "env: {VERSION: '1'}, "
+#define V2         "env: {VERSION: '2'}, "
 
 /* `api` may be NULL. */
 static void deploy(struct world *w, unsigned migration, const char *web, const char *api)
@@ -152,6 +154,76 @@ static void a_service_of_a_failed_release_never_gets_its_path(void **state)
     cluster_free(w);
 }
 
+#define ADMIN "{host: a.example, path: /admin, basic_auth: staff}"
+
+/* Otherwise the same process would answer /admin through its other route. */
+static void a_protected_route_stays_until_its_next_service_works(void **state)
+{
+    (void)state;
+    for (int fails = 0; fails <= 1; fails++) {
+        struct world *w = start(SITE V1 "count: 1", SITE AWAITS "ingress: [" ADMIN ", a.example]");
+        size_t mark = world_log_end(w);
+
+        world_trait(w, "app-web", TRAIT_SICK);
+        deploy(w, 2, SITE V2 SLOW_START "depends_on: [app-api], ingress: " ADMIN,
+               SITE AWAITS "ingress: a.example");
+        app_end_migration(w, 0);
+        assert_true(runs(w, "app-web", 2) && has_password(w, "app-api"));
+        world_restart(w, 0);
+        assert_true(has_password(w, "app-api"));
+        if (fails)
+            world_until(w, app_stage(w) == RELEASE_STAGE_FAILED, KITH_HOUR);
+        world_trait(w, "app-web", 0);
+        world_pass(w, SOON);
+        assert_int_equal(app_stage(w), fails ? RELEASE_STAGE_FAILED : RELEASE_STAGE_LIVE);
+        assert_int_equal(has_password(w, "app-api"), fails);
+        assert_int_equal(has_password(w, "app-web"), !fails);
+        assert_false(world_logged(w, "start app-api", mark));
+        cluster_free(w);
+    }
+}
+
+/* Where the first host sends the connections to its first published port; 0 if nowhere. */
+static unsigned container_port;
+
+static bool note_container_port(struct node *n, const struct effect *e)
+{
+    if (e->kind == EFFECT_NETWORK && n->index == 0)
+        container_port = e->network.ports_n && e->network.ports->backends_n
+                             ? e->network.ports->container_port
+                             : 0;
+    return false;
+}
+
+static void a_port_stays_until_its_next_service_works(void **state)
+{
+    (void)state;
+    struct world *w = start(SERVER "network: {publish: ['81:80']}", NULL);
+
+    w->on_effect = note_container_port;
+    world_trait(w, "app-api", TRAIT_SICK);
+    deploy(w, 2, SERVER "network: private",
+           SERVER SLOW_START "depends_on: [app-web], network: {publish: ['81:90']}");
+    end_processes(w, "app-migrate", 0);
+    world_pass(w, APP_SETTLE);
+    assert_true(world_running(w, "app-api"));
+    assert_int_equal(container_port, 80);
+    world_trait(w, "app-api", 0);
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE && container_port == 90, SOON);
+    cluster_free(w);
+}
+
+static void a_route_that_no_service_takes_over_ends_at_once(void **state)
+{
+    (void)state;
+    struct world *w = start(SITE "ingress: a.example", SITE AWAITS V1 "count: 1");
+
+    deploy(w, 2, SITE "count: 1", SITE AWAITS V2 "count: 1");
+    assert_int_equal(app_stage(w), RELEASE_STAGE_ROLLING);
+    assert_int_equal(count_names(w, "app-web"), 0);
+    cluster_free(w);
+}
+
 static void a_job_keeps_running_its_previous_version(void **state)
 {
     (void)state;
@@ -211,6 +283,9 @@ int main(void)
         cmocka_unit_test(a_count_waits_unless_a_command_sets_it),
         cmocka_unit_test(a_new_service_gets_its_path_once_it_is_healthy),
         cmocka_unit_test(a_service_of_a_failed_release_never_gets_its_path),
+        cmocka_unit_test(a_protected_route_stays_until_its_next_service_works),
+        cmocka_unit_test(a_port_stays_until_its_next_service_works),
+        cmocka_unit_test(a_route_that_no_service_takes_over_ends_at_once),
         cmocka_unit_test(a_job_keeps_running_its_previous_version),
         cmocka_unit_test(an_unchanged_job_does_not_wait_for_a_later_migration),
         cmocka_unit_test(retention_changes_only_with_a_live_release),
