@@ -424,3 +424,18 @@ uint32_t serving_snapshot_retention(const struct catalog *c, const struct volume
     arena_deinit(&mem);
     return keep;
 }
+
+struct copies_spec serving_pool_policy(const struct catalog *c, const struct volume_group *group)
+{
+    struct copies_spec policy = copy_policy_of(c, group);
+
+    for (uint32_t k = 0; k < group->names_n && !copy_policy_needs_pool(&policy); k++) {
+        const struct volume *v = volumes_find(&c->volumes, group->names[k]);
+
+        if (v && volume_is_pooled(v)) {
+            policy.snapshots = serving_snapshot_retention(c, group);
+            break;
+        }
+    }
+    return policy;
+}

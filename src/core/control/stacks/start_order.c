@@ -5,6 +5,7 @@
 #include "core/control/catalog/realm_rows.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/stacks/release_rows.h"
+#include "core/control/stacks/serving.h"
 #include "lib/base/plant.h"
 
 static bool is_current(const struct instance *i, const struct instance_row *row,
@@ -59,7 +60,7 @@ static bool is_leaving_pool(const struct catalog *c, const struct volume *v)
         return false;
     struct arena mem = {0};
     struct volume_group group = volumes_group(c, v->name, &mem);
-    struct copies_spec policy = copy_policy_of(c, &group);
+    struct copies_spec policy = serving_pool_policy(c, &group);
     bool is_leaving = !copy_policy_needs_pool(&policy);
 
     arena_deinit(&mem);

@@ -5,6 +5,7 @@
 #include "core/control/host/fencing.h"
 #include "core/control/host/preflight.h"
 #include "core/control/host/volume_mounts.h"
+#include "core/control/stacks/serving.h"
 #include "core/control/storage/pool_ops.h"
 #include "core/control/storage/stored_rows.h"
 
@@ -46,7 +47,7 @@ static bool make_plan(struct conversion_plan *p, struct volume_ctx *w,
 {
     *p = (struct conversion_plan){
         .volumes = arena_array(&w->draft.mem, group->names_n, sizeof(const struct volume *)),
-        .policy = copy_policy_of(&w->context->catalog, group)};
+        .policy = serving_pool_policy(&w->context->catalog, group)};
     for (uint32_t k = 0; k < group->names_n; k++) {
         const struct volume *v = volumes_find(w->draft.base, group->names[k]);
 

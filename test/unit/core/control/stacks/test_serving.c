@@ -275,6 +275,32 @@ static void retention_changes_only_with_a_live_release(void **state)
     cluster_free(w);
 }
 
+static bool is_pooled(struct world *w)
+{
+    return volume_is_pooled(volumes_find(&catalog_of(w)->volumes, bytes_str("app_rows")));
+}
+
+/* Leaving the pool would delete them. */
+static void snapshots_end_only_with_a_live_release(void **state)
+{
+    (void)state;
+    const char *web = SITE "depends_on: {app-migrate: completed, app-api: started}, ";
+    const char *next = ROWS "run: {image: db}";
+    struct world *w = start(web, ROWS "run: {image: db}, data: {snapshots: 3}");
+
+    world_until(w, is_pooled(w), KITH_MIN);
+    deploy(w, 2, web, next);
+    world_pass(w, KITH_MIN);
+    assert_true(is_pooled(w));
+    app_end_migration(w, 1);
+    assert_true(is_pooled(w) && app_stage(w) == RELEASE_STAGE_FAILED);
+    deploy(w, 3, arena_printf(&w->kept, "%s" V2, web), next);
+    app_end_migration(w, 0);
+    assert_int_equal(app_stage(w), RELEASE_STAGE_LIVE);
+    world_until(w, !is_pooled(w), KITH_MIN);
+    cluster_free(w);
+}
+
 int main(void)
 {
     const struct CMUnitTest tests[] = {
@@ -289,6 +315,7 @@ int main(void)
         cmocka_unit_test(a_job_keeps_running_its_previous_version),
         cmocka_unit_test(an_unchanged_job_does_not_wait_for_a_later_migration),
         cmocka_unit_test(retention_changes_only_with_a_live_release),
+        cmocka_unit_test(snapshots_end_only_with_a_live_release),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
