@@ -244,12 +244,34 @@ static void fail_for_blocker(struct pass *p, const struct release_service *e,
     fail_release(p, e, a->problem, &a->instance);
 }
 
-static bool has_converged(struct pass *p, const struct service *s)
+/* A change of a site that keeps its process and its checks neither causes nor repairs these blockers. It may be the
+ * maintenance page or the fallback for that very outage, which a failure of the release would take away. */
+static bool is_unrelated_outage(struct pass *p, const struct release_service *e,
+                                const struct assessment *a)
+{
+    const struct state *state = p->cmd.turn->state;
+    bool is_outage = a->blocker == BLOCKER_UNHEALTHY || a->blocker == BLOCKER_RESTARTING ||
+                     a->blocker == BLOCKER_CRASH_LOOP || a->blocker == BLOCKER_EXITED ||
+                     a->blocker == BLOCKER_DATA_HOST_DOWN ||
+                     (a->blocker == BLOCKER_DEPENDENCY && a->phase == PROGRESS_PHASE_BLOCKED);
+
+    if (!is_outage || e->role != RELEASE_ROLE_DEPLOYED || e->was_stopped ||
+        e->count > e->previous_count)
+        return false;
+    const struct service_spec *spec = version_spec(state, &e->id, &e->version, &p->cmd.mem);
+    const struct service_spec *previous =
+        version_spec(state, &e->id, &e->previous_version, &p->cmd.mem);
+
+    return spec && previous && spec->mesh.kind != MESH_KIND_NONE &&
+           spec_same_process(previous, spec) && spec_same_check(previous, spec);
+}
+
+static bool is_done(struct pass *p, const struct release_service *e, const struct service *s)
 {
     struct assessment a =
         assessment_of_target(p->catalog, p->cmd.turn, s, &(struct ranking){.mem = &p->cmd.mem});
 
-    return assessment_is_rolled_out(&a);
+    return assessment_is_rolled_out(&a) || is_unrelated_outage(p, e, &a);
 }
 
 /* A program may pass its checks before each crash. The release is to blame if it has changed the process, the crashes
@@ -284,7 +306,7 @@ static void fail_if_service_failed(struct pass *p, const struct release_service 
 {
     struct assessment a = assess_service(p, s);
 
-    if (a.phase != PROGRESS_PHASE_FAILED)
+    if (a.phase != PROGRESS_PHASE_FAILED || is_unrelated_outage(p, e, &a))
         return;
     if (a.blocker == BLOCKER_ROLLED_BACK ||
         (p->release->stage == RELEASE_STAGE_ROLLING && !is_in_minority(p) &&
@@ -303,12 +325,12 @@ static bool is_pending(struct pass *p, const struct release_service *e)
         return s && s->row.desired != DESIRED_REMOVED &&
                (ulid_equal(&s->id, &e->id) || is_release(p, &s->row.command));
     if (e->role == RELEASE_ROLE_SKIPPED)
-        return s && service_exists(p->catalog, s) && !has_converged(p, s);
+        return s && service_exists(p->catalog, s) && !is_done(p, e, s);
     if (!decides_outcome(e))
         return false;
     enum row_status status = service_row_status(p, e);
 
-    return s && status == ROW_AS_RELEASED ? !has_converged(p, s) : status != ROW_OVERRIDDEN;
+    return s && status == ROW_AS_RELEASED ? !is_done(p, e, s) : status != ROW_OVERRIDDEN;
 }
 
 /* Whether a user has stopped or replaced the version before it was healthy. */
@@ -506,7 +528,7 @@ static void fail_if_stalled(struct pass *p)
             continue;
         struct assessment a = assess_service(p, s);
 
-        a.timeout_us = choose_timeout_us(p, &a);
+        a.timeout_us = is_unrelated_outage(p, e, &a) ? KITH_NEVER : choose_timeout_us(p, &a);
         if (release_stalls_measure(&p->cmd.control->release_watch, &r->id, &s->id, &a, t->now_us) >=
             a.timeout_us)
             fail_for_blocker(p, e, &a);

@@ -234,6 +234,42 @@ static void a_new_site_must_listen_on_its_routed_port(void **state)
     }
 }
 
+static void a_maintenance_page_outlasts_the_outage_that_it_is_for(void **state)
+{
+    (void)state;
+    static const struct {
+        unsigned trait;
+        bool changes_check;
+        enum release_stage stage;
+    } cases[] = {{TRAIT_SICK, false, RELEASE_STAGE_LIVE},
+                 {TRAIT_CRASHES, false, RELEASE_STAGE_LIVE},
+                 {TRAIT_SICK, true, RELEASE_STAGE_FAILED}};
+
+    for (size_t k = 0; k < sizeof(cases) / sizeof(*cases); k++) {
+        struct world *w = world_new(1);
+        struct service_spec spec = app(w, 1, "good", true);
+        struct route_spec route = {.names =
+                                       &(struct ingress_name){.host = bytes_str("shop.example")},
+                                   .names_n = 1,
+                                   .compress = true};
+
+        spec.mesh = (struct mesh_spec){
+            .kind = MESH_KIND_HTTP, .port = spec.ports->name, .routes = &route, .routes_n = 1};
+        deploy_for(w, spec, ROLLBACK_DEFAULT_TIMEOUT + SOON);
+        world_trait(w, "shop-app", cases[k].trait);
+        if (cases[k].trait == TRAIT_CRASHES)
+            end_processes(w, "shop-app", 1);
+        world_pass(w, 4 * SOON);
+        route.maintenance.enabled = true;
+        spec.check.interval_ms += cases[k].changes_check;
+        deploy_for(w, spec, 4 * ROLLBACK_DEFAULT_TIMEOUT);
+        assert_int_equal(newest(w)->stage, cases[k].stage);
+        assert_int_equal(routes_at(w->nodes, "shop-app", &w->kept).spec.routes->maintenance.enabled,
+                         cases[k].stage == RELEASE_STAGE_LIVE);
+        world_free(w);
+    }
+}
+
 static const char *list_changes(struct world *w)
 {
     const struct release_info *r = newest(w);
@@ -292,6 +328,7 @@ int main(void)
         cmocka_unit_test(crashes_revert_neither_an_upgraded_database_nor_a_paused_update),
         cmocka_unit_test(a_service_without_a_host_fails_the_whole_release),
         cmocka_unit_test(a_new_site_must_listen_on_its_routed_port),
+        cmocka_unit_test(a_maintenance_page_outlasts_the_outage_that_it_is_for),
         cmocka_unit_test(a_release_lists_its_changes),
         cmocka_unit_test(changes_beyond_the_size_of_the_list_are_counted),
     };
