@@ -660,6 +660,9 @@ static void cancel_operation(struct needs *n, const void *request)
 
     if (!row)
         NEED_ALL(SEE, CLUSTER);
+    else if (row->kind == OPERATION_KIND_REHEARSAL &&
+             authority_only_releases(n->caller, row->stack))
+        NEED(READ, STACK, row->stack); /* a deploy token may also start one */
     else if (row->service.len)
         needs_add_owner(n, OBJECT_KIND_SERVICE, row->service);
     else

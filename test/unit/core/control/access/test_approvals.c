@@ -3,6 +3,7 @@
 #include "core/auth/access_text.h"
 #include "core/control/access/required_permissions.h"
 #include "core/control/network/spec_isolation.h"
+#include "core/control/operations/operation_rows.h"
 
 #define SEEDS        1000u
 #define CALLER_ROLES 5u
@@ -266,6 +267,30 @@ static void test_pending_backups_take_nothing_from_a_team(void **state)
                              &(struct exec){.instance = bytes_str("app-db"), .command = &as_root}));
 }
 
+static void put_operation(const struct ulid *id, enum operation_kind kind)
+{
+    struct operation_row row = {
+        .id = *id, .kind = kind, .stack = bytes_str("shop"), .state = OPERATION_STATE_FAILED};
+    struct turn t = world_begin(world->nodes);
+
+    assert_int_equal(operation_rows_put(&t, &row), 0);
+    world_finish(world->nodes, &t);
+}
+
+static void test_a_deploy_token_cancels_only_rehearsals(void **state)
+{
+    (void)state;
+    const struct authority_role roles[] = {deploy_role(), role_that_runs("stack:bank")};
+    struct authority_subject token = make_caller(roles, 1), stranger = make_caller(roles + 1, 1);
+    struct cancel_operation rehearsal = {{{1}}}, restore = {{{2}}};
+
+    put_operation(&rehearsal.id, OPERATION_KIND_REHEARSAL);
+    put_operation(&restore.id, OPERATION_KIND_RESTORE);
+    assert_true(is_permitted(&token, WIRE_CANCEL_OPERATION, &rehearsal));
+    assert_false(is_permitted(&token, WIRE_CANCEL_OPERATION, &restore));
+    assert_false(is_permitted(&stranger, WIRE_CANCEL_OPERATION, &rehearsal));
+}
+
 /* ---- more roles ---- */
 
 /* It has no `deny`, whose purpose is to permit less. */
@@ -345,6 +370,7 @@ int main(void)
         WITH_STACK(test_an_approval_gives_other_teams_nothing),
         WITH_STACK(test_a_version_without_the_value_withdraws_its_approval),
         WITH_STACK(test_pending_backups_take_nothing_from_a_team),
+        WITH_STACK(test_a_deploy_token_cancels_only_rehearsals),
         WITH_STACK(test_a_further_role_never_permits_less),
     };
 
