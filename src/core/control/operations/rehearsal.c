@@ -179,7 +179,7 @@ static void assess_copies(struct operation *op)
     (void)track_condition(&p->blocked_ms, is_blocked, op->now_ms);
     if (track_condition(&p->ready_ms, !pending.len, op->now_ms) >= STABLE_MS)
         operation_succeed(op);
-    else if (pending.len && operation_has_timed_out(op))
+    else if (pending.len && op->now_ms - op->row.step_ms >= op->row.timeout_ms)
         operation_fail(op, "the rehearsal has timed out. Not ready: %s", buf_cstr(&pending));
     else
         operation_wait(op, "waiting for %s",

@@ -221,7 +221,7 @@ static void write_copies(struct rehearsal_draft *d)
     cmd_txn_deinit(&cmd);
 }
 
-/* A pipeline that was interrupted repeats its deploy, and its token may not cancel the rehearsal. */
+/* A pipeline that was interrupted repeats its deploy. */
 static const struct operation_row *find_running_twin(const struct operation *op)
 {
     const struct state *state = op->turn->state;

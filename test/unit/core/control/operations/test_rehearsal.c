@@ -325,6 +325,26 @@ static void it_ends_and_is_removed_after_a_fault_at_any_step(void **state)
     }
 }
 
+static void only_a_migration_may_take_the_whole_timeout(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+    unsigned home = world_host_of(w, "shop-db"), other = (home + 1) % HOSTS;
+
+    assert_true(rehearse(w, other, make_release(w, 2)));
+    cluster_power_off(w, home);
+    world_pass(w, 6 * KITH_MIN);
+    assert_has(read_row(w, other)->error, "which is down");
+    cluster_free(w);
+    w = start_shop();
+    world_trait(w, COPY "migrate", 0);
+    assert_true(rehearse(w, 0, make_release(w, 2)));
+    world_pass(w, 6 * KITH_MIN);
+    end_processes(w, COPY "migrate", 0);
+    assert_string_equal(await_end(w), "");
+    cluster_free(w);
+}
+
 static void a_pass_counts_while_the_clone_is_being_removed(void **state)
 {
     (void)state;
@@ -347,6 +367,7 @@ int main(void)
         cmocka_unit_test(the_copy_has_no_way_to_production),
         cmocka_unit_test(a_read_only_disk_of_the_host_is_refused),
         cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
+        cmocka_unit_test(only_a_migration_may_take_the_whole_timeout),
         cmocka_unit_test(a_pass_counts_while_the_clone_is_being_removed),
     };
 
