@@ -351,7 +351,7 @@ static void begin_held(struct operation *op, const struct backup_info *info)
     if (index == op->row.slots_n && !slot_restore_add(op, entry))
         return;
     if (!has_storage(info)) {
-        fail_without_storage(op, slot_restore_edit(op, index), /* why= */ (struct bytes){0});
+        fail_without_storage(op, slot_restore_edit(op, index), /* why= */ bytes_str(""));
     } else if (info->slot.len) {
         restore_and_release(op, index);
     } else {
