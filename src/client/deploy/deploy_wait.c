@@ -232,24 +232,73 @@ static int check_services(struct wait_state *w, const struct stack_info *stack,
     return KITH_DONE;
 }
 
+static const struct release_info *get_release(struct conn_result res)
+{
+    const struct release_list *found =
+        res.result == KITH_CLIENT_OK && res.kind == WIRE_RELEASE_LIST ? res.response : NULL;
+
+    return found && found->releases_n ? found->releases : NULL;
+}
+
+static bool has_update(const struct release_info *r, const struct release_service_info *update)
+{
+    for (const struct release_service_info *e = r->services; e < r->services + r->services_n; e++) {
+        if (bytes_equal(e->service, update->service))
+            return ulid_equal(&e->version, &update->version) && e->role == update->role &&
+                   e->count == update->count;
+    }
+    return false;
+}
+
+static bool has_all_updates(const struct release_info *later, const struct release_info *own)
+{
+    uint32_t count = 0;
+
+    for (const struct release_service_info *e = own->services; e < own->services + own->services_n;
+         e++) {
+        if (!e->changed && e->role != RELEASE_ROLE_REMOVED)
+            continue;
+        if (!has_update(later, e))
+            return false;
+        count++;
+    }
+    return count > 0;
+}
+
+/* A later release that takes over all updates of this one makes them live or reverts them, so its verdict counts. */
+static struct conn_result query_release(const struct wait_state *w)
+{
+    struct ulid_text id = ulid_text(&w->watch->command);
+    struct get_releases request = {w->watch->stack, bytes_str(id.s)};
+    struct conn_result res = connection_try(w->conn, WIRE_GET_RELEASES, &request, REQUEST_MS);
+    const struct release_info *own = get_release(res), *r = own;
+
+    while (is_rolling(r) && r->superseded_by.len) {
+        struct conn_result later =
+            connection_try(w->conn, WIRE_GET_RELEASES,
+                           &(struct get_releases){w->watch->stack, r->superseded_by}, REQUEST_MS);
+
+        r = get_release(later);
+        if (later.result == KITH_CLIENT_OK && !(r && has_all_updates(r, own)))
+            break;
+        res = later;
+    }
+    return res;
+}
+
 /* Returns NULL if the host does not respond. The release is read last, so it explains what the services show. */
 static const struct stack_list *poll_host(struct connection *conn, struct wait_state *w)
 {
-    struct ulid_text id = ulid_text(&w->watch->command);
     struct conn_result res =
         connection_try(conn, WIRE_GET_STACKS, &(struct get_stacks){w->watch->stack}, REQUEST_MS);
     const struct stack_list *all =
         res.result == KITH_CLIENT_OK && res.kind == WIRE_STACK_LIST ? res.response : NULL;
 
     if (all && all->stacks_n && all->stacks->release)
-        res = connection_try(conn, WIRE_GET_RELEASES,
-                             &(struct get_releases){w->watch->stack, bytes_str(id.s)}, REQUEST_MS);
+        res = query_release(w);
     if (res.result == KITH_CLIENT_UNREACHABLE)
         connection_close(conn);
-    const struct release_list *found =
-        res.result == KITH_CLIENT_OK && res.kind == WIRE_RELEASE_LIST ? res.response : NULL;
-
-    w->release = found && found->releases_n ? found->releases : NULL;
+    w->release = get_release(res);
     return res.result == KITH_CLIENT_OK ? all : NULL;
 }
 

@@ -3,6 +3,7 @@
 import json
 import os
 import sys
+from concurrent.futures import ThreadPoolExecutor
 
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../../scripts/lib"))
 sys.path.insert(0, os.path.join(os.path.dirname(os.path.abspath(__file__)), "../../support/labs"))
@@ -77,6 +78,24 @@ def an_update_beside_a_broken_service_succeeds(cluster):
     project.kith("down")
 
 
+def a_later_release_that_takes_over_decides(cluster):
+    """The update goes live with a deploy of another service, so the first command must not report a failure."""
+    text = APP % "healthcheck: {test: test -e /ready, interval: 500ms, start_period: 5m, start_interval: 500ms}, volumes: [/rows]"
+    project = Project(cluster, "both", text + "  other: *base\n", COMMAND="touch /ready; " + SERVE)
+    project.kith("deploy")
+    project.set(COMMAND="touch /new; " + SERVE)
+    with ThreadPoolExecutor(1) as executor:
+        first = executor.submit(project.kith, "deploy")
+        wait("the new version", lambda: project.inside("app", "ls /new"), 60)
+        project.write(text + "  other: {<<: *base, environment: [A=1]}\n")
+        project.kith("deploy", "other", "--detach")
+        expect("the releases", [r["state"] for r in json.loads(project.kith("releases", "-o", "json"))], ["rolling", "superseded", "live"])
+        project.inside("app", "sleep 1; touch /ready")
+        first.result()
+    expect("the later release", newest(project)["state"], "live")
+    project.kith("down", "--volumes")
+
+
 def changes_are_listed_without_values(cluster):
     """A deploy and its rollback both list them. The plan notes that two images will overlap."""
     project = Project(cluster, "listed", APP % "environment: {WORD: hidden-1, OLD: hidden-2}", COMMAND=SERVE)
@@ -101,7 +120,8 @@ def main():
         cluster.start()
         cluster.wait_alive(60)
         return story(*on(cluster, changes_are_listed_without_values, a_slow_start_is_no_failure, a_crashing_database_fails_the_deploy,
-                         a_crash_loop_alerts, a_site_on_loopback_fails_its_first_deploy, an_update_beside_a_broken_service_succeeds))
+                         a_crash_loop_alerts, a_site_on_loopback_fails_its_first_deploy, an_update_beside_a_broken_service_succeeds,
+                         a_later_release_that_takes_over_decides))
 
 
 if __name__ == "__main__":
