@@ -12,6 +12,7 @@
 #include "core/control/placement/slot_data.h"
 #include "core/control/services/dedicated_uid.h"
 #include "core/control/services/progress.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/stack_contents.h"
 #include "core/wire/route_lookup.h"
 
@@ -185,8 +186,8 @@ static bool reclaim_names_and_ports(struct cmd_txn *cmd, struct service_spec *sp
     return ok;
 }
 
-bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
-                                 const struct service_spec *from, struct arena *mem)
+static bool copy_protection(const struct catalog *c, struct service_spec *spec,
+                            const struct service_spec *from, struct arena *mem)
 {
     struct service_spec settings, kept = *spec;
     struct validate_error why = {0};
@@ -223,7 +224,37 @@ bool new_version_keep_additions(const struct catalog *c, struct service_spec *sp
         copies.snapshots = own->snapshots > next->snapshots ? own->snapshots : next->snapshots;
         added.copies = &copies;
     }
-    return new_version_keep_protection(c, spec, &added, mem);
+    return copy_protection(c, spec, &added, mem);
+}
+
+bool new_version_is_unproven(const struct state *state, struct bytes stack, const struct service *s,
+                             const struct ulid *version, struct arena *mem)
+{
+    struct ulid command = version_command(state, &s->id, version);
+
+    if (!stack.len || !release_read(state, stack, &command, mem))
+        return false;
+    struct releases all = releases_read(state, stack, mem);
+
+    for (uint32_t k = 0; k < all.count; k++) {
+        const struct release_service *e = release_find_service(&all.items[k], s->row.name);
+
+        if (e && all.items[k].stage == RELEASE_STAGE_LIVE && ulid_equal(&e->version, version))
+            return false;
+    }
+    return true;
+}
+
+bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
+                                 const struct service *s, struct arena *mem)
+{
+    const struct service_spec *from = version_spec(c->state, &s->id, &s->row.spec, mem);
+
+    if (!from)
+        return false;
+    return new_version_is_unproven(c->state, from->stack.name, s, &s->row.spec, mem)
+               ? new_version_keep_additions(c, spec, from, mem)
+               : copy_protection(c, spec, from, mem);
 }
 
 static void warn_of_lost_protection(struct cmd_txn *cmd, const struct service_spec *current,
@@ -265,7 +296,7 @@ bool new_version_roll_back(struct cmd_txn *cmd, const struct service *s, const s
     struct service_spec next = new_version_inherit(cmd, s, spec), kept = next;
 
     /* If only the protection differs, that is what the user wants back. */
-    if (new_version_keep_protection(&cmd->control->context.catalog, &kept, current, &cmd->mem) &&
+    if (new_version_keep_protection(&cmd->control->context.catalog, &kept, s, &cmd->mem) &&
         !new_version_matches_current(cmd, s, &kept))
         next = kept;
     /* A rollback keeps the confinement if that version uses the host's network. */

@@ -24,11 +24,15 @@ uint32_t new_version_health_baseline(const struct cmd_txn *cmd, const struct ser
 /* Writes `spec` as the new version `spec_id`, and makes it the service's applied version. */
 void new_version_apply(struct cmd_txn *cmd, const struct service *s,
                        const struct service_spec *spec, const struct ulid *spec_id);
+/* Whether a release has written the version, and no release has succeeded with it. */
+bool new_version_is_unproven(const struct state *state, struct bytes stack, const struct service *s,
+                             const struct ulid *version, struct arena *mem);
 /* Going back to older code must not remove the protection of the data. Gives `spec` the backups, copies and snapshots
- * of `from`, unless they are invalid for it or mean fewer copies. Returns whether `spec` has changed. */
+ * of the service's target version, unless they are invalid for it or mean fewer copies. An unproven version gives only
+ * its additions, because a lower retention would delete backups. Returns whether `spec` has changed. */
 bool new_version_keep_protection(const struct catalog *c, struct service_spec *spec,
-                                 const struct service_spec *from, struct arena *mem);
-/* The same for a release that may fail: it keeps what `from` adds, but none of the settings that it changes. */
+                                 const struct service *s, struct arena *mem);
+/* Gives `spec` what `from` adds to its protection, but none of the settings that `from` changes. */
 bool new_version_keep_additions(const struct catalog *c, struct service_spec *spec,
                                 const struct service_spec *from, struct arena *mem);
 /* Applies `version` again or, if that is zero, the newest earlier version that differs from the running one and is

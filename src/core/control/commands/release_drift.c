@@ -23,7 +23,7 @@ static bool runs_version(const struct catalog *c, const struct state *state,
     if (!released)
         return false;
     expected = *released;
-    (void)new_version_keep_protection(c, &expected, target_spec(c, s), mem);
+    (void)new_version_keep_protection(c, &expected, s, mem);
     return new_version_specs_equal(&expected, target_spec(c, s));
 }
 

@@ -126,25 +126,6 @@ void release_skip_migration(struct cmd_txn *cmd, const struct service *s, uint64
 
 /* ---- versions ---- */
 
-/* Whether a release has written the version, and no release has succeeded with it. */
-static bool is_unproven(struct cmd_txn *cmd, const struct release_row *r, const struct service *s,
-                        const struct ulid *version)
-{
-    struct ulid command = version_command(cmd->turn->state, &s->id, version);
-
-    if (!release_read(cmd->turn->state, r->stack, &command, &cmd->mem))
-        return false;
-    struct releases all = releases_read(cmd->turn->state, r->stack, &cmd->mem);
-
-    for (uint32_t k = 0; k < all.count; k++) {
-        const struct release_service *e = release_find_service(&all.items[k], s->row.name);
-
-        if (e && all.items[k].stage == RELEASE_STAGE_LIVE && ulid_equal(&e->version, version))
-            return false;
-    }
-    return true;
-}
-
 static bool has_live_process(struct cmd_txn *cmd, const struct release_row *r,
                              const struct service_spec *spec)
 {
@@ -172,7 +153,8 @@ static bool keeps_new_version(struct cmd_txn *cmd, const struct release_row *r,
 
     /* What the release found may itself be from a concurrent one that never ran. */
     if (ulid_equal(&s->row.spec, &e->previous_version) &&
-        (!is_unproven(cmd, r, s, &first) || has_live_process(cmd, r, current) ||
+        (!new_version_is_unproven(cmd->turn->state, r->stack, s, &first, &cmd->mem) ||
+         has_live_process(cmd, r, current) ||
          release_is_downgrade(cmd->turn->state, r, current, earlier)))
         return true;
     if (e->on_rollback == ON_ROLLBACK_REVERT)
@@ -206,7 +188,7 @@ void release_revert_versions(struct cmd_txn *cmd, const struct release_row *r)
         /* Superseded releases may have left several versions. */
         while (s && version_find_previous(cmd->turn->state, &s->id, &s->row.spec, &previous) &&
                !keeps_new_version(cmd, r, e, s, &previous) &&
-               is_unproven(cmd, r, s, &s->row.spec) &&
+               new_version_is_unproven(cmd->turn->state, r->stack, s, &s->row.spec, &cmd->mem) &&
                version_check_put_verdict(c, cmd->turn, s, verdict))
             ;
     }

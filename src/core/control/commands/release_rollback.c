@@ -325,7 +325,7 @@ static const char *plan_service(const struct planner *p, const struct release_se
     struct service_spec *spec = &p->specs[p->plan->request.specs_n++];
 
     *spec = *earlier;
-    if (current && new_version_keep_protection(&p->context->catalog, spec, current, p->mem))
+    if (current && new_version_keep_protection(&p->context->catalog, spec, s, p->mem))
         add_note(p, spec, "keeps its current settings for backups, copies and snapshots");
     if (current && ((current->backup && !spec->backup) || (current->copies && !spec->copies)))
         add_note(p, spec, "has other volumes in that release, and loses its backups or copies");
@@ -450,7 +450,7 @@ static const char *check_effect(const struct planner *p)
             return NULL;
         struct service_spec earlier = *version_spec(p->turn->state, &e->id, &e->version, p->mem);
 
-        if (new_version_keep_protection(c, &earlier, spec, p->mem))
+        if (new_version_keep_protection(c, &earlier, s, p->mem))
             differing = e;
     }
     if (!differing)

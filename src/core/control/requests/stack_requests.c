@@ -197,7 +197,7 @@ static struct stack_service describe_service(const struct stack_listing *l, cons
     info.state = bytes_str(describe_state(c, s, spec, &a, info.failure.len > 0));
     find_running_image(l, s, &info);
     list_hosts(l, s, &info);
-    list_resources(l, s, spec, &info);
+    list_resources(l, s, serving_spec(c, s), &info);
     return info;
 }
 

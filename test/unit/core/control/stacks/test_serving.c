@@ -275,6 +275,46 @@ static void retention_changes_only_with_a_live_release(void **state)
     cluster_free(w);
 }
 
+static void a_rollback_does_not_adopt_the_retention_of_a_failed_release(void **state)
+{
+    (void)state;
+    const char *web = SITE AWAITS "count: 1";
+    struct world *w = start(web, ROWS "run: {image: 'db:1'}, backup: {to: /b, keep: 9}");
+
+    deploy(w, 2, web, ROWS V2 "run: {image: 'db:2'}, backup: {to: /b, keep: 1}");
+    app_end_migration(w, 1);
+    ask(w, 0, WIRE_ROLL_BACK_RELEASE,
+        &(struct roll_back_release){
+            .stack = bytes_str("app"), .release = bytes_str("1"), .downgrade = true});
+    (void)accepted(w, "");
+    world_until(w, app_stage(w) == RELEASE_STAGE_LIVE, KITH_MIN);
+    assert_int_equal(kept_backups(w), 9);
+    cluster_free(w);
+}
+
+static const struct stack_service *report_of(struct world *w, const char *name)
+{
+    const struct stack_list *all =
+        world_question(w, 0, WIRE_GET_STACKS, &(struct get_stacks){bytes_str("app")});
+    const struct stack_service *s = all->stacks->services;
+
+    while (!bytes_equal_str(s->name, name))
+        s++;
+    return s;
+}
+
+static void the_listed_ports_are_those_that_serve(void **state)
+{
+    (void)state;
+    struct world *w = start(SERVER AWAITS V1 "network: {publish: ['81:80']}", NULL);
+
+    deploy(w, 2, SERVER AWAITS V2 "network: {publish: ['82:80']}", NULL);
+    assert_has(report_of(w, "web")->ports[0], "81->80");
+    app_end_migration(w, 0);
+    assert_has(report_of(w, "web")->ports[0], "82->80");
+    cluster_free(w);
+}
+
 static bool is_pooled(struct world *w)
 {
     return volume_is_pooled(volumes_find(&catalog_of(w)->volumes, bytes_str("app_rows")));
@@ -315,6 +355,8 @@ int main(void)
         cmocka_unit_test(a_job_keeps_running_its_previous_version),
         cmocka_unit_test(an_unchanged_job_does_not_wait_for_a_later_migration),
         cmocka_unit_test(retention_changes_only_with_a_live_release),
+        cmocka_unit_test(a_rollback_does_not_adopt_the_retention_of_a_failed_release),
+        cmocka_unit_test(the_listed_ports_are_those_that_serve),
         cmocka_unit_test(snapshots_end_only_with_a_live_release),
     };
 
