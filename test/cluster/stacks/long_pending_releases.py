@@ -91,7 +91,8 @@ def an_upgrade_during_a_migration_restarts_nothing(cluster):
     project = write_stack(cluster, 1, "one")
     project.kith("deploy")
     await_first_version(cluster, project)
-    begin_migration(cluster)
+    begin_migration(cluster, replicas=3)
+    wait("the replica that 0.4.0 adds at once", lambda: len(project.running("web")) == 3, 120)
     pids, migration = list_pids(project), project.running("migrate")[0]["pid"]
     upgrade(cluster, cluster.peers[0])
     cluster.build = cluster.new_build
@@ -100,9 +101,11 @@ def an_upgrade_during_a_migration_restarts_nothing(cluster):
     await_first_version(cluster, project)
     expect_not_in("the plan", WARNING, project.kith("deploy", "--dry-run"))
     expect("the migration", [i["pid"] for i in project.running("migrate")], [migration])
-    fail_migration(project)
-    await_first_version(cluster, project)
     expect("the containers", list_pids(project), pids)
+    fail_migration(project)
+    wait("the replicas of version 1", lambda: len(project.running("web")) == 2, 120)
+    await_first_version(cluster, project)
+    expect("new containers", set(list_pids(project)) - set(pids), set())
 
 
 def watch(cluster, action, *passwords):
@@ -121,6 +124,7 @@ def a_failing_release_changes_nothing(cluster):
         api = {"expose": [80], "x-kith": {"ingress": {"host": "shop.example", "path": "/ok"}}}
         begin_migration(cluster, replicas=1, services={"api": api})
         await_first_version(cluster, project)
+        expect_in("the reason", "progressing (dependency)", project.kith("why", "web"))
         fail_migration(project)
 
     project = write_stack(cluster, 1, "one")

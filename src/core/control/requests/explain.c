@@ -19,6 +19,7 @@
 #include "core/control/requests/ingress_requests.h"
 #include "core/control/requests/jobs.h"
 #include "core/control/requests/mesh_report.h"
+#include "core/control/requests/rollout.h"
 #include "core/control/requests/text_reply.h"
 #include "core/control/requests/why_conflicts.h"
 #include "core/control/requests/why_memory.h"
@@ -523,6 +524,18 @@ static void add_waiting_update(struct text_reply *l, const struct catalog *c,
     buf_deinit(&clause);
 }
 
+static void add_awaited_dependency(struct text_reply *l, const struct scheduler *scheduler,
+                                   const struct context *c, const struct turn *t,
+                                   const struct service *s, const struct assessment *a)
+{
+    struct buf reason = {0};
+
+    rollout_print_wait_reason(&reason, scheduler, c, t, s, a);
+    text_reply_add(l, "%s (%s): %s", progress_phase_name(a->phase), blocker_name(a->blocker),
+                   buf_cstr(&reason));
+    buf_deinit(&reason);
+}
+
 static void add_service(struct text_reply *l, const struct scheduler *scheduler, struct context *c,
                         struct turn *t, const struct service *s)
 {
@@ -543,6 +556,8 @@ static void add_service(struct text_reply *l, const struct scheduler *scheduler,
     if (*progress.problem)
         text_reply_add(l, "%s (%s): %s", progress_phase_name(progress.phase),
                        blocker_name(progress.blocker), progress.cause);
+    else if (progress.blocker == BLOCKER_DEPENDENCY && !problem.len)
+        add_awaited_dependency(l, scheduler, c, t, s, &progress);
     if (problem.len)
         text_reply_add(l, "%s" BYTES_FMT,
                        s->is_job ? "" : "not at its desired count: ", BYTES_ARG(problem));

@@ -3,6 +3,7 @@
 #include "core/control/catalog/copy_rows.h"
 #include "core/control/catalog/ingress_claims.h"
 #include "core/control/catalog/name_refs.h"
+#include "core/control/catalog/service_status.h"
 #include "core/control/catalog/spec_diff.h"
 #include "core/control/catalog/versions.h"
 #include "core/control/stacks/release_rows.h"
@@ -104,6 +105,17 @@ static struct ulid choose_startable(const struct decision *d, bool awaits_migrat
     return start_order_choose_version(d->catalog, d->catalog->state, d->service);
 }
 
+static uint32_t count_running_slots(const struct catalog *c, const struct service *s)
+{
+    const struct instance *i;
+    uint32_t count = 0;
+
+    INSTANCES_FOREACH (i, service_instances(s))
+        count +=
+            instance_is_placed(c, i) && instance_state_has_process((enum instance_state)i->state);
+    return count;
+}
+
 /* A count that the pending release has set waits with it. One from `kith scale` or the autoscaler does not. */
 static struct service_count choose_held_count(const struct decision *d,
                                               const struct service_spec *startable)
@@ -124,8 +136,13 @@ static struct service_count choose_held_count(const struct decision *d,
     if (author ? !release_is_open(author) : !ulid_equal(&count.command, &deploy))
         return s->count;
     const struct release_service *e = find_release_entry(d);
+    uint32_t held = e ? e->previous_count : startable->count;
 
-    return (struct service_count){e ? e->previous_count : startable->count, startable->every_host};
+    /* Hosts of release 0.4.0 have started the additional replicas, and their upgrade must not stop those. */
+    if (s->count.count > held && !s->count.every_host &&
+        count_running_slots(d->catalog, s) == s->count.count)
+        held = s->count.count;
+    return (struct service_count){held, startable->every_host};
 }
 
 /* ---- routes and ports that move to another service ---- */
