@@ -182,7 +182,8 @@ void log_feed_report_last(struct connection *conn, const struct ulid *instance, 
         buf_byte(&report, '\n');
         lines--;
     }
-    kith_print_file_errors(&report);
+    if (report.len)
+        kith_progress("%.*s", (int)report.len - 1, buf_cstr(&report));
     buf_deinit(&report);
     log_feed_deinit(&feed);
     arena_deinit(conn->mem);

@@ -36,8 +36,10 @@ def a_crashing_database_fails_the_deploy(cluster):
     """It has no health check, and each of its processes outlives min_up."""
     project = Project(cluster, "store", APP % "volumes: [rows:/rows]" + "volumes: {rows: {}}\n", COMMAND=SERVE)
     project.kith("deploy")
-    project.set(COMMAND="sleep 2; exit 62")
-    has(project.kith("deploy", status=1), "status 62", "returns to release 1")
+    project.set(COMMAND="echo corrupt; sleep 2; exit 62")
+    output = project.kith("deploy", "-o", "json", status=1)
+    has(output, "app | corrupt", "status 62", "returns to release 1")
+    expect("the errors", [json.loads(line)["code"] for line in output.splitlines() if line.startswith("{")], ["service_failed"])
     wait("the previous version", lambda: project.states() == {"app": "running"}, 60)
     project.kith("down", "--volumes")
 
