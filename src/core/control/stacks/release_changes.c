@@ -2,6 +2,7 @@
 
 #include "core/control/catalog/versions.h"
 #include "core/control/stacks/bundles.h"
+#include "core/control/stacks/release_rows.h"
 #include "core/control/stacks/spec_changes.h"
 #include "core/wire/text.h"
 
@@ -70,6 +71,19 @@ static void compare_versions(struct spec_changes *changes, const struct context 
     compare_sealed(changes, c, state, previous, next);
 }
 
+/* A migration stays on the version of a failed release, so it is compared with that of the live one. */
+static struct release_service relate_to_live(const struct release_service *e,
+                                             const struct release_row *live)
+{
+    const struct release_service *before = release_find_service(live, e->name);
+    struct release_service ret = *e;
+
+    if (e->role == RELEASE_ROLE_MIGRATION && before && before->role != RELEASE_ROLE_REMOVED &&
+        ulid_equal(&before->id, &e->id))
+        ret.previous_version = before->version;
+    return ret;
+}
+
 static struct release_change describe_service(const struct context *c, const struct state *state,
                                               const struct release_row *r,
                                               const struct release_service *e, struct arena *mem)
@@ -102,12 +116,14 @@ void release_changes_record(struct release_row *r, const struct context *c,
                             const struct state *state, struct arena *mem)
 {
     struct release_change *all = arena_array(mem, r->services_n, sizeof(*all));
+    const struct release_row *live = release_read_live(state, r->stack, mem);
     size_t size = 0;
 
     r->changes = all;
     r->changes_n = r->omitted_changes = 0;
     for (uint32_t k = 0; k < r->services_n; k++) {
-        struct release_change change = describe_service(c, state, r, &r->services[k], mem);
+        struct release_service entry = relate_to_live(&r->services[k], live);
+        struct release_change change = describe_service(c, state, r, &entry, mem);
         uint32_t kept = 0;
 
         size += change.changes_n ? change.service.len + ITEM_OVERHEAD : 0;

@@ -297,6 +297,21 @@ static void a_release_lists_its_changes(void **state)
     world_free(w);
 }
 
+static void a_migration_is_compared_with_the_live_release(void **state)
+{
+    (void)state;
+    for (unsigned version = 1; version <= 2; version++) {
+        struct world *w = world_new(1);
+
+        shop_release(w, SHOP(.web = 1, .migration = 1));
+        shop_deploy(w, SHOP(.web = 1, .migration = 2));
+        run_migration(w, 2, 1);
+        shop_release(w, SHOP(.web = 1, .migration = version));
+        assert_int_equal(strstr(list_changes(w), "migrate ") != NULL, version == 2);
+        world_free(w);
+    }
+}
+
 static void changes_beyond_the_size_of_the_list_are_counted(void **state)
 {
     (void)state;
@@ -330,6 +345,7 @@ int main(void)
         cmocka_unit_test(a_new_site_must_listen_on_its_routed_port),
         cmocka_unit_test(a_maintenance_page_outlasts_the_outage_that_it_is_for),
         cmocka_unit_test(a_release_lists_its_changes),
+        cmocka_unit_test(a_migration_is_compared_with_the_live_release),
         cmocka_unit_test(changes_beyond_the_size_of_the_list_are_counted),
     };
 
