@@ -11,6 +11,8 @@
 #include "core/control/stacks/start_order.h"
 #include "core/wire/text.h"
 
+#include <string.h>
+
 #define SIGNAL_KILL       9
 #define STABLE_MS         5000   /* a program may pass its first check, and then crash */
 #define OUTPUT_TIMEOUT_MS 15000  /* for all services together */
@@ -208,6 +210,25 @@ static void advance_rehearsal(struct operation *op)
 
 /* ---- cleaning up ---- */
 
+/* The other services fail before a host is known to be down, so the first error may blame a good release. */
+static void name_lost_host(struct operation *op, uint32_t k, const struct ulid *host)
+{
+    if (op->row.error.len)
+        operation_log(op, OPERATION_LEVEL_PROGRESS,
+                      "warning: the host " BYTES_FMT " went down while it ran " BYTES_FMT
+                      ", so the release may not be at fault: repeat the rehearsal",
+                      BYTES_ARG(node_name(&op->control->context.catalog, host)),
+                      BYTES_ARG(op->row.rehearsal.services[k].name));
+}
+
+/* A tail of `max` bytes begins within a line. */
+static struct bytes keep_whole_lines(struct bytes tail, size_t max)
+{
+    const uint8_t *end = tail.len >= max ? memchr(tail.data, '\n', tail.len - 1) : NULL;
+
+    return end ? bytes_of(end + 1, tail.len - (size_t)(end + 1 - tail.data)) : tail;
+}
+
 /* Returns false while the response is due. */
 static bool save_output(struct operation *op, uint32_t k)
 {
@@ -216,8 +237,12 @@ static bool save_output(struct operation *op, uint32_t k)
     const struct instance *i = s ? find_last_started(s) : NULL;
     uint32_t max = OUTPUT_BYTES / p->services_n;
 
-    if (!i || !node_is_alive(&op->control->context.catalog, instance_node(i)))
+    if (!i)
         return true;
+    if (!node_is_alive(&op->control->context.catalog, instance_node(i))) {
+        name_lost_host(op, k, instance_node(i));
+        return true;
+    }
     if (max > REHEARSED_SERVICE_OUTPUT_MAX || p->services[k].result == REHEARSAL_RESULT_FAILED)
         max = REHEARSED_SERVICE_OUTPUT_MAX;
     struct ulid_text id = ulid_text(instance_id(i));
@@ -226,7 +251,8 @@ static bool save_output(struct operation *op, uint32_t k)
     const struct logs *logs = reply.response;
 
     if (logs)
-        edit_services(op)[k].output = wire_text_sanitize(op->mem, logs->data, max);
+        edit_services(op)[k].output =
+            wire_text_sanitize(op->mem, keep_whole_lines(logs->data, max), max);
     else if (!reply.refusal && op->now_ms - op->row.step_ms < OUTPUT_TIMEOUT_MS)
         return false;
     else

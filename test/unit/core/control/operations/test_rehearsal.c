@@ -345,6 +345,29 @@ static void only_a_migration_may_take_the_whole_timeout(void **state)
     cluster_free(w);
 }
 
+static void a_lost_host_is_named_beside_the_failure_that_it_causes(void **state)
+{
+    (void)state;
+    struct world *w = start_shop();
+    unsigned home = world_host_of(w, "shop-db"), other = (home + 1) % HOSTS;
+
+    world_trait(w, COPY "migrate", 0);
+    assert_true(rehearse(w, other, make_release(w, 2)));
+    world_until(w, world_running(w, COPY "migrate") && world_running(w, COPY "db"), KITH_MIN);
+    world_pass(w, 2 * KITH_SEC);
+    cluster_power_off(w, home);
+    end_processes(w, COPY "migrate", 1);
+    world_pass(w, KITH_MIN);
+    const struct operation_row *row = read_row(w, other);
+    unsigned warnings = 0;
+
+    assert_has(row->error, "migrate failed");
+    for (uint32_t k = 0; k < row->log_n; k++)
+        warnings += has(row->log[k].text, "went down while it ran db");
+    assert_int_equal(warnings, 1);
+    cluster_free(w);
+}
+
 static void a_pass_counts_while_the_clone_is_being_removed(void **state)
 {
     (void)state;
@@ -366,9 +389,10 @@ int main(void)
         cmocka_unit_test(a_service_that_does_not_work_fails_it),
         cmocka_unit_test(the_copy_has_no_way_to_production),
         cmocka_unit_test(a_read_only_disk_of_the_host_is_refused),
-        cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
         cmocka_unit_test(only_a_migration_may_take_the_whole_timeout),
+        cmocka_unit_test(a_lost_host_is_named_beside_the_failure_that_it_causes),
         cmocka_unit_test(a_pass_counts_while_the_clone_is_being_removed),
+        cmocka_unit_test(it_ends_and_is_removed_after_a_fault_at_any_step),
     };
 
     return cmocka_run_group_tests(tests, NULL, NULL);
