@@ -148,9 +148,10 @@ static int check_release(const struct wait_state *w)
     const struct release_info *r = w->release;
 
     if (r->stage == RELEASE_STAGE_ROLLING && r->superseded_by.len)
-        return kith_failed("release " BYTES_FMT " was superseded by release " BYTES_FMT
-                           " before it took effect: see `kith releases`",
-                           BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
+        return kith_failed(
+            "release " BYTES_FMT " was superseded by release " BYTES_FMT
+            ", which takes over the updates that it does not replace: see `kith releases`",
+            BYTES_ARG(r->name), BYTES_ARG(r->superseded_by));
     if (r->stage < RELEASE_STAGE_FAILING)
         return KITH_DONE;
     for (uint32_t i = 0; i < r->services_n; i++) {
